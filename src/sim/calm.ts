@@ -205,8 +205,8 @@ export class Calm implements Scheduler {
   #hasQuorum(): boolean {
     const members = newestMembers(this.world);
     const isThere = ({ name, memory }: Member) => {
-      const { node } = this.world.hosts.get(name)!;
-      return memory === null || node === null || node.seat.memory === memory;
+      const node = this.world.hosts.get(name)?.node;
+      return node !== undefined && (memory === null || node === null || node.seat.memory === memory);
     };
     return 2 * members.filter(isThere).length > members.length;
   }

@@ -54,8 +54,9 @@ function isSettled(host: Host): boolean {
 /** Returns whether a majority has a working disk, without the machines that are lost in another way. */
 export function canDoWithout(world: World, isLost: (host: Host) => boolean = () => false): boolean {
   return listsOf(world).every((members) => {
-    const missing = members.map(({ name }) => world.hosts.get(name)!).filter((host) =>
-      host.disk.hung || !isSettled(host) || isLost(host)
+    // A configuration file may name a machine that does not exist.
+    const missing = members.map(({ name }) => world.hosts.get(name)).filter((host) =>
+      host === undefined || host.disk.hung || !isSettled(host) || isLost(host)
     );
     return 2 * missing.length < members.length;
   });

@@ -112,8 +112,9 @@ machineTest("the doctor says on which side a secret is missing", async () => {
   assert(kinds(await findings(secret)).includes("wrong_secret C"));
 });
 
-machineTest("the doctor names a node of another cluster, and one that runs in the other mode", async () => {
-  await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
+machineTest("the doctor names a node of another cluster, and one with another lease", async () => {
+  const settings = (name: string) => ({ leaseWindowMs: name === "C" ? 3000 : 2000 });
+  await using cluster = await Cluster.create({ serveArgs: ["--quiet"], settings });
   await cluster.start("A", "B");
   assertEquals((await cluster.client.propose("x")).outcome, "chosen");
   await cluster.startWith("C", "--master");

@@ -64,7 +64,7 @@ async function obey({ cluster, client, say }: Prompt, line: string, word: string
       return say(read.outcome === "value" ? read.value ?? "(no value yet)" : `${read.outcome}: ${read.reason}`);
     }
     case "status":
-      return summaryOf(await askNodes(client, { timeoutMs: 1000, reach: false })).forEach((text) => say(text));
+      return summaryOf(await askNodes(client, { timeoutMs: 1000, reach: true })).forEach((text) => say(text));
     default: {
       const answer = await client.propose(line);
       const isChosen = answer.outcome === "chosen";

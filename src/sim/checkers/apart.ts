@@ -4,6 +4,7 @@ import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
 import type { Violation } from "../events.ts";
 import type { Checker, Running, Witness } from "./checker.ts";
+import { textOf } from "./true_chain.ts";
 
 /**
  * Judges several clusters in one network, each by its own checkers. Nodes whose configuration files name other founders may found such
@@ -12,6 +13,10 @@ import type { Checker, Running, Witness } from "./checker.ts";
 export class ApartChecker implements Checker {
   /** The cluster to which each node belongs, named by its founders. */
   #clusters = new Map<string, string>();
+  /** The cluster from which each list of members was sent, by its text. */
+  #origins = new Map<string, string>();
+  /** The list that each node had at the last moment. */
+  #lists = new Map<string, MemberList>();
   #checkers = new Map<string, readonly Checker[]>();
   /** What clients have proposed, and how nodes have introduced themselves. That concerns all clusters, also later ones. */
   #common: ((checker: Checker) => unknown)[] = [];
@@ -28,7 +33,10 @@ export class ApartChecker implements Checker {
 
   /** Judges a message by the cluster of its sender. */
   sent(name: string, message: PeerMessage): Violation | null {
-    if (message.type !== "sync") return this.#ask(name, (checker) => checker.sent?.(name, message));
+    if (message.type === "snapshot" && message.instanceNumber > 0) {
+      this.#origins.set(textOf(message.snapshot.members), this.#clusters.get(name)!);
+    }
+    if (!("hello" in message)) return this.#ask(name, (checker) => checker.sent?.(name, message));
     this.#tellAll((checker) => checker.sent?.(name, message));
     return null;
   }
@@ -43,26 +51,50 @@ export class ApartChecker implements Checker {
 
   /** Judges a state that has become durable. */
   saved(name: string, state: NodeState): Violation | null {
+    this.#place(name, state);
     return this.#ask(name, (checker) => checker.saved?.(name, state));
   }
 
   /** Judges a state that was saved before a crash. */
   survived(name: string, state: NodeState): Violation | null {
+    this.#place(name, state);
     return this.#ask(name, (checker) => checker.survived?.(name, state));
   }
 
-  /** A node that has decided nothing belongs to the cluster that its file names, also after a restart. */
+  /** A node may crash after it has saved a decision or a snapshot, and before it announces that. */
+  #place(name: string, { instanceNumber, snapshot }: NodeState): void {
+    if (instanceNumber === 0) return;
+    const cluster = this.#origins.get(textOf(snapshot.members)) ?? this.#clusters.get(name)!;
+    this.#clusters.set(name, cluster);
+    this.founded.add(cluster);
+  }
+
+  /** Judges the machines of each cluster by themselves: each may have a master. */
   moment(machines: Iterable<Running>): Violation | null {
-    for (const { name, node } of machines) {
-      if (!node?.state.members.isFounding) continue;
-      const founders = foundersOf(node.state.members.save());
-      if (founders === this.#clusters.get(name)) continue;
-      // It takes its vote along.
-      this.#clusters.set(name, founders);
-      const violation = this.saved(name, node.save());
+    const all = [...machines];
+    for (const machine of all) {
+      const violation = this.#followFile(machine);
       if (violation !== null) return violation;
     }
+    for (const [cluster, checkers] of this.#checkers) {
+      const own = all.filter(({ name }) => this.#clusters.get(name) === cluster);
+      for (const checker of checkers) {
+        const violation = checker.moment?.(own);
+        if (violation) return violation;
+      }
+    }
     return null;
+  }
+
+  /** A node that has decided nothing belongs to the cluster that its file names, also after a restart. It takes its vote along. */
+  #followFile({ name, node }: Running): Violation | null {
+    if (node === null) return null;
+    const { members } = node.state;
+    if (members.save() === this.#lists.get(name)) return null;
+    this.#lists.set(name, members.save());
+    if (!members.isFounding || members.names.join() === this.#clusters.get(name)) return null;
+    this.#clusters.set(name, members.names.join());
+    return this.saved(name, node.save());
   }
 
   /** A client may ask any node. */
@@ -88,8 +120,4 @@ export class ApartChecker implements Checker {
     }
     return null;
   }
-}
-
-function foundersOf({ members }: MemberList): string {
-  return members.map(({ name }) => name).join();
 }
