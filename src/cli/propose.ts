@@ -1,6 +1,6 @@
 import type { ProposeOutcome } from "../client/client.ts";
 import { outcomeToJson } from "../http/json.ts";
-import { jsonBytes, MAX_DATAGRAM_BYTES, tooLarge } from "../node/limits.ts";
+import { jsonBytes, MAX_COMMAND_BYTES, tooLarge } from "../node/limits.ts";
 import { UsageError } from "../runtime/errors.ts";
 import { integerInRange } from "./shared/arguments.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
@@ -85,10 +85,10 @@ async function valueOf(value: string | undefined, deletes: boolean, terminal: Te
 }
 
 async function readValue(terminal: Terminal): Promise<string> {
-  const bytes = await terminal.readInput(MAX_DATAGRAM_BYTES);
+  const bytes = await terminal.readInput(MAX_COMMAND_BYTES);
   if (bytes === null) throw new UsageError("standard input is closed; to set the empty value, write '' for VALUE");
-  if (bytes.length > MAX_DATAGRAM_BYTES) {
-    throw new UsageError(`standard input has more than ${MAX_DATAGRAM_BYTES} bytes, which no value may have`);
+  if (bytes.length > MAX_COMMAND_BYTES) {
+    throw new UsageError(`standard input has more than ${MAX_COMMAND_BYTES} bytes, which no value may have`);
   }
   const isUtf16 = (bytes[0] === 0xff && bytes[1] === 0xfe) || (bytes[0] === 0xfe && bytes[1] === 0xff);
   if (isUtf16) throw new UsageError(`standard input is UTF-16 text; ${convertFrom("UTF-16")}`);

@@ -11,6 +11,7 @@ import { FormBook, type Letter } from "../runtime/form_book.ts";
 import { PLAIN, type Seal } from "../runtime/seal.ts";
 import { clientRequest } from "../wire/client_shapes.ts";
 import { decodeDatagram, encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
+import { ASK_OVER_TCP } from "../wire/large_answers.ts";
 
 /** The first delay before a request is resent, in milliseconds. It doubles up to `MAX_PAUSE_MS`. */
 export const MIN_PAUSE_MS = 50;
@@ -205,6 +206,11 @@ export class Exchange {
       if (sender !== null && this.#forms?.refused(sender, response.requestId)) this.#askAgain(sender);
       const pending = this.#pending.get(response.requestId);
       if (pending === undefined || (sender !== null && sender !== pending.node)) continue;
+      if (response.result === "refused" && response.reason === ASK_OVER_TCP) {
+        const isAsked = pending.connection !== null && !pending.connection.isClosed;
+        if (!isAsked) this.#connect(pending.node, [pending], () => pending.finish(response));
+        continue;
+      }
       const isLarge = bytes.length > maxDatagramBytes(from);
       if (!isConnected) {
         book.heard(pending.node, from);

@@ -4,7 +4,7 @@ import { rulesOf } from "./rules.ts";
 import type { RunningMachine } from "./state_machine.ts";
 import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
 
-/** The result of the chain before an instance, as plain data. It fits into one datagram. */
+/** The result of the chain before an instance, as plain data. It fits into one message. */
 export interface Snapshot extends SessionsState {
   /** The members that decide the instance. */
   readonly members: MemberList;

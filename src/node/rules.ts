@@ -1,5 +1,5 @@
 // The rules by which the chain's entries are applied. All nodes must apply an entry alike, so a rule only changes when the chain says so.
-import { MAX_RESULT_BYTES, MAX_SESSION_BYTES, MAX_SESSIONS, MAX_STATE_BYTES } from "./limits.ts";
+import { MAX_COMMAND_BYTES, MAX_RESULT_BYTES, MAX_SESSION_BYTES, MAX_SESSIONS, MAX_STATE_BYTES } from "./limits.ts";
 
 /** What depends on the version of the chain. */
 export interface Rules {
@@ -9,6 +9,8 @@ export interface Rules {
   readonly maxSessionBytes: number;
   /** The largest state of the state machine, in bytes. */
   readonly maxStateBytes: number;
+  /** The largest update that a node proposes, in bytes. */
+  readonly maxCommandBytes: number;
   /** The longest result that a session remembers, in bytes. */
   readonly maxResultBytes: number;
   /** Whether results become text, and a state machine that returns none is undone. */
@@ -27,7 +29,8 @@ export interface Rules {
 const FIRST: Rules = {
   maxSessions: MAX_SESSIONS,
   maxSessionBytes: MAX_SESSION_BYTES,
-  maxStateBytes: MAX_STATE_BYTES,
+  maxStateBytes: 30_000,
+  maxCommandBytes: 30_000,
   maxResultBytes: Infinity,
   checksResults: false,
   restoresState: false,
@@ -41,6 +44,8 @@ const VERSIONS: readonly Rules[] = [
   FIRST,
   {
     ...FIRST,
+    maxStateBytes: MAX_STATE_BYTES,
+    maxCommandBytes: MAX_COMMAND_BYTES,
     maxResultBytes: MAX_RESULT_BYTES,
     checksResults: true,
     restoresState: true,

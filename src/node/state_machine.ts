@@ -45,7 +45,7 @@ export interface StateMachine {
   read(key: string): string | null;
   /** Returns the instance that set this value, if the machine knows it. */
   decidedBy?(key: string): number | null;
-  /** Returns the state as plain data. It must fit into a datagram, so a command that makes it too large is undone on every node. */
+  /** Returns the state as plain data. It must fit into a message, so a command that makes it too large is undone on every node. */
   save(): unknown;
   /** Restores what `save` returned. The data has been converted to JSON and back. */
   restore(state: unknown): void;

@@ -1,6 +1,6 @@
 // UDP sockets, without the differences between runtimes and systems.
 import { formatAddress, isLoopback } from "./addresses.ts";
-import { isNamed, NetworkError, osReason } from "./errors.ts";
+import { isNamed, NetworkError, osCode, osReason } from "./errors.ts";
 import { type DatagramSocket, platform } from "./platform.ts";
 
 export type { DatagramSocket };
@@ -19,6 +19,20 @@ const MAX_MACOS_BYTES = 9216;
 export function maxDatagramBytes({ hostname }: Pick<Deno.NetAddr, "hostname">, os: string = platform.os): number {
   if (!isLoopback(hostname)) return MAX_REMOTE_BYTES;
   return os === "darwin" ? MAX_MACOS_BYTES : MAX_LOCAL_BYTES;
+}
+
+/** Returns whether the system has refused to send a datagram because of its size. */
+export function isTooLarge(error: unknown): boolean {
+  // An error without a code still has the number of macOS or Windows.
+  return /EMSGSIZE$/.test(osCode(error) ?? "") || /\(os error (40|10040)\)/.test(String(error));
+}
+
+/**
+ * Windows fails a receive if an earlier datagram found no receiver (`WSAECONNRESET`) or ran out of hops (`WSAENETRESET`), and if this one
+ * is larger than the buffer. The socket still works.
+ */
+function isAboutOneDatagram(error: unknown): boolean {
+  return isNamed(error, "ConnectionReset") || String(error).includes("(os error 10052)") || isTooLarge(error);
 }
 
 /** Opens a UDP socket. Port 0 means any free port. Throws a `ReportedError` that says what to do if it fails. */
@@ -51,8 +65,7 @@ export async function receiveAll(
     try {
       datagram = await socket.receive(buffer);
     } catch (error) {
-      // On Windows this means that an earlier datagram found no receiver.
-      if (isNamed(error, "ConnectionReset")) continue;
+      if (isAboutOneDatagram(error)) continue;
       if (isNamed(error, "Interrupted", "BadResource")) return;
       throw error;
     }

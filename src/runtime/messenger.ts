@@ -11,6 +11,7 @@ import {
   MAX_REMOTE_UNITS,
   type Sender,
 } from "../wire/datagram.ts";
+import { shortAnswer } from "../wire/large_answers.ts";
 import { formatAddress, isLoopback } from "./addresses.ts";
 import { type Connection, MAX_LINE_BYTES } from "./connection.ts";
 import type { NodeLog } from "./log.ts";
@@ -119,11 +120,21 @@ export class Messenger {
       // Over a connection each answer has a line of its own, which is the simplest for other programs.
       const maxUnits = isConnected ? 0 : isLoopback(address.hostname) ? MAX_PACKED_UNITS : MAX_REMOTE_UNITS;
       for (const text of encodeResponses(responses, cluster, maxUnits)) {
-        this.transport.toClient(to, encoder.encode(text));
+        this.transport.toClient(to, encoder.encode(text), () => this.#sendShorter(to, text));
       }
     }
     // Unlike `clear`, this lets V8 forget the old responses soon.
     this.#responses = new Map();
+  }
+
+  /** The datagram is too large. Its answers leave one by one, and a single one is replaced. */
+  #sendShorter(to: ClientAddress, datagram: string): void {
+    const { cluster, responses } = JSON.parse(datagram) as { cluster: string; responses: ClientResponse[] };
+    const isSingle = responses.length === 1;
+    const shorter = isSingle ? responses.flatMap((response) => shortAnswer(response) ?? []) : responses;
+    for (const text of encodeResponses(shorter, cluster, 0)) {
+      this.transport.toClient(to, encoder.encode(text), isSingle ? undefined : () => this.#sendShorter(to, text));
+    }
   }
 
   #understand(bytes: Uint8Array, from: Deno.NetAddr, connection: Connection | null): readonly Input[] {

@@ -5,7 +5,7 @@ import { formatAddress, isLoopback } from "./addresses.ts";
 import type { Connection } from "./connection.ts";
 import { ConnectionListener } from "./connection_listener.ts";
 import { Connections } from "./connections.ts";
-import { type DatagramSocket, maxDatagramBytes, receiveAll } from "./datagram_socket.ts";
+import { type DatagramSocket, isTooLarge, maxDatagramBytes, receiveAll } from "./datagram_socket.ts";
 import type { Drops } from "./drops.ts";
 import { isNamed, osCode } from "./errors.ts";
 import { FormBook } from "./form_book.ts";
@@ -157,8 +157,10 @@ export class Transport {
     const large: Deno.NetAddr[] = [];
     const all = () => book.allAddressesOf(peer);
     const connect = (otherwise: () => void) => this.#connections.send(peer, all, this.#lineOf(bytes), otherwise);
+    const lose = () =>
+      drops.count(`too large for a datagram, and node ${peer} accepts no connection: open its TCP port`);
     // The system may know a lower limit.
-    const tooLarge = () => connect(() => drops.count("could not be sent (EMSGSIZE)"));
+    const tooLarge = () => connect(lose);
     for (const address of addresses) {
       if (datagram.length <= maxDatagramBytes(address)) this.#send(address, datagram, tooLarge);
       else {
@@ -171,7 +173,7 @@ export class Transport {
     if (first === undefined && all().length === 0) return drops.count("a message to a node whose address is not known");
     this.#count(bytes);
     connect(() => {
-      for (const address of large) this.#send(address, bytes);
+      for (const address of large) this.#send(address, bytes, lose);
     });
   }
 
@@ -189,14 +191,14 @@ export class Transport {
     return `${address}${CONNECTED}`;
   }
 
-  /** Sends a message to a client. It may get lost. */
-  toClient(client: ClientAddress, payload: Uint8Array): void {
+  /** Sends a message to a client. It may get lost. `tooLarge` is called if it fits into no datagram. */
+  toClient(client: ClientAddress, payload: Uint8Array, tooLarge?: () => void): void {
     const { name, manner, address, isConnected } = parseClient(client);
     const { seal } = this.options;
     const bytes = seal === null ? payload : seal.seal(name, payload, manner);
     // Its secret has been given up meanwhile.
     if (bytes === null) return;
-    if (!isConnected) return this.#send(address, bytes);
+    if (!isConnected) return this.#send(address, bytes, tooLarge);
     this.#count(bytes);
     this.#clients.get(client)?.send(this.#lineOf(bytes));
   }
@@ -242,7 +244,7 @@ export class Transport {
   #sendFailed(error: unknown, tooLarge?: () => void): void {
     if (isNamed(error, "BadResource")) return;
     const reason = osCode(error) ?? (error instanceof Error ? error.name : "error");
-    if (/EMSGSIZE$/.test(reason) && tooLarge !== undefined) return tooLarge();
+    if (isTooLarge(error) && tooLarge !== undefined) return tooLarge();
     this.options.drops.count(`could not be sent (${reason})`);
   }
 }

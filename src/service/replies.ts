@@ -1,4 +1,4 @@
-import { jsonBytes, MAX_ANSWER_BYTES } from "../node/limits.ts";
+import { jsonBytes, MAX_READ_BYTES } from "../node/limits.ts";
 import { describeMistake, refusalOf } from "../node/mistakes.ts";
 import type { Asker } from "../node/proposals.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../node/requests.ts";
@@ -24,8 +24,8 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
     return respond(node, asker, { result: "refused", reason });
   }
   const bytes = jsonBytes(value);
-  if (bytes > MAX_ANSWER_BYTES) {
-    const reason = `the answer takes ${bytes} bytes as JSON, and ${MAX_ANSWER_BYTES} is the limit`;
+  if (bytes > MAX_READ_BYTES) {
+    const reason = `the answer takes ${bytes} bytes as JSON, and ${MAX_READ_BYTES} is the limit`;
     return respond(node, asker, { result: "refused", reason });
   }
   respond(node, asker, {

@@ -26,7 +26,7 @@ export class Writes {
   propose(asker: Asker, { update, timeoutMs }: ProposeRequest): void {
     const { node } = this;
     const bytes = jsonBytes(update);
-    const reason = tooLarge(bytes);
+    const reason = tooLarge(bytes, node.state.sessions.rules.maxCommandBytes);
     if (reason !== null) return respond(node, asker, { result: "refused", reason });
     const known = node.state.sessions.resultOf(update, node.instanceNumber);
     if (known !== null) return respond(this.node, asker, this.outcomeOf(known));

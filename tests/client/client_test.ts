@@ -134,8 +134,11 @@ Deno.test("64 updates of a client may be outstanding; one more waits, and is not
 Deno.test("what no node would take is refused before it leaves", async () => {
   using network = new VirtualNetwork({ A: withSessions(() => CHOSEN) });
   const client = await network.client();
-  const large = await network.run(client.propose("x".repeat(30_000)));
-  assertStringIncludes(large.outcome === "not_chosen" ? large.reason : "", "30000 is the limit: propose a shorter one");
+  const large = await network.run(client.propose("x".repeat(300_000)));
+  assertStringIncludes(
+    large.outcome === "not_chosen" ? large.reason : "",
+    "300000 is the limit: propose a shorter one",
+  );
   const long = await network.run(client.propose("x", { key: "k".repeat(201) }));
   assertStringIncludes(long.outcome === "not_chosen" ? long.reason : "", ".update.key must be a text of 0 to 200");
   assertEquals(network.tags("A"), []);

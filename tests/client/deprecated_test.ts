@@ -49,5 +49,5 @@ Deno.test("a value without an answer is sent, and the call ends though the node 
   await network.run(client.proposeWithoutAnswer("A", "x"));
   assertEquals(network.tags("A").slice(0, 1), ["s1 1"]);
   assertEquals(network.nowMs, 500);
-  await assertRejects(() => client.proposeWithoutAnswer("A", "x".repeat(60_000)), RangeError, "limit");
+  await assertRejects(() => client.proposeWithoutAnswer("A", "x".repeat(300_000)), RangeError, "limit");
 });

@@ -57,10 +57,10 @@ machineTest("the status of a write tells a condition, a size and a refusal apart
     await response.body?.cancel();
     return [response.status, response.headers.get("retry-after")];
   };
-  assertEquals(await put("/values/a", "x".repeat(20_000)), [200, null]);
+  assertEquals(await put("/values/a", "x".repeat(200_000)), [200, null]);
   assertEquals(await put("/values/a", "1", { "if-none-match": "*" }), [412, null], "the condition does not hold");
-  assertEquals(await put("/values/b", "x".repeat(40_000)), [413, null], "the value is too long");
-  assertEquals(await put("/values/b", "x".repeat(20_000)), [507, null], "there is no room for it");
+  assertEquals(await put("/values/b", "x".repeat(400_000)), [413, null], "the value is too long");
+  assertEquals(await put("/values/b", "x".repeat(200_000)), [507, null], "there is no room for it");
   assertEquals(await put("/values/b", "bad"), [409, null], "the state machine refuses it");
 });
 
@@ -116,7 +116,7 @@ machineTest("any node takes a write while another one is master", async () => {
 machineTest("what cannot be understood or is too large is refused, and changes nothing", async () => {
   await using http = await HttpCluster.start();
   const cases: [method: string, path: string, status: number, more?: Record<string, string>][] = [
-    ["PUT", "/value", 413, { body: "x".repeat(40_000) }],
+    ["PUT", "/value", 413, { body: "x".repeat(400_000) }],
     ["PUT", "/value", 412, { body: "x", "if-match": "*" }],
     ["PUT", "/value", 412, { body: "x", "if-match": 'W/"7"' }],
     ["PUT", "/value", 412, { body: "x", "if-match": '"7"', "if-none-match": "*" }],

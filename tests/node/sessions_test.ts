@@ -1,5 +1,5 @@
 import type { Update } from "../../src/node/entry.ts";
-import { MAX_SESSION_BYTES, MAX_STATE_BYTES } from "../../src/node/limits.ts";
+import { MAX_SESSION_BYTES } from "../../src/node/limits.ts";
 import { MAX_SESSIONS } from "../../src/node/limits.ts";
 import { Sessions } from "../../src/node/sessions.ts";
 import { Values } from "../../src/node/values.ts";
@@ -78,7 +78,7 @@ Deno.test("the sessions fit their part of a snapshot, whatever their IDs are mad
 
 Deno.test("an update that makes the state too large is void, and changes nothing", () => {
   const sessions = new Sessions(new Values());
-  const large = "x".repeat(MAX_STATE_BYTES / 2);
+  const large = "x".repeat(sessions.rules.maxStateBytes / 2);
   apply(sessions, 1, { ...update(large, 1), key: "a" });
   const before = copy(sessions.save());
   const restored = new Sessions(new Values());
@@ -93,7 +93,7 @@ Deno.test("an update that makes the state too large is void, and changes nothing
 
 Deno.test("of several updates in an entry only those are void that make the state too large", () => {
   const sessions = new Sessions(new Values());
-  const large = "x".repeat(MAX_STATE_BYTES / 2);
+  const large = "x".repeat(sessions.rules.maxStateBytes / 2);
   const updates = ["a", "b", "c"].map((key, i) => ({ ...update(i === 2 ? "short" : large, 1, 0, key), key }));
   const results = sessions.apply([...updates, updates[1]!], 1);
   assertEquals(results.map(({ applied, isNew }) => [applied, isNew]), [

@@ -1,7 +1,7 @@
 import { NEWEST_VERSION } from "../../src/node/rules.ts";
 import { foundedStates } from "../../src/sim/founding.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
-import { assert, assertEquals } from "../assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 
 /** Three nodes of a cluster of the first release. Those in `old` still run it: they neither say nor hear `hello`. */
 function upgrading(...old: string[]): VirtualCluster {
@@ -35,6 +35,22 @@ Deno.test("a cluster in which nothing is proposed takes the next version too", (
   cluster.run(5_000);
   assertEquals(cluster.nodes.map(({ state }) => state.version), [2, 2, 2]);
   assert(cluster.chain.size <= 3, `${cluster.chain.size} instances`);
+});
+
+Deno.test("values get ten times the room when the last member has the version", () => {
+  const cluster = upgrading("C");
+  const told = (key: string, length: number) => {
+    const answers = cluster.propose("A", "x".repeat(length), { key });
+    cluster.run(100);
+    return JSON.stringify(answers);
+  };
+  assertStringIncludes(told("a", 40_000), "The limit becomes 300000 when all members");
+  assertStringIncludes(told("a", 20_000), '"chosen"');
+  assertStringIncludes(told("b", 20_000), "and 30000 is the limit");
+  cluster.heal();
+  cluster.run(10_000);
+  assertStringIncludes(told("a", 299_900), '"chosen"');
+  assertStringIncludes(told("b", 100), "and 300000 is the limit");
 });
 
 Deno.test("while a member lacks the version nothing changes: every file is still one of the first release", () => {

@@ -184,7 +184,7 @@ Deno.test("a datagram that cannot be sent counts as lost, and a dead peer on Win
   platform.connect = () => Promise.reject(new Error("ECONNREFUSED"));
   scene.messenger.send("B", sync);
   assertEquals((await scene.run()).length, 1);
-  assertEquals(scene.dropped, { "could not be sent (EMSGSIZE)": 1 });
+  assertEquals(scene.dropped, { "too large for a datagram, and node B accepts no connection: open its TCP port": 1 });
   const lines: string[] = [];
   platform.connect = (address) =>
     Promise.resolve({

@@ -62,7 +62,7 @@ Deno.test("a client hears what became of its update also if its node learns that
 
 Deno.test("an update that is too large is refused, and one that finds no room has an unknown outcome: a copy may find some", () => {
   const cluster = new VirtualCluster();
-  assertEquals(cluster.propose("A", "x".repeat(30_000)).map(formatResult), ["refused"]);
+  assertEquals(cluster.propose("A", "x".repeat(300_000)).map(formatResult), ["refused"]);
   cluster.isolate("A");
   for (let i = 0; i < MAX_PROPOSALS; i++) assertEquals(cluster.propose("A", `${i}`), []);
   const told = cluster.propose("A", "one more");

@@ -227,7 +227,7 @@ Deno.test("elect refuses a ttl below a second, and asks for a command", async ()
       [["elect", "x"], "COMMAND is missing: write it after --"],
       [["elect", "x", "--ttl", "0.9", "--", "true"], '--ttl is "0.9": use a time from 1 s'],
       [["elect", "x", "--once", "soon", "--", "true"], '--once is "soon"'],
-      [["elect", "x".repeat(60_000), "--", "true"], "is the limit"],
+      [["elect", "\u0001".repeat(60_000), "--", "true"], "is the limit"],
     ] as const
   ) {
     const { code, noted } = await paxos(args);
