@@ -66,7 +66,7 @@ export class FormBook {
 
   #signs(node: string): boolean {
     const sinceMs = this.now() - (this.#signing.get(node) ?? -Infinity);
-    return sinceMs < this.signedMs && !this.allSeal();
+    return sinceMs < this.signedMs && this.seal.allowsSigned && !this.allSeal();
   }
 
   #ask(node: string, sealed: Uint8Array): Uint8Array {

@@ -1,5 +1,6 @@
 // Protects messages with the shared secrets, and opens them.
-import type { Secrets } from "./secret.ts";
+import { NONE, type Secrets } from "./secret.ts";
+import { SecretFile, URGENT_LOOK_MS } from "./secret_file.ts";
 import {
   type Cipher,
   CIPHERS,
@@ -28,6 +29,11 @@ export function isSigned(manner: Manner): boolean {
   return manner.startsWith(SIGNED);
 }
 
+/** Returns the fingerprint of the secret of such a message; `NONE` if it has none. */
+export function fingerprintIn(manner: Manner): string {
+  return manner === PLAIN ? NONE : manner.slice(manner.indexOf("-") + 1);
+}
+
 /** The result of checking a message: its sender and content, or why it was refused. */
 export type Opened = {
   /** Who has sent it; `null` if nothing proves that. */
@@ -51,12 +57,15 @@ export type Refusal =
   | "no tag of the secret"
   | "a wrong tag of the secret"
   | "another secret"
+  | "an old secret"
   | "only a signature"
   | "this node's own name"
   | "a malformed question";
 
 /** How many senders to remember with their keys. Only those who know the secret get in. */
 const MAX_KEYS = 1024;
+/** How many fingerprints of former secrets to remember. */
+const MAX_FORMER = 64;
 /** How a message in base64 begins. Connections carry lines, and sealed bytes may contain a newline. */
 const LINE_START = "Y".charCodeAt(0);
 /** How a sealed message begins that a node of the first release refuses. */
@@ -77,11 +86,17 @@ interface Libraries {
 export class Seal {
   /** The name under which it sends. */
   readonly name: string;
+  /** The file that it follows, if there is one. */
+  readonly file: SecretFile | null;
   readonly #libraries: Libraries;
   readonly #cipher: Cipher;
   /** The secrets by fingerprint. The first one seals. */
   #secrets: ReadonlyMap<string, Uint8Array> = new Map();
-  #ring: Secrets = { ring: [], allowsSigned: false };
+  #fingerprints: readonly string[] = [];
+  /** The fingerprints of the secrets that it has given up, the latest first. */
+  #former: readonly string[] = [];
+  #allowsSigned = false;
+  #manner: Manner = PLAIN;
   /** The keys with which it seals. */
   #own = new Map<Manner, SealingKey>();
   /** The keys of others, by sender. */
@@ -89,60 +104,84 @@ export class Seal {
   readonly #expected: Uint8Array<ArrayBuffer> = new Uint8Array(TAG_DIGITS);
   readonly #encoder: TextEncoder = new TextEncoder();
 
-  private constructor(name: string, secrets: Secrets, libraries: Libraries) {
+  private constructor(name: string, secrets: Secrets | SecretFile, libraries: Libraries) {
     this.name = name;
     this.#libraries = libraries;
     this.#cipher = libraries.crypto.getCiphers().includes(CIPHERS.chacha) ? "chacha" : "aesgcm";
-    this.use(secrets);
+    this.file = secrets instanceof SecretFile ? secrets : null;
+    this.use(secrets instanceof SecretFile ? secrets.secrets : secrets);
   }
 
   /** Creates a seal for this name. The library is loaded only when needed, because most clusters run on one machine without a secret. */
-  static async create(name: string, secrets: Secrets | Uint8Array): Promise<Seal> {
+  static async create(name: string, secrets: SecretFile | Secrets | Uint8Array): Promise<Seal> {
     const [crypto, { Buffer }] = await Promise.all([import("node:crypto"), import("node:buffer")]);
     const all = secrets instanceof Uint8Array ? { ring: [secrets], allowsSigned: true } : secrets;
     return new Seal(name, all, { crypto, Buffer });
   }
 
   /** Goes on with other secrets. */
-  use(secrets: Secrets): void {
-    const known = secrets.ring.filter((secret) => secret !== null);
-    this.#ring = secrets;
-    this.#secrets = new Map(known.map((secret) => [fingerprintOf(this.#libraries.crypto, secret), secret]));
+  use({ ring, allowsSigned }: Secrets): void {
+    const fingerprints = ring.map((secret) => secret === null ? NONE : fingerprintOf(this.#libraries.crypto, secret));
+    this.#former = [...this.#fingerprints, ...this.#former].filter((one) => !fingerprints.includes(one)).slice(
+      0,
+      MAX_FORMER,
+    );
+    this.#fingerprints = fingerprints;
+    this.#secrets = new Map(ring.flatMap((secret, at) => secret === null ? [] : [[fingerprints[at]!, secret]]));
+    this.#allowsSigned = allowsSigned;
+    this.#manner = ring[0] === null ? PLAIN : `${this.#cipher}-${fingerprints[0]}`;
+    // The next keys have new salts, so their counters may begin again.
+    this.#own.clear();
     this.#known.clear();
   }
 
-  /** The fingerprints of its secrets. The first one seals. */
+  /** Goes on with what its file says, unless it has looked within `maxAgeMs`. Returns whether that has changed. */
+  refresh(maxAgeMs: number): boolean {
+    if (!this.file?.look(maxAgeMs)) return false;
+    this.use(this.file.secrets);
+    return true;
+  }
+
+  /** The fingerprints of its secrets, with `NONE` for messages without one. The first one seals. */
   get fingerprints(): readonly string[] {
-    return [...this.#secrets.keys()];
+    return this.#fingerprints;
   }
 
   /** Whether messages without a secret count too. */
   get isOpen(): boolean {
-    return this.#ring.ring.includes(null);
+    return this.#fingerprints.includes(NONE);
+  }
+
+  /** Whether messages that are only signed count too. */
+  get allowsSigned(): boolean {
+    return this.#allowsSigned;
   }
 
   /** How it protects messages by itself. */
   get manner(): Manner {
-    return this.#ring.ring[0] === null ? PLAIN : `${this.#cipher}-${this.fingerprints[0]}`;
+    return this.#manner;
   }
 
   /** The same for a node of the first release. */
   get signedManner(): Manner {
-    return this.#ring.ring[0] === null ? PLAIN : `${SIGNED}-${this.fingerprints[0]}`;
+    return this.#manner === PLAIN ? PLAIN : `${SIGNED}-${this.#fingerprints[0]}`;
   }
 
-  /** Protects a message for the receiver. Returns `null` if the secret has been given up. */
+  /** Returns whether its secrets allow such messages. */
+  takes(manner: Manner): boolean {
+    return this.#fingerprints.includes(fingerprintIn(manner)) && (this.#allowsSigned || !isSigned(manner));
+  }
+
+  /** Protects a message for the receiver. Returns `null` if the secret or the form has been given up. */
   seal(receiver: string, payload: Uint8Array, manner: Manner = this.manner): Uint8Array | null {
+    const known = this.#own.get(manner);
+    if (known !== undefined) return known.seal(receiver, payload);
+    if (!this.takes(manner)) return null;
     if (manner === PLAIN) return payload;
     const [form, fingerprint] = manner.split("-") as [string, string];
-    const secret = this.#secrets.get(fingerprint);
-    if (secret === undefined) return null;
-    if (form === SIGNED) return encodeSigned(this.name, this.#tagOf(secret, this.name, receiver, payload), payload);
-    let key = this.#own.get(manner);
-    if (key === undefined) {
-      key = new SealingKey(this.#libraries.crypto, form as Cipher, this.name, secret);
-      this.#own.set(manner, key);
-    }
+    if (form === SIGNED) return this.#sign(receiver, payload, fingerprint);
+    const key = new SealingKey(this.#libraries.crypto, form as Cipher, this.name, this.#secrets.get(fingerprint)!);
+    this.#own.set(manner, key);
     return key.seal(receiver, payload);
   }
 
@@ -152,7 +191,7 @@ export class Seal {
    */
   ask(receiver: string, sealed: Uint8Array, requestId: string): Uint8Array {
     const text = `{"sealed":"${this.#toBase64(sealed)}","requests":[{"requestId":"${requestId}"}]}`;
-    return this.seal(receiver, this.#encoder.encode(text), this.signedManner)!;
+    return this.#sign(receiver, this.#encoder.encode(text), this.#fingerprints[0]!);
   }
 
   /** Returns a message as one line of text, for a connection. */
@@ -162,6 +201,12 @@ export class Seal {
 
   /** Checks a message. The content may be a view of the same bytes. */
   open(bytes: Uint8Array): Opened {
+    const opened = this.#open(bytes);
+    // The sender may have been quicker to read a new file.
+    return "refused" in opened && this.refresh(URGENT_LOOK_MS) ? this.#open(bytes) : opened;
+  }
+
+  #open(bytes: Uint8Array): Opened {
     const sealed = decodeSealed(bytes[0] === LINE_START ? this.#fromBase64(bytes) : bytes);
     if (sealed !== null) return this.#openSealed(sealed);
     const signed = decodeSigned(bytes);
@@ -175,7 +220,7 @@ export class Seal {
     const { cipher, sender, fingerprint, salt } = message;
     const refuse = (refused: Refusal): Refused => ({ refused, sender, fingerprint });
     const secret = this.#secrets.get(fingerprint);
-    if (secret === undefined) return refuse("another secret");
+    if (secret === undefined) return refuse(this.#former.includes(fingerprint) ? "an old secret" : "another secret");
     // A message that was reflected to its sender is sealed for another receiver.
     if (sender === this.name) return refuse("this node's own name");
     const manner = `${cipher}-${fingerprint}`;
@@ -193,11 +238,12 @@ export class Seal {
   #openSigned({ sender, tag, payload }: SignedMessage): Opened {
     const refuse = (refused: Refusal): Refused => ({ refused, sender, fingerprint: null });
     if (sender === this.name) return refuse("this node's own name");
+    // The signature of a question is only for the first release. What it wraps has its own tag, and names its secret.
+    if (QUESTION_START.every((byte, at) => byte === payload[at])) return this.#openQuestion(payload, refuse);
     for (const [fingerprint, secret] of this.#secrets) {
       this.#encoder.encodeInto(this.#tagOf(secret, sender, this.name, payload), this.#expected);
       if (!this.#libraries.crypto.timingSafeEqual(tag, this.#expected)) continue;
-      if (QUESTION_START.every((byte, at) => byte === payload[at])) return this.#openQuestion(payload, refuse);
-      if (!this.#ring.allowsSigned) return refuse("only a signature");
+      if (!this.#allowsSigned) return refuse("only a signature");
       return { sender, payload, manner: `${SIGNED}-${fingerprint}` };
     }
     return refuse("a wrong tag of the secret");
@@ -215,6 +261,10 @@ export class Seal {
     this.#known.set(sender, key);
     const [oldest] = this.#known.keys();
     if (this.#known.size > MAX_KEYS) this.#known.delete(oldest!);
+  }
+
+  #sign(receiver: string, payload: Uint8Array, fingerprint: string): Uint8Array {
+    return encodeSigned(this.name, this.#tagOf(this.#secrets.get(fingerprint)!, this.name, receiver, payload), payload);
   }
 
   /** The HMAC-SHA256 of sender, receiver and content, cut to 128 bits (RFC 2104, section 5). */

@@ -121,11 +121,12 @@ export function openSealed(
   receiver: string,
 ): Uint8Array | null {
   const encrypted = content.subarray(0, -TAG_BYTES);
-  const decipher = crypto.createDecipheriv(nameOf(cipher), key, nonceIn(header), OPTIONS);
-  decipher.setAAD(additionalData(header, receiver), { plaintextLength: encrypted.length });
-  decipher.setAuthTag(content.subarray(-TAG_BYTES));
-  const payload = decipher.update(encrypted);
   try {
+    // Anybody can name a cipher that this runtime lacks.
+    const decipher = crypto.createDecipheriv(nameOf(cipher), key, nonceIn(header), OPTIONS);
+    decipher.setAAD(additionalData(header, receiver), { plaintextLength: encrypted.length });
+    decipher.setAuthTag(content.subarray(-TAG_BYTES));
+    const payload = decipher.update(encrypted);
     // Only this checks the tag.
     decipher.final();
     return payload;

@@ -21,6 +21,8 @@ export const NONE = "none";
 export const SEALED_ONLY = "sealed-only";
 /** How many secrets a file may hold. */
 export const MAX_SECRETS = 8;
+/** Begins a line whose secret is written in base64, because it has several lines or is not text. */
+const BASE64 = "base64:";
 
 /** What a secret file says. */
 export interface Secrets {
@@ -55,37 +57,66 @@ export function readSecret(
   files: SecretFiles = platform,
   os: string = platform.os,
 ): Uint8Array<ArrayBuffer> {
-  const secret = trim(readPrivate(path, files, os));
+  return oneSecret(readPrivate(path, files, os, MAX_SECRET_BYTES), path);
+}
+
+function oneSecret(content: Uint8Array, path: string): Uint8Array<ArrayBuffer> {
+  if (content.length > MAX_SECRET_BYTES) refuse(path, NO_SMALL_FILE);
+  const secret = trim(content);
   return secret.length >= MIN_SECRET_BYTES ? secret : refuse(path, `it holds ${tooShort(secret)}`);
 }
 
 /** Reads a file with one secret or several. Throws a `ConfigurationError` if it cannot be used. */
 export function readSecrets(path: string, files: SecretFiles = platform, os: string = platform.os): Secrets {
-  const text = decoder.decode(readPrivate(path, files, os));
+  // The file is read once, because it may be replaced at any time. Base64 takes less than twice the room.
+  const content = readPrivate(path, files, os, 2 * MAX_SECRETS * MAX_SECRET_BYTES);
+  const text = decoder.decode(content);
   const [first, ...lines] = text.split("\n").map((line) => line.trim()).filter((line) => line !== "");
-  if (first !== SEVERAL) return { ring: [readSecret(path, files, os)], allowsSigned: true };
+  if (first !== SEVERAL) return { ring: [oneSecret(content, path)], allowsSigned: true };
   const secrets = lines.filter((line) => line !== SEALED_ONLY);
   if (secrets.every((line) => line === NONE)) refuse(path, `no secret follows the line ${SEVERAL}`);
   if (secrets.length > MAX_SECRETS) refuse(path, `it holds ${secrets.length} secrets, and ${MAX_SECRETS} are the most`);
   if (new Set(secrets).size < secrets.length) refuse(path, "it holds the same secret twice: keep one of them");
+  // A long remark would be a secret that anybody can guess.
+  if (secrets.some((line) => /^#.*\s/.test(line))) {
+    refuse(path, "it has a comment, and each line is a secret: remove it");
+  }
   const ring = secrets.map((line) => {
-    const secret = encoder.encode(line);
-    if (line === NONE || secret.length >= MIN_SECRET_BYTES) return line === NONE ? null : secret;
-    return refuse(path, `one of its secrets has ${tooShort(secret)}`);
+    if (line === NONE) return null;
+    const secret = line.startsWith(BASE64) ? fromBase64(line.slice(BASE64.length), path) : encoder.encode(line);
+    return secret.length >= MIN_SECRET_BYTES ? secret : refuse(path, `one of its secrets has ${tooShort(secret)}`);
   });
   return { ring, allowsSigned: secrets.length === lines.length };
 }
 
+/** Returns the content of a file with these secrets. One secret stands alone if it can, so that the first release reads it too. */
+export function encodeSecrets({ ring, allowsSigned }: Secrets): Uint8Array {
+  const lines = ring.map((secret) => {
+    if (secret === null) return NONE;
+    const text = String.fromCharCode(...secret);
+    return /^[!-~]+$/.test(text) && !text.startsWith(BASE64) ? text : `${BASE64}${btoa(text)}`;
+  });
+  const isAlone = allowsSigned && lines.length === 1 && !lines[0]!.startsWith(BASE64);
+  return encoder.encode(
+    `${(isAlone ? lines : [SEVERAL, ...lines, ...allowsSigned ? [] : [SEALED_ONLY]]).join("\n")}\n`,
+  );
+}
+
+function fromBase64(text: string, path: string): Uint8Array {
+  try {
+    return Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
+  } catch (error) {
+    return refuse(path, `what follows "${BASE64}" is not base64: copy the file from another node`, error);
+  }
+}
+
+const NO_SMALL_FILE = `a secret is a file of at most ${MAX_SECRET_BYTES} bytes; make one with: paxos init --secret`;
+
 /** Returns the content of a file that only its owner can read. */
-function readPrivate(path: string, files: SecretFiles, os: string): Uint8Array {
+function readPrivate(path: string, files: SecretFiles, os: string, maxBytes: number): Uint8Array {
   try {
     const { mode, isFile, size } = files.statSync(path);
-    if (!isFile || size > MAX_SECRET_BYTES) {
-      return refuse(
-        path,
-        `a secret is a file of at most ${MAX_SECRET_BYTES} bytes; make one with: paxos init --secret`,
-      );
-    }
+    if (!isFile || size > maxBytes) return refuse(path, NO_SMALL_FILE);
     // Windows has no such permissions.
     if (os !== "windows" && mode !== null && (mode & 0o077) !== 0) {
       const bits = (mode & 0o777).toString(8).padStart(4, "0");

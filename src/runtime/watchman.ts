@@ -94,16 +94,22 @@ export class Watchman {
   }
 
   /** Call this when a message does not prove that its sender knows the secret. */
-  unproved(address: string, { refused, sender, fingerprint }: Refused): void {
+  unproved(address: string, refusal: Refused): void {
+    const { sender } = refusal;
     const who = sender === null ? "" : isClientName(sender) ? " of a client" : ` of node ${sender}`;
-    const secret = fingerprint === null ? "another secret" : `another secret, ${fingerprint}`;
-    const what = refused === "only a signature"
-      ? "are only signed, which the secret file forbids"
-      : refused === "no tag of the secret"
-      ? "carry no tag of the secret"
-      : `carry a tag of ${secret}`;
+    const [kind, what] = faultOf(refusal);
     const text = `datagrams${who} from ${address} ${what}, so node ${this.#name} drops them`;
-    this.#drop(address, "wrong_secret", null, text);
+    this.#drop(address, kind, null, text);
+  }
+
+  /** Call this after each look at the secret file, with the reason why it cannot be used, or `null`. */
+  readSecrets(trouble: string | null): void {
+    if (trouble === null) return void this.#seen.delete(`other ${this.#name}`);
+    this.#see(
+      "other",
+      this.#name,
+      `node ${this.#name} keeps its secrets, but could not start again. ${trouble.replace(/\.$/, "")}`,
+    );
   }
 
   /** Call this when a node has another configuration. */
@@ -148,6 +154,27 @@ export class Watchman {
     const isNew = before === undefined || atMs - before.atMs > (TOLD_MS[kind] ?? 0);
     remember(this.#seen, key, { kind, about, text, atMs });
     if (isNew) this.#tell(text);
+  }
+}
+
+/** Says what is wrong with datagrams that do not open. */
+function faultOf({ refused, fingerprint }: Refused): [TroubleKind, string] {
+  switch (refused) {
+    case "only a signature":
+      return ["wrong_secret", "are only signed, which the secret file forbids"];
+    case "no tag of the secret":
+    case "a malformed question":
+      return ["wrong_secret", "carry no tag of the secret"];
+    case "an old secret":
+      return ["wrong_secret", `carry the old secret ${fingerprint} (the sender needs the new secret file)`];
+    case "another secret":
+      return ["wrong_secret", `carry a tag of another secret, ${fingerprint}`];
+    case "this node's own name":
+      return ["other_configuration", "carry the name of their receiver"];
+    case "a wrong tag of the secret":
+      return fingerprint === null
+        ? ["wrong_secret", "carry a tag of another secret"]
+        : ["other_configuration", "name the right secret, but are damaged or meant for another node"];
   }
 }
 

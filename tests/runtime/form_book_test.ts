@@ -77,3 +77,10 @@ Deno.test("when the chain says that all members seal, nobody is asked, and nobod
   allSeal = true;
   assertEquals(form(), "sealed");
 });
+
+Deno.test("when the secret file forbids signed messages, a node of the first release gets no more of them", async () => {
+  const { book, form, idOf } = await open();
+  assert(book.refused("B", idOf()));
+  book.seal.use({ ring: [SECRET], allowsSigned: false });
+  assertEquals(form(), "question");
+});

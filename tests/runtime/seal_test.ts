@@ -1,6 +1,8 @@
 // How messages are protected, and who can open them.
 import { type Opened, PLAIN, Seal } from "../../src/runtime/seal.ts";
 import type { Secrets } from "../../src/runtime/secret.ts";
+import { ROUTINE_LOOK_MS, SecretFile, URGENT_LOOK_MS } from "../../src/runtime/secret_file.ts";
+import { type Crypto, decodeSealed, openSealed } from "../../src/runtime/sealed.ts";
 import { assert, assertEquals, assertNotEquals } from "../assert.ts";
 
 const encode = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
@@ -98,7 +100,7 @@ Deno.test("the first secret seals, all of them open, and each is answered with i
   }
   assertEquals(said(old.open(node.seal("@client", encode("!"))!)), "refused: another secret");
   node.use(ring(NEXT));
-  assertEquals(said(node.open(old.seal("A", encode("?"))!)), "refused: another secret");
+  assertEquals(said(node.open(old.seal("A", encode("?"))!)), "refused: an old secret");
   assertEquals(node.seal("@client", encode("!"), old.manner), null, "it was given up before the answer");
 });
 
@@ -111,4 +113,46 @@ Deno.test("a file can let messages without a secret count, and forbid those that
   assertEquals(said(a.open(encode("{}"))), "refused: no tag of the secret");
   assertEquals(said(a.open(b.seal("A", encode("{}"), b.signedManner)!)), "refused: only a signature");
   assertEquals(said(a.open(b.ask("A", b.seal("A", encode("{}"))!, "id"))), "B: {}", "what a question wraps is sealed");
+});
+
+Deno.test("an answer that was still due is not sent in a form that has been forbidden since", async () => {
+  const a = await Seal.create("A", ring(SECRET, null));
+  a.use({ ring: [SECRET], allowsSigned: false });
+  assertEquals([PLAIN, a.signedManner].map((manner) => a.seal("@client", encode("!"), manner)), [null, null]);
+});
+
+Deno.test("a question with another secret is refused with its fingerprint", async () => {
+  const [a, b] = [await Seal.create("A", SECRET), await Seal.create("B", NEXT)];
+  const question = b.ask("A", b.seal("A", encode("?"))!, "id");
+  assertEquals(a.open(question), { refused: "another secret", sender: "B", fingerprint: b.fingerprints[0]! });
+});
+
+Deno.test("a message with a cipher that the runtime lacks does not open, and throws nothing", async () => {
+  const message = decodeSealed((await Seal.create("A", SECRET)).seal("B", encode("?"))!)!;
+  const createDecipheriv = () => {
+    throw new Error("Unknown cipher");
+  };
+  assertEquals(openSealed({ createDecipheriv } as unknown as Crypto, message, SECRET, "B"), null);
+});
+
+Deno.test("a seal follows its file, sooner for a message that does not open, and outlasts a broken file", async () => {
+  let [nowMs, reads, content] = [0, 0, ring(SECRET, NEXT) as Secrets | null];
+  const read = () => {
+    reads++;
+    if (content === null) throw new Error("it is empty");
+    return content;
+  };
+  const a = await Seal.create("A", new SecretFile(ring(SECRET), read, () => nowMs));
+  const message = (await Seal.create("B", NEXT)).seal("A", encode("?"))!;
+  nowMs += URGENT_LOOK_MS;
+  assertEquals([a.refresh(ROUTINE_LOOK_MS), said(a.open(message))], [false, "B: ?"]);
+  for (let count = 0; count < 100; count++) a.open(encode("noise"));
+  assertEquals(reads, 1, "strangers cannot keep the disk busy");
+  const later = (next: Secrets | null) => {
+    [content, nowMs] = [next, nowMs + ROUTINE_LOOK_MS];
+    return [a.refresh(ROUTINE_LOOK_MS), a.file!.trouble, said(a.open(message))];
+  };
+  assertEquals(later(null), [false, "it is empty", "B: ?"]);
+  assertEquals(later(ring(SECRET, NEXT)), [false, null, "B: ?"]);
+  assertEquals(later(ring(SECRET)), [true, null, "refused: an old secret"]);
 });

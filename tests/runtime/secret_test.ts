@@ -1,11 +1,13 @@
 import { ConfigurationError } from "../../src/runtime/errors.ts";
 import {
+  encodeSecrets,
   isClientName,
   MAX_SECRET_BYTES,
   MIN_SECRET_BYTES,
   newSecret,
   randomClientName,
   readSecret,
+  readSecrets,
   type SecretFiles,
 } from "../../src/runtime/secret.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
@@ -48,6 +50,48 @@ Deno.test("a secret file that is missing, short, long, no file, or readable by o
   assertEquals(readSecret("s", file(newSecret(), { mode: 0o100400 }), "linux").length, 64);
   assertEquals(readSecret("s", file(newSecret(), { mode: 0o100666 }), "windows").length, 64, "there are no such bits");
   assertEquals(readSecret("s", file(newSecret(), { mode: null }), "linux").length, 64);
+});
+
+const [ONE, TWO] = ["1".repeat(32), "2".repeat(32)];
+
+Deno.test("a file that begins with paxos-secrets has a secret on each line, and any other file is one secret", () => {
+  assertEquals(readSecrets("s", file(`paxos-secrets\r\n${ONE}\r\n\r\nnone\nsealed-only\n ${TWO}`)), {
+    ring: [encode(ONE), null, encode(TWO)],
+    allowsSigned: false,
+  });
+  assertEquals(readSecrets("s", file(`${ONE}\n${TWO}\n`)), { ring: [encode(`${ONE}\n${TWO}`)], allowsSigned: true });
+  const refusals = {
+    "none": "no secret follows",
+    [`${ONE}\n${ONE}`]: "the same secret twice",
+    [`${ONE}\nsealed_only`]: "has 11 bytes",
+    [`${ONE}\n# the old one, which goes next week`]: "it has a comment",
+    "base64:?": "is not base64",
+    [[..."123456789"].map((digit) => digit.repeat(32)).join("\n")]: "8 are the most",
+  };
+  for (const [lines, says] of Object.entries(refusals)) {
+    assertThrows(() => readSecrets("s", file(`paxos-secrets\n${lines}`)), ConfigurationError, says);
+  }
+});
+
+Deno.test("secrets of any bytes are read as they were written, and a damaged file never yields a short one", () => {
+  const odd = [`${ONE}\n${TWO}`, `base64:${ONE}`, `# ${ONE}`, `\u00a0${ONE}`].map(encode);
+  for (const secret of [...odd, Uint8Array.from({ length: MAX_SECRET_BYTES }, (_, at) => at + 200)]) {
+    for (const secrets of [{ ring: [secret], allowsSigned: true }, { ring: [null, secret], allowsSigned: false }]) {
+      assertEquals(readSecrets("s", file(decode(encodeSecrets(secrets)))), secrets);
+    }
+  }
+  assertEquals(decode(encodeSecrets({ ring: [encode(ONE)], allowsSigned: true })), `${ONE}\n`);
+  const text = decode(encodeSecrets({ ring: [encode(ONE), ...odd], allowsSigned: false }));
+  for (let at = 0; at < text.length; at++) {
+    for (const rest of ["", ...[..."\n \0=#ä"].map((letter) => letter + text.slice(at + 1))]) {
+      try {
+        const { ring } = readSecrets("s", file(text.slice(0, at) + rest));
+        assert(ring.length > 0 && ring.every((secret) => secret !== null && secret.length >= MIN_SECRET_BYTES));
+      } catch (error) {
+        if (!(error instanceof ConfigurationError)) throw error;
+      }
+    }
+  }
 });
 
 function file(text: string, info: Partial<Deno.FileInfo> = {}): SecretFiles {
