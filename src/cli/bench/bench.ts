@@ -3,6 +3,9 @@ import { Load, type LoadOperation, type LoadResult, type NodeAt, percentile } fr
 import { isLoopback, resolveAddress } from "../../runtime/addresses.ts";
 import { openSocket } from "../../runtime/datagram_socket.ts";
 import { ConfigurationError, NetworkError } from "../../runtime/errors.ts";
+import { FormBook } from "../../runtime/form_book.ts";
+import { Seal } from "../../runtime/seal.ts";
+import { randomClientName, readSecrets } from "../../runtime/secret.ts";
 import { integerInRange, positiveNumber } from "../shared/arguments.ts";
 import { type BenchReport, type Measured, reportLines, reportToJson } from "./report.ts";
 import { Bound } from "./bound.ts";
@@ -25,12 +28,19 @@ const STATUS_TIMEOUT_MS = 2000;
 interface Target {
   readonly cluster: string;
   readonly nodes: readonly NodeAt[];
+  readonly secretFile?: string | undefined;
   /** The process IDs of the nodes, if they run on this machine. */
   readonly pids: readonly number[] | null;
 }
 
 interface Subject extends Target {
   readonly mode: "plain" | "master";
+}
+
+/** What the cluster must have. */
+interface Wanted {
+  readonly master: boolean;
+  readonly secret: boolean;
 }
 
 export const bench: Command = command({
@@ -40,6 +50,7 @@ export const bench: Command = command({
     "clients N": `how many clients write or read at the same time, 1 to ${MAX_CLIENTS} (default: 64)`,
     "seconds N": "how long to measure writes, and then reads (default: 5)",
     master: "elect one of the nodes as master, which answers faster",
+    secret: "give the nodes a secret, so that all messages are encrypted",
     "config FILE": "measure this running cluster instead; its value is overwritten",
     json: "print one JSON object: the writes, with the reads in `reads`",
   },
@@ -61,26 +72,35 @@ export const bench: Command = command({
   const seconds = positiveNumber("--seconds", given.seconds ?? "5", MAX_SECONDS);
   const use = (subject: Subject) => measure(subject, clients, seconds);
   const report = given.config === undefined
-    ? await onOwnCluster(given.master, use)
-    : await use(await running(given.config, given.master, terminal));
+    ? await onOwnCluster(given, use)
+    : await use(await running(given.config, given, terminal));
   if (given.json) terminal.print(JSON.stringify(reportToJson(report)));
   else for (const line of reportLines(report)) terminal.print(line);
   return report.writes.ops > 0 ? EXIT.done : EXIT.unknown;
 });
 
-async function onOwnCluster(master: boolean, use: (subject: Subject) => Promise<BenchReport>): Promise<BenchReport> {
-  await using cluster = new LocalCluster({ count: 3, serveArgs: ["--quiet", ...master ? ["--master"] : []] });
+async function onOwnCluster(
+  { master, secret }: Wanted,
+  use: (subject: Subject) => Promise<BenchReport>,
+): Promise<BenchReport> {
+  await using cluster = new LocalCluster({ count: 3, secret, serveArgs: ["--quiet", ...master ? ["--master"] : []] });
   await cluster.start();
   const nodes = await addressesOf(Object.entries(cluster.nodes));
   const mode = master ? "master" : "plain";
-  return await use({ cluster: cluster.cluster, nodes, pids: [...cluster.pids.values()], mode });
+  return await use({
+    cluster: cluster.cluster,
+    nodes,
+    secretFile: cluster.secretFile,
+    pids: [...cluster.pids.values()],
+    mode,
+  });
 }
 
 /** Asks the nodes of a running cluster for their status. At least one must answer. */
-function running(configFile: string, master: boolean, terminal: Terminal): Promise<Subject> {
+function running(configFile: string, { master, secret }: Wanted, terminal: Terminal): Promise<Subject> {
   return withClient(terminal, configFile, async (client, { cluster, nodes, secretFile }) => {
-    if (secretFile !== undefined) {
-      throw new ConfigurationError("paxos bench cannot prove its datagrams: measure a cluster without a secret.");
+    if (secret && secretFile === undefined) {
+      throw new ConfigurationError("The cluster has no secret: leave --secret out.");
     }
     const reports = await askNodes(client, { timeoutMs: STATUS_TIMEOUT_MS, reach: false });
     const answers = answersOf(reports);
@@ -91,7 +111,7 @@ function running(configFile: string, master: boolean, terminal: Terminal): Promi
     }
     const addresses = await addressesOf(nodes);
     const isHere = addresses.every(([, { hostname }]) => isLoopback(hostname)) && answers.length === reports.length;
-    return { cluster, nodes: addresses, pids: isHere ? answers.map(({ pid }) => pid) : null, mode };
+    return { cluster, nodes: addresses, secretFile, pids: isHere ? answers.map(({ pid }) => pid) : null, mode };
   });
 }
 
@@ -112,14 +132,17 @@ async function measure(subject: Subject, clients: number, seconds: number): Prom
 }
 
 async function measureLoad(
-  { cluster, nodes, pids }: Target,
+  { cluster, nodes, secretFile, pids }: Target,
   title: string,
   operations: readonly LoadOperation[],
   clients: number,
   seconds: number,
 ): Promise<Measured[]> {
+  const forms = secretFile === undefined
+    ? undefined
+    : new FormBook(await Seal.create(randomClientName(), readSecrets(secretFile)));
   const socket = openSocket({ hostname: localAddress(nodes.map(([, address]) => address)), port: 0 });
-  const load = new Load({ socket, cluster, nodes, clients, value: "v".repeat(VALUE_BYTES) });
+  const load = new Load({ socket, cluster, nodes, forms, clients, value: "v".repeat(VALUE_BYTES) });
   const progress = new Progress();
   let what = "";
   const ticker = setInterval(() => progress.show(`${what}: ${load.done.toLocaleString("en")} operations`), 200);

@@ -1,6 +1,8 @@
 // Generates load with many clients in one process. It uses little processor time itself, so that the result depends on the cluster.
 import type { ClientRequest, ClientResponse, OpenedResult } from "../../node/requests.ts";
 import { type DatagramSocket, receiveAll } from "../../runtime/datagram_socket.ts";
+import type { FormBook } from "../../runtime/form_book.ts";
+import { PLAIN } from "../../runtime/seal.ts";
 import { decodeDatagram, encodeRequests } from "../../wire/datagram.ts";
 
 /** The first and the longest delay before a request is resent, in milliseconds. */
@@ -25,6 +27,8 @@ export interface LoadOptions {
   readonly cluster: string;
   /** The nodes. The clients ask the first one, and another one if it is silent. */
   readonly nodes: readonly NodeAt[];
+  /** Protects messages, if there is a secret. */
+  readonly forms?: FormBook | undefined;
   readonly clients: number;
   readonly value: string;
 }
@@ -127,11 +131,13 @@ export class Load {
   }
 
   #flush(): void {
-    const { socket, nodes, cluster } = this.options;
-    const [, address] = nodes[this.#target]!;
+    const { socket, nodes, cluster, forms } = this.options;
+    const [node, address] = nodes[this.#target]!;
     // A datagram that cannot be sent counts as lost, and is resent.
     for (const text of encodeRequests(this.#outbox, cluster)) {
-      socket.send(encoder.encode(text), address).catch(() => {});
+      const plain = encoder.encode(text);
+      const letter = forms?.write(node, plain);
+      socket.send(letter?.question ?? letter?.bytes ?? plain, address).catch(() => {});
     }
     this.#outbox.length = 0;
   }
@@ -149,9 +155,15 @@ export class Load {
   }
 
   #received(bytes: Uint8Array): void {
-    const decoded = decodeDatagram(decoder.decode(bytes));
+    const { forms } = this.options;
+    const opened = forms?.seal.open(bytes) ?? { sender: null, payload: bytes, manner: PLAIN };
+    if ("refused" in opened) return;
+    const { sender, payload, manner } = opened;
+    if (sender !== null) forms?.heard(sender, manner);
+    const decoded = decodeDatagram(decoder.decode(payload));
     if (decoded.kind !== "responses" || !this.#running) return;
     for (const response of decoded.responses) {
+      if (sender !== null && response.result === "refused") forms?.refused(sender, response.requestId);
       const client = this.#waiting.get(response.requestId);
       if (client === undefined) continue;
       this.#waiting.delete(response.requestId);

@@ -3,6 +3,7 @@ import type { NodeAddress } from "../../runtime/addresses.ts";
 import { openSocket } from "../../runtime/datagram_socket.ts";
 import { NetworkError } from "../../runtime/errors.ts";
 import { join } from "../../runtime/paths.ts";
+import { newSecret } from "../../runtime/secret.ts";
 import { statePath } from "../../runtime/state_store.ts";
 import { linesOf } from "./lines.ts";
 import { selfCommand } from "./self.ts";
@@ -14,6 +15,8 @@ export interface LocalOptions {
   readonly serveArgs?: readonly string[];
   /** Whether each node serves HTTP at its own port, as `serve --http` does. */
   readonly http?: boolean;
+  /** Whether the nodes have a secret. */
+  readonly secret?: boolean;
   /** More keys for the configuration. */
   readonly settings?: Readonly<Record<string, unknown>>;
   /** Called for each line that a node prints, and when its process has ended. */
@@ -34,6 +37,8 @@ export class LocalCluster implements AsyncDisposable {
   /** The directory of the configuration and the state. */
   readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-" });
   readonly nodes: Readonly<Record<string, NodeAddress>>;
+  /** The file of the secret, if there is one. */
+  readonly secretFile: string | undefined;
   readonly #options: LocalOptions;
   readonly #processes = new Map<string, NodeProcess>();
   #isClosed = false;
@@ -44,8 +49,10 @@ export class LocalCluster implements AsyncDisposable {
     this.nodes = Object.fromEntries(
       freePorts(options.count).map((port, i) => [String.fromCharCode(65 + i), { host: "127.0.0.1", port }]),
     );
-    const { cluster, nodes, directory } = this;
-    const configuration = { cluster, nodes, stateDir: directory, ...options.settings };
+    this.secretFile = options.secret ? join(this.directory, "paxos.secret") : undefined;
+    const { cluster, nodes, directory, secretFile } = this;
+    if (secretFile !== undefined) Deno.writeTextFileSync(secretFile, newSecret(), { mode: 0o600 });
+    const configuration = { cluster, nodes, stateDir: directory, secretFile, ...options.settings };
     Deno.writeTextFileSync(this.configFile, JSON.stringify(configuration, null, 2));
   }
 
