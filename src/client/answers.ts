@@ -20,7 +20,8 @@ export function judgeProposed(answer: ClientResponse): Judgement<ProposeOutcome>
   }
   if (outcome === "not_chosen") {
     const reason = text ?? "the state machine has refused it";
-    return { weight: "final", says: { outcome, reason, cause: causeOf(reason, "refused"), node } };
+    const refusedBy = instanceNumber !== null && { instanceNumber };
+    return { weight: "final", says: { outcome, reason, cause: causeOf(reason, "refused"), ...refusedBy, node } };
   }
   return { weight: "doubtful", says: { outcome: "unknown", reason: text ?? "the node does not know", node } };
 }
@@ -45,6 +46,11 @@ export function judgeValue(answer: ClientResponse): Judgement<GetOutcome> {
   }
   const { value, instanceNumber, nodeInstanceNumber, node, read } = answer;
   return { weight: "final", says: { outcome: "value", value, instanceNumber, nodeInstanceNumber, node, read } };
+}
+
+/** Returns whether a read has failed because the state machine does not know the key. Asking again would not help. */
+export function isRefusedByMachine(found: GetOutcome): boolean {
+  return found.outcome === "refused" && found.reason.startsWith("the state machine cannot read ");
 }
 
 /** Returns the session, or the reason why none was opened. */

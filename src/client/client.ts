@@ -30,6 +30,7 @@ import { type ConditionOptions, type FormerOptions, optionsOf, proposeArguments 
 import { Exchange, type Question } from "./exchange.ts";
 import { NodeList } from "./node_list.ts";
 import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
+import { DEFAULT_TIMEOUT_MS } from "./options.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
 import { WatchRefusedError } from "./outcomes.ts";
 import { MAX_OUTSTANDING, SessionPool } from "./sessions.ts";
@@ -39,6 +40,10 @@ export type * from "./composed.ts";
 export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from "./deprecated.ts";
 export type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
 export type { ExplainedResult, GetOutcome, NodeAddress, ProposeOutcome, RefusalCause, StatusResult, WatchEvent };
+export { type HeldLease, LeaseError, type LeaseOptions } from "./leases/lease.ts";
+export type { UpdateOptions } from "./options.ts";
+export type { UpdateOutcome } from "./outcomes.ts";
+export type { ValueChange } from "./update.ts";
 export type { Answer, Arguments, Names } from "../machine/definition.ts";
 export type { PeerReport } from "../node/requests.ts";
 export type { Decision, PromiseRecord } from "../node/decisions.ts";
@@ -47,7 +52,6 @@ export type { Trouble, TroubleKind } from "../node/trouble.ts";
 export type { ProposalId } from "../paxos/proposal_id.ts";
 export { ConfigurationError, type ReportedError, WatchRefusedError };
 
-const DEFAULT_TIMEOUT_MS = 5000;
 /** How long a node keeps a watcher, in milliseconds. Then the client asks again, so that nodes can forget clients that are gone. */
 const WATCH_MS = 60_000;
 /** How long to look for a node that is not in the configuration, in milliseconds. */
@@ -85,6 +89,19 @@ const MAY_BE_REMOVED = "the member may still be removed";
  * const mistake = await client.get({ node: "nobody" }).catch((error) => error);
  * console.log(mistake instanceof ConfigurationError); // true: there is no such node
  * client.close();
+ * ```
+ *
+ * This one makes a backup while no other program does:
+ *
+ * ```ts
+ * import { LeaseError, PaxosClient } from "@paxos/paxos/client";
+ *
+ * async function backUp(copy: (signal: AbortSignal) => Promise<void>) {
+ *   using client = await PaxosClient.fromConfig();
+ *   await using lease = await client.acquire("backup");
+ *   await copy(lease.signal);
+ *   if (lease.signal.reason instanceof LeaseError) console.log(lease.signal.reason.message);
+ * }
  * ```
  */
 export class PaxosClient extends ComposedCalls {
@@ -139,6 +156,15 @@ export class PaxosClient extends ComposedCalls {
     ...given: [string | null, (string | ProposeOptions)?, ConditionOptions?]
   ): Promise<ProposeOutcome> {
     const [value, options] = proposeArguments(...given);
+    const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+    const outcome = await this.#propose(value, options);
+    if (!options.current || outcome.outcome !== "not_chosen") return outcome;
+    const found = await this.get({ ...options, timeoutMs: untilMs - performance.now() });
+    if (found.outcome !== "value") return outcome;
+    return { ...outcome, current: { value: found.value, instanceNumber: found.instanceNumber } };
+  }
+
+  async #propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, expect, expectInstance } = options;
     const untilMs = performance.now() + timeoutMs;
     const nodes = await this.#inTurn(node);
@@ -255,8 +281,9 @@ export class PaxosClient extends ComposedCalls {
     return outcomeOf(await this.#ask(nodes, question, untilMs, judgeProposed), nodes, timeoutMs, MAY_BE_REMOVED);
   }
 
-  /** Closes the socket. Waiting calls end with an unknown outcome. */
-  close(): void {
+  /** Closes the socket. Waiting calls end with an unknown outcome. Leases end too, but others get them only after their ttl. */
+  override close(): void {
+    super.close();
     this.#exchange.close();
   }
 

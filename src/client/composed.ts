@@ -1,8 +1,13 @@
 // Calls that consist of others.
 import type { Answer, Arguments, Names } from "../machine/definition.ts";
 import { DeprecatedCalls } from "./deprecated.ts";
-import type { CallOptions, GetOptions } from "./options.ts";
-import type { GetOutcome, ProposeOutcome } from "./outcomes.ts";
+import type { HeldLease, LeaseOptions } from "./leases/lease.ts";
+import { Term } from "./leases/term.ts";
+import type { CallOptions, GetOptions, UpdateOptions, WatchOptions } from "./options.ts";
+import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "./outcomes.ts";
+import { update, type ValueChange } from "./update.ts";
+
+const CLOSED = "the client is closed";
 
 /** The type of a class that `defineMachine` has made. */
 export interface MachineType {
@@ -36,8 +41,73 @@ export interface MachineClient<Machine extends MachineType> {
 
 /** Calls that consist of others. */
 export abstract class ComposedCalls extends DeprecatedCalls {
+  readonly #terms = new Set<Term>();
+  #isClosed = false;
+
   /** Reads a value. */
   abstract get(options?: GetOptions): Promise<GetOutcome>;
+  /** Returns the updates of a value. */
+  abstract watch(options?: WatchOptions): AsyncIterable<WatchEvent>;
+
+  /**
+   * Replaces a value by what `change` makes of it. If somebody else changes the value in between, it calls `change` again. It never tries again
+   * after `unknown`, so the change is applied at most once.
+   */
+  update(change: ValueChange, options: UpdateOptions = {}): Promise<UpdateOutcome> {
+    return update(this, change, options);
+  }
+
+  /**
+   * Waits until this program holds the lease of this name, by the rules of `paxos elect`. `await using` releases it at the end of the block.
+   *
+   * Rejects with the reason of `signal` if that aborts first, and with a `LeaseError` if waiting cannot help.
+   */
+  async acquire(key: string, options: LeaseOptions = {}): Promise<HeldLease> {
+    const [term, ignoreSignal] = this.#begin(key, options);
+    return await term.acquire().finally(ignoreSignal);
+  }
+
+  /**
+   * Returns the lease of this name each time that this program gets it. When the body of the loop ends, it releases the lease and contends
+   * again. Leaving the loop releases it, too.
+   *
+   * `signal` and `close` end the loop, and abort the signal of the lease. After `signal`, the lease is renewed until the body has ended.
+   */
+  async *terms(key: string, options: LeaseOptions = {}): AsyncGenerator<HeldLease, void, void> {
+    const isOver = () => this.#isClosed || options.signal?.aborted;
+    while (!isOver()) {
+      const [term, ignoreSignal] = this.#begin(key, options);
+      try {
+        yield await term.acquire();
+      } catch (error) {
+        if (!isOver()) throw error;
+      } finally {
+        ignoreSignal();
+        await term.release();
+      }
+    }
+  }
+
+  #begin(key: string, options: LeaseOptions): [term: Term, ignoreSignal: () => void] {
+    const { signal } = options;
+    const term = new Term(this, key, options, this.#terms);
+    const interrupt = () => term.interrupt(signal?.reason);
+    if (signal?.aborted) interrupt();
+    if (this.#isClosed) term.giveUp(CLOSED);
+    signal?.addEventListener("abort", interrupt);
+    return [term, () => signal?.removeEventListener("abort", interrupt)];
+  }
+
+  /** Ends all leases without releasing them. */
+  close(): void {
+    this.#isClosed = true;
+    for (const term of this.#terms) term.giveUp(CLOSED);
+  }
+
+  /** Closes the client at the end of a block with `using`. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
 
   /**
    * Returns the machine that the nodes run, with its types: `client.machine<typeof Stock>()`. The types are enough, so the program need not

@@ -59,8 +59,9 @@ export abstract class DeprecatedCalls {
   async proposeWithoutAnswer(node: string, value: string): Promise<void> {
     const trouble = tooLarge(jsonBytes({ value }));
     if (trouble !== null) throw new RangeError(trouble);
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const stopTimer = platform.startTimer(TRAVEL_MS, resolve);
+    // Node.js 20 has no `Promise.withResolvers`.
+    let stopTimer = () => {};
+    const promise = new Promise<void>((resolve) => stopTimer = platform.startTimer(TRAVEL_MS, resolve));
     await Promise.race([this.propose(value, { node }), promise]).finally(stopTimer);
   }
 }

@@ -1,6 +1,8 @@
 // The options of the client and its calls.
 import type { NodeAddress } from "../runtime/addresses.ts";
 
+export const DEFAULT_TIMEOUT_MS = 5000;
+
 /** The options of a client. */
 export interface ClientOptions {
   /** The name of the cluster, as in `paxos.json`. */
@@ -30,6 +32,14 @@ export interface ProposeOptions extends CallOptions {
   readonly expect?: string | null;
   /** Set it only if this instance set the current value. */
   readonly expectInstance?: number;
+  /** Whether `not_chosen` should also say what the value is now. This takes one more read. */
+  readonly current?: boolean;
+}
+
+/** Options for changing a value. `timeoutMs` is the time for all attempts together. */
+export interface UpdateOptions extends CallOptions {
+  /** The name of the value to change. Without it, the value without a name. */
+  readonly key?: string;
 }
 
 /** Options for reading a value. */

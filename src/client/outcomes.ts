@@ -25,6 +25,10 @@ export type ProposeOutcome =
     readonly reason: string;
     /** The kind of reason. */
     readonly cause?: RefusalCause;
+    /** The instance that refused it, if it came that far. */
+    readonly instanceNumber?: number;
+    /** With the option `current`: the value and its instance, read after the refusal. It is missing if that read fails. */
+    readonly current?: { readonly value: string | null; readonly instanceNumber: number | null };
     /** The node that answered; `null` if no node was asked. */
     readonly node: string | null;
   }
@@ -36,6 +40,11 @@ export type ProposeOutcome =
     /** The node that answered; `null` if none did. */
     readonly node: string | null;
   };
+
+/** The outcome of `update`: that of its last proposal, with the new value if it was chosen. */
+export type UpdateOutcome =
+  | Extract<ProposeOutcome, { outcome: "chosen" }> & { readonly value: string | null }
+  | Exclude<ProposeOutcome, { outcome: "chosen" }>;
 
 /** The result of a read. */
 export type GetOutcome =

@@ -47,7 +47,6 @@ export function askInTurn<T>(
 ): Promise<Found<T> | null> {
   const deadlineMs = performance.now() + timeoutMs;
   const enough = new AbortController();
-  const end = signal === undefined ? enough.signal : AbortSignal.any([enough.signal, signal]);
   const asked = new Set<string>();
   const silent = new Set<string>();
   const refused = new Set<string>();
@@ -61,6 +60,7 @@ export function askInTurn<T>(
     const finish = () => {
       stopNextTimer();
       stopDoubtTimer?.();
+      signal?.removeEventListener("abort", finish);
       resolve(best && { ...best, allRefused: refused.size === asked.size });
       enough.abort();
     };
@@ -68,7 +68,7 @@ export function askInTurn<T>(
       if (silent.has(node) || answered.has(node)) return;
       asked.add(node);
       silent.add(node);
-      exchange.ask(node, question, { timeoutMs: deadlineMs - performance.now(), signal: end })
+      exchange.ask(node, question, { timeoutMs: deadlineMs - performance.now(), signal: enough.signal })
         .then((answer) => take(node, answer)).catch((error) => {
           reject(error);
           finish();
@@ -106,6 +106,9 @@ export function askInTurn<T>(
       const delayMs = Math.min(NEXT_NODE_MS, Math.max(deadlineMs - performance.now(), 0));
       stopNextTimer = platform.startTimer(delayMs, askNext);
     };
-    askNext();
+    // Node.js 20.0 has no `AbortSignal.any`.
+    signal?.addEventListener("abort", finish);
+    if (signal?.aborted) finish();
+    else askNext();
   });
 }

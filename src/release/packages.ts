@@ -36,6 +36,9 @@ function buildClient(source: string, folder: string): void {
   Deno.removeSync(`${source}/package.json`);
   run(source, Deno.execPath(), "pack", "--allow-dirty", "--output=types.tgz");
   run(source, "tar", "-xf", "types.tgz");
+  // The types name `Symbol.dispose`, which a project with an older target does not know.
+  const types = `${source}/package/${entry}.d.ts`;
+  Deno.writeTextFileSync(types, `/// <reference lib="esnext.disposable" />\n${Deno.readTextFileSync(types)}`);
   run(source, Deno.execPath(), "bundle", "--platform=browser", "--output=package/client.js", `${entry}.ts`);
 
   const manifest = {

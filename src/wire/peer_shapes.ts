@@ -14,6 +14,9 @@ import {
   whole,
 } from "./shapes.ts";
 
+/** The longest name of a value, in UTF-16 units. */
+export const MAX_KEY_UNITS = 200;
+
 type Keys = Readonly<Record<string, Shape>>;
 
 /** A part of a message. */
@@ -31,7 +34,7 @@ export const proposalId: Shape = part({ number: whole(), node: name });
 export function update(others: Others): Shape {
   return record(
     { value: orNull(text()), session: tuple([whole(), text(16), whole()]) },
-    { key: text(200), expect: orNull(text()), expectInstance: whole() },
+    { key: text(MAX_KEY_UNITS), expect: orNull(text()), expectInstance: whole() },
     others,
   );
 }
@@ -73,6 +76,7 @@ const hello = part(
     follows: whole(1),
     leaseWindowMs: whole(),
     timeMs: whole(),
+    checksum: part({ instanceNumber: whole(), sum: whole() }),
     machine: part({ name: text(100), oldest: whole(1), newest: whole(1) }),
     progress,
     recalls: part({ memory: name, progress: orNull(progress) }),

@@ -7,7 +7,12 @@ import { Servers } from "../runtime/servers.ts";
 const PROGRAM = `
 import { PaxosClient } from "./client.mjs";
 const client = await PaxosClient.fromConfig(process.argv[2]);
-const outcome = await client.propose(process.argv[3], { key: "runtime" });
+const first = await client.acquire("turn");
+const second = client.acquire("turn");
+const outcome = await client.update(() => process.argv[3], { key: "runtime" });
+await first[Symbol.asyncDispose]();
+await (await second).release();
+await client.proposeWithoutAnswer("A", "as in the first version");
 const read = await client.get({ key: "runtime" });
 console.log(outcome.outcome, read.value);
 client.close();

@@ -34,6 +34,12 @@ machineTest("one line installs the program from git or from a package, and anoth
     const nowhere = "http://127.0.0.1:9";
     const without = [`HTTPS_PROXY=${nowhere}`, `HTTP_PROXY=${nowhere}`, "HOME=/nonexistent", "NO_PROXY=127.0.0.1"];
     await output("/", "env", ...without, "bash", `${root}tests/release/smoke.sh`, paxos);
+    // A machine in somebody's project imports the library that came with the program.
+    const project = Deno.makeTempDirSync({ dir: folder, prefix: "my shop " });
+    Deno.writeTextFileSync(`${project}/package.json`, "{}");
+    Deno.copyFileSync(`${root}tests/machine/examples/stock.ts`, `${project}/stock.ts`);
+    const stormed = await output(project, "env", ...without, paxos, "sim", "--node", "stock.ts", "--seeds", "20");
+    assertMatch(stormed, /has found no mistake/);
     await output(prefix, "npm", "uninstall", "--global", `--prefix=${prefix}`, npm.name);
     assertEquals([...Deno.readDirSync(`${prefix}/bin`)], []);
   }
@@ -59,7 +65,11 @@ machineTest(
       `${project}/program.ts`,
       `import { type GetOutcome, PaxosClient } from "@paxos/client";
 const client: PaxosClient = await PaxosClient.fromConfig();
-await client.propose("on", { key: "dark-mode" });
+for await (const lease of client.terms("editor")) {
+  await client.update(() => "on", { key: "dark-mode" });
+  for await (const _ of client.watch({ key: "dark-mode", from: lease.fence, signal: lease.signal })) break;
+  break;
+}
 const read: GetOutcome = await client.get({ key: "dark-mode" });
 console.log(read.outcome === "value" ? read.value : read.reason);
 client.close();

@@ -1,3 +1,4 @@
+import { TTL_MS } from "../../client/leases/election.ts";
 import { jsonBytes, tooLarge } from "../../node/limits.ts";
 import { UsageError } from "../../runtime/errors.ts";
 import { duration } from "../shared/arguments.ts";
@@ -13,10 +14,7 @@ import { GuardedCommand } from "./guarded.ts";
 import { Job } from "./job.ts";
 import { Service } from "./service.ts";
 
-/** With a shorter time, starting the processes would take most of it. */
-const MIN_TTL_SECONDS = 1;
 const MAX_SECONDS = 86_400;
-const SERVICE_TTL_MS = 10_000;
 /** A job can wait for another machine, and should survive a cluster that is away for half a minute. */
 const JOB_TTL_MS = 60_000;
 const JOB_WAIT_MS = 600_000;
@@ -60,8 +58,8 @@ export const elect: Command = command({
   const onceMs = isJob ? duration("--once", given.once!, 0.001, MAX_SECONDS) : 0;
   if (given["no-retry"] && !isJob) throw new UsageError("--no-retry is for jobs: add --once");
   const ttlMs = given.ttl === undefined
-    ? isJob ? JOB_TTL_MS : SERVICE_TTL_MS
-    : duration("--ttl", given.ttl, MIN_TTL_SECONDS, MAX_SECONDS);
+    ? isJob ? JOB_TTL_MS : TTL_MS.usual
+    : duration("--ttl", given.ttl, TTL_MS.least / 1000, TTL_MS.most / 1000);
   const waitMs = given.wait === undefined
     ? isJob ? JOB_WAIT_MS : Infinity
     : duration("--wait", given.wait, 0, MAX_SECONDS);
@@ -85,7 +83,7 @@ export const elect: Command = command({
       ? new Job({
         ...options,
         // Machines with an older version take over after 10 s, if nobody has told them another time.
-        renewMs: (given.ttl === undefined ? SERVICE_TTL_MS : ttlMs) / 3,
+        renewMs: (given.ttl === undefined ? TTL_MS.usual : ttlMs) / 3,
         onceMs,
         retries: !given["no-retry"],
         name: value,

@@ -1,9 +1,6 @@
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
 import { type Contender, ELECT_EXIT, type Say, type Step } from "./contender.ts";
-import { Election, type Lease } from "../../client/leases/election.ts";
-
-/** How long a service that has ended tries to tell the others, in milliseconds. They notice it anyway, after a ttl. */
-const RELEASE_MS = 5000;
+import { Election, type Lease, RELEASE_MS } from "../../client/leases/election.ts";
 
 export interface ServiceOptions {
   readonly ttlMs: number;

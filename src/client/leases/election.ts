@@ -24,6 +24,11 @@ const MAX_LOOK_MS = 1000;
 /** The first write of a client takes longer, because it opens a session. If it comes too late for a lease, the next one is quicker. */
 const MIN_CLAIM_MS = 5000;
 
+/** The ttl of a service, and its limits. With a shorter time, starting the work would take most of it. */
+export const TTL_MS = { least: 1000, usual: 10_000, most: 86_400_000 } as const;
+/** How long a holder that has ended tries to tell the others, in milliseconds. They notice it anyway, after a ttl. */
+export const RELEASE_MS = 5000;
+
 /** The length of a lease, in milliseconds from before its write was sent. */
 export function leaseMs(ttlMs: number): { readonly stopMs: number; readonly killMs: number } {
   return { stopMs: STOP * ttlMs, killMs: KILL * ttlMs };

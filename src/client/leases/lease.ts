@@ -1,0 +1,30 @@
+// Leases, as programs see them.
+import { ReportedError } from "../../runtime/errors.ts";
+
+/** The options of a lease. */
+export interface LeaseOptions {
+  /** What `get` shows while this program holds the lease, such as the name of its host. The default is a random name. */
+  readonly value?: string;
+  /**
+   * Another program takes over after this long without a renewal, in milliseconds from 1000 to 86,400,000 (a day). It must be the same for all
+   * contenders. The default is 10,000, as for `paxos elect`.
+   */
+  readonly ttlMs?: number;
+  /** Ends the wait for the lease. */
+  readonly signal?: AbortSignal;
+}
+
+/** The right to do something that only one program may do at a time. The client renews it until it is released or lost. */
+export interface HeldLease {
+  /** A number that is higher for each new holder. What the holder writes to should refuse lower numbers than it has seen. */
+  readonly fence: number;
+  /** Aborts when the work must stop. If renewals fail, that is at least a third of the ttl before anybody else takes over. */
+  readonly signal: AbortSignal;
+  /** Lets the next contender take over at once, so stop the work first. If the cluster does not answer, contenders wait for the ttl. */
+  release(): Promise<void>;
+  /** Releases the lease at the end of a block with `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** A lease cannot be had, or has ended. */
+export class LeaseError extends ReportedError {}

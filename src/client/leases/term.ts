@@ -1,0 +1,197 @@
+// Does for a program what an election decides: contends for a lease, renews it, and releases it.
+import { platform } from "../../runtime/platform.ts";
+import { MAX_KEY_UNITS } from "../../wire/peer_shapes.ts";
+import { isRefusedByMachine } from "../answers.ts";
+import type { GetOptions, ProposeOptions, WatchOptions } from "../options.ts";
+import type { GetOutcome, ProposeOutcome, WatchEvent } from "../outcomes.ts";
+import { Deadline, SleepClock } from "./clock.ts";
+import { type Condition, Election, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
+import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
+
+/** How often a holder checks whether its machine has slept, in milliseconds. Timers stand still in that time. */
+const CHECK_MS = 100;
+const NEEDS_VALUES = "a lease needs a named value, in a cluster that runs without --node";
+
+interface Calls {
+  get(options: GetOptions): Promise<GetOutcome>;
+  propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome>;
+  watch(options: WatchOptions): AsyncIterable<WatchEvent>;
+}
+
+/** One wait for a lease, and the time for which the program holds it. */
+export class Term {
+  readonly #value: string;
+  readonly #election: Election;
+  readonly #deadline: Deadline;
+  /** Tells the program to stop waiting or working. */
+  readonly #stop = new AbortController();
+  #watching: AbortController | null = null;
+  #wasDeleted = false;
+  #isHeld = false;
+  #isOver = false;
+  /** The last write that is known to be chosen. */
+  #instanceNumber: number | null = null;
+  #writing: Promise<void> = Promise.resolve();
+  #releasing: Promise<void> | null = null;
+  #wake = () => {};
+  #stopTimer = () => {};
+
+  /** The term is in `open` until it has ended. */
+  constructor(readonly client: Calls, readonly key: string, options: LeaseOptions, readonly open: Set<Term>) {
+    const { ttlMs = TTL_MS.usual, value = `client-${crypto.randomUUID().slice(0, 8)}` } = options;
+    if (!(ttlMs >= TTL_MS.least && ttlMs <= TTL_MS.most)) {
+      throw new RangeError(`ttlMs is ${ttlMs}: use ${TTL_MS.least} to ${TTL_MS.most} milliseconds`);
+    }
+    if (typeof key !== "string" || key.length > MAX_KEY_UNITS) {
+      throw new RangeError(`the key is ${JSON.stringify(key)}: use a text of at most ${MAX_KEY_UNITS} characters`);
+    }
+    this.#value = String(value);
+    this.#election = new Election(ttlMs);
+    // The uptime would need a permission. A wall clock that is set forward looks like sleep, and only ends the lease early.
+    this.#deadline = new Deadline(leaseMs(ttlMs).stopMs, new SleepClock(undefined, () => Date.now() / 1000));
+    open.add(this);
+  }
+
+  /** Waits for the lease. If the term ends before that, rejects with the reason, and leaves no claim behind. */
+  async acquire(): Promise<HeldLease> {
+    const { signal } = this.#stop;
+    signal.throwIfAborted();
+    try {
+      return await new Promise((resolve, reject) => {
+        signal.addEventListener("abort", () => reject(signal.reason));
+        this.#run(resolve).catch((error) => this.#end(error));
+      });
+    } catch (error) {
+      await this.release();
+      throw error;
+    }
+  }
+
+  /** Asks the program to stop. A lease is renewed until it is released, so the work has time to end. */
+  interrupt(reason: unknown): void {
+    if (this.#isHeld) this.#stop.abort(reason);
+    else this.#end(reason);
+  }
+
+  /** Stops contending and renewing. The value stays, because the program may still be at work. */
+  giveUp(why: string): void {
+    const what = this.#isHeld ? "has ended" : "cannot be acquired";
+    this.#end(new LeaseError(`The lease ${JSON.stringify(this.key)} ${what}: ${why}.`));
+  }
+
+  release(): Promise<void> {
+    this.giveUp("it was released");
+    return this.#releasing ??= this.#delete();
+  }
+
+  #end(reason: unknown): void {
+    this.#isOver = true;
+    this.open.delete(this);
+    this.#stopTimer();
+    this.#watching?.abort();
+    this.#wake();
+    this.#stop.abort(reason);
+  }
+
+  async #run(grant: (lease: HeldLease) => void): Promise<void> {
+    const election = this.#election;
+    while (!this.#isOver) {
+      const nowMs = performance.now();
+      if (this.#wasDeleted && election.lease === null) election.observed(null, nowMs);
+      this.#wasDeleted = false;
+      const step = election.next(nowMs);
+      const lease = this.#deadline.leftMs() > 0 ? election.lease : null;
+      if (this.#isHeld && lease === null) return this.#expire();
+      if (!this.#isHeld && lease !== null && election.isFresh(nowMs)) grant(this.#hold(lease.fence));
+      if (step.kind === "look") await this.#look();
+      else if (step.kind === "try") await (this.#writing = this.#write(step.condition, step.timeoutMs));
+      else await within(step.untilMs - nowMs, new Promise((resolve) => this.#wake = resolve));
+    }
+  }
+
+  async #look(): Promise<void> {
+    const found = await this.client.get({ key: this.key, timeoutMs: this.#election.ttlMs });
+    if (this.#isOver) return;
+    if (isRefusedByMachine(found)) return this.giveUp(NEEDS_VALUES);
+    if (found.outcome !== "value") return this.#election.notObserved(performance.now());
+    const { value, instanceNumber, nodeInstanceNumber } = found;
+    if (value !== null && instanceNumber === null) return this.giveUp(NEEDS_VALUES);
+    this.#election.observed(instanceNumber, performance.now(), value === null);
+    // If watching fails, the next read still shows a release.
+    if (value !== null && this.#watching === null) this.#watch(nodeInstanceNumber).catch(() => {});
+  }
+
+  async #watch(from: number): Promise<void> {
+    this.#watching = new AbortController();
+    for await (const event of this.client.watch({ key: this.key, from, signal: this.#watching.signal })) {
+      this.#wasDeleted = event.kind === "update" && event.value === null;
+      if (this.#wasDeleted) this.#wake();
+    }
+  }
+
+  async #write(condition: Condition, timeoutMs: number): Promise<void> {
+    const sentAtMs = performance.now();
+    const outcome = await this.client.propose(this.#value, { key: this.key, ...condition, timeoutMs });
+    this.#election.tried(outcome, sentAtMs, performance.now());
+    if (outcome.outcome === "chosen") {
+      this.#instanceNumber = outcome.instanceNumber;
+      const { lease } = this.#election;
+      if (lease !== null) this.#deadline.extend(lease.stopAtMs);
+      // Such a contender would keep the others out for ever, and never get a lease that is fresh enough.
+      if (!this.#isHeld && this.#election.adviceOn(performance.now() - sentAtMs) !== null) {
+        const tookMs = Math.round(performance.now() - sentAtMs);
+        this.giveUp(`a write takes ${tookMs} ms, more than a quarter of ttlMs; raise it for all contenders`);
+      }
+    } else if (outcome.outcome === "not_chosen") {
+      const mayPass = outcome.cause === "condition" || outcome.cause === "busy";
+      if (this.#isHeld || !mayPass) this.giveUp(outcome.reason);
+    }
+  }
+
+  #hold(fence: number): HeldLease {
+    this.#isHeld = true;
+    this.#watching?.abort();
+    this.#guard();
+    const release = () => this.release();
+    // A program that has kept the processor busy may ask before the timer fires.
+    const checkedSignal = () => {
+      if (!this.#isOver && this.#deadline.leftMs() <= 0) this.#expire();
+      return this.#stop.signal;
+    };
+    return {
+      fence,
+      get signal() {
+        return checkedSignal();
+      },
+      release,
+      [Symbol.asyncDispose]: release,
+    };
+  }
+
+  /** The deadline has its own timer, so a renewal that hangs cannot delay it. */
+  #guard(): void {
+    const leftMs = this.#deadline.leftMs();
+    if (leftMs <= 0) this.#expire();
+    else this.#stopTimer = platform.startTimer(Math.min(leftMs, CHECK_MS), () => this.#guard());
+  }
+
+  #expire(): void {
+    this.giveUp("it was not renewed in time");
+  }
+
+  async #delete(): Promise<void> {
+    const timeoutMs = Math.min(RELEASE_MS, this.#election.ttlMs);
+    // A write that is under way changes the instance that the deletion must name. `#run` reports its error.
+    await within(timeoutMs, this.#writing.catch(() => {}));
+    if (this.#instanceNumber === null) return;
+    await this.client.propose(null, { key: this.key, expectInstance: this.#instanceNumber, timeoutMs });
+  }
+}
+
+/** Waits for the promise, but no longer than this. */
+function within(ms: number, promise: Promise<void>): Promise<void> {
+  return new Promise((resolve) => {
+    const stopTimer = platform.startTimer(Math.max(Math.ceil(ms), 0), resolve);
+    promise.then(stopTimer).then(resolve);
+  });
+}

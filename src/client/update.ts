@@ -1,0 +1,41 @@
+// Reads a value, changes it, and writes it unless somebody else was quicker.
+import { isRefusedByMachine } from "./answers.ts";
+import { DEFAULT_TIMEOUT_MS, type GetOptions, type ProposeOptions, type UpdateOptions } from "./options.ts";
+import type { GetOutcome, ProposeOutcome, UpdateOutcome } from "./outcomes.ts";
+
+/** No attempt begins after this part of the time. It might end as `unknown`, while `not_chosen` is certain. */
+const LAST_ATTEMPT = 0.75;
+
+/** Returns the new value for the old one. `null` stands for no value. */
+export type ValueChange = (old: string | null) => string | null | Promise<string | null>;
+
+interface Calls {
+  get(options: GetOptions): Promise<GetOutcome>;
+  propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome>;
+}
+
+export async function update(client: Calls, change: ValueChange, options: UpdateOptions): Promise<UpdateOutcome> {
+  const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const beganMs = performance.now();
+  const leftMs = () => Math.ceil(beganMs + timeoutMs - performance.now());
+  while (true) {
+    const old = await client.get({ ...options, timeoutMs: leftMs() });
+    if (old.outcome !== "value") {
+      return notTried(`the value cannot be read: ${old.reason}`, isRefusedByMachine(old) ? "refused" : "busy");
+    }
+    const value = await change(old.value);
+    if (value !== null && typeof value !== "string") {
+      throw new TypeError(`the new value has the type ${typeof value}: return a text, or null to delete the value`);
+    }
+    if (leftMs() <= 0) return notTried(`the new value was not ready in ${timeoutMs / 1000} s`, "busy");
+    const condition = old.instanceNumber === null ? { expect: old.value } : { expectInstance: old.instanceNumber };
+    const outcome = await client.propose(value, { ...options, ...condition, timeoutMs: leftMs() });
+    if (outcome.outcome === "chosen") return { ...outcome, value };
+    const hasChanged = outcome.outcome === "not_chosen" && outcome.cause === "condition";
+    if (!hasChanged || performance.now() - beganMs >= LAST_ATTEMPT * timeoutMs) return outcome;
+  }
+}
+
+function notTried(reason: string, cause: "refused" | "busy"): UpdateOutcome {
+  return { outcome: "not_chosen", reason, cause, node: null };
+}

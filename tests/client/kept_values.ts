@@ -1,0 +1,40 @@
+// The real values behind a scripted node, for calls that consist of several requests.
+import type { ClientRequest, ClientResult } from "../../src/node/requests.ts";
+import type { Command } from "../../src/node/state_machine.ts";
+import { Values } from "../../src/node/values.ts";
+import { type Script, withSessions } from "./virtual.ts";
+
+export class KeptValues {
+  readonly values: Values = new Values();
+  readonly answer: Script = withSessions((request) => this.#answer(request));
+  /** What each instance has applied. */
+  readonly #applied: (Command | null)[] = [];
+  readonly #told = new Map<string, ClientResult>();
+
+  apply(command: Command): ClientResult {
+    const instanceNumber = this.#applied.length;
+    const { applied, result = null } = this.values.apply(command, instanceNumber);
+    this.#applied.push(applied ? command : null);
+    return { result: "proposed", outcome: applied ? "chosen" : "not_chosen", instanceNumber, text: result };
+  }
+
+  #answer(request: ClientRequest): ClientResult | null {
+    const next = this.#applied.length;
+    if (request.operation === "propose") {
+      const tag = request.update.session.join();
+      if (!this.#told.has(tag)) this.#told.set(tag, this.apply(request.update));
+      return this.#told.get(tag)!;
+    }
+    if (request.operation === "get") {
+      const { key = "" } = request;
+      const [value, instanceNumber] = [this.values.read(key), this.values.decidedBy(key)];
+      return { result: "value", value, instanceNumber, nodeInstanceNumber: next, read: "linearizable" };
+    }
+    if (request.operation !== "watch") return null;
+    const from = request.from ?? next;
+    const updates = this.#applied.flatMap((command, number): [number, string | null][] =>
+      number >= from && command !== null && command.key === request.key ? [[number, command.value]] : []
+    );
+    return updates.length === 0 ? null : { result: "updates", from, next, updates };
+  }
+}
