@@ -7,6 +7,18 @@ export type Call = readonly [name: string, argument?: unknown];
 /** The longest part of a text that is shown in a reason, in characters. */
 const MAX_QUOTED = 60;
 
+/** How deep an argument may be nested. Far deeper ones overflow the stack, and not on every node at the same depth. */
+const MAX_DEPTH = 64;
+
+/**
+ * What every object inherits. With such a name, `(state[user] ??= {})[key] = value` would change JavaScript itself, and not the state. The
+ * list is written out, because it must be the same on every node.
+ */
+const INHERITED: ReadonlySet<unknown> = new Set([
+  ...["constructor", "hasOwnProperty", "isPrototypeOf", "propertyIsEnumerable", "toLocaleString", "toString"],
+  ...["valueOf", "__proto__", "__defineGetter__", "__defineSetter__", "__lookupGetter__", "__lookupSetter__"],
+]);
+
 /** Returns the commands that a value contains. Throws if one of them does not exist. */
 export function callsIn(
   { value, key, expect, expectInstance }: Command,
@@ -28,9 +40,22 @@ export function questionIn(key: string, names: readonly string[]): Call {
 }
 
 function checked(what: string, call: unknown, text: string, names: readonly string[]): Call {
-  if (Array.isArray(call) && call.length <= 2 && names.includes(call[0])) return call as unknown as Call;
+  if (Array.isArray(call) && call.length <= 2 && names.includes(call[0])) {
+    checkArgument(call[1], 0);
+    return call as unknown as Call;
+  }
   const quoted = text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}...` : text;
   throw new Error(`${quoted} is no ${what} of this machine: ${advice(what, names)}`);
+}
+
+function checkArgument(part: unknown, depth: number): void {
+  if (INHERITED.has(part)) throw new Error(`every object of JavaScript has a "${part}": use another name`);
+  if (typeof part !== "object" || part === null) return;
+  if (depth >= MAX_DEPTH) throw new Error(`the argument is nested more than ${MAX_DEPTH} levels deep`);
+  for (const [key, value] of Object.entries(part)) {
+    checkArgument(key, depth + 1);
+    checkArgument(value, depth + 1);
+  }
 }
 
 function advice(what: string, names: readonly string[]): string {

@@ -5,6 +5,7 @@ import {
   PLACE,
   type PlacedMachine,
   type StateMachine,
+  USUAL_MACHINE,
   type VersionedMachine,
   VERSIONS,
 } from "../node/state_machine.ts";
@@ -28,6 +29,14 @@ export class Versions implements VersionedMachine, PlacedMachine {
   #place: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
 
   constructor({ name, version = 1, previous, upgrade }: Edition, readonly own: StateMachine) {
+    // Peers would drop the messages that carry such a name or version.
+    if (typeof name !== "string" || !/^.{1,100}$/.test(name) || name === USUAL_MACHINE.name) {
+      throw new Error(`the name is ${JSON.stringify(name)}: use 1 to 100 characters, but not "${USUAL_MACHINE.name}"`);
+    }
+    const least = previous === undefined ? 1 : 2;
+    if (!Number.isSafeInteger(version) || version < least) {
+      throw new Error(`the version of ${name} is ${JSON.stringify(version)}: use a whole number from ${least}`);
+    }
     const before: Partial<VersionedMachine> & StateMachine | null = previous === undefined ? null : new previous();
     const older = before?.[VERSIONS] ??
       { oldest: version - 1, newest: version - 1, current: version - 1, upgrade() {} };

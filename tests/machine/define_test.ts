@@ -108,10 +108,28 @@ Deno.test("whatever else a client sends is refused, with the names of the comman
   assertEquals(cluster.nodes.length, 3);
 });
 
+Deno.test("no argument reaches what all objects share, or overflows the stack", () => {
+  const Settings = defineMachine({
+    name: "settings",
+    initial: {} as Record<string, Record<string, unknown>>,
+    commands: { set: (all, [user, fields]: [string, object]) => void Object.assign(all[user] ??= {}, fields) },
+  });
+  const settings = new Settings();
+  for (const name of [...Object.getOwnPropertyNames(Object.prototype), "__proto__"]) {
+    assertThrows(() => settings.do("set", [name, { theme: "dark" }]), Error, "use another name");
+    assertThrows(() => settings.do("set", ["ann", { [name]: "dark" }]), Error, "use another name");
+  }
+  const value = `["set",["ann",${"[".repeat(10_000)}${"]".repeat(10_000)}]]`;
+  assertThrows(() => settings.apply({ value }, 1), Error, "nested more than 64 levels");
+  settings.do("set", ["ann", { job: "a constructor" }]);
+  assertEquals(settings.save(), { ann: { job: "a constructor" } });
+});
+
 Deno.test("a client has the types of the machine", async () => {
   const cluster = started().cluster;
   class Client extends ComposedCalls {
     nodes = ["A"];
+    async *watch() {}
     async propose(value: string | null): Promise<ProposeOutcome> {
       const answers = cluster.propose("A", value);
       cluster.run(100);

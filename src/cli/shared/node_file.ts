@@ -28,8 +28,11 @@ export async function loadComposition(path: string | undefined, master: boolean)
     const Machine = (isDefinition(exported) ? defineMachine(exported) : exported) as new () => StateMachine;
     const missing = ["apply", "read", "save", "restore"].filter((name) => !(name in new Machine()));
     if (missing.length === 0) return { nodeClass, createMachine: () => new Machine() };
-  } catch {
-    // The export is not a class, or its constructor needs arguments.
+  } catch (error) {
+    if (isDefinition(exported) || hasMethods(exported, ["apply"])) {
+      const reason = error instanceof Error ? error.message : error;
+      throw new ConfigurationError(`Cannot create the state machine of ${path}: ${reason}.`, { cause: error });
+    }
   }
   throw new ConfigurationError(
     `The default export of ${path} is neither a state machine (a class with apply, read, save and restore) ` +
