@@ -18,6 +18,7 @@ const KEYS: Readonly<Record<Key, string>> = {
   join: "true: the nodes only join a running cluster, and never found one (default: false)",
   stateDir: "where nodes keep their state (default: a directory of this user, see `paxos help`)",
   secretFile: "the file with the secret of the cluster (default: no secret)",
+  node: "the file of your own state machine, for `serve` and `sim` without --node (default: the usual values)",
 };
 
 /** All in milliseconds. */

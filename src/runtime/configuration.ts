@@ -20,6 +20,8 @@ export interface ClusterConfiguration {
   readonly stateDir?: string;
   /** The file with the shared secret. Without it, nothing proves who sent a datagram. */
   readonly secretFile?: string;
+  /** The file of the state machine or node class. It is code, so only `serve` and `sim` load it. */
+  readonly node?: string;
   /** The constants of time. */
   readonly settings: Settings;
 }
@@ -77,7 +79,7 @@ export function loadConfiguration(options: LoadOptions = {}): ClusterConfigurati
  */
 export function parseConfiguration(text: string, source: string): ClusterConfiguration {
   const document = parseJson(text, source);
-  const { cluster, join: joins = false, nodes, stateDir, secretFile, ...timing } = fieldsOf(
+  const { cluster, join: joins = false, nodes, stateDir, secretFile, node, ...timing } = fieldsOf(
     document,
     "",
     document.value,
@@ -87,6 +89,7 @@ export function parseConfiguration(text: string, source: string): ClusterConfigu
       "nodes",
       "stateDir",
       "secretFile",
+      "node",
       ...Object.keys(DEFAULT_SETTINGS),
     ],
   );
@@ -97,6 +100,7 @@ export function parseConfiguration(text: string, source: string): ClusterConfigu
     nodes: parseNodes(document, nodes),
     ...(stateDir === undefined ? {} : { stateDir: parsePath(document, "stateDir", stateDir) }),
     ...(secretFile === undefined ? {} : { secretFile: parsePath(document, "secretFile", secretFile) }),
+    ...(node === undefined ? {} : { node: parsePath(document, "node", node) }),
     settings: parseSettings(document, timing),
   };
 }

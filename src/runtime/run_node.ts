@@ -76,9 +76,11 @@ export interface RunOptions {
 export interface RunningNode {
   /**
    * Resolves when the node has ended: with `null` if it was stopped or removed, and otherwise with the error. If a program neither reads this
-   * nor has a `log`, the error is printed.
+   * nor has a `log`, the error or the removal is printed.
    */
   readonly finished: Promise<Error | null>;
+  /** Why the node has ended, in words: it was stopped, it was removed, or the message of its error. `null` while it runs. */
+  readonly endReason?: string | null;
   /** Stops the node. */
   stop(): Promise<Error | null>;
 }
@@ -93,6 +95,12 @@ export async function runNode(options: RunOptions): Promise<RunningNode> {
     ? parseConfiguration(JSON.stringify(config), "the given configuration")
     : loadConfiguration({ configFile: config });
   const machine = typeof options.machine === "function" ? new options.machine() : options.machine;
+  if (machine === undefined && configuration.node !== undefined) {
+    throw new ConfigurationError(
+      `${configuration.source} names the state machine ${configuration.node}, and runNode loads no code: ` +
+        "import that file, and pass its class as the option machine.",
+    );
+  }
   if (machine !== undefined && used.has(machine)) {
     throw new ConfigurationError(
       `Another node of this program uses the state machine that node ${name} was given: ` +
@@ -101,6 +109,11 @@ export async function runNode(options: RunOptions): Promise<RunningNode> {
   }
   if (machine !== undefined) used.add(machine);
   const release = () => machine !== undefined && used.delete(machine);
+  let removal: string | null = null;
+  const event = (event: NodeEvent) => {
+    if (event.kind === "retired") removal = event.text;
+    log(event);
+  };
   const server = await Server.start({
     name,
     configuration,
@@ -109,20 +122,27 @@ export async function runNode(options: RunOptions): Promise<RunningNode> {
     listenOn: options.listen,
     insecure: options.insecure ?? false,
     composition: { nodeClass: master ? MasterNode : FollowingNode, ...(machine && { createMachine: () => machine }) },
-    log: { showsMessages: false, sent: () => {}, received: () => {}, event: log },
+    log: { showsMessages: false, sent: () => {}, received: () => {}, event },
   }).catch((error) => {
     release();
     throw error;
   });
   let isHeard = options.log !== undefined;
+  let endReason: string | null = null;
   server.finished.then((error) => {
     release();
-    if (error !== null && !isHeard) console.error(`Node ${name} has ended: ${error.message}`);
+    const surprise = error?.message ?? removal;
+    endReason = surprise ?? "it was stopped";
+    if (error !== null) log({ kind: "trouble", text: `node ${name} has ended: ${error.message}` });
+    if (surprise !== null && !isHeard) console.error(`Node ${name} has ended: ${surprise}`);
   });
   return {
     get finished() {
       isHeard = true;
       return server.finished;
+    },
+    get endReason() {
+      return endReason;
     },
     stop() {
       server.stop();

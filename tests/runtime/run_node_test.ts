@@ -31,6 +31,36 @@ machineTest("each node has a state machine of its own: a class is enough, and a 
   Deno.removeSync(two.stateDir, { recursive: true });
 });
 
+machineTest("a program learns whether its node was stopped, was removed or has failed", async () => {
+  const { config, stateDir } = cluster();
+  const [a, b] = await Promise.all(["A", "B"].map((name) => runNode({ name, config, stateDir })));
+  const removed = b!.finished;
+  using client = await PaxosClient.open(config);
+  assertEquals([(await client.propose("x", { timeoutMs: 30_000 })).outcome, b!.endReason], ["chosen", null]);
+  assertEquals((await client.remove("B", { timeoutMs: 30_000 })).outcome, "chosen");
+  assertEquals([await removed, await a!.stop(), a!.endReason], [null, null, "it was stopped"]);
+  assertStringIncludes(b!.endReason!, "removed");
+
+  const troubles: string[] = [];
+  const again = await runNode({
+    name: "A",
+    config,
+    stateDir,
+    log: (event) => event.kind === "trouble" && troubles.push(event.text),
+  });
+  Deno.removeSync(stateDir, { recursive: true });
+  const { message } = (await again.finished)!;
+  assertEquals([again.endReason, troubles.at(-1)], [message, `node A has ended: ${message}`]);
+});
+
+machineTest("runNode does not run the usual values in place of the machine that the configuration names", async () => {
+  const { config, stateDir } = cluster();
+  Deno.writeTextFileSync(`${stateDir}/paxos.json`, JSON.stringify({ ...config, node: "stock.ts" }));
+  const start = () => runNode({ name: "A", config: `${stateDir}/paxos.json`, stateDir });
+  await assertRejects(start, Error, `names the state machine ${stateDir}/stock.ts`);
+  Deno.removeSync(stateDir, { recursive: true });
+});
+
 machineTest("a node that fails says why, if the program does not listen", async () => {
   const { config, stateDir } = cluster();
   const { error } = console;

@@ -90,7 +90,7 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
     // HTTP may have the number of the node's port, which it did not share before there were connections.
     withoutConnections: httpAddress?.port === configuration.nodes.get(name)?.port,
     insecure: given.insecure,
-    composition: await loadComposition(given.node, given.master),
+    composition: await loadComposition(given.node ?? configuration.node, given.master),
     log: httpAddress === null ? log : both(log, feed),
   });
   let http: HttpService | null = null;

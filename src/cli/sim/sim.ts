@@ -1,4 +1,5 @@
-import { UsageError } from "../../runtime/errors.ts";
+import { loadConfiguration } from "../../runtime/configuration.ts";
+import { ConfigurationError, isNamed, UsageError } from "../../runtime/errors.ts";
 import { BUGS, findBug } from "../../sim/bugs/index.ts";
 import { EXTRA_FAULTS, type ExtraFault } from "../../sim/extra_faults.ts";
 import { blockOf } from "../../sim/search.ts";
@@ -73,7 +74,7 @@ const DESCRIPTION = {
 
 export const sim: Command = command(DESCRIPTION, async (given, terminal) => {
   if (given["list-bugs"]) return listBugs(terminal);
-  const job = readJob(given);
+  const job = readJob(given, terminal);
   const [seeds, shard] = [readSeeds(given), readShard(given.shard)];
   const subject = await loadSubject(job);
   // A seed repeats a storm, and the rehearsal comes before all storms.
@@ -109,7 +110,7 @@ function listBugs(terminal: Terminal): number {
 
 type Options = Given<typeof DESCRIPTION>;
 
-function readJob({ bug, node, nodes, master, faults }: Options): SimJob {
+function readJob({ bug, node, nodes, master, faults }: Options, terminal: Terminal): SimJob {
   if (bug !== undefined && findBug(bug) === undefined) {
     throw new UsageError(`--bug is ${JSON.stringify(bug)}: --list-bugs shows the names`);
   }
@@ -117,7 +118,21 @@ function readJob({ bug, node, nodes, master, faults }: Options): SimJob {
     throw new UsageError("--bug brings its own nodes: leave --node and --master out");
   }
   const count = nodes === undefined ? null : integerInRange("--nodes", nodes, 3, 7);
-  return { bug: bug ?? null, nodeFile: node ?? null, master, nodes: count, faults: readFaults(faults) };
+  const nodeFile = node ?? (bug === undefined ? configuredNode(terminal) : null);
+  return { bug: bug ?? null, nodeFile, master, nodes: count, faults: readFaults(faults) };
+}
+
+/** Storms need no cluster, so they also run without a configuration that can be read. */
+function configuredNode(terminal: Terminal): string | null {
+  try {
+    const { node = null, source } = loadConfiguration({ env: (name) => terminal.env(name) });
+    if (node !== null) terminal.note(`note: tests ${node}, which ${source} names`);
+    return node;
+  } catch (error) {
+    if (error instanceof ConfigurationError) terminal.note(`note: tests the usual node. ${error.message}`);
+    else if (!isNamed(error, "NotCapable")) throw error;
+    return null;
+  }
 }
 
 function readFaults(list: string | undefined): readonly ExtraFault[] {
