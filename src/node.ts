@@ -148,6 +148,7 @@ export type * from "./node/service.ts";
 export type * from "./node/sessions.ts";
 export type * from "./node/state_machine.ts";
 export type * from "./node/trouble.ts";
+export type * from "./node/state_checksums.ts";
 export type * from "./node/upgrade.ts";
 export type * from "./node/values.ts";
 export type * from "./service/chain_view.ts";

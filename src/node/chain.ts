@@ -23,6 +23,7 @@ import { Recollections } from "./recollections.ts";
 import { Seat } from "./seat.ts";
 import { NO_SERVICE, type Service } from "./service.ts";
 import { Sessions } from "./sessions.ts";
+import { StateChecksums } from "./state_checksums.ts";
 import { Upgrade } from "./upgrade.ts";
 import { Values } from "./values.ts";
 
@@ -69,6 +70,8 @@ export class Chain extends Hooks {
   readonly upgrade: Upgrade = new Upgrade(this);
   /** Gives the chain the next version of its state machine. */
   readonly machines: MachineVersions = new MachineVersions(this);
+  /** Notices when the state of a peer differs. */
+  readonly stateChecksums: StateChecksums = new StateChecksums(this);
   /** Tells entries the time. */
   readonly time: ClusterTime = new ClusterTime(this);
   /** Remembers how far the peers have come. */
@@ -264,6 +267,7 @@ export class Chain extends Hooks {
   learn(entry: Entry): void {
     const { instanceNumber } = this;
     const results = this.state.apply(entry, instanceNumber);
+    this.stateChecksums.applied(instanceNumber);
     for (const mistake of this.state.sessions.takeMistakes()) {
       this.out.put({
         kind: "trouble",

@@ -1,4 +1,4 @@
-import type { Hello } from "./messages.ts";
+import type { Hello, StateChecksum } from "./messages.ts";
 import type { NodeView } from "./node_view.ts";
 import { NEWEST_VERSION } from "./rules.ts";
 import { USUAL_MACHINE } from "./state_machine.ts";
@@ -21,6 +21,8 @@ export interface IntroducingNode extends NodeView {
   leaseStatus(): { readonly mode: string };
   /** Knows whether it respects leases. */
   readonly leaseGuard: { readonly windowMs: number };
+  /** Remembers checksums of the state. */
+  readonly stateChecksums: { readonly newest: StateChecksum | undefined };
   /** Remembers how far the peers have come. */
   readonly recollections: {
     asks(name: string): boolean;
@@ -78,6 +80,7 @@ export class Introductions {
       recollections,
       env,
       leaseGuard,
+      stateChecksums: { newest: checksum },
       state: { sessions, version },
     } = this.node;
     const { identity } = sessions;
@@ -95,6 +98,7 @@ export class Introductions {
       ...(identity.name !== USUAL_MACHINE.name && { machine: identity }),
       ...(leaseGuard.windowMs > 0 && { follows: version }),
       ...(timeMs !== undefined && { timeMs: Math.round(timeMs) }),
+      ...(checksum !== undefined && { checksum }),
       ...recollections.tell(name, known?.memory),
     };
   }

@@ -3,6 +3,7 @@ import type { Entry } from "./entry.ts";
 import type { Introductions } from "./introductions.ts";
 import type { PeerMessage } from "./messages.ts";
 import type { NodeView } from "./node_view.ts";
+import type { StatusResult } from "./requests.ts";
 import { rulesOf } from "./rules.ts";
 import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } from "./state_machine.ts";
 import type { Trouble } from "./trouble.ts";
@@ -43,6 +44,15 @@ export class MachineVersions {
     const { name: self, state: { members } } = this.node;
     const next = this.#current + 1;
     return members.names.filter((name) => name !== self && !this.knows(name, members.find(name)!.memory, next));
+  }
+
+  /** What the chain runs, for a status. */
+  get report(): Pick<StatusResult, "machine"> {
+    const { name, newest } = this.node.state.sessions.identity;
+    if (name === USUAL_MACHINE.name) return {};
+    const version = this.#current;
+    const next = version < newest ? version + 1 : null;
+    return { machine: { name, version, next, lacking: next === null ? [] : this.lacking } };
   }
 
   /** Adds the next version of the machine to an entry, if it is time. */

@@ -52,10 +52,20 @@ export interface Hello {
   readonly machine?: MachineIdentity;
   /** The reading of its wall clock, in milliseconds since 1970, if its state machine wants to know the time. */
   readonly timeMs?: number;
+  /** The last checksum of its state machine. */
+  readonly checksum?: StateChecksum;
   /** How far its state has come, if it has a vote. */
   readonly progress?: Progress;
   /** What it remembers of that memory of the receiver; `null` if nothing. */
   readonly recalls?: { readonly memory: string; readonly progress: Progress | null };
+}
+
+/** A checksum of the state machine. It must be the same on all nodes. */
+export interface StateChecksum {
+  /** The last instance that was applied. */
+  readonly instanceNumber: number;
+  /** The hash of the state as JSON. */
+  readonly sum: number;
 }
 
 /** How far the state of a node has come. It never goes back, so a state file that is behind is an older copy. */

@@ -160,6 +160,8 @@ export interface StatusResult extends Result<"status"> {
   readonly troubles: readonly Trouble[];
   /** Which rules the chain follows. Nodes of the first release do not say so. */
   readonly rules?: VersionReport;
+  /** The state machine that the chain runs, and its version. Without it, the usual values. */
+  readonly machine?: VersionReport & { readonly name: string };
 }
 
 /** Which rules the chain follows. */

@@ -16,6 +16,7 @@ export type ChainView = Pick<
   | "reach"
   | "upgrade"
   | "machines"
+  | "stateChecksums"
   | "proposals"
   | "decisions"
   | "isMaster"

@@ -72,6 +72,7 @@ export class Health {
       voters: this.#voters(poll),
       troubles: this.#troubles(),
       rules: node.upgrade.report,
+      ...node.machines.report,
     };
   }
 
@@ -100,6 +101,7 @@ export class Health {
       ...seat.troubles,
       ...upgrade.troubles,
       ...machines.troubles,
+      ...this.node.stateChecksums.troubles,
       ...(exhausted ? [{ kind: "other", about: null, text } as const] : []),
     ];
   }

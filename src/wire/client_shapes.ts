@@ -31,7 +31,9 @@ const decision = part({
 const peer = part({ name, heardMs: orNull(typed("number")), answers: orNull(typed("boolean")) });
 const trouble = part({ kind: text(), about: orNull(name), text: text() });
 
-const rules = part({ version: whole(1), next: orNull(whole()), lacking: listOf(name) });
+const versions = { version: whole(1), next: orNull(whole()), lacking: listOf(name) };
+const rules = part(versions);
+const machine = part({ name: text(100), ...versions });
 
 const response =
   (fields: Readonly<Record<string, Shape>>, later?: Readonly<Record<string, Shape>>) =>
@@ -68,7 +70,7 @@ export const clientResponse: Shape = variant("result", {
     members: listOf(member("remove")),
     peers: listOf(peer),
     troubles: listOf(trouble),
-  }, { rules, voters: listOf(name) }),
+  }, { rules, machine, voters: listOf(name) }),
   explained: response({ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }),
   refused: response({ reason: text() }),
   redirected: response({ master: name, address: text(300) }),
@@ -76,6 +78,6 @@ export const clientResponse: Shape = variant("result", {
 
 /** The keys of responses that only clients with an `OPEN_ID` get, by result. Those of the first release drop a response with other keys. */
 export const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
-  status: ["rules", "voters"],
+  status: ["rules", "machine", "voters"],
   explained: ["members"],
 };

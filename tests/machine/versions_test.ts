@@ -1,8 +1,10 @@
 // Machines with names and versions: the chain says what runs.
+import { summaryOf } from "../../src/cli/shared/summary.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import { PlainNode } from "../../src/node.ts";
 import { MachineVersions } from "../../src/node/machine_versions.ts";
 import type { Outside } from "../../src/node/ports.ts";
+import { CHECKSUM_INSTANCES } from "../../src/node/state_checksums.ts";
 import { Host, type HostOptions } from "../../src/sim/host.ts";
 import { Search } from "../../src/sim/search.ts";
 import type { StateMachine } from "../../src/node/state_machine.ts";
@@ -51,6 +53,24 @@ function clusterOf(Machine: new () => StateMachine) {
   return { cluster, say, replace };
 }
 
+const reportsOf = ({ nodes }: VirtualCluster) =>
+  nodes.map(({ name, health }) => ({ name, status: health.status(null) }));
+
+Deno.test("status names the nodes whose states differ, until the odd one has started anew", () => {
+  const { cluster, say, replace } = clusterOf(First);
+  const troublesLater = () => {
+    for (let count = 0; count < CHECKSUM_INSTANCES; count++) say('["add",1]');
+    cluster.run(10_000);
+    return reportsOf(cluster).map(({ status }) => status.troubles.map(({ text }) => text.split(" have different")[0]));
+  };
+  assertEquals(troublesLater(), [[], [], []]);
+  replace("C", defineMachine({ ...First.definition, commands: { add: (score) => score.points += 2 } }));
+  assertEquals(troublesLater(), [["A and C"], ["B and C"], ["A and C", "B and C"]]);
+  cluster.wipe("C");
+  cluster.start("C", { createMachine: () => new First() });
+  assertEquals(troublesLater(), [[], [], []]);
+});
+
 Deno.test("a new version arrives while the cluster runs, as soon as every member has it", () => {
   for (const [Newest, version] of [[Second, 2], [Third, 3]] as const) {
     const { cluster, say, replace } = clusterOf(First);
@@ -58,10 +78,12 @@ Deno.test("a new version arrives while the cluster runs, as soon as every member
     replace("A", Newest);
     replace("B", Newest);
     assertStringIncludes(say("reset")!, "with one of these names: add");
-    assertEquals(cluster.node("A").machines.lacking, ["C"]);
+    const summary = () => summaryOf(reportsOf(cluster)).at(-1);
+    assertEquals(summary(), "machine: score, version 1; version 2 counts as soon as C has its file, too");
     replace("C", Newest);
     cluster.run(10_000);
     assertEquals(cluster.nodes.map(({ state }) => state.save().runs), Array(3).fill({ name: "score", version }));
+    assertEquals(summary(), `machine: score, version ${version}`);
     assertEquals([say("reset"), say('["add",1]', "B")], ["chosen: 0", "chosen: 5"]);
     assertEquals(cluster.nodes.map(({ state }) => state.save().machine), Array(3).fill({ points: 1, best: 5 }));
     replace("B", Newest);

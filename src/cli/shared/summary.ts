@@ -6,7 +6,7 @@ import { type Answer, answersOf, membersOf, type NodeReport, rulesOf, votersOf }
 /** Says whether the cluster can decide, who is master, and which nodes are behind. */
 export function summaryOf(reports: readonly NodeReport[]): string[] {
   const answers = answersOf(reports);
-  return [quorum(reports), ...master(answers), ...lags(answers), ...rules(reports)];
+  return [quorum(reports), ...master(answers), ...lags(answers), ...rules(reports), ...machine(answers)];
 }
 
 /** What the members report of each other counts, not who answers this client. */
@@ -70,6 +70,18 @@ function rules(reports: readonly NodeReport[]): string[] {
   if (names.length === 0) return [];
   const who = `${names.join(" and ")} ${names.length === 1 ? "has" : "have"}`;
   return [`rules: version ${report.version}; version ${report.next} counts as soon as ${who} the newest program, too`];
+}
+
+/** Says which version of the state machine runs. Only a node with the new file knows who lacks it. */
+function machine(answers: readonly Answer[]): string[] {
+  const [report] = answers.flatMap(({ machine, votes }) => votes && machine ? [machine] : [])
+    .sort((a, b) => b.version - a.version || (b.next ?? 0) - (a.next ?? 0));
+  if (report === undefined) return [];
+  const { name, version, next, lacking } = report;
+  const runs = `machine: ${name}, version ${version}`;
+  if (lacking.length === 0) return [runs];
+  const who = `${lacking.join(" and ")} ${lacking.length === 1 ? "has" : "have"}`;
+  return [`${runs}; version ${next} counts as soon as ${who} its file, too`];
 }
 
 /** Returns why there is no outcome yet, as far as the nodes know. */
