@@ -35,6 +35,7 @@ export function statusToJson(
     peers: status?.peers.map(({ name, heardMs, answers }) => ({ uid: name, heard_ms: round(heardMs), answers })) ?? [],
     troubles: status?.troubles ?? [],
     rules: status?.rules ?? null,
+    machine: status?.machine ?? null,
   };
 }
 

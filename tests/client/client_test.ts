@@ -48,7 +48,13 @@ Deno.test("each answer has one meaning: chosen with a result, not chosen for eve
   const told = { result: "proposed", instanceNumber: 4, text: "42" } as const;
   const cases: [ClientResult, ProposeOutcome][] = [
     [{ ...told, outcome: "chosen" }, { outcome: "chosen", instanceNumber: 4, result: "42", node: "A" }],
-    [{ ...told, outcome: "not_chosen" }, { outcome: "not_chosen", reason: "42", cause: "refused", node: "A" }],
+    [{ ...told, outcome: "not_chosen" }, {
+      outcome: "not_chosen",
+      reason: "42",
+      cause: "refused",
+      instanceNumber: 4,
+      node: "A",
+    }],
     [{ ...told, outcome: "unknown" }, { outcome: "unknown", reason: "42", node: "A" }],
     [REFUSED, { outcome: "not_chosen", reason: "busy", cause: "busy", node: "A" }],
   ];
