@@ -9,9 +9,9 @@
  * @module
  */
 import { PaxosClient } from "../../src/client/client.ts";
-import type { OperationOutcome, RecordedOperation } from "../../src/sim/checkers/history.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Cluster } from "../runtime/cluster.ts";
+import { SteadyLoad } from "./steady_load.ts";
 import { pause } from "./tormentor.ts";
 
 /** What came of it. */
@@ -34,8 +34,6 @@ const LEASE_WINDOW_MS = 2000;
 const LONGEST_ELECTION_MS = 1.5 * LEASE_WINDOW_MS;
 /** How long clients write between two steps, in milliseconds. */
 const STEP_MS = 1500;
-/** How long a client waits between two operations, in milliseconds. */
-const THINK_MS = 5;
 /** A node must vote again within this time, in milliseconds. */
 const PATIENCE_MS = 30_000;
 
@@ -56,7 +54,7 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
   const clients: PaxosClient[] = await Promise.all(
     [PaxosClient, PaxosClient, OldClient, OldClient].map((client) => client.open(configuration)),
   );
-  const load = new Load(clients);
+  const load = new SteadyLoad(clients);
   const gapsMs: Record<string, number> = {};
   const violations: string[] = [];
   for (const [name, program] of STEPS) {
@@ -79,58 +77,6 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
   const kinds = Map.groupBy(history, ({ operation, outcome }) => `${operation.type} ${outcome.type}`);
   const operations = Object.fromEntries([...kinds].map(([kind, { length }]) => [kind, length]));
   return { operations, gapsMs, violations };
-}
-
-/** Clients that write and read one value. The last thing that they do is to read it. */
-class Load {
-  /** The longest time between two writes that were chosen, in milliseconds. */
-  longestGapMs = 0;
-  #chosenAtMs = performance.now();
-  #moments = 0;
-  #isOver = false;
-  readonly #history: RecordedOperation[] = [];
-  readonly #works: readonly Promise<void>[];
-
-  constructor(readonly clients: readonly PaxosClient[]) {
-    this.#works = clients.map((client, index) => this.#work(client, index));
-  }
-
-  async end(): Promise<readonly RecordedOperation[]> {
-    this.#isOver = true;
-    await Promise.all(this.#works);
-    for (const [index, client] of this.clients.entries()) await this.#read(client, index);
-    return this.#history;
-  }
-
-  async #work(client: PaxosClient, index: number): Promise<void> {
-    for (let count = 0; !this.#isOver; count++) {
-      if (count % 3 === 2) await this.#read(client, index);
-      else await this.#write(client, index, `${index}.${count}`);
-      await pause(THINK_MS);
-    }
-  }
-
-  async #write(client: PaxosClient, index: number, value: string): Promise<void> {
-    const call = this.#moments++;
-    const told = await client.propose(value);
-    const outcome: OperationOutcome = told.outcome === "chosen"
-      ? { type: "chosen", instanceNumber: told.instanceNumber }
-      : { type: told.outcome };
-    this.#history.push({ client: index, call, return: this.#moments++, operation: { type: "write", value }, outcome });
-    const nowMs = performance.now();
-    if (told.outcome !== "chosen") return;
-    this.longestGapMs = Math.max(this.longestGapMs, nowMs - this.#chosenAtMs);
-    this.#chosenAtMs = nowMs;
-  }
-
-  async #read(client: PaxosClient, index: number): Promise<void> {
-    const call = this.#moments++;
-    const told = await client.get();
-    const outcome: OperationOutcome = told.outcome === "value"
-      ? { type: "ok", value: told.value, instanceNumber: told.instanceNumber }
-      : { type: "unknown" };
-    this.#history.push({ client: index, call, return: this.#moments++, operation: { type: "read" }, outcome });
-  }
 }
 
 /** Writes the files of a commit to a directory. */
