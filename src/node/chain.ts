@@ -53,7 +53,7 @@ export class Chain extends Hooks {
   /** The roles of the current instance. */
   paxos: PaxosInstance<Entry> = this.createInstance();
   /** The effects that this node wants. */
-  readonly out: Outbox = new Outbox(this.name);
+  readonly out: Outbox = new Outbox(this.name, (to, message) => this.foundings.maySend(to, message));
   /** Decides whether this node has a vote. */
   readonly seat: Seat = new Seat(this);
   /** The updates and member changes that wait here. */
@@ -327,10 +327,10 @@ export class Chain extends Hooks {
 
   /** Restores what `save` returned. Call it before the node starts. */
   restore(state: NodeState): void {
-    const { snapshot, acceptor } = state;
-    const isOutdated = this.foundings.isOutdated(snapshot);
-    // The others may still give the old memory a seat in another cluster. But what it has accepted may do so in this one.
-    if (!isOutdated || acceptor.acceptedId !== null) this.seat.restore(state);
+    const { snapshot } = state;
+    const isOutdated = this.foundings.isOutdated(state);
+    // The others may still give the old memory a seat in another cluster.
+    this.seat.restore(isOutdated ? { ...state, memory: this.seat.memory, hasLeftFounding: true } : state);
     this.leaseGuard.savedWindowMs = state.leaseWindowMs;
     this.instanceNumber = state.instanceNumber;
     this.state.restore(isOutdated ? { ...snapshot, members: this.state.members.save() } : snapshot);

@@ -1,7 +1,7 @@
-import type { Snapshot } from "./chain_state.ts";
 import type { Introductions } from "./introductions.ts";
 import type { MemberList } from "./members.ts";
 import type { PeerMessage, SnapshotMessage } from "./messages.ts";
+import type { NodeState } from "./node_state.ts";
 import type { NodeView } from "./node_view.ts";
 import type { Trouble } from "./trouble.ts";
 
@@ -19,7 +19,7 @@ export interface FoundedNode extends NodeView {
   /** Knows the memories of the peers. */
   readonly introductions: Introductions;
   /** Takes part in the founding. */
-  readonly seat: { readonly memory: string; leaveFounding(): void };
+  readonly seat: { readonly memory: string; readonly hasLeftFounding: boolean; leaveFounding(): void };
 }
 
 /** A peer that belongs to another cluster, or wants to found another one. */
@@ -48,9 +48,23 @@ export class Foundings {
   /** `node` is the node whose peers to judge. */
   constructor(readonly node: FoundedNode) {}
 
-  /** Returns whether the saved list is of no use, because the configuration file was corrected before the cluster was founded. */
-  isOutdated({ members }: Snapshot): boolean {
-    return areOpen(members) && namesOf(members) !== this.node.state.members.names.join(", ");
+  /**
+   * Returns whether the saved list is of no use, because the configuration file was corrected before the cluster was founded. A node that has
+   * accepted something keeps its list: that vote may have founded the cluster, and must not count in another one.
+   */
+  isOutdated({ snapshot: { members }, acceptor: { acceptedId } }: NodeState): boolean {
+    return acceptedId === null && areOpen(members) && namesOf(members) !== this.#configured;
+  }
+
+  /**
+   * Returns whether the message may leave. A node that has left a founding may have a seat there. Those peers would take its proposals for
+   * their own cluster's, so each receiver has to show first that it belongs here.
+   */
+  maySend(to: string, message: PeerMessage): boolean {
+    const isVote = "proposalId" in message || "decidedId" in message;
+    if (!this.node.seat.hasLeftFounding || !isVote || this.#hasProof(to)) return true;
+    this.#ask(to);
+    return false;
   }
 
   /** Returns whether the sender is known to belong to the cluster of this node. Otherwise it asks, and keeps the message until then. */
@@ -78,9 +92,13 @@ export class Foundings {
 
   /** Returns whether the peer is known to belong to the cluster of this node. */
   includes(name: string): boolean {
-    const { name: self, state: { members }, introductions } = this.node;
+    if (name === this.node.name) return true;
+    return (this.#isSeated(name) && this.#outsiders.get(name)?.isFounding !== false) || this.#hasProof(name);
+  }
+
+  #hasProof(name: string): boolean {
+    const { state: { members }, introductions } = this.node;
     const memory = introductions.last(name)?.memory ?? null;
-    if (name === self || this.#isSeated(name, memory)) return true;
     const proof = this.#proofs.get(name);
     return proof !== undefined && proof.isFounding === members.isFounding &&
       (proof.memory === null || proof.memory === memory);
@@ -95,7 +113,8 @@ export class Foundings {
     const names = namesOf(theirs);
     const [known, mine] = [theirs, members.save()].map(memoriesOf);
     const isKnown = known!.includes(seat.memory);
-    const haveCommon = () => isKnown || this.#isSeated(from, memory) || known!.some((one) => mine!.includes(one));
+    // A seat of the sender proves nothing: it may have entered another cluster since it introduced itself.
+    const haveCommon = () => isKnown || known!.some((one) => mine!.includes(one));
     const isOutsider = isFounding === areFounding &&
       (isFounding ? names !== members.names.join(", ") : !haveCommon());
 
@@ -113,7 +132,7 @@ export class Foundings {
     // A node that is told to join introduces itself without founders.
     const founds = (name: string) => {
       const hello = this.node.introductions.last(name);
-      return hello === null || hello.founders !== undefined;
+      return hello === null || (hello.founders !== undefined && hello.founders.join(", ") !== this.#configured);
     };
     return this.#current.filter(([name, { isFounding }]) => isFounding && founds(name)).map(([name]) => name);
   }
@@ -124,7 +143,11 @@ export class Foundings {
     const mine = members.names.join(", ");
     return this.#current.flatMap(([peer, { names, isFounding }]): Trouble[] => {
       if (isFounding !== members.isFounding) return [];
-      const text = isFounding
+      const isCorrected = isFounding && mine !== this.#configured;
+      const text = isCorrected
+        ? `node ${name} has voted to found a cluster of ${mine} before its file was changed, and node ${peer} founds one ` +
+          `of ${names}: if no value was ever chosen, delete the state of node ${name}`
+        : isFounding
         ? `node ${peer} is configured to found a cluster of ${names}, and node ${name} one of ${mine}`
         : `node ${peer} belongs to another cluster of the same name, with the members ${names}, and node ${name} to one ` +
           `with the members ${mine}: they were founded apart, so give one of them another "cluster" name`;
@@ -132,7 +155,13 @@ export class Foundings {
     });
   }
 
-  #isSeated(name: string, memory: string | null): boolean {
+  /** The founders that the configuration file names. */
+  get #configured(): string {
+    return [...this.node.options.founders.keys()].sort().join(", ");
+  }
+
+  #isSeated(name: string): boolean {
+    const memory = this.node.introductions.last(name)?.memory ?? null;
     const seated = this.node.state.members.find(name)?.memory ?? null;
     return seated !== null && (memory === null || memory === seated);
   }

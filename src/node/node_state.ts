@@ -12,6 +12,8 @@ export interface NodeState {
   readonly memory: string;
   /** Whether this memory has ever been in the list of members. */
   readonly wasMember: boolean;
+  /** Whether the node wanted to found another cluster before. */
+  readonly hasLeftFounding?: boolean;
   /** The current instance. */
   readonly instanceNumber: number;
   /** The result of the chain before it. */

@@ -9,13 +9,13 @@ export class Outbox {
   #effects: Effect[] = [];
   #toSelf: PeerMessage[] = [];
 
-  /** `name` is the name of the node. */
-  constructor(readonly name: string) {}
+  /** `name` is the name of the node. A message to a peer is lost unless `maySend` allows it. */
+  constructor(readonly name: string, readonly maySend: (to: string, message: PeerMessage) => boolean = () => true) {}
 
   /** Sends a message. A message to the node itself is delivered within the same step. */
   send(to: string, message: PeerMessage, beforeSave = false): void {
     if (to === this.name) this.#toSelf.push(message);
-    else this.put({ kind: "send", to, message, ...(beforeSave && { beforeSave }) });
+    else if (this.maySend(to, message)) this.put({ kind: "send", to, message, ...(beforeSave && { beforeSave }) });
   }
 
   /**

@@ -87,6 +87,8 @@ export class Reach {
     if (this.#pauseMs === 0) return;
     // The number belongs to no poll. Everybody answers it, even the first release.
     for (const name of peers) out.send(name, { type: "position_request", poll: 0 });
+    // A peer that falls silent now must not get this node's clients.
+    this.asked(peers);
     out.setTimer("reach", this.#pauseMs * (1 + env.random() / 2));
     this.#pauseMs = Math.min(2 * this.#pauseMs, retransmitMaxMs);
   }

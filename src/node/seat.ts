@@ -51,6 +51,8 @@ export class Seat {
   memory: string;
   /** Whether the list has ever contained this memory. Then it never asks for a seat again, because it must not evict its replacement. */
   wasMember = false;
+  /** Whether this node wanted to found another cluster before. An earlier memory may have a seat there. */
+  hasLeftFounding = false;
   /** Whether this founder may take its own seat. */
   isCleared = false;
   #pauseMs: number;
@@ -67,13 +69,14 @@ export class Seat {
   }
 
   /** Returns its part of the state file. */
-  save(): Pick<NodeState, "memory" | "wasMember"> {
-    const { memory, wasMember } = this;
-    return { memory, wasMember };
+  save(): Pick<NodeState, "memory" | "wasMember" | "hasLeftFounding"> {
+    const { memory, wasMember, hasLeftFounding } = this;
+    return hasLeftFounding ? { memory, wasMember, hasLeftFounding } : { memory, wasMember };
   }
 
   /** Restores its part of the state file. */
-  restore({ memory, wasMember }: NodeState): void {
+  restore({ memory, wasMember, hasLeftFounding = false }: NodeState): void {
+    this.hasLeftFounding = hasLeftFounding;
     this.memory = memory;
     this.wasMember = wasMember;
   }
@@ -123,6 +126,7 @@ export class Seat {
   /** Another cluster exists, and this node wants to be a member there. This memory may get a seat in the one that it wanted to found. */
   leaveFounding(): void {
     const { env, introductions, leaseGuard, paxos: { acceptor } } = this.node;
+    this.hasLeftFounding = true;
     this.isCleared = false;
     this.#answeredBy.clear();
     if (acceptor.promisedId !== null) return this.renew();

@@ -72,14 +72,15 @@ export class Calm implements Scheduler {
   run(): void {
     this.#mendAll();
     const { world } = this;
-    if (world.options.apart && !this.#correctFiles()) return;
+    this.#upgradeAll();
+    if (world.options.apart) this.#correctFiles();
     if (!this.#hasQuorum()) return;
-    const late = this.#runUntil(() => this.#chosen() && this.#converged(), CALM_MS);
+    const late = this.#runUntil(() => this.#isApart || (this.#chosen() && this.#converged()), CALM_MS);
     if (late !== null) {
       const message = this.#chosen() ? "the nodes still differ" : "a client has not seen a new value chosen";
       return world.blame({ kind: "liveness", message: `${late} after the last fault ${message}` });
     }
-    if (this.#connected === null) return;
+    if (this.#connected === null || this.#isApart) return;
     // Nodes that disturb each other may still get something chosen now and then.
     this.#writes += PACE_WRITES;
     const slow = this.#runUntil(() => this.#chosen(), PACE_MS);
@@ -160,15 +161,19 @@ export class Calm implements Scheduler {
     }
   }
 
-  /** All nodes get the same file. Returns `false` if several clusters were founded before, which no file brings together. */
-  #correctFiles(): boolean {
+  /** Whether several clusters were founded, which no file brings together. */
+  get #isApart(): boolean {
+    return (this.world.options.apart?.founded.size ?? 0) > 1;
+  }
+
+  /** All nodes get the same file. */
+  #correctFiles(): void {
     const hosts = [...this.world.hosts.values()];
     const founders = hosts.filter(({ joins }) => !joins).map(({ name }) => name);
     for (const { name: node } of hosts) {
       this.#step({ kind: "crash", node });
       this.#step({ kind: "configure", node, founders });
     }
-    return this.world.options.apart!.founded.size <= 1;
   }
 
   /** A node can go back only until all have the next version. If it went back later, its operator installs the newest program again. */
@@ -189,7 +194,9 @@ export class Calm implements Scheduler {
     const lost = names.flatMap((from) => names.map((to) => ({ from, to }))).filter(({ from, to }) =>
       world.isCut(from, to)
     );
-    const mayStay = lost.length > 0 && this.subject.losesForGood !== false;
+    // Nodes of the first release need all connections.
+    const mayStay = lost.length > 0 && this.subject.losesForGood !== false &&
+      [...world.hosts.values()].every(({ program }) => program === "newest");
     this.#connected = mayStay ? connectedMajority(world) : null;
     if (this.#connected === null) { for (const connection of lost) this.#step({ kind: "mend", ...connection }); }
   }

@@ -14,6 +14,12 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
   return class Synchronization extends Base {
     #askedAtMs = new Map<string, number>();
     #toldAtMs = new Map<string, number>();
+    /** The peers that have not had their turn yet. Only one of them may be within reach, so chance must not pass it over for long. */
+    #turns: string[] = [];
+    /** The instance at which this node asked last. */
+    #askedAt = -1;
+    /** A peer that has moved on again during the pause. */
+    #ahead: { readonly name: string; readonly of: number } | null = null;
 
     override start(): void {
       super.start();
@@ -25,6 +31,10 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
     override peerIsAhead(name: string): void {
       super.peerIsAhead(name);
       this.#ask(name);
+      if (this.#askedAt === this.instanceNumber || this.#ahead?.of === this.instanceNumber) return;
+      // Without another question this node could follow one instance behind for ever, and never vote.
+      this.#ahead = { name, of: this.instanceNumber };
+      this.out.setTimer("catch up", SYNC_PAUSE_MS + 1);
     }
 
     override peerIsBehind(name: string): void {
@@ -34,11 +44,15 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
 
     override timerFired(name: string): void {
       super.timerFired(name);
+      if (name === "catch up" && this.#ahead?.of === this.instanceNumber) this.#ask(this.#ahead.name);
       if (name !== "sync") return;
       this.introductions.greet();
       this.upgrade.timePasses();
       this.machines.timePasses();
-      const peer = this.peers[Math.floor(this.env.random() * this.peers.length)];
+      const { peers } = this;
+      const left = this.#turns.filter((peer) => peers.includes(peer));
+      this.#turns = left.length > 0 ? left : [...peers];
+      const [peer] = this.#turns.splice(Math.floor(this.env.random() * this.#turns.length), 1);
       if (peer !== undefined) this.#ask(peer);
       this.#setTimer();
     }
@@ -46,6 +60,7 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
     /** Tells the peer the position of this node. If the peer is ahead, it answers with a snapshot. */
     #ask(name: string): void {
       if (!this.#mayAgain(this.#askedAtMs, name)) return;
+      this.#askedAt = this.instanceNumber;
       // A node that does not know the master needs a snapshot as well.
       const missing = this.leaseView() === "unknown" ? 1 : 0;
       this.out.send(name, { type: "sync", instanceNumber: Math.max(this.instanceNumber - missing, 0) });

@@ -94,3 +94,48 @@ Deno.test("storms found clusters apart, and find that they do not mix", () => {
   }
   assert(apart > 0);
 });
+
+Deno.test("a founder that has a seat in one cluster and enters another carries nothing back (M12)", () => {
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
+  cluster.chain.get = () => undefined;
+  // C asks A and B for its seat, and never hears that it has got it.
+  cluster.isLost = (_from, to, message) => to === "C" && "instanceNumber" in message && message.type !== "sync";
+  for (const name of ["A", "B", "C"]) cluster.start(name, THREE);
+  choose(cluster, "A", "x");
+  assert(cluster.runUntil(() => cluster.node("A").state.members.seatOf("C") === cluster.node("C").seat.memory));
+
+  cluster.isLost = (from, to) => "AB".includes(from) !== "AB".includes(to);
+  cluster.crash("C");
+  for (const name of ["C", "D", "E"]) cluster.start(name);
+  for (const value of ["1", "2", "3", "4"]) choose(cluster, "C", value);
+
+  // Without its introductions, A and B take C for their member.
+  const proposals: string[] = [];
+  cluster.isLost = (from, to, message) => {
+    if (from === "C" && "AB".includes(to) && "proposalId" in message) proposals.push(message.type);
+    return "hello" in message;
+  };
+  cluster.crash("C");
+  cluster.start("C");
+  choose(cluster, "C", "y");
+  cluster.run(10_000);
+  assertEquals(FIVE.map((name) => valueAt(cluster, name)), ["x", "x", "y", "y", "y"]);
+  assertEquals(proposals, []);
+});
+
+Deno.test("a vote for one list of founders does not count for the list of a corrected file (M12)", () => {
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
+  cluster.isLost = (_from, _to, { type }) => type === "accepted";
+  for (const name of ["A", "B"]) cluster.start(name, THREE);
+  assert(cluster.runUntil(() => cluster.node("A").paxos.acceptor.acceptedId !== null));
+  for (const name of ["A", "B"]) cluster.crash(name);
+  cluster.heal();
+  for (const name of ["A", "D"]) cluster.start(name);
+  cluster.run(3000);
+  assertEquals(cluster.node("A").state.members.names, ["A", "B", "C"]);
+  assertStringIncludes(complaint(cluster, "A", "D"), "before its file was changed");
+
+  for (const name of ["C", "E"]) cluster.start(name);
+  choose(cluster, "D", "y");
+  assert(cluster.runUntil(() => cluster.node("A").seat.isMember && valueAt(cluster, "A") === "y", 10_000));
+});

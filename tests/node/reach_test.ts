@@ -76,3 +76,14 @@ Deno.test("a master that is started on another machine is admitted there while t
     assert(cluster.runUntil(() => answer.length > 0, 1000));
   }
 });
+
+Deno.test("a node stops sending its clients to a peer that has fallen silent since", () => {
+  const cluster = new VirtualCluster({ nodes: NODES });
+  cluster.run(3000);
+  leaveOnly("A", cluster);
+  cluster.propose("E", "x");
+  assert(cluster.runUntil(() => cluster.node("E").delegate === "A", 2000));
+  cluster.run(10_000);
+  cluster.cut("A", "E");
+  assert(cluster.runUntil(() => cluster.node("E").delegate === null, 10_000));
+});

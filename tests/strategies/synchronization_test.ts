@@ -53,3 +53,25 @@ Deno.test("a node asks a peer, and tells a peer, at most once in 50 ms, however 
   const count = (text: string) => cluster.trace.filter((line) => line.includes(text)).length;
   assertEquals([count("C -> A sync @1"), count("A -> C snapshot")], [2, 2]);
 });
+
+Deno.test("a node that falls behind again just after it has caught up asks when the pause is over", () => {
+  const cluster = behind();
+  cluster.isLost = (from, to, { type }) => to === "C" && (type === "accept" || from === "B");
+  cluster.propose("A", "y");
+  cluster.run(10);
+  cluster.send("A", "C", { type: "sync", instanceNumber: 3 });
+  cluster.run(70);
+  assertEquals(cluster.node("C").instanceNumber, 3);
+});
+
+Deno.test("each peer has its turn before a node asks any of them again", () => {
+  const cluster = new VirtualCluster({ nodes: ["A", "B", "C", "D", "E", "F", "G"] });
+  cluster.run(100);
+  const asked: string[] = [];
+  cluster.isLost = (from, to, message) => {
+    if (from === "A" && message.type === "sync" && message.hello === undefined) asked.push(to);
+    return false;
+  };
+  cluster.runUntil(() => asked.length === 6);
+  assertEquals(asked.sort(), ["B", "C", "D", "E", "F", "G"]);
+});

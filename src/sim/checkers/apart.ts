@@ -13,6 +13,8 @@ import { textOf } from "./true_chain.ts";
 export class ApartChecker implements Checker {
   /** The cluster to which each node belongs, named by its founders. */
   #clusters = new Map<string, string>();
+  /** The first founded cluster that each node has saved. It must never enter another. */
+  #entered = new Map<string, string>();
   /** The cluster from which each list of members was sent, by its text. */
   #origins = new Map<string, string>();
   /** The list that each node had at the last moment. */
@@ -44,7 +46,16 @@ export class ApartChecker implements Checker {
   /** A node that catches up before it has decided anything enters the cluster of the peer. */
   announced(witness: Witness, effect: Effect): Violation | null {
     const { name } = witness;
-    if (effect.kind === "caught_up") this.#clusters.set(name, this.#clusters.get(effect.from)!);
+    if (effect.kind === "caught_up") {
+      const [own, other] = [this.#entered.get(name), this.#clusters.get(effect.from)!];
+      if (own !== undefined && own !== other) {
+        return {
+          kind: "chain",
+          message: `node ${name} of the cluster of ${own} takes the state of the one of ${other}`,
+        };
+      }
+      this.#clusters.set(name, other);
+    }
     if (effect.kind === "chosen") this.founded.add(this.#clusters.get(name)!);
     return this.#ask(name, (checker) => checker.announced?.(witness, effect));
   }
@@ -67,15 +78,13 @@ export class ApartChecker implements Checker {
     const cluster = this.#origins.get(textOf(snapshot.members)) ?? this.#clusters.get(name)!;
     this.#clusters.set(name, cluster);
     this.founded.add(cluster);
+    if (!this.#entered.has(name)) this.#entered.set(name, cluster);
   }
 
   /** Judges the machines of each cluster by themselves: each may have a master. */
   moment(machines: Iterable<Running>): Violation | null {
     const all = [...machines];
-    for (const machine of all) {
-      const violation = this.#followFile(machine);
-      if (violation !== null) return violation;
-    }
+    for (const machine of all) this.#followFile(machine);
     for (const [cluster, checkers] of this.#checkers) {
       const own = all.filter(({ name }) => this.#clusters.get(name) === cluster);
       for (const checker of checkers) {
@@ -86,15 +95,12 @@ export class ApartChecker implements Checker {
     return null;
   }
 
-  /** A node that has decided nothing belongs to the cluster that its file names, also after a restart. It takes its vote along. */
-  #followFile({ name, node }: Running): Violation | null {
-    if (node === null) return null;
-    const { members } = node.state;
-    if (members.save() === this.#lists.get(name)) return null;
+  /** A node that has decided nothing belongs to the cluster that its file names, also after a restart. */
+  #followFile({ name, node }: Running): void {
+    const members = node?.state.members;
+    if (members === undefined || members.save() === this.#lists.get(name)) return;
     this.#lists.set(name, members.save());
-    if (!members.isFounding || members.names.join() === this.#clusters.get(name)) return null;
-    this.#clusters.set(name, members.names.join());
-    return this.saved(name, node.save());
+    if (members.isFounding) this.#clusters.set(name, members.names.join());
   }
 
   /** A client may ask any node. */
