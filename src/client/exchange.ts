@@ -12,11 +12,8 @@ import { PLAIN, type Seal } from "../runtime/seal.ts";
 import { clientRequest } from "../wire/client_shapes.ts";
 import { decodeDatagram, encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
 import { ASK_OVER_TCP } from "../wire/large_answers.ts";
+import { Pace, workOf } from "./pace.ts";
 
-/** The first delay before a request is resent, in milliseconds. It doubles up to `MAX_PAUSE_MS`. */
-export const MIN_PAUSE_MS = 50;
-/** The longest delay before a request is resent, in milliseconds. */
-export const MAX_PAUSE_MS = 500;
 /** After how many datagrams without an answer to try a connection. */
 const MAX_UNANSWERED = 2;
 /** How long a node counts as one of the first release, in milliseconds. It may be upgraded meanwhile. */
@@ -61,6 +58,8 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Matches answers with requests. Request IDs are random, so nobody can guess them. */
 export class Exchange {
+  /** Knows how long answers take. */
+  readonly pace: Pace = new Pace();
   #pending = new Map<string, Pending>();
   /** Requests to send at the end of this step, by node. */
   #outbox = new Map<string, Pending[]>();
@@ -86,14 +85,16 @@ export class Exchange {
     if (trouble !== null) {
       return Promise.resolve({ result: "refused", reason: `the request is not valid: ${trouble}`, requestId, node });
     }
-    const deadlineMs = performance.now() + timeoutMs;
+    const work = workOf(question);
+    const beganMs = performance.now();
+    const deadlineMs = beganMs + timeoutMs;
     return new Promise((resolve, reject) => {
       let stopTimer = () => {};
-      let pauseMs = MIN_PAUSE_MS;
       const finish = (response: ClientResponse | null) => {
         stopTimer();
         this.#pending.delete(requestId);
         signal?.removeEventListener("abort", giveUp);
+        if (response !== null) this.pace.answered(node, work, response, performance.now() - beganMs, pending.sent > 1);
         resolve(response);
       };
       const giveUp = () => finish(null);
@@ -102,8 +103,9 @@ export class Exchange {
         const leftMs = deadlineMs - performance.now();
         if (leftMs <= 0) return finish(null);
         this.#sendSoon(pending);
+        // However slow the node has been, a call has time for a second copy.
+        const pauseMs = this.pace.pauseMs(node, work, pending.sent + 1, timeoutMs / 2);
         stopTimer = platform.startTimer(Math.min(pauseMs, leftMs), send);
-        pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS);
       };
       signal?.addEventListener("abort", giveUp);
       this.#pending.set(requestId, pending);

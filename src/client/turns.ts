@@ -2,9 +2,8 @@
 import type { ClientResponse, RedirectedResult } from "../node/requests.ts";
 import { platform } from "../runtime/platform.ts";
 import type { Exchange, Question } from "./exchange.ts";
+import { workOf } from "./pace.ts";
 
-/** The delay before the next node is asked, in milliseconds. */
-export const NEXT_NODE_MS = 100;
 /** How long to wait for a better answer after a doubtful one, in milliseconds. */
 export const DOUBT_MS = 1000;
 
@@ -55,6 +54,7 @@ export function askInTurn<T>(
   let stopNextTimer = () => {};
   let stopDoubtTimer: (() => void) | undefined;
   let mayFollow = true;
+  let lastAsked = "";
 
   return new Promise((resolve, reject) => {
     const finish = () => {
@@ -66,6 +66,7 @@ export function askInTurn<T>(
     };
     const ask = (node: string) => {
       if (silent.has(node) || answered.has(node)) return;
+      lastAsked = node;
       asked.add(node);
       silent.add(node);
       exchange.ask(node, question, { timeoutMs: deadlineMs - performance.now(), signal: enough.signal })
@@ -78,11 +79,19 @@ export function askInTurn<T>(
       silent.delete(node);
       if (enough.signal.aborted) return;
       // The time is up for all of them.
-      if (answer === null) return finish();
+      if (answer === null) {
+        // A watch is not answered while nothing changes.
+        const isLate = question.operation !== "watch" && !signal?.aborted;
+        for (const name of isLate ? [node, ...silent] : []) exchange.pace.unanswered(name);
+        return finish();
+      }
       if (answer.result === "redirected" && !answered.has(answer.master)) {
         redirected(answer);
         // If two nodes each name the other as master, do not ask them in a tight loop.
-        if (mayFollow) ask(answer.master);
+        if (mayFollow) {
+          ask(answer.master);
+          awaitTurn();
+        }
         mayFollow = false;
         return;
       }
@@ -98,12 +107,16 @@ export function askInTurn<T>(
     };
     /** Ask a node again that has named a master, because the master may have changed. */
     const askNext = () => {
-      stopNextTimer();
       mayFollow = true;
       const next = nodes.find((node) => !asked.has(node)) ??
         nodes.find((node) => !silent.has(node) && !answered.has(node));
       if (next !== undefined) ask(next);
-      const delayMs = Math.min(NEXT_NODE_MS, Math.max(deadlineMs - performance.now(), 0));
+      awaitTurn();
+    };
+    const awaitTurn = () => {
+      stopNextTimer();
+      const work = silent.has(lastAsked) ? workOf(question) : "nothing";
+      const delayMs = exchange.pace.turnMs(lastAsked, work, deadlineMs - performance.now());
       stopNextTimer = platform.startTimer(delayMs, askNext);
     };
     // Node.js 20.0 has no `AbortSignal.any`.

@@ -22,6 +22,8 @@ export interface Asked {
 export class VirtualNetwork implements Disposable {
   /** The time, in milliseconds. */
   nowMs = 0;
+  /** How long an answer takes, in milliseconds. */
+  answerMs = 0;
   /** All that nodes were asked, in order. */
   readonly asked: Asked[] = [];
   readonly #timers = new Map<number, { readonly fire: () => void; readonly dueMs: number }>();
@@ -101,7 +103,10 @@ export class VirtualNetwork implements Disposable {
     return {
       addr: { transport: "udp", hostname: "127.0.0.1", port: 99 },
       send: (bytes, to) => {
-        for (const answer of this.#answers(bytes, to as Deno.NetAddr)) arrive([answer, to]);
+        for (const answer of this.#answers(bytes, to as Deno.NetAddr)) {
+          if (this.answerMs === 0) arrive([answer, to]);
+          else platform.startTimer(this.answerMs, () => arrive([answer, to]));
+        }
         return Promise.resolve(bytes.length);
       },
       receive: () => {
