@@ -5,6 +5,39 @@ import { join } from "../../src/runtime/paths.ts";
 const NAMES = ["a", "b", "c"];
 const READY_MS = 15_000;
 
+type Address = Pick<Deno.NetAddr, "hostname" | "port">;
+
+/** Returns the arguments of each member. It listens for clients and for peers at these addresses. */
+export function memberArguments(directory: string, clients: readonly string[], peers: readonly string[]): string[][] {
+  const members = NAMES.map((name, i) => `${name}=http://${peers[i]}`).join(",");
+  return NAMES.map((name, i) => {
+    const options = {
+      "name": name,
+      "data-dir": join(directory, name),
+      "listen-client-urls": `http://${clients[i]}`,
+      "advertise-client-urls": `http://${clients[i]}`,
+      "listen-peer-urls": `http://${peers[i]}`,
+      "initial-advertise-peer-urls": `http://${peers[i]}`,
+      "initial-cluster": members,
+      "log-level": "error",
+    };
+    return Object.entries(options).map(([option, value]) => `--${option}=${value}`);
+  });
+}
+
+/** Returns the member that leads, as soon as one does. */
+export async function leaderOf(members: readonly Address[]): Promise<Address> {
+  const untilMs = performance.now() + READY_MS;
+  while (performance.now() < untilMs) {
+    for (const { hostname, port } of members) {
+      const metrics = await fetch(`http://${hostname}:${port}/metrics`).then((answer) => answer.text()).catch(() => "");
+      if (/^etcd_server_is_leader 1$/m.test(metrics)) return { hostname, port };
+    }
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
+  throw new Error(`No member of etcd leads after ${READY_MS} ms`);
+}
+
 /** A running cluster. */
 export class EtcdCluster {
   private constructor(
@@ -18,20 +51,8 @@ export class EtcdCluster {
     const directory = Deno.makeTempDirSync({ prefix: "paxos-bench-etcd-" });
     const ports = freePorts(2 * NAMES.length);
     const [clientPorts, peerPorts] = [ports.slice(0, NAMES.length), ports.slice(NAMES.length)];
-    const url = (port: number | undefined) => `http://127.0.0.1:${port}`;
-    const members = NAMES.map((name, i) => `${name}=${url(peerPorts[i])}`).join(",");
-    const children = NAMES.map((name, i) => {
-      const options = {
-        "name": name,
-        "data-dir": join(directory, name),
-        "listen-client-urls": url(clientPorts[i]),
-        "advertise-client-urls": url(clientPorts[i]),
-        "listen-peer-urls": url(peerPorts[i]),
-        "initial-advertise-peer-urls": url(peerPorts[i]),
-        "initial-cluster": members,
-        "log-level": "error",
-      };
-      const args = Object.entries(options).map(([option, value]) => `--${option}=${value}`);
+    const at = (ports: readonly number[]) => ports.map((port) => `127.0.0.1:${port}`);
+    const children = memberArguments(directory, at(clientPorts), at(peerPorts)).map((args) => {
       try {
         return new Deno.Command(program, { args, stdin: "null", stdout: "null", stderr: "null" }).spawn();
       } catch (error) {
@@ -44,15 +65,7 @@ export class EtcdCluster {
 
   /** The port of the member that leads, as soon as one does. */
   async leader(): Promise<number> {
-    const untilMs = performance.now() + READY_MS;
-    while (performance.now() < untilMs) {
-      for (const port of this.ports) {
-        const metrics = await fetch(`http://127.0.0.1:${port}/metrics`).then((answer) => answer.text()).catch(() => "");
-        if (/^etcd_server_is_leader 1$/m.test(metrics)) return port;
-      }
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
-    throw new Error(`No member of etcd leads after ${READY_MS} ms`);
+    return (await leaderOf(this.ports.map((port) => ({ hostname: "127.0.0.1", port })))).port;
   }
 
   /** Ends the members and removes their data. */

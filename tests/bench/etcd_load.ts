@@ -89,9 +89,9 @@ export class EtcdLoad {
   #held = 0;
   #writing: Promise<unknown> = Promise.resolve();
 
-  /** Connects to the port on this machine; `value` is what is written, under one key. */
-  static async connect(port: number, clients: number, value: string): Promise<EtcdLoad> {
-    const connection = await Deno.connect({ hostname: "127.0.0.1", port });
+  /** Connects to a member; `value` is what is written, under one key. */
+  static async connect(port: number, clients: number, value: string, hostname = "127.0.0.1"): Promise<EtcdLoad> {
+    const connection = await Deno.connect({ hostname, port });
     connection.setNoDelay(true);
     return new EtcdLoad(connection, clients, value);
   }
@@ -128,6 +128,17 @@ export class EtcdLoad {
     // What is under way comes to its end, so that nothing of it counts the next time.
     while (this.#waiting.size > 0) await new Promise((resolve) => setTimeout(resolve, 1));
     return { elapsedMs, latenciesMs: Float64Array.from(this.#latenciesMs).sort(), errors: this.#errors };
+  }
+
+  /** Writes once, and returns how long that took, in milliseconds. */
+  async writeOnce(): Promise<number> {
+    this.#operation = "write";
+    this.#latenciesMs = [];
+    this.#next();
+    this.#flush();
+    while (this.#waiting.size > 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    if (this.#latenciesMs.length === 0) throw new Error("etcd has refused a write");
+    return this.#latenciesMs[0]!;
   }
 
   close(): void {

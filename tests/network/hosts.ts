@@ -13,10 +13,20 @@ async function must(command: string, ...args: string[]): Promise<void> {
   if (code !== 0) throw new Error(`${command} ${args.join(" ")}: ${stderr}`);
 }
 
+/** Returns the command line that runs a program of this folder. */
+export function denoRun(file: string): string[] {
+  const importMap = `--import-map=${import.meta.resolve("#import-map")}`;
+  return [Deno.execPath(), "run", "-A", "--quiet", "--unstable-net", importMap, import.meta.resolve(`./${file}`)];
+}
+
+/** A name for a network. Tests in one process make theirs at the same time. */
+const newName = () => `px${crypto.randomUUID().slice(0, 8)}`;
+
 async function canMakeHosts(): Promise<boolean> {
   if (!canUseMachine || Deno.build.os !== "linux" || Deno.uid() !== 0) return false;
-  const name = `paxos-try-${Deno.pid}`;
+  const name = newName();
   try {
+    Deno.statSync("/dev/net/tun");
     await must("nft", "--version");
     await must("ip", "netns", "add", name);
     await must("ip", "netns", "del", name);
@@ -29,32 +39,40 @@ async function canMakeHosts(): Promise<boolean> {
 /** Whether this machine can make others. */
 export const HAS_HOSTS: boolean = await canMakeHosts();
 if (canUseMachine && !HAS_HOSTS) {
-  console.log("tests on hosts of their own are ignored; they need Linux, root, iproute2 and nftables");
+  console.log("tests on hosts of their own are ignored; they need Linux, root, /dev/net/tun, iproute2 and nftables");
 }
 
 /** Hosts `h1`, `h2` and so on at 10.77.0.1, 10.77.0.2 and so on, on one network. `await using` removes them and their processes. */
 export class Hosts implements AsyncDisposable {
-  readonly #name = `px${Deno.pid % 100_000}`;
-  readonly #children = new Set<Deno.ChildProcess>();
+  readonly #name = newName();
+  readonly #children = new Set<HostProcess>();
 
   private constructor(readonly count: number) {}
 
-  static async create(count: number): Promise<Hosts> {
-    const hosts = new Hosts(count);
+  /** With `roundTripMs`, every packet takes half of that time. */
+  static async create(count: number, roundTripMs = 0): Promise<Hosts> {
+    await using undo = new AsyncDisposableStack();
+    const hosts = undo.use(new Hosts(count));
     const bridge = hosts.#name;
-    await must("ip", "link", "add", bridge, "type", "bridge");
-    await must("ip", "link", "set", bridge, "up");
+    if (roundTripMs === 0) await must("ip", "link", "add", bridge, "up", "type", "bridge");
+    else {
+      const cards = Array.from({ length: count }, (_, index) => hosts.#nameOf(index + 1));
+      await hosts.#spawn(...denoRun("router.ts"), `${roundTripMs / 2}`, ...cards).says(/^ready$/);
+    }
     for (let host = 1; host <= count; host++) {
       const name = hosts.#nameOf(host);
       Deno.mkdirSync(`/etc/netns/${name}`, { recursive: true });
       hosts.names(host, "");
       await must("ip", "netns", "add", name);
-      await must("ip", "link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", name);
-      await must("ip", "link", "set", name, "master", bridge, "up");
+      if (roundTripMs === 0) {
+        await must("ip", "link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", name);
+        await must("ip", "link", "set", name, "master", bridge, "up");
+      } else await must("ip", "link", "set", name, "netns", name, "name", "eth0");
       await must("ip", "-n", name, "link", "set", "lo", "up");
       await must("ip", "-n", name, "link", "set", "eth0", "up");
       await hosts.address(host, `10.77.0.${host}`);
     }
+    undo.move();
     return hosts;
   }
 
@@ -88,35 +106,38 @@ export class Hosts implements AsyncDisposable {
   /** Runs a `paxos` command on a host to its end. */
   async paxos(host: number, ...given: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
     const { command, args } = selfCommand(given);
-    return await run("ip", "netns", "exec", this.#nameOf(host), command, ...args);
+    return await this.run(host, command, ...args);
+  }
+
+  /** Runs any program on a host to its end. */
+  run(host: number, ...line: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
+    return run("ip", "netns", "exec", this.#nameOf(host), ...line);
   }
 
   /** Starts a `paxos` command on a host. */
   start(host: number, ...given: string[]): HostProcess {
     const { command, args } = selfCommand(given);
-    const child = new Deno.Command("ip", {
-      args: ["netns", "exec", this.#nameOf(host), command, ...args],
-      stdin: "null",
-      stdout: "piped",
-      stderr: "piped",
-    }).spawn();
-    this.#children.add(child);
-    return new HostProcess(child);
+    return this.spawn(host, command, ...args);
+  }
+
+  /** Starts any program on a host. */
+  spawn(host: number, ...line: string[]): HostProcess {
+    return this.#spawn("ip", "netns", "exec", this.#nameOf(host), ...line);
+  }
+
+  #spawn(...[command, ...args]: string[]): HostProcess {
+    const child = new Deno.Command(command!, { args, stdin: "piped", stdout: "piped", stderr: "piped" }).spawn();
+    const process = new HostProcess(child);
+    this.#children.add(process);
+    return process;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const child of this.#children) {
-      try {
-        child.kill("SIGKILL");
-      } catch {
-        // It has ended.
-      }
-      await child.status;
-    }
+    for (const child of this.#children) await child.kill();
     for (let host = 1; host <= this.count; host++) {
       await run("ip", "link", "del", this.#nameOf(host));
       await run("ip", "netns", "del", this.#nameOf(host));
-      Deno.removeSync(`/etc/netns/${this.#nameOf(host)}`, { recursive: true });
+      await run("rm", "-rf", `/etc/netns/${this.#nameOf(host)}`);
     }
     await run("ip", "link", "del", this.#name);
   }
@@ -135,11 +156,11 @@ export class HostProcess {
     for (const stream of [child.stdout, child.stderr]) this.#read(stream);
   }
 
-  /** Waits until it has printed a line like this, for 20 s at most. */
+  /** Waits until it has printed a line like this, for 40 s at most. */
   async says(pattern: RegExp): Promise<void> {
     const late = setTimeout(
       () => this.#more.reject(new Error(`nothing like ${pattern}, but:\n${this.lines.join("\n")}`)),
-      20_000,
+      40_000,
     );
     try {
       while (!this.lines.some((line) => pattern.test(line))) await this.#more.promise;
@@ -150,7 +171,11 @@ export class HostProcess {
 
   /** Ends it as a loss of power would. */
   async kill(): Promise<void> {
-    this.child.kill("SIGKILL");
+    try {
+      this.child.kill("SIGKILL");
+    } catch {
+      // It has ended.
+    }
     await this.child.status;
   }
 

@@ -1,71 +1,72 @@
 // A cluster on machines of their own, whose networks do what real ones do.
-import { newSecret } from "../../src/runtime/secret.ts";
-import { assertEquals, assertMatch } from "../assert.ts";
-import { HAS_HOSTS, type HostProcess, Hosts } from "./hosts.ts";
+import { selfCommand } from "../../src/cli/shared/self.ts";
+import { assert, assertEquals, assertMatch } from "../assert.ts";
+import { HAS_HOSTS, Hosts } from "./hosts.ts";
+import { CLIENT, SERVERS, SpreadCluster } from "./spread_cluster.ts";
 
-const NAMES = ["A", "B", "C"];
-const CLIENT = 4;
-const LARGE = "x".repeat(20_000);
+const ALL = [...SERVERS, CLIENT];
 const hostsFile = (last = "10.77.0.3") => `10.77.0.1 db1\n10.77.0.2 db2\n${last} db3\n`;
 
 Deno.test({
-  name: "a cluster lives with late names, lost fragments, a lost disk, another address and without UDP",
+  name: "a cluster lives with late names, lost fragments, a lost disk, other addresses, one-way cuts and without UDP",
   ignore: !HAS_HOSTS,
   async fn(t) {
-    const directory = Deno.makeTempDirSync({ prefix: "paxos-network-" });
-    const config = `${directory}/paxos.json`;
-    const nodes = Object.fromEntries(NAMES.map((name, index) => [name, { host: `db${index + 1}`, port: 1234 }]));
-    Deno.writeTextFileSync(config, JSON.stringify({ cluster: "net", nodes, secretFile: "secret" }));
-    Deno.writeTextFileSync(`${directory}/secret`, newSecret(), { mode: 0o600 });
     await using hosts = await Hosts.create(CLIENT);
-    const serve = (index: number) =>
-      hosts.start(
-        index + 1,
-        ...["serve", NAMES[index]!, "--quiet", "--config", config, "--state-dir", `${directory}/${index}`],
-      );
-    const paxos = (...args: string[]) => hosts.paxos(CLIENT, ...args, "--config", config);
-    const chosen = async (...args: string[]) => {
-      const { stdout, stderr } = await paxos(...args);
-      assertMatch(stdout + stderr, /^chosen/);
-    };
-    const allVote = async () => {
-      const untilMs = performance.now() + 20_000;
-      while (true) {
-        const { code, stdout, stderr } = await paxos("status");
-        if (code === 0) return;
-        if (performance.now() > untilMs) throw new Error(stdout + stderr);
-      }
-    };
-    const running: HostProcess[] = [];
+    await using cluster = new SpreadCluster(hosts, "db");
+    const node = (host: number) => cluster.running.get(host)!;
 
-    await t.step("nodes wait for their names", async () => {
-      running.push(...NAMES.map((_, index) => serve(index)));
-      await Promise.all(running.map((node) => node.says(/starts as soon as the name is known/)));
-      for (let host = 1; host <= CLIENT; host++) hosts.names(host, hostsFile());
-      await Promise.all(running.map((node) => node.says(/listens on 10\.77\.0\.\d:1234/)));
+    await t.step("nodes wait for their own names, and serve while that of a peer is unknown", async () => {
+      await Promise.all(SERVERS.map((host) => cluster.serve(host).says(/starts as soon as the name is known/)));
+      for (const host of ALL) hosts.names(host, hostsFile("#"));
+      await node(1).says(/Cannot find the address of host "db3"/);
+      await cluster.propose("A", "without C");
+      for (const host of ALL) hosts.names(host, hostsFile());
+      await cluster.healthy();
     });
-    await t.step("a large value passes where fragments do not", async () => {
-      for (let host = 1; host <= CLIENT; host++) await hosts.drop(host, "ip frag-off & 0x3fff != 0");
-      await chosen("propose", "A", LARGE);
-      assertEquals((await paxos("get")).stdout.trim(), LARGE);
+    await t.step("large values pass where fragments do not", async () => {
+      for (const host of ALL) await hosts.drop(host, "ip frag-off & 0x3fff != 0");
+      const { command, args } = selfCommand(["propose", "A", "-", "--timeout", "30", "--config", cluster.config]);
+      const file = `${cluster.directory}/value`;
+      for (const value of ["x".repeat(20_000), "x".repeat(299_000)]) {
+        Deno.writeTextFileSync(file, value);
+        const { stdout, stderr } = await hosts.run(CLIENT, "sh", "-c", '"$@" < "$0"', file, command, ...args);
+        assertMatch(stdout + stderr, /^chosen/);
+        assert(await cluster.get() === value);
+      }
     });
     await t.step("a node that lost its disk gets its vote back", async () => {
-      await running[2]!.kill();
-      Deno.removeSync(`${directory}/2`, { recursive: true });
-      running[2] = serve(2);
-      await allVote();
+      await node(3).kill();
+      Deno.removeSync(`${cluster.directory}/3`, { recursive: true });
+      cluster.serve(3);
+      await cluster.healthy();
+      await cluster.propose("C", "small");
     });
     await t.step("a node follows its name to another address", async () => {
       await hosts.address(3, "10.77.0.33");
-      for (let host = 1; host <= CLIENT; host++) hosts.names(host, hostsFile("10.77.0.33"));
-      await running[2]!.says(/listens on 10\.77\.0\.33:1234/);
-      await allVote();
+      for (const host of ALL) hosts.names(host, hostsFile("10.77.0.33"));
+      await node(3).says(/listens on 10\.77\.0\.33:1234/);
+      await cluster.healthy();
+    });
+    await t.step("a node says that its name is 127.0.1.1, and its advice helps", async () => {
+      await node(3).kill();
+      hosts.names(3, hostsFile("127.0.1.1"));
+      await cluster.serve(3).says(/is 127\.0\.1\.1.*--listen 0\.0\.0\.0/);
+      await node(3).kill();
+      cluster.serve(3, "--listen", "0.0.0.0");
+      await cluster.propose("C", "on every address");
+    });
+    await t.step("a node that is heard and hears nothing does not hinder the others", async () => {
+      await hosts.drop(1, "ip saddr { 10.77.0.2, 10.77.0.33 }");
+      assertEquals((await cluster.paxos("propose", "A", "lost", "--key", "deaf", "--timeout", "0.5")).code, 3);
+      await cluster.propose("B", "one way");
+      assertEquals(await cluster.get(), "one way");
+      await hosts.mend(1);
+      assertEquals(await cluster.get("A"), "one way");
     });
     await t.step("nodes and clients need no UDP", async () => {
-      for (let host = 1; host <= CLIENT; host++) await hosts.drop(host, "ip protocol udp");
-      await chosen("propose", "A", "over TCP");
-      assertEquals((await paxos("get")).stdout.trim(), "over TCP");
+      for (const host of ALL) await hosts.drop(host, "ip protocol udp");
+      await cluster.propose("A", "over TCP");
+      assertEquals(await cluster.get(), "over TCP");
     });
-    Deno.removeSync(directory, { recursive: true });
   },
 });

@@ -46,6 +46,8 @@ export class VirtualCluster {
   readonly retired: Map<string, string> = new Map();
   /** Whether a datagram is lost; also sees every one. */
   isLost: (from: string, to: string, message: PeerMessage) => boolean = () => false;
+  /** Sees every answer to a client. */
+  answered: (response: ClientResponse) => void = () => {};
   /** What becomes of a save. */
   saveFate: (name: string) => "done" | "fails" | "hangs" = () => "done";
   /** How long a save takes, in milliseconds. */
@@ -111,7 +113,7 @@ export class VirtualCluster {
           done(null);
         };
         if (this.saveMs === 0) finish();
-        else this.#schedule(this.saveMs, () => this.#machines.get(name)?.loop === loop && finish());
+        else this.schedule(this.saveMs, () => this.#machines.get(name)?.loop === loop && finish());
       },
     }, {
       send: (to, message) => this.send(name, to, message),
@@ -119,7 +121,7 @@ export class VirtualCluster {
       setTimer: (timer, delayMs, fire) => {
         const ticket = {};
         timers.set(timer, ticket);
-        this.#schedule(delayMs, () => {
+        this.schedule(delayMs, () => {
           if (timers.get(timer) !== ticket) return;
           this.#tell(`${name} wakes up to ${timer}`);
           fire();
@@ -275,7 +277,7 @@ export class VirtualCluster {
     const isLost = this.isLost(from, to, message) || this.#cuts.has(`${from} ${to}`);
     this.#tell(`${from} -> ${to} ${formatMessage(message)}${isLost ? " (lost)" : ""}`);
     if (isLost) return;
-    this.#schedule(this.options.latencyMs ?? 1, () => {
+    this.schedule(this.options.latencyMs ?? 1, () => {
       for (const machines of [this.#machines, this.#former]) {
         machines.get(to)?.loop.push({ kind: "message", from, message: datagram.message });
       }
@@ -290,7 +292,8 @@ export class VirtualCluster {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
   }
 
-  #schedule(delayMs: number, run: () => void): void {
+  /** Does something after this time. */
+  schedule(delayMs: number, run: () => void): void {
     const atMs = this.nowMs + delayMs;
     const after = this.#agenda.findIndex((event) => event.atMs > atMs);
     this.#agenda.splice(after < 0 ? this.#agenda.length : after, 0, { atMs, run });
@@ -302,6 +305,7 @@ export class VirtualCluster {
       if (datagram.kind !== "responses") throw new Error(`the codec refuses ${text}: ${JSON.stringify(datagram)}`);
       this.#answers.get(response.requestId)?.push(...datagram.responses);
     }
+    this.answered(response);
     this.#tell(`${response.node} answers ${formatResult(response)}`);
   }
 

@@ -1,0 +1,65 @@
+// Three nodes with a secret, each on a host of its own, and a fourth host for clients.
+import { newSecret } from "../../src/runtime/secret.ts";
+import { assertMatch } from "../assert.ts";
+import type { HostProcess, Hosts } from "./hosts.ts";
+
+/** The hosts of the nodes A, B and C. */
+export const SERVERS: readonly number[] = [1, 2, 3];
+/** The host of the clients. */
+export const CLIENT = 4;
+const nodeOn = (host: number) => "ABC"[host - 1]!;
+
+/** `await using` ends the nodes, and removes their files. */
+export class SpreadCluster implements AsyncDisposable {
+  readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-network-" });
+  readonly config: string = `${this.directory}/paxos.json`;
+  /** The last process of each node, by host. */
+  readonly running: Map<number, HostProcess> = new Map();
+
+  /** The configuration calls each host by this prefix and its number. */
+  constructor(readonly hosts: Hosts, prefix = "10.77.0.") {
+    const nodes = Object.fromEntries(SERVERS.map((host) => [nodeOn(host), { host: `${prefix}${host}`, port: 1234 }]));
+    Deno.writeTextFileSync(this.config, JSON.stringify({ cluster: "net", nodes, secretFile: "secret" }));
+    Deno.writeTextFileSync(`${this.directory}/secret`, newSecret(), { mode: 0o600 });
+  }
+
+  /** Starts the node of a host. */
+  serve(host: number, ...flags: string[]): HostProcess {
+    const files = ["--config", this.config, "--state-dir", `${this.directory}/${host}`];
+    const node = this.hosts.start(host, "serve", nodeOn(host), "--quiet", ...files, ...flags);
+    this.running.set(host, node);
+    return node;
+  }
+
+  /** Runs a command on the host of the clients. */
+  paxos(command: string, ...args: string[]): ReturnType<Hosts["paxos"]> {
+    return this.hosts.paxos(CLIENT, command, "--config", this.config, ...args);
+  }
+
+  /** Fails unless the proposal is chosen. */
+  async propose(...args: string[]): Promise<void> {
+    const { stdout, stderr } = await this.paxos("propose", "--timeout", "30", ...args);
+    assertMatch(stdout + stderr, /^chosen/);
+  }
+
+  /** Returns what `paxos get` prints. */
+  async get(...args: string[]): Promise<string> {
+    const { stdout, stderr, code } = await this.paxos("get", "--timeout", "30", ...args);
+    return code === 0 ? stdout.trim() : stdout + stderr;
+  }
+
+  /** Waits until `paxos status` finds nothing wrong. */
+  async healthy(): Promise<void> {
+    const untilMs = performance.now() + 40_000;
+    while (true) {
+      const { code, stdout, stderr } = await this.paxos("status");
+      if (code === 0) return;
+      if (performance.now() > untilMs) throw new Error(stdout + stderr);
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const node of this.running.values()) await node.kill();
+    Deno.removeSync(this.directory, { recursive: true });
+  }
+}
