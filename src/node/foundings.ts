@@ -61,8 +61,9 @@ export class Foundings {
    * their own cluster's, so each receiver has to show first that it belongs here.
    */
   maySend(to: string, message: PeerMessage): boolean {
-    const isVote = "proposalId" in message || "decidedId" in message;
-    if (!this.node.seat.hasLeftFounding || !isVote || this.#hasProof(to)) return true;
+    if (!this.node.seat.hasLeftFounding) return true;
+    const isUnasked = "proposalId" in message ? message.proposalId.node !== to : "decidedId" in message;
+    if (!isUnasked || this.#hasProof(to)) return true;
     this.#ask(to);
     return false;
   }

@@ -262,8 +262,11 @@ export class Calm implements Scheduler {
   /** Returns the machines from which everything is expected. Removed nodes are not among them. */
   #working(): Host[] {
     const members = newestMembers(this.world);
-    const isWanted = ({ name, joins }: Host) =>
-      (joins || members.some((member) => member.name === name)) && (this.#connected?.has(name) ?? true);
+    // While connections stay lost, a new node may reach nobody whom its file names, and a removed one no majority that lets it end.
+    const mayJoin = ({ joins, node }: Host) =>
+      joins && (this.#connected === null || (node!.instanceNumber > 0 && !node!.seat.wasMember));
+    const isWanted = (host: Host) =>
+      (mayJoin(host) || members.some(({ name }) => name === host.name)) && (this.#connected?.has(host.name) ?? true);
     return [...this.world.hosts.values()].filter((host) => host.up && !this.#hung.has(host.name) && isWanted(host));
   }
 }

@@ -156,6 +156,8 @@ export class Host {
     else {
       this.node.restore(state);
       this.disk.renew();
+      // The server saves before it speaks for the first time.
+      if (this.node.seat.memory !== state.memory) this.disk.durable = encodeState(this.node.save(), this.owner);
     }
     this.#loop = this.createLoop(this.node, this.store());
     this.#loop.push({ kind: "start" });
