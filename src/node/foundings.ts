@@ -19,7 +19,12 @@ export interface FoundedNode extends NodeView {
   /** Knows the memories of the peers. */
   readonly introductions: Introductions;
   /** Takes part in the founding. */
-  readonly seat: { readonly memory: string; readonly hasLeftFounding: boolean; leaveFounding(): void };
+  readonly seat: {
+    readonly memory: string;
+    readonly wasMember: boolean;
+    readonly hasLeftFounding: boolean;
+    leaveFounding(): void;
+  };
 }
 
 /** A peer that belongs to another cluster, or wants to found another one. */
@@ -117,7 +122,7 @@ export class Foundings {
     // A seat of the sender proves nothing: it may have entered another cluster since it introduced itself.
     const haveCommon = () => isKnown || known!.some((one) => mine!.includes(one));
     const isOutsider = isFounding === areFounding &&
-      (isFounding ? names !== members.names.join(", ") : !haveCommon());
+      (isFounding ? names !== members.names.join(", ") : !haveCommon() && !this.#hasMissedAll(theirs));
 
     remember(this.#outsiders, from, isOutsider ? { names, isFounding, atMs: this.node.env.now() } : null);
     remember(this.#proofs, from, isOutsider ? null : { memory, isFounding: areFounding });
@@ -125,6 +130,14 @@ export class Foundings {
     const isOther = !isKnown && names !== members.names.join(", ");
     if (isFounding && !areFounding && !options.join && isOther) seat.leaveFounding();
     return !isOutsider || isFounding;
+  }
+
+  /** Returns whether every member has got a new memory since this node, which has no seat, saw them. An old copy of a file looks like this. */
+  #hasMissedAll({ members, removed }: MemberList): boolean {
+    const { seat, instanceNumber, state } = this.node;
+    const isReplaced = (name: string) =>
+      [...members, ...removed].some((member) => member.name === name && member.since >= instanceNumber);
+    return !seat.wasMember && state.members.save().members.every(({ name, memory }) => memory && isReplaced(name));
   }
 
   /** The nodes that want to found a cluster of other nodes. Until they agree, nobody founds any. */

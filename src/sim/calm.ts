@@ -1,11 +1,12 @@
 import { Agenda } from "./agenda.ts";
+import { findMaster } from "./aim.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
 import type { SimClient } from "./client.ts";
 import type { Member } from "../node/members.ts";
 import type { Datagram } from "./datagram.ts";
 import type { WorldEvent } from "./events.ts";
 import type { Host } from "./host.ts";
-import { canDoWithout, connectedMajority, newestMembers } from "./losses.ts";
+import { canDoWithout, connectedMajority, isConnected, newestMembers } from "./losses.ts";
 import { OwnCommands } from "./own_commands.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { Subject } from "./subject.ts";
@@ -255,8 +256,18 @@ export class Calm implements Scheduler {
 
   /** Returns whether all nodes can vote in the same instance. */
   #converged(): boolean {
-    const nodes = this.#working().map(({ node }) => node);
+    const nodes = this.#working().filter((host) => this.#isNearMaster(host)).map(({ node }) => node);
     return nodes.every((node) => node?.instanceNumber === nodes[0]?.instanceNumber && node?.seat.hasVote);
+  }
+
+  /** A request for a seat is passed on only once. So while connections stay lost, a node must reach the master or one of its neighbours. */
+  #isNearMaster({ name }: Host): boolean {
+    const { world } = this;
+    const master = this.#connected === null ? null : findMaster(world.hosts.values());
+    return master === null ||
+      [...world.hosts.values()].some(({ name: relay, node }) =>
+        node?.seat.hasVote && isConnected(world, name, relay) && isConnected(world, relay, master)
+      );
   }
 
   /** Returns the machines from which everything is expected. Removed nodes are not among them. */

@@ -113,6 +113,11 @@ export class Host {
     return this.clockMs + this.clockRate * this.#asleepMs + this.#wallAheadMs;
   }
 
+  /** Whether its monotonic clock stands still. */
+  get isSuspended(): boolean {
+    return this.#asleepFromMs !== null;
+  }
+
   /** For how long the machine has been suspended, in milliseconds; 0 if it is awake. */
   get #asleepMs(): number {
     return this.#asleepFromMs === null ? 0 : this.options.trueNow() - this.#asleepFromMs;

@@ -60,6 +60,8 @@ export function happenTo(host: Host, event: WorldEvent): boolean {
       host.skew(event.rate);
       return true;
     case "set_clock":
+      // That would hide the suspension from both clocks, which no node can notice (L4).
+      if (host.isSuspended && event.byMs < 0) return false;
       host.setWallClock(event.byMs);
       return true;
     case "saved":

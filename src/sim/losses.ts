@@ -62,12 +62,16 @@ export function canDoWithout(world: World, isLost: (host: Host) => boolean = () 
   });
 }
 
+/** Returns whether messages pass in both directions. */
+export function isConnected(world: World, a: string, b: string): boolean {
+  return !world.isCut(a, b) && !world.isCut(b, a);
+}
+
 /** Returns the machines that one voter reaches in both directions, if they are enough to go on; otherwise `null`. */
 export function connectedMajority(world: World): ReadonlySet<string> | null {
   const names = [...world.hosts.keys()];
-  const isConnected = (a: string, b: string) => !world.isCut(a, b) && !world.isCut(b, a);
   const groups = names.filter((hub) => isSettled(world.hosts.get(hub)!))
-    .map((hub) => new Set(names.filter((name) => isConnected(hub, name))))
+    .map((hub) => new Set(names.filter((name) => isConnected(world, hub, name))))
     .sort((a, b) => b.size - a.size);
   return groups.find((group) => canDoWithout(world, ({ name }) => !group.has(name))) ?? null;
 }
