@@ -29,6 +29,7 @@ export function judgeProposed(answer: ClientResponse): Judgement<ProposeOutcome>
 /** Nodes answer in words, and their words are part of the protocol. */
 const CAUSES: readonly (readonly [words: RegExp, cause: RefusalCause])[] = [
   [/^the value takes \d+ bytes /, "too_large"],
+  [/^too many clients are at work /, "busy"],
   [/^all values together would take \d+ bytes/, "no_room"],
   [/^the value is .+, not (".*|none)$/s, "condition"],
   [/^(there is no value|instance \d+ decided the value), not instance \d+$/, "condition"],

@@ -194,8 +194,8 @@ export class PaxosClient extends ComposedCalls {
       const question = { operation: "propose", update, timeoutMs: nodeTimeoutMs(untilMs - performance.now()) } as const;
       const told = await this.#ask(nodes, question, untilMs, judgeProposed);
       const outcome = outcomeOf(told, nodes, timeoutMs, MAY_BE_CHOSEN);
-      // If the outcome is unknown, the session may have expired.
-      isKnown = outcome.outcome !== "unknown";
+      // If the outcome is unknown, the session may have expired. A busy cluster may have refused the session for good.
+      isKnown = outcome.outcome === "chosen" || (outcome.outcome === "not_chosen" && outcome.cause !== "busy");
       return outcome;
     } finally {
       this.#sessions.giveBack(isKnown ? session : null);

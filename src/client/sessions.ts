@@ -2,7 +2,7 @@
 import type { SessionTag } from "../node/entry.ts";
 import { platform } from "../runtime/platform.ts";
 
-/** How many updates of one client may be outstanding. All clients together share 512 sessions. */
+/** How many updates of one client may be outstanding. Each needs a session, and every save writes all sessions. */
 export const MAX_OUTSTANDING = 64;
 
 /**

@@ -7,6 +7,7 @@ import { ClusterTime } from "./cluster_time.ts";
 import { Decisions } from "./decisions.ts";
 import type { Entry } from "./entry.ts";
 import { Foundings } from "./foundings.ts";
+import { IdleSessions } from "./idle_sessions.ts";
 import { Introductions } from "./introductions.ts";
 import { LeaseGuard } from "./lease_guard.ts";
 import { MachineVersions } from "./machine_versions.ts";
@@ -74,6 +75,8 @@ export class Chain extends Hooks {
   readonly stateChecksums: StateChecksums = new StateChecksums(this);
   /** Tells entries the time. */
   readonly time: ClusterTime = new ClusterTime(this);
+  /** Tells entries which sessions to drop. */
+  readonly idleSessions: IdleSessions = new IdleSessions(this);
   /** Remembers how far the peers have come. */
   readonly recollections: Recollections = new Recollections(this);
   /** Knows whether a majority answers. */
@@ -293,6 +296,7 @@ export class Chain extends Hooks {
 
   /** Lets everything continue that was waiting. */
   #review(): void {
+    this.idleSessions.review();
     this.reach.review();
     this.seat.review();
     this.offerSoon();
@@ -353,6 +357,7 @@ export class Chain extends Hooks {
     const nowMs = env.now();
     leaseGuard.begin(this.seat.memory, nowMs, leaseGuard.savedWindowMs);
     this.clients.skipped();
+    this.idleSessions.review();
     this.recollections.start();
     this.seat.start();
     // One more millisecond, because a timer that fires early would change nothing.
@@ -393,6 +398,7 @@ export class Chain extends Hooks {
 
   /** Returns the entry that this node wants to propose; `null` if nothing waits. */
   nextEntry(): Entry | null {
-    return this.time.addTo(this.machines.addTo(this.upgrade.addTo(this.proposals.nextEntry(this.state.members))));
+    const entry = this.idleSessions.addTo(this.proposals.nextEntry(this.state.members));
+    return this.time.addTo(this.machines.addTo(this.upgrade.addTo(entry)));
   }
 }

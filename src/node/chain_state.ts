@@ -31,9 +31,13 @@ export class ChainState {
 
   /** Applies the entry that the instance chose. */
   apply(
-    { members = [], updates = [], version = 1, now = 0, machineVersion }: Entry,
+    { members = [], updates = [], version = 1, now = 0, machineVersion, idleUpTo }: Entry,
     instanceNumber: number,
   ): UpdateResult[] {
+    if (idleUpTo !== undefined) {
+      this.sessions.forget(idleUpTo);
+      this.#saved = null;
+    }
     const before = this.save();
     this.#saved = null;
     for (const change of members) this.members.apply(change, instanceNumber);

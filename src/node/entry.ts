@@ -25,6 +25,8 @@ export interface Entry {
   readonly members?: readonly MemberChange[];
   /** The new holder of the lease. */
   readonly lease?: Holder;
+  /** Sessions that were not used after this instance may be dropped. */
+  readonly idleUpTo?: number;
   /** The updates of clients. */
   readonly updates?: readonly Update[];
   /** The version of the rules by which the next instances are applied. */

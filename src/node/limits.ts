@@ -6,11 +6,17 @@ export const MAX_DATAGRAM_BYTES = 60_000;
 /** The most that names, IDs and keys add to a datagram, in bytes. */
 const ENVELOPE_BYTES = 1_000;
 
-/** How many sessions to keep. */
+/** How many sessions to keep even if they are idle. */
 export const MAX_SESSIONS = 512;
 
-/** The largest table of sessions in a snapshot, in bytes. */
+/** The largest table of such sessions in a snapshot, in bytes. */
 export const MAX_SESSION_BYTES = 20_000;
+
+/** How many sessions may be at work. Further ones are refused. */
+export const MAX_SESSIONS_AT_WORK = 10_000;
+
+/** The size of the table of sessions, with their results, from which updates are refused, in bytes. */
+export const MAX_BYTES_AT_WORK = 750_000;
 
 /** The largest state machine in a snapshot, in bytes. This limits all values together. Each commit saves all of them. */
 export const MAX_STATE_BYTES = 300_000;

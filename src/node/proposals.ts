@@ -1,6 +1,6 @@
 // The updates and member changes that a node wants to see chosen.
 import type { Entry, Update } from "./entry.ts";
-import { MAX_ENTRY_BYTES } from "./limits.ts";
+import { MAX_ENTRY_BYTES, MAX_SESSIONS_AT_WORK } from "./limits.ts";
 import type { MemberChange, Members } from "./members.ts";
 import type { ClientAddress } from "./ports.ts";
 import type { UpdateResult } from "./sessions.ts";
@@ -26,7 +26,13 @@ export interface Proposal {
 }
 
 /** How many updates may wait on a node. */
-export const MAX_PROPOSALS = 1024;
+export const MAX_PROPOSALS: number = 2 * MAX_SESSIONS_AT_WORK;
+
+/** An update overtakes others if its client gives up this much earlier, in milliseconds. Less is not worth the sorting. */
+const URGENT_MS = 100;
+
+/** How many bytes of updates may wait on a node. */
+export const MAX_WAITING_BYTES = 32_000_000;
 
 /**
  * The updates and changes of members that wait to be chosen.
@@ -38,8 +44,24 @@ export class Proposals {
   /** The updates by the IDs of their sessions, because a session has one update at a time. */
   #updates = new Map<string, Proposal>();
   #changes = new Map<string, MemberChange>();
+  #bytes = 0;
+  /** How many updates have left `#updates` since it was made. */
+  #removed = 0;
+  /** The latest deadline since the updates were last put in order. */
+  #latestMs = -Infinity;
+  #isInOrder = true;
 
-  /** All waiting updates, the oldest first. */
+  /** How many updates wait. */
+  get size(): number {
+    return this.#updates.size;
+  }
+
+  /** Whether half of the room is used. The rest is for the sessions that are already open. */
+  get isCrowded(): boolean {
+    return 2 * this.size >= MAX_PROPOSALS || 2 * this.#bytes >= MAX_WAITING_BYTES;
+  }
+
+  /** All waiting updates. */
   get all(): readonly Proposal[] {
     return [...this.#updates.values()];
   }
@@ -55,11 +77,16 @@ export class Proposals {
   add(proposal: Proposal): boolean {
     const { asker: { requestId }, update: { session: [, id, sequence] } } = proposal;
     const waiting = this.#updates.get(id);
-    if (waiting === undefined && this.#updates.size >= MAX_PROPOSALS) return false;
+    const bytes = this.#bytes + proposal.bytes - (waiting?.bytes ?? 0);
+    if ((waiting === undefined && this.size >= MAX_PROPOSALS) || bytes > MAX_WAITING_BYTES) return false;
     // A late datagram does not replace a newer update, and a duplicated one does not extend the deadline.
     const isNew = waiting === undefined ||
       (waiting.update.session[2] <= sequence && waiting.asker.requestId !== requestId);
-    if (isNew) this.#updates.set(id, proposal);
+    if (!isNew) return true;
+    this.#updates.set(id, proposal);
+    this.#bytes = bytes;
+    if (proposal.deadlineMs < this.#latestMs - URGENT_MS) this.#isInOrder = false;
+    this.#latestMs = Math.max(this.#latestMs, proposal.deadlineMs);
     return true;
   }
 
@@ -78,13 +105,35 @@ export class Proposals {
     };
   }
 
+  /** If some updates must wait for a later entry, those go first whose clients give up first. */
+  #batch(): Update[] {
+    // Until the next full collection, V8 keeps everything that a Map has ever contained. A new Map has no past.
+    if (this.#removed >= this.size / 4) this.#renew(this.#updates);
+    const updates = this.#first();
+    if (this.#isInOrder || updates.length === this.size) return updates;
+    const sorted = [...this.#updates].sort((a, b) => a[1].deadlineMs - b[1].deadlineMs);
+    this.#renew(sorted);
+    this.#latestMs = sorted.at(-1)![1].deadlineMs;
+    this.#isInOrder = true;
+    return this.#first();
+  }
+
+  #renew(updates: Iterable<readonly [string, Proposal]>): void {
+    this.#updates = new Map(updates);
+    this.#removed = 0;
+  }
+
+  #remove({ update, bytes }: Proposal): void {
+    this.#updates.delete(update.session[1]);
+    this.#bytes -= bytes;
+    this.#removed++;
+  }
+
   /**
    * A conditional update is always the last in its entry. So no two of them share an instance, and the instance can serve as a fencing
    * token.
    */
-  #batch(): Update[] {
-    // Until the next full collection, V8 keeps everything that a Map has ever contained. A new Map has no past.
-    this.#updates = new Map(this.#updates);
+  #first(): Update[] {
     const updates: Update[] = [];
     let entryBytes = 0;
     for (const { update, bytes } of this.#updates.values()) {
@@ -102,21 +151,21 @@ export class Proposals {
     const [, id, sequence] = update.session;
     const proposal = this.#updates.get(id);
     if (proposal?.update.session[2] !== sequence) return undefined;
-    this.#updates.delete(id);
+    this.#remove(proposal);
     return proposal;
   }
 
   /** Removes and returns all updates whose deadline has passed. */
   expire(nowMs: number): Proposal[] {
     const late = this.all.filter(({ deadlineMs }) => deadlineMs <= nowMs);
-    for (const { update: { session: [, id] } } of late) this.#updates.delete(id);
+    for (const proposal of late) this.#remove(proposal);
     return late;
   }
 
   /** Removes and returns all updates, so that another node can take over. */
   handOver(): Proposal[] {
     const all = [...this.all];
-    this.#updates.clear();
+    for (const proposal of all) this.#remove(proposal);
     return all;
   }
 }

@@ -1,5 +1,13 @@
 // The rules by which the chain's entries are applied. All nodes must apply an entry alike, so a rule only changes when the chain says so.
-import { MAX_COMMAND_BYTES, MAX_RESULT_BYTES, MAX_SESSION_BYTES, MAX_SESSIONS, MAX_STATE_BYTES } from "./limits.ts";
+import {
+  MAX_BYTES_AT_WORK,
+  MAX_COMMAND_BYTES,
+  MAX_RESULT_BYTES,
+  MAX_SESSION_BYTES,
+  MAX_SESSIONS,
+  MAX_SESSIONS_AT_WORK,
+  MAX_STATE_BYTES,
+} from "./limits.ts";
 
 /** What depends on the version of the chain. */
 export interface Rules {
@@ -7,6 +15,10 @@ export interface Rules {
   readonly maxSessions: number;
   /** The largest table of sessions, in bytes. */
   readonly maxSessionBytes: number;
+  /** Up to how many sessions the table grows while they are at work. */
+  readonly maxSessionsAtWork: number;
+  /** Up to how many bytes it grows. */
+  readonly maxBytesAtWork: number;
   /** The largest state of the state machine, in bytes. */
   readonly maxStateBytes: number;
   /** The largest update that a node proposes, in bytes. */
@@ -29,6 +41,8 @@ export interface Rules {
 const FIRST: Rules = {
   maxSessions: MAX_SESSIONS,
   maxSessionBytes: MAX_SESSION_BYTES,
+  maxSessionsAtWork: MAX_SESSIONS,
+  maxBytesAtWork: MAX_SESSION_BYTES,
   maxStateBytes: 30_000,
   maxCommandBytes: 30_000,
   maxResultBytes: Infinity,
@@ -44,6 +58,8 @@ const VERSIONS: readonly Rules[] = [
   FIRST,
   {
     ...FIRST,
+    maxSessionsAtWork: MAX_SESSIONS_AT_WORK,
+    maxBytesAtWork: MAX_BYTES_AT_WORK,
     maxStateBytes: MAX_STATE_BYTES,
     maxCommandBytes: MAX_COMMAND_BYTES,
     maxResultBytes: MAX_RESULT_BYTES,

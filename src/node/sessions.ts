@@ -1,9 +1,9 @@
 // Applies updates exactly once, for any state machine.
 import type { Update } from "./entry.ts";
 import { Guard } from "./guard.ts";
-import { jsonBytes } from "./limits.ts";
 import { rememberedResult } from "./results.ts";
 import { type Rules, rulesOf } from "./rules.ts";
+import { valueBytes } from "./sizes.ts";
 import {
   type Applied,
   type CommandPlace,
@@ -14,6 +14,9 @@ import {
 } from "./state_machine.ts";
 
 export { MAX_SESSIONS } from "./limits.ts";
+
+/** The result of an update for which the table of sessions has no room. It is short, because a session may have to remember it. */
+export const NO_ROOM = "too many clients";
 
 /** The last update of a session, with its result and its instance. */
 export type SessionState = readonly [
@@ -31,6 +34,8 @@ export interface SessionsState {
   readonly sessions: readonly SessionState[];
   /** Of all dropped sessions, the last instance in which one was used; -1 if there are none. */
   readonly watermark: number;
+  /** A session that was opened in this instance or earlier can no longer enter the table. Without it, the table has never been full. */
+  readonly closedUpTo?: number;
   /** The state of the state machine. */
   readonly machine: unknown;
 }
@@ -50,10 +55,13 @@ export interface UpdateResult extends Applied {
 /** Applies each update once, even if several instances contain it. */
 export class Sessions {
   /** The sessions by their IDs, with their sizes as JSON in bytes. */
-  #sessions = new Map<string, { readonly state: SessionState; readonly bytes: number }>();
+  #sessions = new Map<string, { state: SessionState; bytes: number }>();
   #sessionBytes = 0;
   readonly #maxSessions: number | undefined;
   #watermark = -1;
+  #closedUpTo = -1;
+  /** The last use of the session that has been idle longest; `null` until somebody asks. */
+  #oldestUse: number | null = null;
   /** The rules by which entries are applied. The chain sets them. */
   rules: Rules = rulesOf(1);
   /** The time of the cluster, in milliseconds since 1970. The chain sets it. */
@@ -71,14 +79,49 @@ export class Sessions {
     return this.#maxSessions ?? this.rules.maxSessions;
   }
 
+  /** Whether the table grows beyond `maxSessions` for sessions at work. It does not if the constructor was given a size. */
+  get grows(): boolean {
+    return this.#maxSessions === undefined && this.rules.maxSessionsAtWork > this.rules.maxSessions;
+  }
+
+  /** The used part of the room for sessions at work. From 1 on, new sessions are refused. */
+  get fullness(): number {
+    const { maxSessionsAtWork, maxBytesAtWork } = this.rules;
+    return this.grows ? Math.max(this.#sessions.size / maxSessionsAtWork, this.#sessionBytes / maxBytesAtWork) : 0;
+  }
+
+  get #hasGrown(): boolean {
+    return this.#sessions.size > this.maxSessions || this.#sessionBytes >= this.rules.maxSessionBytes;
+  }
+
+  /** Returns the instance in which the session of an update was last used or opened. */
+  lastUseOf({ session: [openedAt, id] }: Update): number {
+    return this.#sessions.get(id)?.state[3] ?? openedAt;
+  }
+
+  /** Returns whether `forget` would drop a session. */
+  canForget(idleUpTo: number): boolean {
+    return this.#hasGrown && (this.#oldestUse ??= this.#idlest()[3]) <= idleUpTo;
+  }
+
+  /** Drops sessions that were not used after this instance, the idlest first, until the table has its usual size. */
+  forget(idleUpTo: number): void {
+    for (const session of this.#states().filter((state) => state[3] <= idleUpTo).sort((a, b) => a[3] - b[3])) {
+      if (this.#hasGrown) this.#drop(session);
+    }
+  }
+
   /** Returns the result of an update; `null` if it has not been applied yet. */
   resultOf(update: Update, instanceNumber: number): UpdateResult | null {
     const [openedAt, id, sequence] = update.session;
     const known = this.#sessions.get(id)?.state;
-    const expired = { update, instanceNumber, applied: false, expired: true, isNew: false };
     // IDs are random. If two sessions share one anyway, the later one replaces the other.
-    if (known === undefined || openedAt > known[0]) return openedAt <= this.#watermark ? expired : null;
-    if (openedAt < known[0] || sequence < known[2]) return expired;
+    if (known === undefined || openedAt > known[0]) {
+      if (openedAt <= this.#watermark) return expired(update, instanceNumber);
+      // Above the watermark it has never been in the table, and now it never will be.
+      return openedAt <= this.#closedUpTo ? refused(update, instanceNumber) : null;
+    }
+    if (openedAt < known[0] || sequence < known[2]) return expired(update, instanceNumber);
     if (sequence > known[2]) return null;
     const [, , , appliedAt, applied, result] = known;
     const told = { update, instanceNumber: appliedAt, applied, expired: false, isNew: false };
@@ -113,11 +156,20 @@ export class Sessions {
     const [openedAt, id, sequence] = update.session;
     // A correct client never does this. The answer must not depend on when the update arrives.
     if (openedAt > instanceNumber) return { update, instanceNumber, applied: false, expired: true, isNew: true };
-    const outcome = this.#run(update, place, measures);
-    const { applied, result } = outcome;
-    const tail = result === undefined ? [] as const : [rememberedResult(result, this.rules)] as const;
-    this.#remember([openedAt, id, sequence, instanceNumber, applied, ...tail]);
-    return { ...outcome, update, instanceNumber, expired: false, isNew: true };
+    if (this.fullness >= 1 && !this.#sessions.has(id)) {
+      // "Not chosen" is final, so a copy of this update must also be refused when there is room again.
+      this.#closedUpTo = openedAt;
+      return refused(update, instanceNumber);
+    }
+    const { applied, result } = this.grows && this.#sessionBytes >= this.rules.maxBytesAtWork
+      ? refused(update, instanceNumber)
+      : this.#run(update, place, measures);
+    if (result === undefined) {
+      this.#remember([openedAt, id, sequence, instanceNumber, applied]);
+      return { applied, update, instanceNumber, expired: false, isNew: true };
+    }
+    this.#remember([openedAt, id, sequence, instanceNumber, applied, rememberedResult(result, this.rules)]);
+    return { applied, result, update, instanceNumber, expired: false, isNew: true };
   }
 
   /** Runs the command. If it `measures` the new state, it undoes a command after which the state cannot be kept. */
@@ -170,28 +222,44 @@ export class Sessions {
     return Math.max(watermark, dropped[3]);
   }
 
-  /** If there is no room, drops the sessions that have been idle for the longest time. */
+  /** A table that cannot grow drops the sessions that have been idle for the longest time. */
   #remember(session: SessionState): void {
     this.#put(session);
-    while (this.#sessions.size > this.maxSessions || this.#sessionBytes >= this.rules.maxSessionBytes) {
-      const [first, ...others] = this.#sessions.values();
-      const idle = others.reduce((idle, session) => session.state[3] < idle.state[3] ? session : idle, first!);
-      this.#sessions.delete(idle.state[1]);
-      this.#sessionBytes -= idle.bytes;
-      this.#watermark = this.raise(this.#watermark, idle.state);
-    }
+    while (!this.grows && this.#hasGrown) this.#drop(this.#idlest());
+  }
+
+  #idlest(): SessionState {
+    return this.#states().reduce((idle, state) => state[3] < idle[3] ? state : idle);
+  }
+
+  #drop(state: SessionState): void {
+    this.#sessionBytes -= this.#sessions.get(state[1])!.bytes;
+    this.#sessions.delete(state[1]);
+    this.#watermark = this.raise(this.#watermark, state);
+    this.#oldestUse = null;
   }
 
   #put(state: SessionState): void {
-    const bytes = jsonBytes(state) + 1;
-    this.#sessionBytes += bytes - (this.#sessions.get(state[1])?.bytes ?? 0);
-    this.#sessions.set(state[1], { state, bytes });
+    const bytes = valueBytes(state) + 1;
+    const known = this.#sessions.get(state[1]);
+    this.#sessionBytes += bytes - (known?.bytes ?? 0);
+    this.#oldestUse = null;
+    if (known === undefined) return void this.#sessions.set(state[1], { state, bytes });
+    known.state = state;
+    known.bytes = bytes;
+  }
+
+  #states(): SessionState[] {
+    const states = new Array<SessionState>(this.#sessions.size);
+    let index = 0;
+    for (const { state } of this.#sessions.values()) states[index++] = state;
+    return states;
   }
 
   /** All of it, as plain data. */
   save(): SessionsState {
-    const sessions = [...this.#sessions.values()].map(({ state }) => state);
-    return { sessions, watermark: this.#watermark, machine: this.#guard.save(this.rules) };
+    const state = { sessions: this.#states(), watermark: this.#watermark, machine: this.#guard.save(this.rules) };
+    return this.#closedUpTo < 0 ? state : { ...state, closedUpTo: this.#closedUpTo };
   }
 
   /** Restores what `save` returned, for this version of the state machine. */
@@ -200,10 +268,19 @@ export class Sessions {
     this.#guard.restore(state.machine, machineVersion);
   }
 
-  #restoreSessions({ sessions, watermark }: SessionsState): void {
+  #restoreSessions({ sessions, watermark, closedUpTo = -1 }: SessionsState): void {
     this.#sessions.clear();
     this.#sessionBytes = 0;
     this.#watermark = watermark;
+    this.#closedUpTo = closedUpTo;
     for (const session of sessions) this.#put(session);
   }
+}
+
+function expired(update: Update, instanceNumber: number): UpdateResult {
+  return { update, instanceNumber, applied: false, expired: true, isNew: false };
+}
+
+function refused(update: Update, instanceNumber: number): UpdateResult {
+  return { update, instanceNumber, applied: false, expired: false, isNew: false, result: NO_ROOM };
 }

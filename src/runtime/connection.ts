@@ -2,8 +2,8 @@
 import { formatAddress } from "./addresses.ts";
 import type { ByteStream } from "./platform.ts";
 
-/** The longest line, in bytes. The longest answer fits, also if it is encrypted and in base64. */
-export const MAX_LINE_BYTES: number = 1024 * 1024;
+/** The longest line, in bytes. The largest snapshot fits, also if it is encrypted and in base64. */
+export const MAX_LINE_BYTES: number = 2 * 1024 * 1024;
 /** How many bytes may wait for a slow receiver. Later messages are lost, as datagrams would be. */
 const MAX_WAITING_BYTES = 4 * 1024 * 1024;
 const NEWLINE = 0x0a;

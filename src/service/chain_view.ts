@@ -18,6 +18,7 @@ export type ChainView = Pick<
   | "machines"
   | "stateChecksums"
   | "proposals"
+  | "idleSessions"
   | "decisions"
   | "isMaster"
   | "delegate"

@@ -30,10 +30,8 @@ export class Clients implements Service {
     const { node } = this;
     const asker = { address, requestId: request.requestId };
     switch (request.operation) {
-      case "open": {
-        const id = Math.floor(node.env.random() * 2 ** 52).toString(36);
-        return respond(node, asker, { result: "opened", session: [node.instanceNumber, id] });
-      }
+      case "open":
+        return this.writes.open(asker);
       case "propose":
         return this.writes.propose(asker, request);
       case "get":

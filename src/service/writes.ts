@@ -1,13 +1,17 @@
-import { jsonBytes, MAX_ANSWER_BYTES, tooLarge } from "../node/limits.ts";
+import { jsonBytes, MAX_ANSWER_BYTES, MAX_BYTES_AT_WORK, MAX_SESSIONS_AT_WORK, tooLarge } from "../node/limits.ts";
 import { OPEN_SEAT } from "../node/members.ts";
-import { type Asker, MAX_PROPOSALS } from "../node/proposals.ts";
+import type { Asker } from "../node/proposals.ts";
 import type { ProposedResult, ProposeRequest, RemoveRequest } from "../node/requests.ts";
 import { rememberedResult } from "../node/results.ts";
-import type { UpdateResult } from "../node/sessions.ts";
+import { NO_ROOM, type UpdateResult } from "../node/sessions.ts";
+import { updateBytes } from "../node/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, respond } from "./replies.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
+const CROWDED =
+  `${NO_ROOM} are at work (the limit is ${MAX_SESSIONS_AT_WORK} sessions, or ${MAX_BYTES_AT_WORK} bytes ` +
+  "with their results): open a new session in a few seconds";
 const LATE = "no quorum has answered in time; the value may still be chosen";
 
 /** How much of a result that is too long for a datagram is told, in bytes. As JSON it may take six times as many. */
@@ -22,10 +26,24 @@ export class Writes {
   /** `node` is the node they ask. */
   constructor(readonly node: ChainView) {}
 
+  /** Opens a session, unless there is too much to do. Nothing has been proposed yet, so a refusal costs nothing and leaves no doubt. */
+  open(asker: Asker): void {
+    const { node } = this;
+    if (!node.idleSessions.hasRoom) return respond(node, asker, { result: "refused", reason: CROWDED });
+    if (node.proposals.isCrowded) return respond(node, asker, { result: "refused", reason: this.#tooManyWait });
+    const id = Math.floor(node.env.random() * 2 ** 52).toString(36);
+    respond(node, asker, { result: "opened", session: [node.instanceNumber, id] });
+  }
+
+  get #tooManyWait(): string {
+    const { name, proposals } = this.node;
+    return `node ${name} has too many updates waiting (${proposals.size}): try again later, or ask another node`;
+  }
+
   /** Proposes an update, unless it has been applied already. */
   propose(asker: Asker, { update, timeoutMs }: ProposeRequest): void {
     const { node } = this;
-    const bytes = jsonBytes(update);
+    const bytes = updateBytes(update);
     const reason = tooLarge(bytes, node.state.sessions.rules.maxCommandBytes);
     if (reason !== null) return respond(node, asker, { result: "refused", reason });
     const known = node.state.sessions.resultOf(update, node.instanceNumber);
@@ -35,8 +53,7 @@ export class Writes {
     const deadlineMs = node.env.now() + timeoutMs;
     if (!node.proposals.add({ update, bytes, asker, deadlineMs })) {
       // This is no refusal, because another node may have proposed the update already.
-      const text =
-        `node ${node.name} has too many updates waiting (${MAX_PROPOSALS}): try again later, or ask another node`;
+      const text = this.#tooManyWait;
       return respond(this.node, asker, { result: "proposed", outcome: "unknown", instanceNumber: null, text });
     }
     node.offerSoon();
@@ -83,7 +100,7 @@ export class Writes {
       result: "proposed",
       outcome: applied ? "chosen" : "not_chosen",
       instanceNumber,
-      text: answerable(result ?? null),
+      text: !applied && result === NO_ROOM ? CROWDED : answerable(result ?? null),
     };
   }
 

@@ -47,6 +47,7 @@ const holder = kept({ node: name, memory: name });
 const entry = kept({}, {
   members: listOf(change),
   lease: holder,
+  idleUpTo: whole(),
   updates: listOf(update("keep")),
   version: whole(1),
   now: whole(),
@@ -64,7 +65,7 @@ const snapshot = kept(
     watermark: whole(-1),
     machine: anything,
   },
-  { version: whole(1), now: whole(), runs: kept({ name: text(100), version: whole(1) }) },
+  { version: whole(1), now: whole(), closedUpTo: whole(), runs: kept({ name: text(100), version: whole(1) }) },
 );
 const progress = part({ instanceNumber: whole(), promisedId: orNull(proposalId), acceptedId: orNull(proposalId) });
 const hello = part(

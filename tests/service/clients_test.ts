@@ -67,7 +67,8 @@ Deno.test("an update that is too large is refused, and one that finds no room ha
   for (let i = 0; i < MAX_PROPOSALS; i++) assertEquals(cluster.propose("A", `${i}`), []);
   const told = cluster.propose("A", "one more");
   assertEquals(told.map(formatResult), ["unknown"]);
-  assertStringIncludes(textOf(told)!, "too many updates waiting (1024)");
+  assertStringIncludes(textOf(told)!, `too many updates waiting (${MAX_PROPOSALS})`);
+  assertEquals(cluster.request("A", { operation: "open", requestId: "o" }).map(formatResult), ["refused"]);
 });
 
 Deno.test("an answer waits for the save of its node's own vote, which may be one of the quorum, and for no other save (S1)", () => {
