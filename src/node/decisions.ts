@@ -94,9 +94,14 @@ export class Decisions {
 }
 
 /** Describes the entry without building a long text first. */
-function describe({ updates = [], ...others }: Entry): string {
-  const text = describeEntry({ ...others, updates: updates.slice(0, MAX_UPDATES) });
-  if (text.length <= MAX_TEXT && updates.length <= MAX_UPDATES) return text;
+function describe(entry: Entry): string {
+  const { updates = [] } = entry;
+  let count = 0;
+  for (let length = 0; count < Math.min(updates.length, MAX_UPDATES) && length <= MAX_TEXT; count++) {
+    length += updates[count]!.value?.length ?? 0;
+  }
+  const text = describeEntry(count === updates.length ? entry : { ...entry, updates: updates.slice(0, count) });
+  if (text.length <= MAX_TEXT && count === updates.length) return text;
   // A slice would keep the whole text in memory, so copy it.
   return JSON.parse(JSON.stringify(`${text.slice(0, MAX_TEXT).toWellFormed()}...`));
 }

@@ -41,6 +41,9 @@ export interface MessengerOptions extends TransportOptions {
 /** How long a node may take to introduce itself before its other mode is reported, in milliseconds. */
 const INTRODUCTION_MS = 1000;
 
+/** So many answers leave before a save. Fewer wait for it, because their clients' next updates then share a fuller entry. */
+const MANY_RESPONSES = 65;
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -54,6 +57,7 @@ export class Messenger {
   /** Since when each peer in another mode has not introduced itself. */
   #unknownSinceMs = new Map<string, number>();
   #responses = new Map<ClientAddress, ClientResponse[]>();
+  #responseCount = 0;
   #lastSent: { readonly message: PeerMessage; readonly bytes: Uint8Array } | null = null;
   /** Carries the messages. */
   readonly transport: Transport;
@@ -101,9 +105,15 @@ export class Messenger {
   respond(to: ClientAddress, response: ClientResponse): void {
     if (response.result === "proposed") this.traffic.outcomes[response.outcome]++;
     if (this.#responses.size === 0) queueMicrotask(() => this.#sendResponses());
+    this.#responseCount++;
     const others = this.#responses.get(to);
     if (others === undefined) this.#responses.set(to, [response]);
     else others.push(response);
+  }
+
+  /** Call this before a save blocks the process. All answers that the messenger has by then are safe to send. */
+  beforeSave(): void {
+    if (this.#responseCount >= MANY_RESPONSES) this.#sendResponses();
   }
 
   /** Sends what is waiting, and closes the transport. */
@@ -116,7 +126,10 @@ export class Messenger {
     const { sender: { cluster }, log } = this.options;
     for (const [to, responses] of this.#responses) {
       const { address, isConnected } = parseClient(to);
-      if (log.showsMessages) { for (const response of responses) log.sent(formatAddress(address), response); }
+      if (log.showsMessages) {
+        const receiver = formatAddress(address);
+        for (const response of responses) log.sent(receiver, response);
+      }
       // Over a connection each answer has a line of its own, which is the simplest for other programs.
       const maxUnits = isConnected ? 0 : isLoopback(address.hostname) ? MAX_PACKED_UNITS : MAX_REMOTE_UNITS;
       for (const text of encodeResponses(responses, cluster, maxUnits)) {
@@ -125,6 +138,7 @@ export class Messenger {
     }
     // Unlike `clear`, this lets V8 forget the old responses soon.
     this.#responses = new Map();
+    this.#responseCount = 0;
   }
 
   /** The datagram is too large. Its answers leave one by one, and a single one is replaced. */
@@ -211,7 +225,10 @@ export class Messenger {
         return [{ kind: "message", from: decoded.from, message: decoded.message }];
       case "requests": {
         if (proved !== null && !isClientName(proved)) break;
-        if (log.showsMessages) { for (const request of decoded.requests) log.received(formatAddress(from), request); }
+        if (log.showsMessages) {
+          const address = formatAddress(from);
+          for (const request of decoded.requests) log.received(address, request);
+        }
         const client = this.transport.clientAt(proved, origin);
         return decoded.requests.map((request) => ({ kind: "request", from: client, request }));
       }

@@ -269,9 +269,10 @@ export class Server {
 
   /** The storage for the effect loop. It encodes the state, and returns errors instead of throwing them. */
   #durable(): Store {
-    const { store, owner, watchman, log } = this.#parts;
+    const { store, owner, messenger, watchman, log } = this.#parts;
     return {
       save: (state, done) => {
+        messenger.beforeSave();
         const beganMs = performance.now();
         try {
           store.save(encodeState(state, owner));
@@ -282,8 +283,8 @@ export class Server {
         watchman.saved(saveMs);
         log.event({ kind: "saved", state, saveMs });
         done(null);
-        // The messages of this step have left, so there is time for the other copy.
-        if (!this.#ended) this.#guard(() => store.copy());
+        // The messages of this step have left, so there is time for the copy. The first release needs it, and opens no later version.
+        if (!this.#ended && state.snapshot.version === undefined) this.#guard(() => store.copy());
       },
     };
   }

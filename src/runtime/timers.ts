@@ -3,39 +3,74 @@ export interface SystemTimers {
   set(fire: () => void, delayMs: number): unknown;
   /** Cancels the timer. */
   clear(id: unknown): void;
+  /** Returns the time on a monotonic clock, in milliseconds. */
+  now(): number;
 }
 
-const SYSTEM: SystemTimers = {
+export const SYSTEM_TIMERS: SystemTimers = {
+  now: () => performance.now(),
   set: (fire, delayMs) => setTimeout(fire, delayMs),
   clear: (id) => clearTimeout(id as ReturnType<typeof setTimeout>),
 };
 
-/** Named timers. Setting a timer again replaces it. */
+interface Timer {
+  readonly dueMs: number;
+  /** `null` if the timer is not set. */
+  fire: (() => void) | null;
+}
+
+/**
+ * Named timers. Setting a timer again replaces it.
+ *
+ * A busy node sets and cancels several timers for each entry, and hardly any goes off. So they share one timer of the system, which is only
+ * touched if it would be too late.
+ */
 export class Timers {
-  #ids = new Map<string, unknown>();
+  readonly #timers = new Map<string, Timer>();
+  #alarm: { readonly id: unknown; readonly dueMs: number } | null = null;
 
   /** Uses the real clock by default. */
-  constructor(readonly system: SystemTimers = SYSTEM) {}
+  constructor(readonly system: SystemTimers = SYSTEM_TIMERS) {}
 
   /** Calls `fire` after the delay, unless the timer is reset or cancelled before. */
   set(name: string, delayMs: number, fire: () => void): void {
-    this.cancel(name);
-    const id = this.system.set(() => {
-      this.#ids.delete(name);
-      fire();
-    }, delayMs);
-    this.#ids.set(name, id);
+    const dueMs = this.system.now() + delayMs;
+    this.#timers.set(name, { dueMs, fire });
+    this.#wakeBy(dueMs);
   }
 
   /** Cancels the timer. */
   cancel(name: string): void {
-    if (!this.#ids.has(name)) return;
-    this.system.clear(this.#ids.get(name));
-    this.#ids.delete(name);
+    const timer = this.#timers.get(name);
+    if (timer !== undefined) timer.fire = null;
   }
 
   /** Cancels all timers. */
   clear(): void {
-    for (const name of this.#ids.keys()) this.cancel(name);
+    this.#timers.clear();
+    if (this.#alarm !== null) this.system.clear(this.#alarm.id);
+    this.#alarm = null;
+  }
+
+  #wakeBy(dueMs: number): void {
+    if (this.#alarm !== null) {
+      if (this.#alarm.dueMs <= dueMs) return;
+      this.system.clear(this.#alarm.id);
+    }
+    const delayMs = Math.max(Math.ceil(dueMs - this.system.now()), 0);
+    this.#alarm = { id: this.system.set(() => this.#wake(), delayMs), dueMs };
+  }
+
+  #wake(): void {
+    this.#alarm = null;
+    const nowMs = this.system.now();
+    for (const [name, timer] of [...this.#timers].sort((a, b) => a[1].dueMs - b[1].dueMs)) {
+      const { dueMs, fire } = timer;
+      // An earlier timer may have reset or cancelled this one.
+      if (fire === null || this.#timers.get(name) !== timer) continue;
+      if (dueMs > nowMs) return this.#wakeBy(dueMs);
+      timer.fire = null;
+      fire();
+    }
   }
 }

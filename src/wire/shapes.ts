@@ -47,7 +47,11 @@ export function orNull(shape: Shape): Shape {
 export function listOf(shape: Shape, maxLength = Infinity): Shape {
   return (json) => {
     if (!Array.isArray(json) || json.length > maxLength) return " must be a list";
-    return firstTrouble(json, () => shape);
+    for (let index = 0; index < json.length; index++) {
+      const trouble = shape(json[index]);
+      if (trouble !== null) return `[${index}]${trouble}`;
+    }
+    return null;
   };
 }
 
@@ -55,13 +59,13 @@ export function listOf(shape: Shape, maxLength = Infinity): Shape {
 export function tuple(shapes: readonly Shape[], minLength: number = shapes.length): Shape {
   return (json) => {
     const isOne = Array.isArray(json) && json.length >= minLength && json.length <= shapes.length;
-    return isOne ? firstTrouble(json, (index) => shapes[index]!) : ` must be a list of ${shapes.length}`;
+    return isOne ? firstTrouble(json, shapes) : ` must be a list of ${shapes.length}`;
   };
 }
 
-function firstTrouble(json: readonly unknown[], shapeAt: (index: number) => Shape): string | null {
+function firstTrouble(json: readonly unknown[], shapes: readonly Shape[]): string | null {
   for (let index = 0; index < json.length; index++) {
-    const trouble = shapeAt(index)(json[index]);
+    const trouble = shapes[index]!(json[index]);
     if (trouble !== null) return `[${index}]${trouble}`;
   }
   return null;
@@ -81,8 +85,17 @@ export function record(
 ): Shape {
   const shapes = new Map(Object.entries({ ...required, ...optional }));
   const names = Object.keys(required);
+  // A sender repeats its keys in the same order, so those of the last valid object need not be looked up.
+  let lastNames: readonly string[] = names;
+  let lastShapes: readonly Shape[] = names.map((name) => shapes.get(name)!);
+  const isLikeLast = (json: Record<string, unknown>): boolean => {
+    let index = 0;
+    for (const name in json) if (name !== lastNames[index] || lastShapes[index++]!(json[name]) !== null) return false;
+    return index === lastNames.length;
+  };
   return (json) => {
     if (typeof json !== "object" || json === null || Array.isArray(json)) return " must be an object";
+    if (isLikeLast(json as Record<string, unknown>)) return null;
     for (const name of names) if (!Object.hasOwn(json, name)) return `.${name} is missing`;
     for (const name of Object.keys(json)) {
       const shape = shapes.get(name);
@@ -94,6 +107,8 @@ export function record(
       const trouble = shape((json as Record<string, unknown>)[name]);
       if (trouble !== null) return `.${name}${trouble}`;
     }
+    lastNames = Object.keys(json).filter((name) => shapes.has(name));
+    lastShapes = lastNames.map((name) => shapes.get(name)!);
     return null;
   };
 }

@@ -1,30 +1,6 @@
 import { Timers } from "../../src/runtime/timers.ts";
 import { assertEquals } from "../assert.ts";
-
-/** A clock that a test moves. */
-class FakeSystem {
-  nowMs = 0;
-  sets = 0;
-  readonly waiting = new Map<number, { fire: () => void; dueMs: number }>();
-
-  set(fire: () => void, delayMs: number): number {
-    this.waiting.set(++this.sets, { fire, dueMs: this.nowMs + delayMs });
-    return this.sets;
-  }
-
-  clear(id: unknown): void {
-    this.waiting.delete(id as number);
-  }
-
-  run(untilMs: number): void {
-    for (this.nowMs++; this.nowMs <= untilMs; this.nowMs++) {
-      for (const [id, { fire, dueMs }] of [...this.waiting]) {
-        if (dueMs <= this.nowMs && this.waiting.delete(id)) fire();
-      }
-    }
-    this.nowMs = untilMs;
-  }
-}
+import { FakeSystem } from "./fake_system.ts";
 
 function fixture(): {
   system: FakeSystem;
@@ -83,4 +59,16 @@ Deno.test("after clear nothing goes off, and nothing is left that the system wou
   assertEquals(system.waiting.size, 0);
   system.run(100);
   assertEquals(fired, []);
+});
+
+Deno.test("timers that are set again and again share one of the system, and nothing wakes up without a timer", () => {
+  const { system, timers, fired, set } = fixture();
+  for (let i = 0; i < 100; i++) set(`${i % 3}`, 50);
+  assertEquals(system.sets, 1);
+  timers.set("0", 50, () => {
+    timers.cancel("1");
+    set("2", 5);
+  });
+  system.run(100);
+  assertEquals([fired, system.waiting.size], [["2 set for 5 at 55"], 0]);
 });
