@@ -1,6 +1,8 @@
 import { LogWriter } from "../../src/cli/serve/log_writer.ts";
-import { nodeLog } from "../../src/cli/serve/node_log.ts";
-import { assertEquals } from "../assert.ts";
+import { type LogStyle, nodeLog } from "../../src/cli/serve/node_log.ts";
+import { BURST_LINES, FILE_LINES, PERIOD_LINES } from "../../src/cli/serve/log_budget.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { FakeSystem } from "../runtime/fake_system.ts";
 
 /** What a node says in its life, as the log prints it. */
 function tell(format: "text" | "json", quiet: boolean): string[] {
@@ -75,4 +77,46 @@ Deno.test("a reader that stands still keeps nobody waiting", async () => {
   const writer = new LogWriter(() => new Promise(() => {}));
   for (let line = 0; line < 20_000; line++) writer.print(String(line));
   assertEquals(await writer.flush(1), 20_000, "nothing of it is known to have arrived");
+});
+
+function busyLog(style: Partial<LogStyle>) {
+  const lines: string[] = [];
+  const system = new FakeSystem();
+  const log = nodeLog({ name: "A", format: "text", quiet: false, print: (line) => lines.push(line), ...style }, system);
+  const send = (count: number) => {
+    for (let i = 0; i < count; i++) log.sent("B", { type: "sync", instanceNumber: i });
+  };
+  return { lines, system, log, send };
+}
+
+Deno.test("a busy node prints what a person can follow, counts the rest, and omits no trouble", () => {
+  const { lines, system, log, send } = busyLog({});
+  send(BURST_LINES + 7);
+  log.event({ kind: "trouble", text: "the moon is full" });
+  log.event({ kind: "caught_up", instanceNumber: 9, from: "B" });
+  system.run(1000);
+  assertEquals(lines.splice(0).slice(BURST_LINES), [
+    "trouble: the moon is full",
+    "caught up from B to instance 9",
+    "... and 7 more messages; --verbose prints all",
+  ]);
+  send(PERIOD_LINES + 2);
+  log.event({ kind: "stopped", name: "A" });
+  assertEquals(lines.slice(PERIOD_LINES), ["... and 2 more messages; --verbose prints all", "node A has stopped"]);
+  assertEquals(system.waiting.size, 0);
+});
+
+Deno.test("messages do not fill a disk, unless all of them are wanted", () => {
+  const linesOf = (style: Partial<LogStyle>) => {
+    const { lines, system, send } = busyLog(style);
+    for (let second = 1; second <= 1000; second++) {
+      send(50);
+      system.nowMs = second * 1000 - 1;
+      system.run(second * 1000);
+    }
+    return lines.length;
+  };
+  assert(linesOf({ isKept: true }) < FILE_LINES + 1000);
+  assert(linesOf({}) > 1000 * PERIOD_LINES);
+  assertEquals(linesOf({ isKept: true, verbose: true }), 50_000);
 });

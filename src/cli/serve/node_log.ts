@@ -4,6 +4,8 @@ import type { LeaseEvent } from "../../node/ports.ts";
 import type { Message, NodeEvent, NodeLog } from "../../runtime/log.ts";
 import { eventFields, logLine } from "../../http/event_json.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
+import { SYSTEM_TIMERS, type SystemTimers } from "../../runtime/timers.ts";
+import { LogBudget } from "./log_budget.ts";
 
 export interface LogStyle {
   readonly name: string;
@@ -11,22 +13,42 @@ export interface LogStyle {
   readonly format: "text" | "json";
   /** Whether to leave out messages and chosen instances. */
   readonly quiet: boolean;
+  /** Whether to print all of them, however many there are. */
+  readonly verbose?: boolean;
+  /** Whether the output may go to a disk. */
+  readonly isKept?: boolean;
   readonly print: (line: string) => void;
 }
 
 /** Returns a log that prints. It leaves out saves, because the next message shows the result. */
-export function nodeLog({ name, format, quiet, print }: LogStyle): NodeLog {
-  const write = format === "json"
-    ? (event: string, fields: Readonly<Record<string, unknown>>) => print(logLine(name, event, fields))
-    : (_event: string, _fields: unknown, text: string) => print(escapeForTerminal(text));
+export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): NodeLog {
+  const { name, format, quiet, verbose = false, isKept = false, print } = style;
+  const write = (event: string, fields: Readonly<Record<string, unknown>>, text: () => string, budget?: LogBudget) => {
+    const line = format === "json" ? logLine(name, event, fields) : escapeForTerminal(text());
+    if (!verbose) budget?.spend(line.length);
+    print(line);
+  };
+  const budgetOf = (what: string) => {
+    const tell = (count: number) =>
+      write("omitted", { what, count }, () => `... and ${count} more ${what}; --verbose prints all`);
+    return new LogBudget(tell, isKept, timers);
+  };
+  // Each has its own budget, so that messages do not crowd out what was chosen.
+  const [messages, decisions] = [budgetOf("messages"), budgetOf("decisions")];
   return {
     showsMessages: !quiet,
-    sent: (to, message) => write("sent", { to, message }, `-> ${to} ${messageText(message)}`),
-    received: (from, message) => write("received", { from, message }, `<- ${from} ${messageText(message)}`),
+    sent(to, message) {
+      if (messages.allows()) write("sent", { to, message }, () => `-> ${to} ${messageText(message)}`, messages);
+    },
+    received(from, message) {
+      if (messages.allows()) write("received", { from, message }, () => `<- ${from} ${messageText(message)}`, messages);
+    },
     event(event) {
       if (event.kind === "saved") return;
-      if (quiet && (event.kind === "chosen" || event.kind === "caught_up" || isRoutine(event))) return;
-      write(event.kind, eventFields(event), sentence(event));
+      if (event.kind === "stopped") { for (const budget of [messages, decisions]) budget.flush(); }
+      const isDecision = event.kind === "chosen" || event.kind === "caught_up" || isRoutine(event);
+      if (isDecision && (quiet || !decisions.allows())) return;
+      write(event.kind, eventFields(event), () => sentence(event), isDecision ? decisions : undefined);
     },
   };
 }

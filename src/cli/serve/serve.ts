@@ -39,13 +39,15 @@ const DESCRIPTION = {
     insecure: "without a secret, listen on an address that other machines can reach; all of them may then write",
     "node FILE.ts": "run your own state machine or node class, which this file exports (from source only)",
     quiet: "print only start, stop, problems and new masters",
+    verbose: "print every message and every chosen value, however many; this slows a busy node down",
     "log text|json": "print text, or one JSON object per line (default: text)",
     rejoin: "has no effect; older versions needed it after a node had lost its state",
   },
   help: [
     "Start one node on each machine, with the same configuration file. The nodes keep the same values. Three nodes go on when one of them " +
     "is down, and five when two are. `paxos init` writes a configuration. Without one, nodes A, B and C run on this machine.",
-    "The node runs until Ctrl+C or SIGTERM, and prints each message and each chosen value. When it starts again, it goes on from its " +
+    "The node runs until Ctrl+C or SIGTERM, and prints messages and chosen values. If there are more than a person can follow, " +
+    "it counts the rest. When it starts again, it goes on from its " +
     "saved state. If that is lost, the other nodes admit it again by themselves.",
   ],
   examples: {
@@ -72,6 +74,7 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
   if (format !== "text" && format !== "json") {
     throw new UsageError(`--log is ${JSON.stringify(format)}: use text or json`);
   }
+  if (given.quiet && given.verbose) throw new UsageError("--quiet and --verbose contradict each other: leave one out");
   const httpAddress = given.http === undefined ? null : parseHttpAddress(given.http);
   const access = httpAccess(given);
   const configuration = loadConfiguration({ configFile: given.config, env: (name) => terminal.env(name) });
@@ -80,7 +83,14 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
   const isTimed = format === "text" && !terminal.isInteractive;
   const print = (line: string) => output.print(isTimed ? `${new Date().toISOString()} ${line}` : line);
   const feed = new EventFeed(name);
-  const log = nodeLog({ name, format, quiet: given.quiet, print });
+  const log = nodeLog({
+    name,
+    format,
+    quiet: given.quiet,
+    verbose: given.verbose,
+    isKept: !terminal.isInteractive,
+    print,
+  });
   const server = await Server.start({
     name,
     configuration,
@@ -119,13 +129,18 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
 }
 
 function both(first: NodeLog, second: NodeLog): NodeLog {
-  const wanting = () => [first, second].filter(({ showsMessages }) => showsMessages);
   return {
     get showsMessages() {
       return first.showsMessages || second.showsMessages;
     },
-    sent: (to, message) => wanting().forEach((log) => log.sent(to, message)),
-    received: (from, message) => wanting().forEach((log) => log.received(from, message)),
+    sent(to, message) {
+      if (first.showsMessages) first.sent(to, message);
+      if (second.showsMessages) second.sent(to, message);
+    },
+    received(from, message) {
+      if (first.showsMessages) first.received(from, message);
+      if (second.showsMessages) second.received(from, message);
+    },
     event: (event) => [first, second].forEach((log) => log.event(event)),
   };
 }
