@@ -1,122 +1,69 @@
-// Our cluster beside etcd and the bound, one after the other in each run, on the same disk (that of TMPDIR), with real syncs and clients
-// that are equally cheap:
+// Systems side by side, on the same disk (that of TMPDIR), with real syncs and clients that are equally cheap:
 //
-//   deno run -A --unstable-net --import-map=src/npm_import_map.json tests/bench/side_by_side.ts [RUNS] [SECONDS] [--plain] [--etcd PATH]
+//   deno task side-by-side [RUNS] [SECONDS] [--systems paxos,etcd,bare,fair] [--clients 1,64,256] [--warm-up SECONDS] [--reads] [--etcd PATH]
 //
-// Installs nothing: etcd is the program at PATH, or that of Debian's package etcd-server. Prints medians over the runs, and the median of
-// each run's ratio to ours.
-import { Bound } from "../../src/cli/bench/bound.ts";
-import { Load, type LoadOperation, type LoadResult, percentile } from "../../src/cli/bench/load.ts";
+// All systems stay up, and get the load in turn. Prints medians over the runs, and the median of each run's ratio of the first system to
+// the others. systems.ts has the names; the absolute path of another checkout is one too. `--plain` runs paxos without a master.
+import { type LoadOperation, percentile } from "../../src/cli/bench/load.ts";
 import { usesOf } from "../../src/cli/bench/processes.ts";
-import { openSocket } from "../../src/runtime/datagram_socket.ts";
-import { Cluster } from "../runtime/cluster.ts";
-import { EtcdCluster } from "./etcd_cluster.ts";
-import { EtcdLoad } from "./etcd_load.ts";
+import { option, startSystem, type System } from "./systems.ts";
+import { median, printTable } from "./table.ts";
 
-const plain = Deno.args.includes("--plain");
-const etcdAt = Deno.args.indexOf("--etcd");
-const program = etcdAt < 0 ? "etcd" : Deno.args[etcdAt + 1]!;
-const [runs = 5, seconds = 3] = Deno.args.filter((arg) => /^[\d.]+$/.test(arg)).map(Number);
-/** After a start the code gets compiled while it runs, which takes some seconds. */
-const WARM_UP_MS = 5000;
-const VALUE = "v".repeat(200);
-const CLIENTS = [1, 64, 256];
+const isNumber = (arg: string, i: number) =>
+  /^[\d.]+$/.test(arg) && !/^--(clients|warm-up)/.test(Deno.args[i - 1] ?? "");
+const [runs = 5, seconds = 3] = Deno.args.filter(isNumber).map(Number);
+const names = option("systems", `${Deno.args.includes("--plain") ? "plain" : "paxos"},etcd,bare,fair`).split(",");
+const counts = option("clients", "1,64,256").split(",").map(Number);
+/** After a start the code gets compiled while it runs, which takes some seconds. Later loads get a fifth of this time. */
+let warmUpMs = Number(option("warm-up", "10")) * 1000;
 
-/** What is measured of one system in one run, by its name in the table. */
-type Figures = Map<string, number>;
+/** The figures of all runs, by row and system. */
+const figures = new Map<string, number[][]>();
 
-interface AnyLoad {
-  run(operation: LoadOperation, forMs: number): Promise<LoadResult>;
-  close(): void;
-}
-
-function udpLoad(cluster: string, nodes: ConstructorParameters<typeof Load>[0]["nodes"]) {
-  return (clients: number) => {
-    const socket = openSocket({ hostname: "127.0.0.1", port: 0 });
-    return Promise.resolve(new Load({ socket, cluster, nodes, clients, value: VALUE }));
-  };
-}
-
-async function ours(): Promise<Figures> {
-  await using cluster = await Cluster.create({ serveArgs: ["--quiet", ...plain ? [] : ["--master"]] });
-  await cluster.start();
-  await cluster.founded();
-  const nodes = Object.entries(cluster.nodes).map(([name, { host, port }]) => {
-    return [name, { transport: "udp", hostname: host, port }] as const;
-  });
-  return await measure([...cluster.running.values()].map(({ pid }) => pid), udpLoad(cluster.cluster, nodes));
-}
-
-async function bound(): Promise<Figures> {
-  const directory = Deno.makeTempDirSync({ prefix: "paxos-bench-bound-" });
-  try {
-    await using started = await Bound.start(directory);
-    return await measure(started.pids, udpLoad(started.cluster, started.nodes), ["write"]);
-  } finally {
-    Deno.removeSync(directory, { recursive: true });
-  }
-}
-
-async function etcd(): Promise<Figures> {
-  const cluster = EtcdCluster.start(program);
-  try {
-    const port = await cluster.leader();
-    return await measure(cluster.children.map(({ pid }) => pid), (clients) => EtcdLoad.connect(port, clients, VALUE));
-  } finally {
-    await cluster.close();
-  }
-}
-
-async function measure(
-  pids: readonly number[],
-  open: (clients: number) => Promise<AnyLoad>,
-  operations: readonly LoadOperation[] = ["write", "read"],
-): Promise<Figures> {
-  const figures: Figures = new Map();
-  for (const clients of CLIENTS) {
-    const load = await open(clients);
-    for (const operation of clients === 1 ? operations : ["write"] as const) {
-      await load.run(operation, WARM_UP_MS);
-      const before = await usesOf(pids);
+async function measure(systems: readonly System[], operation: LoadOperation, clients: number): Promise<void> {
+  const title = `${operation === "write" ? "commit" : "read"}, ${clients} client${clients === 1 ? "" : "s"}`;
+  const able = [...systems.entries()].filter(([, { canRead }]) => canRead || operation === "write");
+  const turns = await Promise.all(able.map(async ([at, { pids, load }]) => ({ at, pids, load: await load(clients) })));
+  for (const { load } of turns) await load.run(operation, warmUpMs);
+  for (let run = 0; run < runs; run++) {
+    for (const { at, pids, load } of turns) {
+      const before = (await usesOf(pids))!;
       const { latenciesMs, elapsedMs, errors } = await load.run(operation, seconds * 1000);
-      const after = await usesOf(pids);
-      const name = `${operation === "write" ? "commit" : "read"}, ${clients} client${clients === 1 ? "" : "s"}`;
-      if (errors > 0) console.log(`${errors} errors: ${name}`);
-      const cpuMs = after!.reduce((sum, { cpuMs }, i) => sum + cpuMs - before![i]!.cpuMs, 0);
-      figures.set(`${name}: p50, ms`, percentile(latenciesMs, 50) ?? NaN);
-      figures.set(`${name}: p99, ms`, percentile(latenciesMs, 99) ?? NaN);
-      figures.set(`${name}: a second`, latenciesMs.length / elapsedMs * 1000);
-      figures.set(`${name}: CPU of all nodes, us`, cpuMs * 1000 / latenciesMs.length);
+      const after = (await usesOf(pids))!;
+      if (errors > 0) console.log(`${errors} errors: ${names[at]}, ${title}`);
+      const cpuMs = after.reduce((sum, { cpuMs }, i) => sum + cpuMs - before[i]!.cpuMs, 0);
+      const [p50, p99] = [percentile(latenciesMs, 50) ?? NaN, percentile(latenciesMs, 99) ?? NaN];
+      const found = {
+        "per second": latenciesMs.length / elapsedMs * 1000,
+        "median, ms": p50,
+        "p99 / median": p99 / p50,
+        "processor time, us": cpuMs * 1000 / latenciesMs.length,
+        "largest node, MB": Math.max(...after.map(({ memoryBytes }) => memoryBytes / 1e6)),
+      };
+      for (const [what, value] of Object.entries(found)) {
+        const row = `${title}: ${what}`;
+        if (!figures.has(row)) figures.set(row, names.map(() => []));
+        figures.get(row)![at]!.push(value);
+      }
     }
-    load.close();
+    // Each system is first in some of the runs.
+    turns.push(turns.shift()!);
   }
-  const uses = await usesOf(pids);
-  figures.set("memory of the largest node, MB", Math.max(...uses!.map(({ memoryBytes }) => memoryBytes / 1e6)));
-  return figures;
+  for (const { load } of turns) load.close();
 }
 
-function median(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[values.length >> 1] ?? NaN;
+await using running = new AsyncDisposableStack();
+const systems: System[] = [];
+for (const name of names) systems.push(running.use(await startSystem(name)));
+for (const [index, clients] of counts.entries()) {
+  await measure(systems, "write", clients);
+  if (index === 0) warmUpMs /= 5;
 }
-
-const systems = { ours, etcd, bound } as const;
-const names = Object.keys(systems) as (keyof typeof systems)[];
-const found: Record<keyof typeof systems, Figures[]> = { ours: [], etcd: [], bound: [] };
-for (let run = 0; run < runs; run++) {
-  // Each system is first in some of the runs.
-  for (const name of [...names.slice(run % 3), ...names.slice(0, run % 3)]) found[name].push(await systems[name]());
-  console.error(`run ${run + 1} of ${runs}`);
-}
-
-const rows = [...found.ours[0]!.keys()].map((name) => {
-  const values = names.map((system) => found[system].map((figures) => figures.get(name) ?? NaN));
-  const ratios = values.slice(1).map((others) => others.map((value, i) => values[0]![i]! / value));
-  const digits = (value: number) =>
-    Number.isNaN(value) ? "-" : value < 100 ? value.toFixed(2) : Math.round(value).toString();
-  return [name, ...[...values, ...ratios].map((all) => digits(median(all)))];
-});
-const table = [["", plain ? "ours" : "ours, --master", "etcd", "bound", "ours/etcd", "ours/bound"], ...rows];
-const widths = table[0]!.map((_, column) => Math.max(...table.map((row) => row[column]!.length)));
-for (const row of table) {
-  console.log(row.map((cell, i) => i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!)).join("  "));
-}
+if (Deno.args.includes("--reads")) await measure(systems, "read", 1);
+printTable([
+  ["what", ...names, ...names.slice(1).map((name) => `to ${name}`)],
+  ...[...figures].map(([row, [first = [], ...others]]) => {
+    const ratios = others.map((values) => values.map((value, run) => first[run]! / value));
+    return [row, ...[first, ...others, ...ratios].map(median)];
+  }),
+]);

@@ -61,7 +61,15 @@ machineTest("the page on formats has the fields of every command that prints JSO
     doctor: [healthy, { findings: [{ kind: "other", node: "A", text: "", next: "" }] }],
     sim: await json("sim", "--bug", "own-value-wins", "--seed", "0"),
     check: await json("check", "--bug", "proposes-before-admission"),
-    bench: reportToJson({ clients: 1, seconds: 1, mode: "plain", writes: measured, reads: measured, bound: measured }),
+    bench: reportToJson({
+      clients: 1,
+      seconds: 1,
+      mode: "plain",
+      writes: measured,
+      reads: measured,
+      bound: measured,
+      fairBound: measured,
+    }),
   };
   const named = Object.keys(printed).map((command) => [command, fieldsOf(command)]);
   assertEquals(named, Object.entries(printed).map(([command, json]) => [command, keysOf(json)]));

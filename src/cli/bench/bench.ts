@@ -9,6 +9,7 @@ import { randomClientName, readSecrets } from "../../runtime/secret.ts";
 import { integerInRange, positiveNumber } from "../shared/arguments.ts";
 import { type BenchReport, type Measured, reportLines, reportToJson } from "./report.ts";
 import { Bound } from "./bound.ts";
+import type { Rung } from "./bound_node.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { LocalCluster } from "../shared/local_cluster.ts";
@@ -18,7 +19,7 @@ import { answersOf, askNodes } from "../shared/reports.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 /** This leaves some room in the table of sessions. */
-const MAX_CLIENTS = 256;
+const MAX_CLIENTS = 5000;
 const MAX_SECONDS = 3600;
 /** The warm-up, in milliseconds. In this time the code gets compiled and the sessions are opened. */
 const WARM_UP_MS = 1500;
@@ -56,10 +57,11 @@ export const bench: Command = command({
   },
   help: [
     "Starts three nodes on this machine, and removes them afterwards. Clients write values of 200 bytes, then read them. Each client " +
-    "waits for its answer before it asks again. With the default settings this takes about 20 seconds.",
+    "waits for its answer before it asks again. With the default settings this takes about 30 seconds.",
     "The result has operations per second, and how long an operation takes: half of them are faster than p50, and 99 % are faster " +
-    "than p99. The last row is the bound: a minimal program that writes the same values to as many disks, without any safety. " +
-    "It shows how much of the figures is due to this machine.",
+    "than p99. The bound is a minimal program that writes the same values to as many disks, without any safety. " +
+    "It shows how much of the figures is due to this machine. The fair bound also checks messages, keeps sessions and saves a " +
+    "complete state file, as a node does.",
     "To compare two versions or two settings, compare their ratios to the bound, not their figures.",
   ],
   examples: {
@@ -121,14 +123,13 @@ function addressesOf(nodes: Iterable<readonly [string, Parameters<typeof resolve
 
 async function measure(subject: Subject, clients: number, seconds: number): Promise<BenchReport> {
   const [writes, reads] = await measureLoad(subject, "", ["write", "read"], clients, seconds);
-  const directory = Deno.makeTempDirSync({ prefix: "paxos-bench-" });
-  try {
-    await using started = await Bound.start(directory);
-    const [bound] = await measureLoad(started, "bound, ", ["write"], clients, seconds);
-    return { clients, seconds, mode: subject.mode, writes: writes!, reads: reads!, bound: bound! };
-  } finally {
-    Deno.removeSync(directory, { recursive: true });
-  }
+  const measureBound = async (rung: Rung, title: string) => {
+    await using started = await Bound.start(rung);
+    return (await measureLoad(started, title, ["write"], clients, seconds))[0]!;
+  };
+  const bound = await measureBound("bare", "bound, ");
+  const fairBound = await measureBound("fair", "fair bound, ");
+  return { clients, seconds, mode: subject.mode, writes: writes!, reads: reads!, bound, fairBound };
 }
 
 async function measureLoad(

@@ -5,12 +5,14 @@ import type { FormBook } from "../../runtime/form_book.ts";
 import { PLAIN } from "../../runtime/seal.ts";
 import { decodeDatagram, encodeRequests } from "../../wire/datagram.ts";
 
-/** The first and the longest delay before a request is resent, in milliseconds. */
+/** The least delay before a request is resent, and up to where it doubles, in milliseconds. */
 const [MIN_PAUSE_MS, MAX_PAUSE_MS] = [50, 500];
 /** How often to check for requests to resend, in milliseconds. */
 const SWEEP_MS = 10;
-/** After this many attempts without an answer, the next node is asked. */
-const COPIES = 3;
+/** After this time without any answer, the next node is asked, in milliseconds. */
+const SILENCE_MS = 500;
+/** How many requests leave before the next answer or sweep. The socket of a node has no room for more. */
+const MAX_BURST = 400;
 /** How long a node may try, in milliseconds. */
 const NODE_TIMEOUT_MS = 5000;
 
@@ -48,7 +50,6 @@ interface LoadClient {
   beganMs: number;
   dueMs: number;
   pauseMs: number;
-  copies: number;
 }
 
 /** Many clients with one socket. Requests from the same step share datagrams. */
@@ -64,11 +65,14 @@ export class Load {
   #running = false;
   #latenciesMs: number[] = [];
   #errors = 0;
+  #heardAtMs = 0;
+  #usualMs = 0;
+  #isFlushDue = false;
 
   /** Does nothing until `run` is called. */
   constructor(readonly options: LoadOptions) {
     this.#clients = Array.from({ length: options.clients }, () => ({
-      ...{ session: null, sequence: 0, request: null, beganMs: 0, dueMs: 0, pauseMs: 0, copies: 0 },
+      ...{ session: null, sequence: 0, request: null, beganMs: 0, dueMs: 0, pauseMs: 0 },
     }));
     // Closing the socket ends the load.
     receiveAll(options.socket, (bytes) => this.#received(bytes)).catch(() => this.close());
@@ -85,15 +89,19 @@ export class Load {
     this.#latenciesMs = [];
     this.#errors = 0;
     this.#running = true;
-    const beganMs = performance.now();
+    const beganMs = this.#heardAtMs = performance.now();
     for (const client of this.#clients) this.#next(client);
     await new Promise((resolve) => setTimeout(resolve, forMs));
     const elapsedMs = performance.now() - beganMs;
     const latenciesMs = Float64Array.from(this.#latenciesMs).sort();
     this.#running = false;
-    this.#waiting.clear();
+    // What is under way comes to its end, so that it does not burden the next run.
+    while (this.#waiting.size > 0 && performance.now() - beganMs < elapsedMs + NODE_TIMEOUT_MS) {
+      await new Promise((resolve) => setTimeout(resolve, SWEEP_MS));
+    }
     // The outcome of unfinished updates is unknown, so their sessions cannot be reused.
-    if (operation === "write") { for (const client of this.#clients) client.session = null; }
+    for (const client of this.#waiting.values()) client.session = null;
+    this.#waiting.clear();
     return { elapsedMs, latenciesMs, errors: this.#errors };
   }
 
@@ -105,6 +113,7 @@ export class Load {
   }
 
   #next(client: LoadClient): void {
+    if (!this.#running) return;
     const requestId = `${this.#name}.${this.#requests++}`;
     const { session } = client;
     if (this.#operation === "read") {
@@ -115,41 +124,45 @@ export class Load {
       client.request = { operation: "propose", requestId, update, timeoutMs: NODE_TIMEOUT_MS };
     }
     client.beganMs = performance.now();
-    client.copies = 0;
-    client.pauseMs = MIN_PAUSE_MS;
+    client.pauseMs = Math.max(MIN_PAUSE_MS, 3 * this.#usualMs);
     this.#waiting.set(requestId, client);
     this.#send(client, client.request);
   }
 
   #send(client: LoadClient, request: ClientRequest): void {
     client.dueMs = performance.now() + client.pauseMs;
-    client.pauseMs = Math.min(client.pauseMs * 2, MAX_PAUSE_MS);
-    client.copies++;
-    // Requests made before the next turn of the event loop share datagrams.
-    if (this.#outbox.length === 0) setImmediate(() => this.#flush());
+    if (client.pauseMs < MAX_PAUSE_MS) client.pauseMs *= 2;
     this.#outbox.push(request);
+    // Requests made before the next turn of the event loop share datagrams.
+    if (!this.#isFlushDue) setImmediate(() => this.#flush());
+    this.#isFlushDue = true;
   }
 
   #flush(): void {
+    this.#isFlushDue = false;
     const { socket, nodes, cluster, forms } = this.options;
     const [node, address] = nodes[this.#target]!;
     // A datagram that cannot be sent counts as lost, and is resent.
-    for (const text of encodeRequests(this.#outbox, cluster)) {
+    for (const text of encodeRequests(this.#outbox.splice(0, MAX_BURST), cluster)) {
       const plain = encoder.encode(text);
       const letter = forms?.write(node, plain);
       socket.send(letter?.question ?? letter?.bytes ?? plain, address).catch(() => {});
     }
-    this.#outbox.length = 0;
   }
 
   #sweep(): void {
     const nowMs = performance.now();
-    for (const client of this.#waiting.values()) {
+    if (this.#outbox.length > 0) return this.#flush();
+    if (this.#waiting.size > 0 && nowMs - this.#heardAtMs > SILENCE_MS) {
+      this.#target = (this.#target + 1) % this.options.nodes.length;
+      this.#heardAtMs = nowMs;
+    }
+    for (const [requestId, client] of this.#waiting) {
       if (client.dueMs > nowMs) continue;
-      if (client.request === null) this.#next(client);
+      if (client.request !== null) this.#send(client, client.request);
       else {
-        if (client.copies % COPIES === 0) this.#target = (this.#target + 1) % this.options.nodes.length;
-        this.#send(client, client.request);
+        this.#waiting.delete(requestId);
+        this.#next(client);
       }
     }
   }
@@ -161,7 +174,8 @@ export class Load {
     const { sender, payload, manner } = opened;
     if (sender !== null) forms?.heard(sender, manner);
     const decoded = decodeDatagram(decoder.decode(payload));
-    if (decoded.kind !== "responses" || !this.#running) return;
+    if (decoded.kind !== "responses") return;
+    this.#heardAtMs = performance.now();
     for (const response of decoded.responses) {
       if (sender !== null && response.result === "refused") forms?.refused(sender, response.requestId);
       const client = this.#waiting.get(response.requestId);
@@ -178,7 +192,9 @@ export class Load {
       return this.#next(client);
     }
     if (response.result === "value" || (response.result === "proposed" && response.outcome === "chosen")) {
-      this.#latenciesMs.push(performance.now() - client.beganMs);
+      const latencyMs = performance.now() - client.beganMs;
+      this.#latenciesMs.push(latencyMs);
+      this.#usualMs += (Math.min(latencyMs, MAX_PAUSE_MS) - this.#usualMs) / 64;
       return this.#next(client);
     }
     if (response.result === "redirected" && client.request !== null) {

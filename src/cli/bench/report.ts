@@ -24,9 +24,11 @@ export interface BenchReport {
   readonly writes: Measured;
   readonly reads: Measured;
   readonly bound: Measured;
+  /** The bound with checks, sessions and a complete state file. */
+  readonly fairBound: Measured;
 }
 
-export function reportToJson({ clients, seconds, mode, writes, reads, bound }: BenchReport): unknown {
+export function reportToJson({ clients, seconds, mode, writes, reads, bound, fairBound }: BenchReport): unknown {
   return {
     clients,
     seconds,
@@ -34,6 +36,7 @@ export function reportToJson({ clients, seconds, mode, writes, reads, bound }: B
     ...measuredToJson(writes),
     reads: measuredToJson(reads),
     bound: measuredToJson(bound),
+    fair_bound: measuredToJson(fairBound),
   };
 }
 
@@ -52,18 +55,22 @@ function measuredToJson(measured: Measured): Record<string, number | null> {
 
 const HEADER = ["", "ops/s", "p50 ms", "p99 ms", "max ms", "errors", "CPU us/op", "MB per node"];
 
-export function reportLines({ clients, seconds, mode, writes, reads, bound }: BenchReport): string[] {
-  const rows = [HEADER, row("writes", writes), row("reads", reads), row("bound", bound)];
+export function reportLines({ clients, seconds, mode, writes, reads, bound, fairBound }: BenchReport): string[] {
+  const rows = [HEADER, row("writes", writes), row("reads", reads), row("bound", bound), row("fair bound", fairBound)];
   const widths = HEADER.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
   const table = rows.map((row) => row.map((cell, i) => i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!)));
+  const compared = ({ opsPerSecond, p50Ms }: Measured) =>
+    `Compared with it, the cluster has ${times(writes.opsPerSecond, opsPerSecond)} the throughput and ` +
+    `${times(writes.p50Ms, p50Ms)} the median latency.`;
   return [
     `${clients} client${clients === 1 ? "" : "s"}, ${mode} mode, ${seconds} s each`,
     "",
     ...table.map((row) => row.join("  ").trimEnd()),
     "",
     "The bound is the least program that can write values in the same way, without elections, sessions and checks.",
-    `Compared with it, the cluster has ${times(writes.opsPerSecond, bound.opsPerSecond)} the throughput and ` +
-    `${times(writes.p50Ms, bound.p50Ms)} the median latency.`,
+    compared(bound),
+    "The fair bound adds checks, sessions and a complete state file.",
+    compared(fairBound),
   ];
 }
 

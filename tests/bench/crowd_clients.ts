@@ -1,0 +1,133 @@
+// Clients as other people write them from formats.md: each has a socket of its own, and one write at a time.
+import { addressAt } from "../../src/cli/bench/bound_node.ts";
+import type { Question } from "../../src/client/exchange.ts";
+import type { ClientResponse } from "../../src/node/requests.ts";
+import { openSocket } from "../../src/runtime/datagram_socket.ts";
+
+export type Outcome = "chosen" | "not_chosen" | "unknown";
+
+export interface Writer {
+  write(value: string, timeoutMs: number): Promise<Outcome>;
+  close(): void;
+}
+
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+const BUFFER_BYTES = 1024;
+
+/** A connection with one question at a time. */
+class Line {
+  readonly #buffer = new Uint8Array(BUFFER_BYTES);
+  #connection: Promise<Deno.Conn> | null = null;
+  #port = 0;
+
+  /** Returns an answer that ends with a closing brace or a line of text; `null` if none comes in time. */
+  async ask(port: number, text: string, untilMs: number): Promise<string | null> {
+    if (port !== this.#port) this.close();
+    this.#port = port;
+    const timer = setTimeout(() => this.close(), Math.max(untilMs - performance.now(), 0));
+    try {
+      const connection = await (this.#connection ??= Deno.connect({ hostname: "127.0.0.1", port }));
+      await connection.write(encoder.encode(text));
+      let answer = "";
+      while (!/(\}|[^\r]\n)$/.test(answer)) {
+        const count = await connection.read(this.#buffer);
+        if (count === null) throw new Error("the node has closed the connection");
+        answer += decoder.decode(this.#buffer.subarray(0, count));
+      }
+      return answer;
+    } catch {
+      this.close();
+      return null;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  close(): void {
+    this.#connection?.then((connection) => connection.close()).catch(() => {});
+    this.#connection = null;
+  }
+}
+
+/** A socket that repeats its question after 50 ms, and then up to every 500 ms, however slow the node is. */
+class Datagrams {
+  readonly #socket = openSocket(addressAt(0));
+  readonly #buffer = new Uint8Array(BUFFER_BYTES);
+  #received: (text: string) => void = () => {};
+
+  constructor() {
+    (async () => {
+      while (true) {
+        const [bytes] = await this.#socket.receive(this.#buffer);
+        this.#received(decoder.decode(bytes));
+      }
+    })().catch(() => {});
+  }
+
+  ask(port: number, text: string, untilMs: number, requestId: string): Promise<string | null> {
+    return new Promise((resolve) => {
+      let timer: ReturnType<typeof setTimeout>;
+      const send = (pauseMs: number) => {
+        if (performance.now() > untilMs) return resolve(null);
+        this.#socket.send(encoder.encode(text), addressAt(port)).catch(() => {});
+        timer = setTimeout(send, pauseMs * (0.75 + Math.random() / 2), Math.min(2 * pauseMs, 500));
+      };
+      this.#received = (answer) => {
+        if (!answer.includes(`"${requestId}"`) || !answer.endsWith("]}")) return;
+        clearTimeout(timer);
+        resolve(answer);
+      };
+      send(50);
+    });
+  }
+
+  close(): void {
+    this.#socket.close();
+  }
+}
+
+let requests = 0;
+
+export function sessionWriter(way: "datagrams" | "connections", cluster: string, port: number): Writer {
+  const channel = way === "datagrams" ? new Datagrams() : new Line();
+  let session: readonly [number, string] | null = null;
+  let sequence = 0;
+  const ask = async (question: Question, untilMs: number): Promise<ClientResponse | undefined> => {
+    const requestId = `r${requests++}`;
+    const text = `${JSON.stringify({ cluster, requests: [{ ...question, requestId }] })}\n`;
+    const answer = await channel.ask(port, text, untilMs, requestId);
+    const responses: ClientResponse[] = answer === null ? [] : JSON.parse(answer).responses;
+    const response = responses.find((response) => response.requestId === requestId);
+    if (response?.result !== "redirected") return response;
+    port = Number(response.address.split(":")[1]);
+    return ask(question, untilMs);
+  };
+  return {
+    async write(value, timeoutMs) {
+      const untilMs = performance.now() + timeoutMs;
+      if (session === null) {
+        const opened = await ask({ operation: "open" }, untilMs);
+        if (opened?.result !== "opened") return opened === undefined ? "unknown" : "not_chosen";
+        session = opened.session;
+      }
+      const update = { value, session: [...session, ++sequence] } as const;
+      const told = await ask({ operation: "propose", update, timeoutMs }, untilMs);
+      const outcome = told?.result === "proposed" ? told.outcome : "unknown";
+      if (outcome !== "chosen") session = null;
+      return outcome;
+    },
+    close: () => channel.close(),
+  };
+}
+
+export function httpWriter(port: number): Writer {
+  const line = new Line();
+  return {
+    async write(value, timeoutMs) {
+      const request = `PUT /value HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: ${value.length}\r\n\r\n${value}`;
+      const status = (await line.ask(port, request, performance.now() + timeoutMs))?.split(" ", 2)[1];
+      return status === "200" ? "chosen" : status === "503" ? "not_chosen" : "unknown";
+    },
+    close: () => line.close(),
+  };
+}

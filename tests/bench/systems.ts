@@ -1,0 +1,99 @@
+// The systems that the benchmarks compare. Each runs as processes on this machine, with its files in TMPDIR.
+import { Bound } from "../../src/cli/bench/bound.ts";
+import { addressAt, RUNGS } from "../../src/cli/bench/bound_node.ts";
+import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
+import { openSocket } from "../../src/runtime/datagram_socket.ts";
+import { Cluster } from "../runtime/cluster.ts";
+import { EtcdCluster } from "./etcd_cluster.ts";
+import { EtcdLoad } from "./etcd_load.ts";
+
+export interface System extends AsyncDisposable {
+  readonly pids: readonly number[];
+  readonly canRead: boolean;
+  load(clients: number): Promise<Pick<Load, "run" | "close">>;
+}
+
+export interface PaxosOptions {
+  readonly serveArgs?: readonly string[];
+  readonly members?: number;
+  /** How many values of 200 bytes the cluster holds beside the one that is written. */
+  readonly keys?: number;
+  readonly valueBytes?: number;
+  readonly http?: boolean;
+}
+
+export const VALUE: string = "v".repeat(200);
+
+/** Returns what follows `--NAME` on the command line. */
+export function option(name: string, otherwise: string): string {
+  const at = Deno.args.indexOf(`--${name}`);
+  return at < 0 ? otherwise : Deno.args[at + 1]!;
+}
+
+/** Starts `paxos`, `printing`, `plain`, `etcd` or a rung of the bound; or paxos with `members=N`, `keys=N` or `valueBytes=N`. */
+export async function startSystem(name: string): Promise<System> {
+  if (name === "paxos") return await startPaxos({});
+  if (name === "printing") return await startPaxos({ serveArgs: ["--master"] });
+  if (name === "plain") return await startPaxos({ serveArgs: ["--quiet"] });
+  if (name === "etcd") return startEtcd();
+  const [, size, number] = /^(members|keys|valueBytes)=(\d+)$/.exec(name) ?? [];
+  if (size !== undefined) return await startPaxos({ [size]: Number(number) });
+  // Another checkout brings its own way to start nodes.
+  if (name.startsWith("/")) return await startPaxos({}, (await import(`${name}/tests/runtime/cluster.ts`)).Cluster);
+  const rung = RUNGS.find((rung) => rung === name);
+  if (rung === undefined) throw new Error(`There is no system ${name}: see tests/bench/systems.ts`);
+  const bound = await Bound.start(rung);
+  const load = loadOn(bound.cluster, bound.nodes, VALUE);
+  return { pids: bound.pids, canRead: false, load, [Symbol.asyncDispose]: () => bound[Symbol.asyncDispose]() };
+}
+
+export async function startPaxos(
+  options: PaxosOptions,
+  clusters: typeof Cluster = Cluster,
+): Promise<System & { readonly cluster: Cluster; readonly httpPorts: readonly number[] }> {
+  const { serveArgs = ["--quiet", "--master"], members = 3, keys = 0, valueBytes = VALUE.length, http } = options;
+  const names = Array.from({ length: members }, (_, i) => members <= 26 ? String.fromCharCode(65 + i) : `N${i}`);
+  const httpPorts = http ? freePorts(members) : [];
+  const cluster = await clusters.create({
+    names,
+    serveArgs: (name) => [...serveArgs, ...http ? ["--http", `${httpPorts[names.indexOf(name)]}`] : []],
+  });
+  const stop = () => cluster[Symbol.asyncDispose]();
+  try {
+    await cluster.start();
+    for (const name of names) {
+      await cluster.until(
+        name,
+        "all members are admitted and follow the newest rules",
+        ({ members, rules }) => members.every(({ memory }) => memory !== null) && !rules?.next,
+        60_000,
+      );
+    }
+    await Promise.all(Array.from({ length: keys + 1 }, async (_, i) => {
+      const told = await cluster.client.propose(VALUE, { key: i === 0 ? "" : `${i}`, timeoutMs: 60_000 });
+      if (told.outcome !== "chosen") throw new Error(`Value ${i} could not be written: ${told.reason}`);
+    }));
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  const nodes = names.map((name): NodeAt => [name, addressAt(cluster.nodes[name]!.port)]);
+  const pids = [...cluster.running.values()].map(({ pid }) => pid);
+  const load = loadOn(cluster.cluster, nodes, "v".repeat(valueBytes));
+  return { cluster, httpPorts, pids, canRead: true, load, [Symbol.asyncDispose]: stop };
+}
+
+function startEtcd(): System {
+  const cluster = EtcdCluster.start(option("etcd", "etcd"));
+  return {
+    pids: cluster.children.map(({ pid }) => pid),
+    canRead: true,
+    load: async (clients: number) => await EtcdLoad.connect(await cluster.leader(), clients, VALUE),
+    [Symbol.asyncDispose]: () => cluster.close(),
+  };
+}
+
+function loadOn(cluster: string, nodes: readonly NodeAt[], value: string): System["load"] {
+  return (clients) => Promise.resolve(new Load({ socket: openSocket(addressAt(0)), cluster, nodes, clients, value }));
+}
