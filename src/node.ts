@@ -122,6 +122,7 @@ export type * from "./paxos/core.ts";
 export type * from "./node/chain.ts";
 export type * from "./node/chain_state.ts";
 export type * from "./node/cluster_time.ts";
+export type { IdleSessions, ProposingNode } from "./node/idle_sessions.ts";
 export type * from "./node/decisions.ts";
 export type * from "./node/effect_loop.ts";
 export type * from "./node/entry.ts";
