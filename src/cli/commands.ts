@@ -17,6 +17,7 @@ const LOADERS: Loaders = new Map([
   ["backup", () => import("./backup.ts").then(({ backup }) => backup)],
   ["restore", () => import("./restore.ts").then(({ restore }) => restore)],
   ["init", () => import("./init.ts").then(({ init }) => init)],
+  ["secret", () => import("./secret/secret.ts").then(({ secret }) => secret)],
   ["demo", () => import("./demo/demo.ts").then(({ demo }) => demo)],
   ["lab", () => import("./lab/lab.ts").then(({ lab }) => lab)],
   ["sim", () => import("./sim/sim.ts").then(({ sim }) => sim)],

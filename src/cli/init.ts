@@ -1,13 +1,12 @@
 import { DEFAULT_SETTINGS, type Settings } from "../node/ports.ts";
 import { builtInConfiguration, type ClusterConfiguration } from "../runtime/configuration.ts";
 import { osReason } from "../runtime/errors.ts";
-import { newSecret } from "../runtime/secret.ts";
+import { newSecret, SECRET_FILE } from "../runtime/secret.ts";
 import { type Command, command, EXIT } from "./shared/command.ts";
 import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
 const FILE = "paxos.json";
-const SECRET_FILE = "paxos.secret";
 
 type Key = Exclude<keyof ClusterConfiguration, "source" | "settings">;
 
@@ -46,7 +45,8 @@ export const init: Command = command({
   help: [
     `Writes ${FILE} into this directory: a new cluster, with nodes A, B and C on this machine. Edit the addresses, and copy the file to ` +
     "all machines. Existing files are never changed.",
-    "A cluster that other machines can reach needs the secret. With it, nodes ignore everybody who does not have it.",
+    "A cluster that other machines can reach needs the secret. With it, nodes ignore everybody who does not have it. A cluster " +
+    "that already runs gets one with `paxos secret add`.",
   ],
   tables: {
     [`Keys of ${FILE}; relative paths start at its directory:`]: KEYS,

@@ -10,8 +10,10 @@ import { type NodeAddress, resolveAddress } from "../runtime/addresses.ts";
 import { loadConfiguration } from "../runtime/configuration.ts";
 import { openSocket } from "../runtime/datagram_socket.ts";
 import { ConfigurationError, type ReportedError } from "../runtime/errors.ts";
+import type { Objection } from "../runtime/objections.ts";
 import { Seal } from "../runtime/seal.ts";
-import { randomClientName, readSecrets } from "../runtime/secret.ts";
+import { randomClientName } from "../runtime/secret.ts";
+import { SecretFile } from "../runtime/secret_file.ts";
 import { ANY_CLUSTER } from "../wire/datagram.ts";
 import {
   judgeExplained,
@@ -45,7 +47,8 @@ export type { UpdateOptions } from "./options.ts";
 export type { UpdateOutcome } from "./outcomes.ts";
 export type { ValueChange } from "./update.ts";
 export type { Answer, Arguments, Names } from "../machine/definition.ts";
-export type { PeerReport } from "../node/requests.ts";
+export type { Objection };
+export type { PeerReport, SecretsReport, Straggler } from "../node/requests.ts";
 export type { Decision, PromiseRecord } from "../node/decisions.ts";
 export type { Member } from "../node/members.ts";
 export type { Trouble, TroubleKind } from "../node/trouble.ts";
@@ -122,7 +125,9 @@ export class PaxosClient extends ComposedCalls {
     const [first] = Object.values(nodes);
     // If one host is missing, its node counts as silent. If all are missing, this reports why.
     if (addresses.length === 0 && first !== undefined) await resolveAddress(first);
-    const seal = secretFile === undefined ? null : await Seal.create(randomClientName(), readSecrets(secretFile));
+    const seal = secretFile === undefined
+      ? null
+      : await Seal.create(randomClientName(), await SecretFile.open(secretFile));
     book.from = localAddress(addresses);
     const socket = openSocket({ hostname: book.from, port: 0 });
     return new PaxosClient(list, new Exchange({ socket, cluster, book, seal }));
@@ -157,7 +162,7 @@ export class PaxosClient extends ComposedCalls {
   ): Promise<ProposeOutcome> {
     const [value, options] = proposeArguments(...given);
     const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
-    const outcome = await this.#propose(value, options);
+    const outcome = this.#explained(await this.#propose(value, options));
     if (!options.current || outcome.outcome !== "not_chosen") return outcome;
     const found = await this.get({ ...options, timeoutMs: untilMs - performance.now() });
     if (found.outcome !== "value") return outcome;
@@ -213,7 +218,7 @@ export class PaxosClient extends ComposedCalls {
     const named = key !== undefined && { key };
     const question: Question = { operation: "get", local, timeoutMs: nodeTimeoutMs(timeoutMs), ...named };
     const found = await this.#ask(nodes, question, untilMs, judgeValue);
-    return found?.says ?? { outcome: "unknown", reason: noAnswer(nodes, timeoutMs) };
+    return found?.says ?? this.#explained({ outcome: "unknown", reason: noAnswer(nodes, timeoutMs) });
   }
 
   /** @deprecated Use `watch({ node })`. */
@@ -249,6 +254,11 @@ export class PaxosClient extends ComposedCalls {
     const [name = node] = await this.#inTurn(node);
     const answer = await this.#exchange.ask(name, { operation: "status", reach }, { timeoutMs });
     return answer && this.#learn(answer);
+  }
+
+  /** Returns why a node does not answer, if it has just said that it cannot open the messages of this client. */
+  objectionOf(node: string): Objection | null {
+    return this.#exchange.objectionOf(node);
   }
 
   /** Returns how an instance was decided; `null` if no node answers in time. */
@@ -297,6 +307,13 @@ export class PaxosClient extends ComposedCalls {
       await this.#ask(this.#nodes.inTurn(), STATUS, performance.now() + FIND_MS, judge);
     }
     return this.#nodes.inTurn(node);
+  }
+
+  /** Adds to an unknown outcome why a node does not answer. */
+  #explained<T extends GetOutcome | ProposeOutcome>(told: T): T {
+    if (told.outcome !== "unknown") return told;
+    const [objection] = this.nodes.flatMap((node) => this.objectionOf(node) ?? []);
+    return objection === undefined ? told : { ...told, reason: `${told.reason}; ${objection.text}` };
   }
 
   #learn(answer: ClientResponse): StatusResult | null {

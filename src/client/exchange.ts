@@ -8,7 +8,9 @@ import { type DatagramSocket, maxDatagramBytes, receiveAll } from "../runtime/da
 import { isNamed } from "../runtime/errors.ts";
 import { platform } from "../runtime/platform.ts";
 import { FormBook, type Letter } from "../runtime/form_book.ts";
-import { PLAIN, type Seal } from "../runtime/seal.ts";
+import { type Objection, objectionIn, unsealedRefusalIn } from "../runtime/objections.ts";
+import { fingerprintIn, type Manner, PLAIN, type Seal } from "../runtime/seal.ts";
+import { ROUTINE_LOOK_MS, URGENT_LOOK_MS } from "../runtime/secret_file.ts";
 import { clientRequest } from "../wire/client_shapes.ts";
 import { decodeDatagram, encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
 import { ASK_OVER_TCP } from "../wire/large_answers.ts";
@@ -18,6 +20,8 @@ import { Pace, workOf } from "./pace.ts";
 const MAX_UNANSWERED = 2;
 /** How long a node counts as one of the first release, in milliseconds. It may be upgraded meanwhile. */
 const SIGNED_MS = 10_000;
+/** How long an objection explains why a node is silent, in milliseconds. */
+const OBJECTION_MS = 3000;
 
 /** A request without its ID. */
 export type Question = ClientRequest extends infer R ? R extends ClientRequest ? Omit<R, "requestId"> : never : never;
@@ -63,10 +67,14 @@ export class Exchange {
   #pending = new Map<string, Pending>();
   /** Requests to send at the end of this step, by node. */
   #outbox = new Map<string, Pending[]>();
-  readonly #connections = new Connections((line, { stream }) => this.#received(line, stream.address, true));
+  readonly #connections = new Connections((line, connection) => this.#receivedLine(line, connection));
   /** Nodes whose answers probably arrive only over a connection. They are asked there at once. */
   readonly #unreached = new Set<string>();
   readonly #forms: FormBook | null;
+  /** The last objection of each node that has not answered since. */
+  readonly #objections = new Map<string, { readonly objection: Objection | null; readonly atMs: number }>();
+  /** How the last requests were protected. */
+  #manner: Manner = PLAIN;
   #closed = false;
 
   /** Listens from now on. */
@@ -113,6 +121,12 @@ export class Exchange {
     });
   }
 
+  /** Returns why the node does not answer, if it has just said so. */
+  objectionOf(node: string): Objection | null {
+    const last = this.#objections.get(node);
+    return last !== undefined && performance.now() - last.atMs < OBJECTION_MS ? last.objection : null;
+  }
+
   /** Whether it has been closed. */
   get closed(): boolean {
     return this.#closed;
@@ -140,8 +154,20 @@ export class Exchange {
     for (const pending of this.#pending.values()) if (pending.node === node) this.#sendSoon(pending);
   }
 
+  /** Goes on with a changed secret file. It may be the reason why a request has to be sent again. */
+  #followSecrets(all: readonly Pending[]): void {
+    const { seal } = this.options;
+    if (seal === null) return;
+    seal.refresh(all.some(({ sent }) => sent > 0) ? URGENT_LOOK_MS : ROUTINE_LOOK_MS);
+    if (seal.manner === this.#manner) return;
+    this.#manner = seal.manner;
+    // An answer has the secret of its request, which will soon be given up. So connections must carry the requests once more.
+    for (const pending of this.#pending.values()) pending.connection = null;
+  }
+
   #sendAll(): void {
     for (const [node, all] of this.#outbox) {
+      this.#followSecrets(all);
       for (const pending of all) pending.sent++;
       const addresses = this.options.book.addressesOf(node);
       const maxUnits = addresses.every(({ hostname }) => isLoopback(hostname)) ? MAX_PACKED_UNITS : MAX_REMOTE_UNITS;
@@ -196,6 +222,15 @@ export class Exchange {
     }
   }
 
+  #receivedLine(line: Uint8Array, connection: Connection): void {
+    const refusal = unsealedRefusalIn(line);
+    if (refusal === null) return this.#received(line, connection.stream.address, true);
+    const node = [...this.#pending.values()].find(({ node }) => this.#connections.to(node) === connection)?.node;
+    if (node === undefined) return;
+    const objection = objectionIn(refusal, node, this.#manner === PLAIN ? null : fingerprintIn(this.#manner));
+    this.#objections.set(node, { objection, atMs: performance.now() });
+  }
+
   #received(bytes: Uint8Array, from: Deno.NetAddr, isConnected: boolean): void {
     const { seal, book } = this.options;
     const opened = seal === null ? { sender: null, payload: bytes, manner: PLAIN } : seal.open(bytes);
@@ -208,6 +243,7 @@ export class Exchange {
       if (sender !== null && this.#forms?.refused(sender, response.requestId)) this.#askAgain(sender);
       const pending = this.#pending.get(response.requestId);
       if (pending === undefined || (sender !== null && sender !== pending.node)) continue;
+      this.#objections.delete(pending.node);
       if (response.result === "refused" && response.reason === ASK_OVER_TCP) {
         const isAsked = pending.connection !== null && !pending.connection.isClosed;
         if (!isAsked) this.#connect(pending.node, [pending], () => pending.finish(response));

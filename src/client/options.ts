@@ -9,7 +9,7 @@ export interface ClientOptions {
   readonly cluster: string;
   /** The addresses of the nodes, as in `paxos.json`. Members that joined later are found automatically. */
   readonly nodes: Readonly<Record<string, NodeAddress>>;
-  /** The file with the shared secret, if there is one. A relative path starts at the current directory. */
+  /** The file with the shared secret, if there is one. The client follows its changes. A relative path starts at the current directory. */
   readonly secretFile?: string | undefined;
 }
 

@@ -1,6 +1,6 @@
 // JSON for programs, over HTTP and with `--json`.
 import type { ProposeOutcome } from "../client/client.ts";
-import type { StatusResult } from "../node/requests.ts";
+import type { SecretsReport, StatusResult } from "../node/requests.ts";
 import { proposalIdToJson } from "./event_json.ts";
 
 /** The value without a name, and the instance that chose it. */
@@ -34,8 +34,17 @@ export function statusToJson(
     members: status?.members.map(({ name, address, since }) => ({ uid: name, address, since })) ?? [],
     peers: status?.peers.map(({ name, heardMs, answers }) => ({ uid: name, heard_ms: round(heardMs), answers })) ?? [],
     troubles: status?.troubles ?? [],
+    secrets: status?.secrets === undefined ? null : secretsToJson(status.secrets),
     rules: status?.rules ?? null,
     machine: status?.machine ?? null,
+  };
+}
+
+function secretsToJson({ fingerprints, allowsSigned, stragglers }: SecretsReport): Record<string, unknown> {
+  return {
+    fingerprints,
+    allows_signed: allowsSigned,
+    stragglers: stragglers.map(({ heardMs, ...client }) => ({ ...client, heard_ms: heardMs })),
   };
 }
 

@@ -160,6 +160,8 @@ export interface StatusResult extends Result<"status"> {
   readonly troubles: readonly Trouble[];
   /** Which rules the chain follows. Nodes of the first release do not say so. */
   readonly rules?: VersionReport;
+  /** Its secrets, if it has any. Nodes of the first release do not say so. */
+  readonly secrets?: SecretsReport;
   /** The state machine that the chain runs, and its version. Without it, the usual values. */
   readonly machine?: VersionReport & { readonly name: string };
 }
@@ -172,6 +174,28 @@ export interface VersionReport {
   readonly next: number | null;
   /** The members that are not known to have the next version; if there is none, those that lack the current one. */
   readonly lacking: readonly string[];
+}
+
+/** The secrets of a node, and who uses them. */
+export interface SecretsReport {
+  /** Their fingerprints. The first one seals. `none` stands for messages without a secret. */
+  readonly fingerprints: readonly string[];
+  /** Whether messages that are only signed count too. */
+  readonly allowsSigned: boolean;
+  /** The machines whose clients have lately not sealed with the first secret. */
+  readonly stragglers: readonly Straggler[];
+}
+
+/** A machine with a client that uses another secret than the node's first, or only signs. */
+export interface Straggler {
+  /** Its address. */
+  readonly host: string;
+  /** The fingerprint of the client's secret. */
+  readonly fingerprint: string;
+  /** Whether the client only signs. */
+  readonly signs: boolean;
+  /** The time since its last request, in milliseconds. */
+  readonly heardMs: number;
 }
 
 /** The connection to one peer. */

@@ -15,8 +15,10 @@ import { shortAnswer } from "../wire/large_answers.ts";
 import { formatAddress, isLoopback } from "./addresses.ts";
 import { type Connection, MAX_LINE_BYTES } from "./connection.ts";
 import type { NodeLog } from "./log.ts";
+import { reasonToObject } from "./objections.ts";
 import { isSigned, PLAIN, type Refused } from "./seal.ts";
 import { isClientName } from "./secret.ts";
+import { Stragglers } from "./stragglers.ts";
 import { type Counts, type Origin, parseClient, Transport, type TransportOptions } from "./transport.ts";
 import type { Watchman } from "./watchman.ts";
 
@@ -61,10 +63,13 @@ export class Messenger {
   #lastSent: { readonly message: PeerMessage; readonly bytes: Uint8Array } | null = null;
   /** Carries the messages. */
   readonly transport: Transport;
+  /** The clients that lag behind its secret file, if it has one. */
+  readonly stragglers: Stragglers | null;
 
   /** Receives nothing until `run` is called. */
   constructor(readonly options: MessengerOptions) {
     this.transport = new Transport(options, this.traffic);
+    this.stragglers = options.seal && new Stragglers(options.seal);
   }
 
   /** Passes incoming messages to the node until `close`. Messages that arrive together are passed together. */
@@ -177,10 +182,9 @@ export class Messenger {
    * Tells a stranger why its line is refused. Otherwise somebody with an old secret file could not tell this node from a silent one. Datagrams
    * get no such answer, for their senders can be made up.
    */
-  #explain({ refused, fingerprint }: Refused, connection: Connection): void {
+  #explain(refusal: Refused, connection: Connection): void {
     const { from: node } = this.options.sender;
-    const theirs = fingerprint === null ? refused : `${refused}, ${fingerprint}`;
-    const reason = `node ${node} has a secret, and this message has ${theirs}: copy the secret file of the node`;
+    const reason = reasonToObject(node, refusal);
     const [text] = encodeResponses([{ result: "refused", reason, requestId: "", node }], ANY_CLUSTER);
     connection.send(encoder.encode(text));
     connection.end();
@@ -229,6 +233,7 @@ export class Messenger {
           const address = formatAddress(from);
           for (const request of decoded.requests) log.received(address, request);
         }
+        this.stragglers?.heard(from, origin.manner);
         const client = this.transport.clientAt(proved, origin);
         return decoded.requests.map((request) => ({ kind: "request", from: client, request }));
       }

@@ -10,6 +10,9 @@ export const MIN_SECRET_BYTES = 32;
 /** The longest allowed secret, in bytes. */
 export const MAX_SECRET_BYTES = 4096;
 
+/** The name that commands give a new secret file. */
+export const SECRET_FILE = "paxos.secret";
+
 /** The functions used to read secrets. */
 export type SecretFiles = Pick<Platform, "readFileSync" | "statSync">;
 

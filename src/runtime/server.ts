@@ -20,7 +20,8 @@ import { Listener, LOOK_AGAIN_MS } from "./listener.ts";
 import type { NodeLog } from "./log.ts";
 import { Messenger, type Traffic } from "./messenger.ts";
 import { Seal } from "./seal.ts";
-import { readSecrets } from "./secret.ts";
+import { NONE } from "./secret.ts";
+import { SecretFile, URGENT_LOOK_MS } from "./secret_file.ts";
 import { savedState } from "./saved_state.ts";
 import { adviceFor, statePath, StateStore } from "./state_store.ts";
 import { LEAVE } from "../strategies/succession.ts";
@@ -98,12 +99,12 @@ export class Server {
     const { cluster, nodes, secretFile, settings } = configuration;
     const address = nodeAddress(configuration, name);
     const tell = (text: string) => log.event({ kind: "trouble", text });
+    const seal = secretFile === undefined ? null : await sealOf(name, secretFile);
     const listener = new Listener({
       ...{ name, address, listenOn, open: listen, tell, lookup },
-      mayBeExposed: secretFile !== undefined || options.insecure === true,
+      mayBeExposed: seal?.isOpen === false || options.insecure === true,
       isAlone: [...nodes.values()].every(({ host }) => host === address.host),
     });
-    const seal = secretFile === undefined ? null : await Seal.create(name, readSecrets(secretFile));
     const found = await listener.find();
 
     using undo = new DisposableStack();
@@ -194,12 +195,24 @@ export class Server {
   }
 
   #respond(to: ClientAddress, response: ClientResponse): void {
-    const { messenger, watchman } = this.#parts;
-    // Adds the problems that only the server can see.
-    const told = response.result === "status"
-      ? { ...response, troubles: [...response.troubles, ...watchman.troubles(this.#silentPeers(response))] }
-      : response;
-    messenger.respond(to, told);
+    this.#parts.messenger.respond(to, response.result === "status" ? this.#completed(response) : response);
+  }
+
+  /** Adds what only the server can see. */
+  #completed(status: ClientResponse & StatusResult): ClientResponse {
+    const { messenger: { stragglers }, watchman } = this.#parts;
+    // Somebody who has just copied the file wants to know whether it has arrived.
+    this.#readSecrets();
+    const troubles = [...status.troubles, ...watchman.troubles(this.#silentPeers(status))];
+    if (stragglers === null) return { ...status, troubles };
+    const { fingerprints, allowsSigned } = stragglers.seal;
+    return { ...status, troubles, secrets: { fingerprints, allowsSigned, stragglers: stragglers.report() } };
+  }
+
+  #readSecrets(): void {
+    const { messenger: { options: { seal } }, watchman } = this.#parts;
+    seal?.refresh(URGENT_LOOK_MS);
+    watchman.readSecrets(seal?.file?.trouble ?? null);
   }
 
   #silentPeers({ peers }: StatusResult): SilentPeer[] {
@@ -215,6 +228,7 @@ export class Server {
   #watch(): void {
     this.#parts.timers.set("watch", WATCH_INTERVAL_MS, () => {
       this.#parts.watchman.look();
+      this.#readSecrets();
       this.#parts.messenger.transport.look();
       this.#guard(() => this.#parts.store.verify());
       if (!this.#ended) this.#watch();
@@ -318,6 +332,17 @@ export class Server {
     // Only now is the address free for the next start.
     this.#receiving.then(() => this.#finish(error));
   }
+}
+
+/** Returns a seal that follows the file. Once the node keeps strangers out, no old copy of the file lets them in again. */
+async function sealOf(name: string, path: string): Promise<Seal> {
+  const file: SecretFile = await SecretFile.open(path, ({ ring }) => {
+    if (!ring.includes(null) || file.secrets.ring.includes(null)) return;
+    throw new ConfigurationError(
+      `Cannot use the secret file ${path}: its line "${NONE}" lets everybody in; remove the line, or start the node again.`,
+    );
+  });
+  return await Seal.create(name, file);
 }
 
 function asError(error: unknown): Error {

@@ -108,7 +108,7 @@ export class Watchman {
     this.#see(
       "other",
       this.#name,
-      `node ${this.#name} keeps its secrets, but could not start again. ${trouble.replace(/\.$/, "")}`,
+      `node ${this.#name} keeps the secrets that it had. ${trouble.replace(/\.$/, "")}`,
     );
   }
 

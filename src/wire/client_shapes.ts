@@ -34,6 +34,8 @@ const trouble = part({ kind: text(), about: orNull(name), text: text() });
 const versions = { version: whole(1), next: orNull(whole()), lacking: listOf(name) };
 const rules = part(versions);
 const machine = part({ name: text(100), ...versions });
+const straggler = part({ host: text(), fingerprint: text(), signs: typed("boolean"), heardMs: typed("number") });
+const secrets = part({ fingerprints: listOf(text()), allowsSigned: typed("boolean"), stragglers: listOf(straggler) });
 
 const response =
   (fields: Readonly<Record<string, Shape>>, later?: Readonly<Record<string, Shape>>) =>
@@ -70,7 +72,7 @@ export const clientResponse: Shape = variant("result", {
     members: listOf(member("remove")),
     peers: listOf(peer),
     troubles: listOf(trouble),
-  }, { rules, machine, voters: listOf(name) }),
+  }, { rules, secrets, machine, voters: listOf(name) }),
   explained: response({ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }),
   refused: response({ reason: text() }),
   redirected: response({ master: name, address: text(300) }),
@@ -78,6 +80,6 @@ export const clientResponse: Shape = variant("result", {
 
 /** The keys of responses that only clients with an `OPEN_ID` get, by result. Those of the first release drop a response with other keys. */
 export const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
-  status: ["rules", "machine", "voters"],
+  status: ["rules", "secrets", "machine", "voters"],
   explained: ["members"],
 };

@@ -102,7 +102,7 @@ machineTest("the doctor says on which side a secret is missing", async () => {
   const theirs = await findings(secret, configure(secret, "open.json", { secretFile: undefined }));
   for (const { kind, text } of theirs.slice(0, 2)) {
     assertEquals(kind, "wrong_secret");
-    assertStringIncludes(text, "it probably has a secret, and this configuration has none");
+    assertStringIncludes(text, "has a secret, and this configuration has none");
   }
   const other = join(secret.directory, "other");
   Deno.writeTextFileSync(other, newSecret(), { mode: 0o600 });

@@ -1,6 +1,6 @@
 // The page on formats names every field that a program can find in our JSON, and no other.
 import { reportToJson } from "../../src/cli/bench/report.ts";
-import { outcomeToJson } from "../../src/http/json.ts";
+import { outcomeToJson, statusToJson } from "../../src/http/json.ts";
 import { eventFields } from "../../src/http/event_json.ts";
 import type { Trouble } from "../../src/node/trouble.ts";
 import type { NodeEvent } from "../../src/runtime/log.ts";
@@ -52,11 +52,16 @@ machineTest("the page on formats has the fields of every command that prints JSO
   const explained = await ask("explain", `${proposed.instance_number}`);
   const healthy = await ask("doctor", "--state-dir", servers.directory);
   assertEquals(healthy, { healthy: true, findings: [] });
+  const stragglers = [{ host: "", fingerprint: "", signs: true, heardMs: 1 }];
+  const secrets = { fingerprints: [], allowsSigned: true, stragglers };
+  const sealing = statusToJson("A", { ...(await (await servers.client()).status("A"))!, secrets }, null);
   const printed: Record<string, unknown> = {
     propose: { ...proposed, ...outcomeToJson("x", outcome) },
     get: await ask("get"),
     watch: [await ask("watch", "--from", `${proposed.instance_number}`), { gap_from: 0, gap_to: 1 }],
-    status: [await ask("status"), { troubles: [{ kind: "slow_disk", about: "A", text: "" } satisfies Trouble] }],
+    status: [await ask("status"), sealing, {
+      troubles: [{ kind: "slow_disk", about: "A", text: "" } satisfies Trouble],
+    }],
     explain: explained,
     doctor: [healthy, { findings: [{ kind: "other", node: "A", text: "", next: "" }] }],
     sim: await json("sim", "--bug", "own-value-wins", "--seed", "0"),

@@ -80,7 +80,7 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
 }
 
 /** Writes the files of a commit to a directory. */
-async function checkOut(commit: string, directory: string): Promise<URL> {
+export async function checkOut(commit: string, directory: string): Promise<URL> {
   const archive = new Deno.Command("git", { args: ["archive", "--format=tar", commit], stdout: "piped" }).spawn();
   const tar = new Deno.Command("tar", { args: ["-x", "-C", directory], stdin: "piped" }).spawn();
   await archive.stdout.pipeTo(tar.stdin);

@@ -44,7 +44,12 @@ export function explainSilence(seen: Sighting, evidence: Evidence): Finding {
   if (port === "free") return finding(...ofState(seen, evidence));
   const find = `see which program it is: ss -lunp 'sport = :${seen.address.port}'`;
   return secretFile !== undefined
-    ? finding("port_in_use", `another program uses the address of node ${name}, ${address}`, find)
+    ? finding(
+      "port_in_use",
+      `something that does not answer uses the address of node ${name}, ${address}: ` +
+        "another program, or a node with another secret that takes no TCP connections",
+      find,
+    )
     : finding(
       "port_in_use",
       `something that does not answer uses the address of node ${name}, ${address}: another program, or the node with a secret`,

@@ -1,4 +1,5 @@
 // Describes problems of a cluster. `status`, `doctor` and waiting commands use the same words.
+import type { Objection } from "../../client/client.ts";
 import type { Trouble, TroubleKind } from "../../node/trouble.ts";
 import { type Answer, answersOf, brokenWays, membersOf, type NodeReport, reachedBy, rulesOf } from "./reports.ts";
 import { quoted } from "./self.ts";
@@ -50,12 +51,22 @@ export function findingsOf(
     [...told.filter(({ kind }) => MUTUAL.includes(kind)), ...outdated].map(({ node }) => node),
   );
   const lost = lostMajority(reports);
+  const silences = silentMembers(reports).map((name) => {
+    const objection = reports.find((report) => report.name === name)?.objection;
+    if (objection) return objected(name, objection, reports, options);
+    const seen = explainSilence(name);
+    // From outside, a node with another secret looks like one that hangs. Its peers know better.
+    const isGuess = seen.kind === "hangs" || seen.kind === "port_in_use";
+    return (isGuess && told.find(({ kind, node }) => kind === "wrong_secret" && node === name)) || seen;
+  });
+  const isNews = ({ kind, node }: Finding) =>
+    kind !== "wrong_secret" || !silences.some((one) => one.kind === kind && one.node === node);
   return [
     ...disagreements(answersOf(reports)),
     ...lost,
     ...outdated,
-    ...silentMembers(reports).map(explainSilence),
-    ...told.filter(({ kind, node }) => kind !== "waiting" || (lost.length === 0 && !misfits.has(node))),
+    ...silences,
+    ...told.filter(isNews).filter(({ kind, node }) => kind !== "waiting" || (lost.length === 0 && !misfits.has(node))),
     ...cuts(reports.filter(({ name }) => !misfits.has(name))),
   ];
 }
@@ -74,6 +85,21 @@ export function unreachable(name: string, reports: readonly NodeReport[]): Findi
     ? `node ${name} does not answer`
     : `node ${name} answers ${reached.join(" and ")}, but not this machine`;
   return { kind: "unreachable", node: name, text, next: "paxos doctor" };
+}
+
+/** Describes a node that has said why it cannot open the messages of this client. */
+function objected(
+  name: string,
+  { kind, text }: Objection,
+  reports: readonly NodeReport[],
+  options: StartOptions,
+): Finding {
+  const next = kind === "other_configuration"
+    ? `correct the address of node ${name} in the configuration`
+    : answersOf(reports).length > 0
+    ? nextStep({ kind, about: name, text }, name, options)
+    : `use the configuration and the secret file of node ${name} on this machine`;
+  return { kind, node: name, text, next };
 }
 
 /** Nodes at the same instance must have the same value. */
@@ -150,7 +176,7 @@ function nextStep({ kind }: Trouble, name: string, options: StartOptions): strin
     case "other_configuration":
       return `start ${name} with the configuration and the mode (--master) of the other nodes: ${start}`;
     case "wrong_secret":
-      return `give all nodes and clients the same secret file, then start ${name} again: ${start}`;
+      return `give all nodes and clients the same secret file; if ${name} has none, or does not read it, start it again: ${start}`;
     case "slow_disk":
       return `find out what else uses that disk, on the machine of ${name}: iostat -x 1`;
     case "clock_jump":

@@ -1,5 +1,5 @@
 // Asks nodes for their status, and compares the answers.
-import type { PaxosClient, StatusResult } from "../../client/client.ts";
+import type { Objection, PaxosClient, StatusResult } from "../../client/client.ts";
 import { REACH_MS } from "../../service/health.ts";
 import type { Member } from "../../node/members.ts";
 import type { VersionReport } from "../../node/requests.ts";
@@ -8,6 +8,8 @@ import type { VersionReport } from "../../node/requests.ts";
 export interface NodeReport {
   readonly name: string;
   readonly status: StatusResult | null;
+  /** Why it does not answer, if it has said so. */
+  readonly objection?: Objection | null;
 }
 
 export type Answer = StatusResult & { readonly name: string };
@@ -22,7 +24,8 @@ export async function askNodes(
   for (;;) {
     const asked = [...new Set(names ?? client.nodes)];
     const reports = await Promise.all(asked.map(async (name) => {
-      return { name, status: silent.has(name) ? null : await client.status(name, options) };
+      const status = silent.has(name) ? null : await client.status(name, options);
+      return { name, status, objection: status === null ? client.objectionOf(name) : null };
     }));
     if (names !== undefined || client.nodes.length <= asked.length) return reports;
     for (const { name, status } of reports) if (status === null) silent.add(name);

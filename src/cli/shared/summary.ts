@@ -1,12 +1,20 @@
 // Summarizes the status of a cluster in a few sentences.
 import { writeAddress } from "../../runtime/addresses.ts";
 import { builtInConfiguration, type ClusterConfiguration } from "../../runtime/configuration.ts";
+import { secretUses } from "./secret_uses.ts";
 import { type Answer, answersOf, membersOf, type NodeReport, rulesOf, votersOf } from "./reports.ts";
 
 /** Says whether the cluster can decide, who is master, and which nodes are behind. */
 export function summaryOf(reports: readonly NodeReport[]): string[] {
   const answers = answersOf(reports);
-  return [quorum(reports), ...master(answers), ...lags(answers), ...rules(reports), ...machine(answers)];
+  return [
+    quorum(reports),
+    ...master(answers),
+    ...lags(answers),
+    ...rules(reports),
+    ...secretUses(reports),
+    ...machine(answers),
+  ];
 }
 
 /** What the members report of each other counts, not who answers this client. */
@@ -93,6 +101,7 @@ export function reasonsToWait(reports: readonly NodeReport[]): string[] {
       silent.join(", ")
     })`,
   ];
+  reasons.push(...reports.flatMap(({ objection }) => objection ? [`waits: ${objection.text}`] : []));
   if (answers.some(({ name, master }) => name === master)) return reasons;
   for (const { name, master, leaseRemainingMs, leaseWaitMs, troubles } of answers) {
     if (leaseWaitMs > 0) {

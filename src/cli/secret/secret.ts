@@ -1,0 +1,97 @@
+import { absentAsNull } from "../../runtime/atomic_file.ts";
+import { builtInConfiguration, type ClusterConfiguration } from "../../runtime/configuration.ts";
+import { ConfigurationError, ReportedError, UsageError } from "../../runtime/errors.ts";
+import { dirname, join } from "../../runtime/paths.ts";
+import { readSecrets, SECRET_FILE, type Secrets } from "../../runtime/secret.ts";
+import { withClient } from "../shared/cluster.ts";
+import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
+import { escapeForTerminal } from "../shared/escape.ts";
+import { commandLine, silentMembers } from "../shared/findings.ts";
+import { askNodes } from "../shared/reports.ts";
+import { describeSecrets, secretUses } from "../shared/secret_uses.ts";
+import { asTyped } from "../shared/self.ts";
+import { fingerprintsOf, obstaclesTo, secretsAfter, type Step, STEPS } from "./steps.ts";
+import { writeSecrets } from "./writing.ts";
+
+/** How long a node may take to answer, in milliseconds. */
+const TIMEOUT_MS = 1000;
+const NO_SECRET: Secrets = { ring: [null], allowsSigned: true };
+const ENTRY = `"secretFile": "${SECRET_FILE}"`;
+
+export const secret: Command = command({
+  name: "secret",
+  summary: "change the secret while the cluster runs",
+  parameters: ["STEP?", "FINGERPRINT?"],
+  options: { force: "take the step even if it cuts off a node or a client", ...CONFIG },
+  help: [
+    "Each step writes the next secret file. Take it on one machine, and copy the file to all nodes and clients before the next step. " +
+    "They read it by themselves. The same steps give a running cluster its first secret.",
+    "Without a step, it shows the fingerprints of this file and of the nodes. It never prints a secret.",
+    "Exit codes: 0 done, 1 the step was not taken, for example because a node lacks the file of the step before.",
+  ],
+  tables: { "Steps:": STEPS },
+  examples: { "paxos secret": "who uses which secret", "paxos secret add": "begin to change the secret" },
+}, (given, terminal) => {
+  const step = stepIn(given.STEP, given.FINGERPRINT);
+  const say = (text: string) => terminal.print(escapeForTerminal(text));
+  return withClient(terminal, given.config, async (client, configuration) => {
+    const { secretFile, source } = configuration;
+    const path = secretFile ?? firstSecretFile(configuration, step);
+    const before = secretFile === undefined ? NO_SECRET : readSecrets(path);
+    const after = step === undefined ? before : secretsAfter(step, before, given.FINGERPRINT);
+    const fingerprints = fingerprintsOf(after);
+    const description = `${path}: ${describeSecrets({ ...after, fingerprints })}`;
+    const reports = await askNodes(client, { timeoutMs: TIMEOUT_MS, reach: false });
+    const silent = reports.filter(({ name }) => silentMembers(reports).includes(name))
+      .map(({ name, objection }) => objection?.text ?? `node ${name} does not answer, so its secrets are unknown`);
+    if (step === undefined) {
+      for (const line of [description, ...secretUses(reports), ...silent]) say(line);
+      return EXIT.done;
+    }
+    const obstacles = given.force ? [] : obstaclesTo(after, reports);
+    if (obstacles.length > 0) {
+      throw new ReportedError(
+        `This step would cut somebody off, so ${path} stays as it is: ${escapeForTerminal(obstacles.join("; "))}. ` +
+          "Bring them up to date and try again, or add --force.",
+      );
+    }
+    writeSecrets(path, after);
+    for (const line of silent) terminal.note(escapeForTerminal(line));
+    say(`wrote ${description}`);
+    say("copy it to all nodes and clients");
+    if (secretFile === undefined) say(`put ${ENTRY} into ${source} everywhere, and restart them one at a time`);
+    if (step === "add" || step === "promote") {
+      const next = `secret ${step === "add" ? "promote" : "retire"} ${fingerprints[1]}`;
+      say(`then: ${asTyped(commandLine(next, { config: given.config }))}`);
+    }
+    return EXIT.done;
+  });
+});
+
+function stepIn(word: string | undefined, fingerprint: string | undefined): Step | undefined {
+  if (word !== undefined && !Object.hasOwn(STEPS, word)) {
+    throw new UsageError(`STEP is ${JSON.stringify(word)}: use one of ${Object.keys(STEPS).join(", ")}`);
+  }
+  if (fingerprint !== undefined && word !== "promote" && word !== "retire") {
+    throw new UsageError(`${word} takes no FINGERPRINT: leave it out`);
+  }
+  return word as Step | undefined;
+}
+
+/** Returns where the first secret of a cluster goes: beside its configuration. */
+function firstSecretFile({ source, cluster }: ClusterConfiguration, step: Step | undefined): string {
+  if (source === builtInConfiguration.source) {
+    throw new ConfigurationError(
+      `A secret needs a configuration file, and cluster "${cluster}" has none: name one with --config FILE, ` +
+        "or make a new cluster with: paxos init --secret",
+    );
+  }
+  const path = join(dirname(source), SECRET_FILE);
+  if (absentAsNull(() => Deno.lstatSync(path)) !== null) {
+    throw new ConfigurationError(`${source} does not name ${path}: put ${ENTRY} into it, or move that file away.`);
+  }
+  if (step !== "add") {
+    throw new ConfigurationError(`${source} names no secret: make the first one with: paxos secret add`);
+  }
+  return path;
+}

@@ -1,0 +1,43 @@
+// Says which machines use which secret.
+import type { SecretsReport, Straggler } from "../../node/requests.ts";
+import { NONE } from "../../runtime/secret.ts";
+import { answersOf, type NodeReport } from "./reports.ts";
+
+/** Describes the secrets of a node or a file, such as `seals with 3f2a9c01, also opens 77b0e4d2`. */
+export function describeSecrets({ fingerprints, allowsSigned }: Omit<SecretsReport, "stragglers">): string {
+  const [first, ...others] = fingerprints;
+  const opened = others.map((one) => one === NONE ? "messages without a secret" : one);
+  return [
+    first === NONE ? "does not seal yet" : `seals with ${first}`,
+    ...opened.length > 0 ? [`also opens ${opened.join(" and ")}`] : [],
+    ...allowsSigned ? [] : ["refuses messages that are only signed"],
+  ].join(", ");
+}
+
+/** Returns the clients that any node reports, the latest first. */
+export function stragglersOf(reports: readonly NodeReport[]): Straggler[] {
+  const all = answersOf(reports).flatMap(({ secrets }) => secrets?.stragglers ?? []).sort((a, b) =>
+    a.heardMs - b.heardMs
+  );
+  const alike = Map.groupBy(all, ({ host, fingerprint, signs }) => `${host} ${fingerprint} ${signs}`);
+  return [...alike.values()].map(([latest]) => latest!);
+}
+
+export function describeStraggler({ host, fingerprint, signs, heardMs }: Straggler): string {
+  const what = fingerprint === NONE ? "used no secret" : `${signs ? "only signed" : "sealed"} with ${fingerprint}`;
+  return `a client at ${host} ${what}, ${Math.round(heardMs / 1000)} s ago`;
+}
+
+/** Returns a line for each group of nodes with the same file, and for each machine whose clients differ from them. */
+export function secretUses(reports: readonly NodeReport[]): string[] {
+  const answers = answersOf(reports);
+  if (answers.every(({ secrets }) => secrets === undefined)) return [];
+  const groups = Map.groupBy(answers, ({ secrets, rules }) => {
+    if (secrets !== undefined) return describeSecrets(secrets);
+    return rules === undefined ? "unknown, the program is too old to say" : "none";
+  });
+  return [
+    ...[...groups].map(([text, nodes]) => `secret file of ${nodes.map(({ name }) => name).join(", ")}: ${text}`),
+    ...stragglersOf(reports).map(describeStraggler),
+  ];
+}

@@ -1,0 +1,253 @@
+// What an operator does with secrets, and what goes wrong, with real nodes that have a secret file each.
+import type { Finding } from "../../src/cli/shared/findings.ts";
+import { fingerprintsOf } from "../../src/cli/secret/steps.ts";
+import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
+import { linesOf } from "../../src/cli/shared/lines.ts";
+import { platform } from "../../src/runtime/platform.ts";
+import { Seal } from "../../src/runtime/seal.ts";
+import { newSecret, readSecrets } from "../../src/runtime/secret.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { machineTest } from "../permissions.ts";
+import { Servers } from "../runtime/servers.ts";
+import { paxos } from "./fake_terminal.ts";
+
+const NAMES = ["A", "B", "C"];
+const PATIENCE_MS = 20_000;
+
+/** Three nodes, and the machine of an operator, whose files are named `paxos`. */
+class Site extends Servers {
+  static async withSecret(): Promise<Site> {
+    const site = new Site();
+    site.write("paxos", newSecret());
+    site.configure("paxos");
+    site.copy(...NAMES);
+    await Promise.all(NAMES.map((name) => site.startSealed(name)));
+    await site.admitted(...NAMES);
+    return site;
+  }
+
+  fileOf(machine: string): string {
+    return `${this.directory}/${machine}.secret`;
+  }
+
+  get fingerprints(): string[] {
+    return fingerprintsOf(readSecrets(this.fileOf("paxos")));
+  }
+
+  write(machine: string, text: string): void {
+    Deno.writeTextFileSync(this.fileOf(machine), text, { mode: 0o600 });
+  }
+
+  copy(...machines: string[]): void {
+    for (const machine of machines) this.write(machine, Deno.readTextFileSync(this.fileOf("paxos")));
+  }
+
+  /** Writes the configuration of a machine, and returns its path. */
+  configure(machine: string, change: Record<string, unknown> = {}): string {
+    const { cluster, nodes, directory } = this;
+    const path = `${directory}/${machine}.json`;
+    // The state of the nodes is out of sight, as it is on another machine.
+    const stateDir = `${directory}/empty`;
+    Deno.writeTextFileSync(
+      path,
+      JSON.stringify({ cluster, nodes, stateDir, secretFile: this.fileOf(machine), ...change }),
+    );
+    return path;
+  }
+
+  async startSealed(name: string): Promise<void> {
+    await this.start(name, { config: { secretFile: this.fileOf(name) } });
+  }
+
+  /** Runs a command of the operator, checks its exit code, and returns all that it said. */
+  async run(code: number, ...args: string[]): Promise<string> {
+    const said = await paxos([...args, "--config", `${this.directory}/paxos.json`]);
+    const text = [...said.printed, ...said.noted].join("\n");
+    assertEquals(said.code, code, text);
+    return text;
+  }
+
+  async reports(name: string, holds: (status: StatusResult) => boolean): Promise<void> {
+    const client = await PaxosClient.fromConfig(`${this.directory}/paxos.json`);
+    await eventually(async () => holds((await client.status(name))!)).finally(() => client.close());
+  }
+
+  /** Gives nodes the operator's file, and waits until they have read it. */
+  async spread(...names: string[]): Promise<void> {
+    this.copy(...names);
+    const { allowsSigned } = readSecrets(this.fileOf("paxos"));
+    for (const name of names) {
+      await this.reports(
+        name,
+        ({ secrets }) =>
+          `${secrets?.fingerprints}` === `${this.fingerprints}` && secrets?.allowsSigned === allowsSigned,
+      );
+    }
+  }
+
+  async step(...args: string[]): Promise<void> {
+    await this.run(0, "secret", ...args);
+    await this.spread(...NAMES);
+  }
+}
+
+async function eventually(holds: () => Promise<boolean>): Promise<void> {
+  const lastMs = performance.now() + PATIENCE_MS;
+  while (!await holds()) assert(performance.now() < lastMs, `this has not come true: ${holds}`);
+}
+
+async function diagnosis(config: string): Promise<string[]> {
+  const { findings }: { findings: Finding[] } = JSON.parse(
+    (await paxos(["doctor", "--json", "--config", config])).printed[0]!,
+  );
+  // A busy machine adds these.
+  return findings.filter(({ kind }) => kind !== "slow_disk" && kind !== "stood_still").map(({ kind, text }) =>
+    `${kind}: ${text}`
+  );
+}
+
+machineTest(
+  "a step waits for the machines that lack the file before, and a client with the old file learns that",
+  async () => {
+    await using site = await Site.withSecret();
+    site.copy("late");
+    const config = site.configure("late");
+    assertStringIncludes(await site.run(1, "secret", "promote"), "the file has only");
+    assertStringIncludes(await site.run(2, "secret", "toString"), "use one of add, promote");
+    await site.run(0, "secret", "add");
+    const [old, next] = site.fingerprints as [string, string];
+    assertStringIncludes(await site.run(1, "secret", "add"), "a change is under way");
+    assertStringIncludes(await site.run(1, "secret", "retire", old), "is still the first one");
+    await site.spread("A", "B");
+    assertStringIncludes(await site.run(1, "secret", "promote"), `node C does not have ${next} yet`);
+    await site.spread("C");
+    for (let count = 0; count < 2; count++) await site.run(0, "secret", "promote", next);
+    await site.spread("A", "B");
+    assertStringIncludes(await site.run(1, "secret", "retire"), `node C still has ${old}`);
+    const status = (await paxos(["status", "--config", config])).printed.join("\n");
+    assertStringIncludes(
+      status,
+      `of A, B: seals with ${next}, also opens ${old}\nsecret file of C: seals with ${old},`,
+    );
+    assertStringIncludes(status, `a client at 127.0.0.1 sealed with ${old}`);
+    await site.spread("C");
+    assertStringIncludes(await site.run(1, "secret", "retire"), "a client at 127.0.0.1");
+    await site.step("retire", "--force");
+    assertEquals(site.fingerprints, [next]);
+
+    const why = `has given up the secret of this configuration, ${old}`;
+    assertEquals(await diagnosis(config), NAMES.map((name) => `wrong_secret: node ${name} ${why}`));
+    assert(site.events.some(([, event]) => event.kind === "trouble" && event.text.includes(`the old secret ${old}`)));
+    const late = await PaxosClient.fromConfig(config);
+    await eventually(async () => {
+      const told = await late.propose("x", { timeoutMs: 600 });
+      return told.outcome === "unknown" && told.reason.includes(why);
+    });
+    site.copy("late");
+    assertEquals((await late.propose("x")).outcome, "chosen");
+    late.close();
+  },
+);
+
+machineTest(
+  "a running cluster gets its first secret one node at a time, and no later file opens it again",
+  async () => {
+    await using site = new Site();
+    await Promise.all(NAMES.map((name) => site.start(name)));
+    await site.admitted(...NAMES);
+    site.configure("paxos", { secretFile: undefined });
+    await site.run(0, "secret", "add");
+    const open = Deno.readTextFileSync(site.fileOf("paxos"));
+    assertStringIncludes(await site.run(2, "secret", "add"), 'put "secretFile": "paxos.secret" into it');
+    site.configure("paxos");
+    const everywhere = async () => {
+      for (const name of NAMES) await site.run(0, "propose", name, "x");
+    };
+    for (const name of NAMES) {
+      assertStringIncludes(await site.run(1, "secret", "promote"), `node ${name} does not have`);
+      site.copy(name);
+      await site.stop(name);
+      await site.startSealed(name);
+      await site.reports(name, ({ votes }) => votes);
+      await everywhere();
+    }
+    for (const step of ["promote", "retire"]) {
+      await site.run(0, "secret", step);
+      await site.run(1, "secret", step);
+      for (const name of NAMES) {
+        await site.spread(name);
+        await everywhere();
+      }
+    }
+    site.write("A", open);
+    await site.reports("A", ({ troubles }) => troubles.some(({ text }) => text.includes("lets everybody in")));
+    assertEquals(await (await site.client()).status("A", { timeoutMs: 200 }), null);
+    site.copy("A");
+    await site.reports("A", ({ troubles }) => troubles.every(({ kind }) => kind !== "other"));
+  },
+);
+
+machineTest("a client that only signs is answered in its form, until the operator forbids that", async () => {
+  await using site = await Site.withSecret();
+  const seal = await Seal.create("@small", readSecrets(site.fileOf("paxos")));
+  const request = new TextEncoder().encode('{"cluster":"test","requests":[{"operation":"open","requestId":"r"}]}');
+  const ask = async () => {
+    const connection = await Deno.connect({ hostname: "127.0.0.1", port: site.nodes.A!.port });
+    await connection.write(Uint8Array.of(...seal.seal("A", request, seal.signedManner)!, 0x0a));
+    for await (const line of linesOf(connection.readable)) return line;
+    return "";
+  };
+  assertStringIncludes(await ask(), "sealed A ");
+  assertStringIncludes(await site.run(1, "secret", "forbid-signed"), "a client at 127.0.0.1 only signed");
+  await site.step("forbid-signed", "--force");
+  assertStringIncludes(await ask(), "this message has only a signature");
+  await site.run(0, "propose", "A", "x");
+  await site.step("allow-signed");
+  assertStringIncludes(await ask(), "sealed A ");
+});
+
+machineTest("a watch that has only a connection goes on after its secret is given up", async () => {
+  await using site = await Site.withSecret();
+  const { listen } = platform;
+  platform.listen = (address) => Object.assign(listen(address), { send: () => Promise.resolve(0) });
+  const client = await PaxosClient.fromConfig(site.configure("paxos")).finally(() => platform.listen = listen);
+  const event = client.watch({ node: "A", from: 0, signal: AbortSignal.timeout(PATIENCE_MS) }).next();
+  // Both wait for the same connection. After the second answer, the watch knows that it went over it.
+  await client.status("A");
+  await client.watch({ node: "A", key: "other", signal: AbortSignal.timeout(600) }).next();
+  for (const step of ["add", "promote", "retire"]) await site.step(step, "--force");
+  await site.run(0, "propose", "A", "x");
+  const { value } = await event.finally(() => client.close());
+  assertEquals(value?.kind, "update");
+});
+
+machineTest(
+  "the doctor tells another secret from none, from a node that is down, and from a stale address",
+  async () => {
+    await using site = await Site.withSecret();
+    site.write("other", newSecret());
+    const [other] = fingerprintsOf(readSecrets(site.fileOf("other")));
+    const { A, B, C } = site.nodes;
+    await site.stop("C");
+    const down = `not_running: node C does not run, and ${site.directory}/empty has no state of it`;
+    const both = (text: string) => [`wrong_secret: node A ${text}`, `wrong_secret: node B ${text}`, down];
+    assertEquals(
+      await diagnosis(site.configure("other")),
+      both(`does not have the secret of this configuration, ${other}`),
+    );
+    assertEquals(
+      await diagnosis(site.configure("open", { secretFile: undefined })),
+      both("has a secret, and this configuration has none"),
+    );
+    assertEquals(await diagnosis(site.configure("paxos", { nodes: { A: B, B: A, C } })), [
+      "other_configuration: node B is at the address of node A",
+      "other_configuration: node A is at the address of node B",
+      down,
+    ]);
+    site.write("C", newSecret());
+    await site.startSealed("C");
+    assertEquals(await diagnosis(site.configure("paxos")), [
+      `wrong_secret: node C does not have the secret of this configuration, ${site.fingerprints}`,
+    ]);
+  },
+);
