@@ -1,7 +1,7 @@
 // The network between real processes: each node's own socket loses, doubles, delays and cuts off what leaves and what comes.
 import type { DatagramSocket } from "../../src/runtime/datagram_socket.ts";
 
-/** How datagrams fare. */
+/** How datagrams and saves fare. */
 export interface Faults {
   /** The part of them that is lost, each way. */
   loss: number;
@@ -11,10 +11,12 @@ export interface Faults {
   delayMs: number;
   /** To these ports nothing leaves. */
   cuts: readonly number[];
+  /** Each save of the node takes so much longer, in milliseconds. */
+  saveMs: number;
 }
 
 /** Nothing happens to a datagram. */
-export const FINE: Faults = { loss: 0, duplication: 0, delayMs: 0, cuts: [] };
+export const FINE: Faults = { loss: 0, duplication: 0, delayMs: 0, cuts: [], saveMs: 0 };
 
 /** A socket with faults. */
 export class FaultySocket implements DatagramSocket {

@@ -28,7 +28,11 @@ async function serve(name: string): Promise<number> {
       showsMessages: false,
       sent: () => {},
       received: () => {},
-      event: (event) => event.kind !== "saved" && console.log(logLine(name, event.kind, eventFields(event))),
+      event: (event) => {
+        if (event.kind !== "saved") return console.log(logLine(name, event.kind, eventFields(event)));
+        // A slow disk blocks the whole process, before the messages of the step leave.
+        if (faults.saveMs > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, faults.saveMs);
+      },
     },
   });
   (async () => {

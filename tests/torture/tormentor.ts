@@ -13,6 +13,7 @@ export class Tormentor {
     pauses: 0,
     cuts: 0,
     weather: 0,
+    "slow disks": 0,
     "lost disks": 0,
     joined: 0,
     removed: 0,
@@ -43,6 +44,7 @@ export class Tormentor {
       again(2000, () => this.#crash()),
       again(3000, () => this.#pause()),
       again(2500, () => this.#cut()),
+      again(4000, () => this.#slowDisks()),
       again(1500, () => this.#changeWeather()),
       again(2500, () => this.random.chance(0.5) ? this.#loseDisk() : this.#changeMembers()),
     ]);
@@ -91,6 +93,14 @@ export class Tormentor {
     if (this.random.chance(0.7)) await this.#tell(others, { cuts: this.#portsOf(part) });
     await pause(this.random.wait(700));
     await this.#tell(this.names, { cuts: [] });
+  }
+
+  async #slowDisks(): Promise<void> {
+    const { random, names } = this;
+    this.counts["slow disks"]++;
+    await this.#tell(random.chance(0.5) ? names : [random.pick(names)], { saveMs: random.between(20, 400) });
+    await pause(random.wait(700));
+    await this.#tell(names, { saveMs: 0 });
   }
 
   async #changeWeather(): Promise<void> {

@@ -29,7 +29,7 @@ export const elect: Command = command({
     "once TIME": "run a job: machines that start within this time of each other share one run",
     "no-retry": "never run a job twice, also if it fails or its machine dies",
     "wait TIME":
-      "start COMMAND within this time or not at all (default: 10m for jobs, no limit for services); 0 tries once",
+      "start COMMAND within this time or not at all; 0 tries once (default for jobs: --once, at most 10m, at least twice --ttl; for services: no limit)",
     "ttl TIME":
       "another machine takes over after this time without a sign of life (default: 60 for jobs, 10 for services); the same on all machines",
     "value TEXT": "what `paxos get` shows while this machine has the job or service (default: NAME)",
@@ -61,7 +61,7 @@ export const elect: Command = command({
     ? isJob ? JOB_TTL_MS : TTL_MS.usual
     : duration("--ttl", given.ttl, TTL_MS.least / 1000, TTL_MS.most / 1000);
   const waitMs = given.wait === undefined
-    ? isJob ? JOB_WAIT_MS : Infinity
+    ? isJob ? usualWaitMs(onceMs, ttlMs) : Infinity
     : duration("--wait", given.wait, 0, MAX_SECONDS);
   if (Deno.build.os === "windows") throw new UsageError("elect needs process groups, which Windows does not have");
   const name = given.NAME ?? await hostName();
@@ -110,6 +110,11 @@ export const elect: Command = command({
     return await candidacy.run();
   });
 });
+
+/** Starts of a frequent job must not pile up. But each has to stay for long enough to take over from a machine that has died. */
+export function usualWaitMs(onceMs: number, ttlMs: number): number {
+  return Math.max(Math.min(onceMs, JOB_WAIT_MS), 2 * ttlMs);
+}
 
 /** The name of this machine. Deno would need a permission of its own to tell. */
 async function hostName(): Promise<string> {

@@ -1,3 +1,4 @@
+import { usualWaitMs } from "../../../src/cli/elect/elect.ts";
 import { Job } from "../../../src/cli/elect/job.ts";
 import { dueTime, formatRecord, parseRecord } from "../../../src/cli/elect/record.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -115,4 +116,9 @@ Deno.test("people and machines of all versions can read what a holder writes", (
   assertEquals(parseRecord(formatRecord(record)), record);
   assertEquals(parseRecord("done 12 host 1"), { ...record, run: null });
   for (const other of ["", "host-1", "done soon x", "paused 1 x"]) assertEquals(parseRecord(other), null);
+});
+
+Deno.test("by default a job waits until the next one is due or for ten minutes, and always outlasts a lease", () => {
+  const minutes = (once: number, ttl: number) => usualWaitMs(once * 60_000, ttl * 60_000) / 60_000;
+  assertEquals([minutes(60, 1), minutes(5, 1), minutes(1, 1), minutes(60, 15)], [10, 5, 2, 30]);
 });
