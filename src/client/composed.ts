@@ -5,7 +5,7 @@ import type { HeldLease, LeaseOptions } from "./leases/lease.ts";
 import { Term } from "./leases/term.ts";
 import type { CallOptions, GetOptions, UpdateOptions, WatchOptions } from "./options.ts";
 import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "./outcomes.ts";
-import { update, type ValueChange } from "./update.ts";
+import { UpdateQueues, type ValueChange } from "./update.ts";
 
 const CLOSED = "the client is closed";
 
@@ -42,6 +42,7 @@ export interface MachineClient<Machine extends MachineType> {
 /** Calls that consist of others. */
 export abstract class ComposedCalls extends DeprecatedCalls {
   readonly #terms = new Set<Term>();
+  readonly #updates: UpdateQueues = new UpdateQueues(this);
   #isClosed = false;
 
   /** Reads a value. */
@@ -54,7 +55,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    * after `unknown`, so the change is applied at most once.
    */
   update(change: ValueChange, options: UpdateOptions = {}): Promise<UpdateOutcome> {
-    return update(this, change, options);
+    return this.#updates.add(change, options);
   }
 
   /**

@@ -2,6 +2,7 @@
 import { isRefusedByMachine } from "./answers.ts";
 import { DEFAULT_TIMEOUT_MS, type GetOptions, type ProposeOptions, type UpdateOptions } from "./options.ts";
 import type { GetOutcome, ProposeOutcome, UpdateOutcome } from "./outcomes.ts";
+import { within } from "./within.ts";
 
 /** No attempt begins after this part of the time. It might end as `unknown`, while `not_chosen` is certain. */
 const LAST_ATTEMPT = 0.75;
@@ -14,10 +15,34 @@ interface Calls {
   propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome>;
 }
 
-export async function update(client: Calls, change: ValueChange, options: UpdateOptions): Promise<UpdateOutcome> {
+/** Lets the updates of one client take turns for each value. If they competed, each round would refuse all of them but one. */
+export class UpdateQueues {
+  /** The end of the last update, by key. */
+  readonly #last = new Map<string, Promise<unknown>>();
+
+  constructor(readonly client: Calls) {}
+
+  add(change: ValueChange, options: UpdateOptions): Promise<UpdateOutcome> {
+    const { key = "" } = options;
+    const outcome = update(this.client, change, options, this.#last.get(key));
+    const ended: Promise<unknown> = outcome.catch(() => {}).then(() =>
+      this.#last.get(key) === ended && this.#last.delete(key)
+    );
+    this.#last.set(key, ended);
+    return outcome;
+  }
+}
+
+async function update(
+  client: Calls,
+  change: ValueChange,
+  options: UpdateOptions,
+  earlier?: Promise<unknown>,
+): Promise<UpdateOutcome> {
   const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const beganMs = performance.now();
   const leftMs = () => Math.ceil(beganMs + timeoutMs - performance.now());
+  if (earlier !== undefined) await within(LAST_ATTEMPT * timeoutMs, earlier);
   while (true) {
     const old = await client.get({ ...options, timeoutMs: leftMs() });
     if (old.outcome !== "value") {

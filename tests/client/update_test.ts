@@ -10,6 +10,10 @@ Deno.test("updates at the same time all count, and each returns its own value", 
   using client = await network.client();
   const outcomes = await network.run(Promise.all([1, 2, 3, 4].map(() => client.update(increment, { key: "n" }))));
   assertEquals(outcomes.map((told) => told.outcome === "chosen" && told.value).sort(), ["1", "2", "3", "4"]);
+  assertEquals(network.tags("A").length, 4, "those of one client do not compete");
+  using other = await network.client();
+  await network.run(Promise.all([client, other].map((one) => one.update(increment, { key: "n" }))));
+  assertEquals([kept.values.read("n"), network.tags("A").length], ["6", 7]);
   await assertRejects(() => network.run(client.update(() => 5 as never)), TypeError, "return a text");
   await network.run(client.update(() => Promise.resolve(null), { key: "n" }));
   assertEquals(kept.values.save(), []);

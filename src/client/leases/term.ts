@@ -4,6 +4,7 @@ import { MAX_KEY_UNITS } from "../../wire/peer_shapes.ts";
 import { isRefusedByMachine } from "../answers.ts";
 import type { GetOptions, ProposeOptions, WatchOptions } from "../options.ts";
 import type { GetOutcome, ProposeOutcome, WatchEvent } from "../outcomes.ts";
+import { within } from "../within.ts";
 import { Deadline, SleepClock } from "./clock.ts";
 import { type Condition, Election, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
 import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
@@ -105,7 +106,7 @@ export class Term {
       if (!this.#isHeld && lease !== null && election.isFresh(nowMs)) grant(this.#hold(lease.fence));
       if (step.kind === "look") await this.#look();
       else if (step.kind === "try") await (this.#writing = this.#write(step.condition, step.timeoutMs));
-      else await within(step.untilMs - nowMs, new Promise((resolve) => this.#wake = resolve));
+      else await within(step.untilMs - nowMs, new Promise<void>((resolve) => this.#wake = resolve));
     }
   }
 
@@ -186,12 +187,4 @@ export class Term {
     if (this.#instanceNumber === null) return;
     await this.client.propose(null, { key: this.key, expectInstance: this.#instanceNumber, timeoutMs });
   }
-}
-
-/** Waits for the promise, but no longer than this. */
-function within(ms: number, promise: Promise<void>): Promise<void> {
-  return new Promise((resolve) => {
-    const stopTimer = platform.startTimer(Math.max(Math.ceil(ms), 0), resolve);
-    promise.then(stopTimer).then(resolve);
-  });
 }

@@ -1,0 +1,9 @@
+import { platform } from "../runtime/platform.ts";
+
+/** Waits for the promise, but no longer than this. */
+export function within(ms: number, promise: Promise<unknown>): Promise<void> {
+  return new Promise((resolve) => {
+    const stopTimer = platform.startTimer(Math.max(Math.ceil(ms), 0), resolve);
+    promise.then(stopTimer).then(resolve);
+  });
+}
