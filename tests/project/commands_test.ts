@@ -23,6 +23,12 @@ machineTest("every program that a document shows has the right types", async () 
     const files = programs.map((_, index) => `${folder}/${index}.ts`);
     assert(files.length >= 3);
     for (const [index, { text }] of programs.entries()) await Deno.writeTextFile(files[index]!, text);
+    // Programs import the files that their documents show.
+    for (const step of documents().flatMap(stepsOf)) {
+      if (step.kind === "file" && step.name.endsWith(".ts")) {
+        await Deno.writeTextFile(`${folder}/${step.name}`, step.text);
+      }
+    }
     const args = ["check", "--no-config", "--unstable-net", `--import-map=${writeImportMap(folder)}`, ...files];
     const { success, stderr } = await new Deno.Command(Deno.execPath(), { args, env: { NO_COLOR: "1" } }).output();
     assert(success, new TextDecoder().decode(stderr));

@@ -6,6 +6,7 @@ export default defineMachine({
   initial: {} as Record<string, number>,
   commands: {
     add(stock, { item, count }: { item: string; count: number }) {
+      if (!Number.isInteger(count)) throw new Error("the count must be a whole number");
       const left = (stock[item] ?? 0) + count;
       if (!(left >= 0)) throw new Error(`not enough of ${item}`);
       return stock[item] = left;
