@@ -25,6 +25,8 @@ export function buildPackages(folder: string): void {
 /** Makes one JavaScript file of the client and all that it imports, and puts the types of its exports beside it. */
 function buildClient(source: string, folder: string): void {
   const entry = "src/client/client";
+  // The types of `client.machine` come from the file of a machine, so a project must be able to compile that, too.
+  const machine = "src/machine/machine";
   const read = (path: string) => JSON.parse(Deno.readTextFileSync(`${source}/${path}`));
   const { version, license, engines } = read("package.json");
   const about = { name: "@paxos/client", version, license };
@@ -32,7 +34,8 @@ function buildClient(source: string, folder: string): void {
   // Deno would look for packages in a folder that npm has filled.
   const { imports } = read("src/npm_import_map.json");
   for (const name in imports) if (!imports[name].startsWith("npm:")) delete imports[name];
-  Deno.writeTextFileSync(`${source}/deno.json`, JSON.stringify({ ...about, exports: `./${entry}.ts`, imports }));
+  const exports = { ".": `./${entry}.ts`, "./machine": `./${machine}.ts` };
+  Deno.writeTextFileSync(`${source}/deno.json`, JSON.stringify({ ...about, exports, imports }));
   Deno.removeSync(`${source}/package.json`);
   run(source, Deno.execPath(), "pack", "--allow-dirty", "--output=types.tgz");
   run(source, "tar", "-xf", "types.tgz");
@@ -40,13 +43,17 @@ function buildClient(source: string, folder: string): void {
   const types = `${source}/package/${entry}.d.ts`;
   Deno.writeTextFileSync(types, `/// <reference lib="esnext.disposable" />\n${Deno.readTextFileSync(types)}`);
   run(source, Deno.execPath(), "bundle", "--platform=browser", "--output=package/client.js", `${entry}.ts`);
+  run(source, Deno.execPath(), "bundle", "--platform=browser", "--output=package/machine.js", `${machine}.ts`);
 
   const manifest = {
     ...about,
     description: "The client of paxos, for Node.js, Bun and Deno",
     type: "module",
-    exports: { ".": { types: `./${entry}.d.ts`, default: "./client.js" } },
-    files: ["/client.js", "**/*.d.ts"],
+    exports: {
+      ".": { types: `./${entry}.d.ts`, default: "./client.js" },
+      "./machine": { types: `./${machine}.d.ts`, default: "./machine.js" },
+    },
+    files: ["/client.js", "/machine.js", "**/*.d.ts"],
     engines,
   };
   Deno.writeTextFileSync(`${source}/package/package.json`, JSON.stringify(manifest, null, 2));

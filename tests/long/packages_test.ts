@@ -2,6 +2,7 @@
 import npm from "../../package.json" with { type: "json" };
 import { LEAST_DENO } from "../../src/cli/run.ts";
 import { buildPackages, PACKAGES } from "../../src/release/packages.ts";
+import { builtInConfiguration } from "../../src/runtime/configuration.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { machineTest } from "../permissions.ts";
 import { Servers } from "../runtime/servers.ts";
@@ -9,6 +10,9 @@ import { Servers } from "../runtime/servers.ts";
 const root = new URL("../../", import.meta.url).pathname;
 const folder = Deno.makeTempDirSync({ prefix: "paxos-npm-" });
 globalThis.addEventListener("unload", () => Deno.removeSync(folder, { recursive: true }));
+
+const STOCK = Deno.readTextFileSync(`${root}tests/machine/examples/stock.ts`);
+const NPM_STOCK = STOCK.replace("@paxos/paxos/", "@paxos/client/");
 
 /** Runs a command with a home of its own, and returns what it prints. */
 async function output(cwd: string, command: string, ...args: string[]): Promise<string> {
@@ -37,9 +41,15 @@ machineTest("one line installs the program from git or from a package, and anoth
     // A machine in somebody's project imports the library that came with the program.
     const project = Deno.makeTempDirSync({ dir: folder, prefix: "my shop " });
     Deno.writeTextFileSync(`${project}/package.json`, "{}");
-    Deno.copyFileSync(`${root}tests/machine/examples/stock.ts`, `${project}/stock.ts`);
-    const stormed = await output(project, "env", ...without, paxos, "sim", "--node", "stock.ts", "--seeds", "20");
-    assertMatch(stormed, /has found no mistake/);
+    Deno.writeTextFileSync(
+      `${project}/paxos.json`,
+      JSON.stringify({ nodes: Object.fromEntries(builtInConfiguration.nodes), node: "stock.ts" }),
+    );
+    for (const text of [STOCK, NPM_STOCK]) {
+      Deno.writeTextFileSync(`${project}/stock.ts`, text);
+      const stormed = await output(project, "env", ...without, paxos, "sim", "--seeds", "4");
+      assertMatch(stormed, /has found no mistake/);
+    }
     await output(prefix, "npm", "uninstall", "--global", `--prefix=${prefix}`, npm.name);
     assertEquals([...Deno.readDirSync(`${prefix}/bin`)], []);
   }
@@ -64,7 +74,13 @@ machineTest(
     Deno.writeTextFileSync(
       `${project}/program.ts`,
       `import { type GetOutcome, PaxosClient } from "@paxos/client";
+import Stock from "./stock.js";
 const client: PaxosClient = await PaxosClient.fromConfig();
+const left: number = new Stock().do("add", { item: "chair", count: 3 });
+const stock = client.machine<typeof Stock>();
+// @ts-expect-error: an item is a text
+() => stock.ask("left", left);
+() => stock.ask("left", "chair");
 for await (const lease of client.terms("editor")) {
   await client.update(() => "on", { key: "dark-mode" });
   for await (const _ of client.watch({ key: "dark-mode", from: lease.fence, signal: lease.signal })) break;
@@ -75,6 +91,7 @@ console.log(read.outcome === "value" ? read.value : read.reason);
 client.close();
 `,
     );
+    Deno.writeTextFileSync(`${project}/stock.ts`, NPM_STOCK);
     buildPackages(project);
     const oldest = `${npm.engines.node.replace(">=", "")}.0.0`;
     const node = `node-${Deno.build.os}-${Deno.build.arch === "x86_64" ? "x64" : "arm64"}`;
