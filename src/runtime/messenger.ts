@@ -33,7 +33,7 @@ export interface MessengerOptions extends TransportOptions {
   /** The first fields of every message. */
   readonly sender: Sender;
   /** Called about senders with another secret or configuration. */
-  readonly watchman: Pick<Watchman, "unproved" | "differs">;
+  readonly watchman: Pick<Watchman, "unproved" | "differs" | "agrees">;
   /** Returns whether to accept the message although only one of both nodes may become master. */
   readonly mixes?: (peer: string, message: PeerMessage) => boolean;
   /** Receives every message. */
@@ -211,20 +211,18 @@ export class Messenger {
       case "peer":
         if (decoded.from === sender.from || (proved !== null && proved !== decoded.from)) break;
         if (decoded.leaseWindowMs !== sender.leaseWindowMs && !this.#mixes(decoded)) {
-          if (this.#mayMixSoon(decoded)) {
-            drops.count("a node in another mode that has not introduced itself yet");
-            break;
-          }
           const { leaseWindowMs } = decoded;
-          this.#differs(
-            decoded,
-            leaseWindowMs === 0 ? "runs without --master" : `has leases of ${leaseWindowMs} ms`,
-            origin,
-          );
+          const how = leaseWindowMs === 0 ? "runs without --master" : `has leases of ${leaseWindowMs} ms`;
+          if (this.#mayMixSoon(decoded)) {
+            this.options.watchman.differs(decoded.from, how, true);
+            drops.count("a node in another mode that has not introduced itself yet");
+          } else this.#differs(decoded, how, origin);
           break;
         }
         this.transport.heard(decoded.from, origin);
         this.#unknownSinceMs.delete(decoded.from);
+        // An introduction passes in any mode, so it does not show that a difference is over.
+        if (decoded.message.type !== "sync") this.options.watchman.agrees(decoded.from);
         if (log.showsMessages) log.received(decoded.from, decoded.message);
         return [{ kind: "message", from: decoded.from, message: decoded.message }];
       case "requests": {

@@ -112,9 +112,15 @@ export class Watchman {
     );
   }
 
-  /** Call this when a node has another configuration. */
-  differs(peer: string, how: string): void {
-    this.#drop(peer, "other_configuration", peer, `node ${peer} ${how}, so node ${this.#name} drops what it sends`);
+  /** Call this when a node has another configuration. If that may pass in a moment, only the status says so, and not the log. */
+  differs(peer: string, how: string, mayPass = false): void {
+    const text = `node ${peer} ${how}, so node ${this.#name} drops what it sends`;
+    this.#drop(peer, "other_configuration", peer, text, mayPass);
+  }
+
+  /** Call this when such a difference has passed. */
+  agrees(peer: string): void {
+    this.#dropped.delete(peer);
   }
 
   /** Call this each time the host name of a peer cannot be found. */
@@ -142,9 +148,9 @@ export class Watchman {
     });
   }
 
-  #drop(sender: string, kind: TroubleKind, about: string | null, text: string): void {
+  #drop(sender: string, kind: TroubleKind, about: string | null, text: string, isQuiet = false): void {
     remember(this.#dropped, sender, { kind, about, text, atMs: this.#clocks.monotonicMs() });
-    this.#see(kind, about, text);
+    if (!isQuiet) this.#see(kind, about, text);
   }
 
   #see(kind: TroubleKind, about: string | null, text: string): void {

@@ -62,6 +62,7 @@ class Scene {
       drops: this.#drops,
       watchman: {
         unproved: () => {},
+        agrees: () => {},
         differs: (peer, how) => this.differences.push(`${peer} ${how}`),
       },
       log: { showsMessages: false, sent: () => {}, received: () => {}, event: () => {} },
