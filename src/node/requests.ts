@@ -147,6 +147,8 @@ export interface StatusResult extends Result<"status"> {
   readonly uptimeMs: number;
   /** Whether it has a vote. */
   readonly votes: boolean;
+  /** The name of its state file. Nodes of the first release do not say so. */
+  readonly memory?: string;
   /** The members that decide the current instance. */
   readonly members: readonly Member[];
   /** The connections to its peers. */

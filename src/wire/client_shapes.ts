@@ -72,7 +72,7 @@ export const clientResponse: Shape = variant("result", {
     members: listOf(member("remove")),
     peers: listOf(peer),
     troubles: listOf(trouble),
-  }, { rules, secrets, machine, voters: listOf(name) }),
+  }, { rules, memory: name, secrets, machine, voters: listOf(name) }),
   explained: response({ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }),
   refused: response({ reason: text() }),
   redirected: response({ master: name, address: text(300) }),
@@ -80,6 +80,6 @@ export const clientResponse: Shape = variant("result", {
 
 /** The keys of responses that only clients with an `OPEN_ID` get, by result. Those of the first release drop a response with other keys. */
 export const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
-  status: ["rules", "secrets", "machine", "voters"],
+  status: ["rules", "memory", "secrets", "machine", "voters"],
   explained: ["members"],
 };

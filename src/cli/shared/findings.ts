@@ -133,11 +133,14 @@ function oldPrograms(reports: readonly NodeReport[], options: StartOptions): Fin
 /** Most memories in the list are gone. The remaining members wait for a majority that can never exist again. */
 function lostMajority(reports: readonly NodeReport[]): Finding[] {
   const members = membersOf(reports);
-  const waiting = answersOf(reports).filter(({ votes }) => !votes).map(({ name }) => name);
-  const lost = members.filter(({ name, memory }) => memory !== null && waiting.includes(name)).map(({ name }) => name);
+  // After a restart a node has no vote for a while, although it has its memory.
+  const waiting = answersOf(reports).filter(({ votes }) => !votes);
+  const lost = members.filter(({ name, memory }) =>
+    memory !== null && waiting.some((node) => node.name === name && node.memory !== memory)
+  ).map(({ name }) => name);
   if (lost.length === 0 || 2 * (members.length - lost.length) > members.length) return [];
   const text = `${lost.join(" and ")} have lost their state, so this cluster can never choose a value again`;
-  const next = "save what is left (paxos get --local; --all for named values), stop all nodes, delete their state, " +
+  const next = "save what is left (paxos backup --local values.json), stop all nodes, delete their state, " +
     'and start them with a new "cluster" name';
   return [{ kind: "majority_lost", node: null, text, next }];
 }
