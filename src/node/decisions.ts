@@ -48,8 +48,8 @@ const [MAX_TEXT, MAX_UPDATES] = [200, 20];
 
 /** Remembers how the last instances were decided, for `paxos explain`. */
 export class Decisions {
-  #decisions = new Map<number, Decision>();
-  #members = new Map<number, readonly string[]>();
+  /** A ring, by the number of the instance. */
+  readonly #kept: { readonly decision: Decision; readonly members: readonly string[] }[] = [];
   /** The promises behind the accepts that this node has sent in the current instance, by proposal number. */
   #own = new Map<number, Pick<Decision, "promises" | "promisedEarlier">>();
 
@@ -58,12 +58,17 @@ export class Decisions {
 
   /** Returns how the instance was decided; `null` if this node has not seen it or has forgotten. */
   recall(instanceNumber: number): Decision | null {
-    return this.#decisions.get(instanceNumber) ?? null;
+    return this.#find(instanceNumber)?.decision ?? null;
   }
 
   /** Returns the members that decided the instance; `null` if this node does not remember it. */
   membersOf(instanceNumber: number): readonly string[] | null {
-    return this.#members.get(instanceNumber) ?? null;
+    return this.#find(instanceNumber)?.members ?? null;
+  }
+
+  #find(instanceNumber: number) {
+    const kept = this.#kept[instanceNumber % MAX_DECISIONS];
+    return kept?.decision.instanceNumber === instanceNumber ? kept : undefined;
   }
 
   /** Call this when an accept leaves. It may win even if the node has moved on to another ID by then. */
@@ -78,18 +83,19 @@ export class Decisions {
     const { name, instanceNumber, paxos: { acceptor, learner }, state: { members } } = this.node;
     const hasVoted = sameProposalId(acceptor.acceptedId, proposalId);
     const own = proposalId.node === name ? this.#own.get(proposalId.number) : undefined;
-    this.#decisions.set(instanceNumber, {
+    const acceptedBy = [...learner.acceptedBy(proposalId)];
+    // Its own vote may have gone to the proposer only.
+    if (hasVoted && !acceptedBy.includes(name)) acceptedBy.push(name);
+    const decision = {
       instanceNumber,
       proposalId,
       text: describe(value),
-      // Its own vote may have gone to the proposer only.
-      acceptedBy: [...new Set([...learner.acceptedBy(proposalId), ...(hasVoted ? [name] : [])])].sort(),
-      ...(own ?? { promises: null, promisedEarlier: false }),
-    });
-    this.#own = new Map();
-    this.#members.set(instanceNumber, members.names);
-    this.#decisions.delete(instanceNumber - MAX_DECISIONS);
-    this.#members.delete(instanceNumber - MAX_DECISIONS);
+      acceptedBy: acceptedBy.sort(),
+      promises: own?.promises ?? null,
+      promisedEarlier: own?.promisedEarlier ?? false,
+    };
+    this.#kept[instanceNumber % MAX_DECISIONS] = { decision, members: members.names };
+    if (this.#own.size > 0) this.#own = new Map();
   }
 }
 

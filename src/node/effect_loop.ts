@@ -19,7 +19,8 @@ export interface Steppable {
  */
 export class EffectLoop {
   #inbox: Input[] = [];
-  #timers = new Map<string, number>();
+  /** The ticket of each timer; `null` if it is not set. Deleting from a Map again and again takes longer. */
+  #timers = new Map<string, number | null>();
   #timerCount = 0;
   #lastSaved: NodeState;
   #saving = false;
@@ -44,7 +45,7 @@ export class EffectLoop {
   /** Stops the node. Nothing happens afterwards. */
   stop(): void {
     this.#stopped = true;
-    for (const name of this.#timers.keys()) this.outside.cancelTimer(name);
+    for (const [name, ticket] of this.#timers) if (ticket !== null) this.outside.cancelTimer(name);
     this.#timers.clear();
   }
 
@@ -106,14 +107,14 @@ export class EffectLoop {
     this.#timers.set(name, ticket);
     this.outside.setTimer(name, delayMs, () => {
       if (this.#timers.get(name) !== ticket) return;
-      this.#timers.delete(name);
+      this.#timers.set(name, null);
       this.push({ kind: "timer", name });
     });
   }
 
   /** If the saved step has reset or cancelled a timer, its expiry during the save no longer counts. */
   #forgetTimer(name: string): void {
-    this.#timers.delete(name);
+    this.#timers.set(name, null);
     if (this.#inbox.length > 0) {
       this.#inbox = this.#inbox.filter((input) => input.kind !== "timer" || input.name !== name);
     }

@@ -1,6 +1,7 @@
 import { utf8Bytes } from "./limits.ts";
 import { checkedResult } from "./results.ts";
 import type { Rules } from "./rules.ts";
+import { type MeasuredList, measureList } from "./sizes.ts";
 import {
   type Applied,
   type Command,
@@ -28,6 +29,8 @@ type Call = readonly [command: Command, place: CommandPlace];
 export class Guard {
   /** The state after the last entry, as JSON. */
   #text: string;
+  /** Takes the place of the JSON for the usual values, which never change what they have saved. */
+  #values: MeasuredList | null = null;
   /** What the machine has applied since then, to repeat it. */
   #calls: Call[] = [];
   /** Whether the machine is as `restore` has left it. */
@@ -58,7 +61,7 @@ export class Guard {
     try {
       const outcome = this.#call(command, place);
       this.#watch(outcome);
-      const checked = checkedResult(outcome, rules);
+      const checked = this.#isSound ? outcome : checkedResult(outcome, rules);
       if (checked !== null) {
         this.#calls.push([command, place]);
         return checked;
@@ -91,14 +94,19 @@ export class Guard {
 
   /** Keeps the state. Returns why that is not possible; `null` if it was. */
   keep({ maxStateBytes, restoresState }: Rules): string | null {
+    if (this.#isSound) {
+      const values = measureList((this.machine as Values).save(), this.#values);
+      if (values.bytes > maxStateBytes) return noRoom(values.bytes, maxStateBytes);
+      this.#values = values;
+      this.#calls = [];
+      return null;
+    }
     try {
       const text: string | undefined = JSON.stringify(this.machine.save());
       if (text === undefined) throw new TypeError("save() has returned nothing");
       const bytes = utf8Bytes(text);
-      if (bytes > maxStateBytes) {
-        return `all values together would take ${bytes} bytes, and ${maxStateBytes} is the limit`;
-      }
-      if (restoresState && !this.#isSound) this.machine.restore(JSON.parse(text));
+      if (bytes > maxStateBytes) return noRoom(bytes, maxStateBytes);
+      if (restoresState) this.machine.restore(JSON.parse(text));
       this.#isRestored = restoresState;
       this.#text = text;
     } catch (error) {
@@ -165,6 +173,7 @@ export class Guard {
   restore(state: unknown, version: number = this.version): void {
     if (this.#versions !== null) this.#versions.current = version;
     this.#text = JSON.stringify(state);
+    this.#values = null;
     this.#calls = [];
     // The machine may change what it gets.
     this.machine.restore(this.#isSound ? state : JSON.parse(this.#text));
@@ -192,7 +201,7 @@ export class Guard {
 
   #restore(): void {
     try {
-      this.machine.restore(JSON.parse(this.#text));
+      this.machine.restore(this.#values?.list ?? JSON.parse(this.#text));
       this.#isRestored = true;
     } catch (error) {
       this.#mistakes.push(`it cannot restore its own state: ${describeMistake(error) ?? refusalOf(error)}`);
@@ -205,4 +214,8 @@ export class Guard {
     this.#isAsync = true;
     answer.catch(() => {});
   }
+}
+
+function noRoom(bytes: number, maxBytes: number): string {
+  return `all values together would take ${bytes} bytes, and ${maxBytes} is the limit`;
 }

@@ -43,6 +43,7 @@ const MAX_REMOVED = 32;
 export class Members {
   #list: MemberList;
   #names: readonly string[] = [];
+  #byName = new Map<string, Member>();
 
   /** Starts with the founders, whose seats are open. */
   constructor(founders: Iterable<readonly [name: string, address: string]>) {
@@ -68,7 +69,7 @@ export class Members {
 
   /** The member of that name. */
   find(name: string): Member | undefined {
-    return this.#list.members.find((member) => member.name === name);
+    return this.#byName.get(name);
   }
 
   /** Returns the state of a seat: the name of a memory, `OPEN_SEAT`, `NO_SEAT`, or `removed` and the last memory. */
@@ -93,7 +94,9 @@ export class Members {
 
   /** Returns whether a majority of the members passes the test. */
   hasQuorum(test: (name: string) => boolean): boolean {
-    return this.#names.filter(test).length >= this.quorumSize;
+    let count = 0;
+    for (const name of this.#names) if (test(name)) count++;
+    return count >= this.quorumSize;
   }
 
   /** Returns whether the change would have an effect. */
@@ -130,6 +133,7 @@ export class Members {
   restore({ members, removed }: MemberList): void {
     const sorted = members.toSorted((a, b) => a.name < b.name ? -1 : 1);
     this.#list = { members: sorted, removed };
+    this.#byName = new Map(sorted.map((member) => [member.name, member]));
     this.#names = sorted.map(({ name }) => name);
   }
 }

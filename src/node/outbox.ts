@@ -15,7 +15,9 @@ export class Outbox {
   /** Sends a message. A message to the node itself is delivered within the same step. */
   send(to: string, message: PeerMessage, beforeSave = false): void {
     if (to === this.name) this.#toSelf.push(message);
-    else if (this.maySend(to, message)) this.put({ kind: "send", to, message, ...(beforeSave && { beforeSave }) });
+    else if (this.maySend(to, message)) {
+      this.put(beforeSave ? { kind: "send", to, message, beforeSave } : { kind: "send", to, message });
+    }
   }
 
   /**
@@ -23,7 +25,7 @@ export class Outbox {
    * the save, unless this node has just voted: its own vote may be part of that quorum.
    */
   respond(to: ClientAddress, response: ClientResponse): void {
-    this.put({ kind: "respond", to, response, ...(!this.hasVoted && { beforeSave: true }) });
+    this.put(this.hasVoted ? { kind: "respond", to, response } : { kind: "respond", to, response, beforeSave: true });
   }
 
   /** Sets a timer, or resets it. */

@@ -20,6 +20,25 @@ export function valueBytes(value: unknown): number {
   return bytes;
 }
 
+/** A list whose elements never change, with its size as JSON in bytes. */
+export interface MeasuredList {
+  readonly list: readonly unknown[];
+  readonly bytes: number;
+}
+
+/** Measures a list. It skips the elements that an earlier list has at the same place. */
+export function measureList(list: readonly unknown[], earlier: MeasuredList | null): MeasuredList {
+  if (earlier === null || earlier.list.length === 0 || list.length < earlier.list.length) {
+    return { list, bytes: jsonBytes(list) };
+  }
+  let { bytes } = earlier;
+  for (let index = 0; index < list.length; index++) {
+    if (index >= earlier.list.length) bytes += valueBytes(list[index]) + 1;
+    else if (list[index] !== earlier.list[index]) bytes += valueBytes(list[index]) - valueBytes(earlier.list[index]);
+  }
+  return { list, bytes };
+}
+
 /** Returns the size of an update as JSON, in bytes. */
 export function updateBytes(update: Update): number {
   let bytes = 1;

@@ -10,7 +10,7 @@ const MAX_HEARD = 2;
 
 interface Heard {
   readonly address: Deno.NetAddr;
-  readonly atMs: number;
+  atMs: number;
 }
 
 /** Knows where to send messages: to the address from which a node was last heard, and otherwise to its listed addresses. */
@@ -37,10 +37,14 @@ export class AddressBook {
   heard(name: string, address: Deno.NetAddr): number | null {
     const before = this.#heard.get(name) ?? [];
     const atMs = this.now();
-    const others = before.filter((heard) => !isSame(heard.address, address));
-    this.#heard.set(name, [{ address, atMs }, ...others].slice(0, MAX_HEARD));
-    const [last] = before;
-    return last === undefined || atMs - last.atMs < HEARD_MS ? null : last.atMs;
+    const last = before[0];
+    const silentSinceMs = last === undefined || atMs - last.atMs < HEARD_MS ? null : last.atMs;
+    if (last !== undefined && isSame(last.address, address)) last.atMs = atMs;
+    else {
+      const others = before.filter((heard) => !isSame(heard.address, address));
+      this.#heard.set(name, [{ address, atMs }, ...others].slice(0, MAX_HEARD));
+    }
+    return silentSinceMs;
   }
 
   /** Returns whether a datagram of the node has arrived recently. */

@@ -13,7 +13,7 @@ export interface DatagramSocket extends Pick<Deno.DatagramConn, "addr" | "send" 
 export interface ByteStream {
   /** The address of the other side. */
   readonly address: Deno.NetAddr;
-  /** The bytes that arrive. */
+  /** The bytes that arrive. Each piece is valid until the next one is asked for. */
   readonly input: AsyncIterable<Uint8Array>;
   /** Sends bytes. */
   write(bytes: Uint8Array): Promise<unknown>;
@@ -85,11 +85,14 @@ export function streamOf(connection: Deno.TcpConn): ByteStream {
   connection.setNoDelay();
   // Without this, the system would never notice that the other machine is gone.
   connection.setKeepAlive();
-  const writer = connection.writable.getWriter();
+  let written: Promise<void> = Promise.resolve();
+  const writeAll = async (bytes: Uint8Array) => {
+    for (let at = 0; at < bytes.length;) at += await connection.write(bytes.subarray(at));
+  };
   return {
     address: connection.remoteAddr as Deno.NetAddr,
-    input: connection.readable,
-    write: (bytes) => writer.write(bytes as Uint8Array<ArrayBuffer>),
+    input: piecesOf(connection),
+    write: (bytes) => written = written.then(() => writeAll(bytes)),
     close: () => {
       try {
         connection.close();
@@ -98,6 +101,15 @@ export function streamOf(connection: Deno.TcpConn): ByteStream {
       }
     },
   };
+}
+
+/** The streams of Deno keep 64 kB for each connection, which is too much for thousands. This buffer grows only if it gets full. */
+async function* piecesOf(connection: Deno.TcpConn): AsyncGenerator<Uint8Array> {
+  let buffer = new Uint8Array(512);
+  for (let count; (count = await connection.read(buffer)) !== null;) {
+    yield buffer.subarray(0, count);
+    if (count === buffer.length && count < 2 ** 17) buffer = new Uint8Array(4 * count);
+  }
 }
 
 async function connectWithNode({ hostname, port }: Pick<Deno.NetAddr, "hostname" | "port">): Promise<ByteStream> {

@@ -6,8 +6,7 @@ import type { ChainView } from "./chain_view.ts";
 
 /** Answers a client. */
 export function respond({ out, name }: ChainView, { address, requestId }: Asker, result: ClientResult): void {
-  // A spread with further keys takes several times as long.
-  out.respond(address, Object.assign({}, result, { requestId, node: name }));
+  out.respond(address, { ...result, requestId, node: name });
 }
 
 /** Answers a client with the node's own value. If the state machine cannot read it, refuses. */

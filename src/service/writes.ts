@@ -64,7 +64,18 @@ export class Writes {
   applied(results: readonly UpdateResult[]): void {
     for (const result of results) {
       const proposal = this.node.proposals.settle(result);
-      if (proposal !== undefined) respond(this.node, proposal.asker, this.outcomeOf(result));
+      if (proposal === undefined) continue;
+      const { address, requestId } = proposal.asker;
+      const { outcome, instanceNumber, text } = this.outcomeOf(result);
+      // This runs for each update, and `respond` takes longer because it copies results of any kind.
+      this.node.out.respond(address, {
+        result: "proposed",
+        outcome,
+        instanceNumber,
+        text,
+        requestId,
+        node: this.node.name,
+      });
     }
     this.#reviewRemovals();
   }

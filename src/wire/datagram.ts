@@ -31,6 +31,9 @@ export const MAX_PACKED_UNITS = 16_000;
 /** The same for datagrams to other machines, which must not be divided on their way. */
 export const MAX_REMOTE_UNITS = 900;
 
+/** About the length of the answer to an update. */
+const SHORT_UNITS = 125;
+
 /** Returns a message to a peer as text. */
 export function encodePeerMessage(message: PeerMessage, { cluster, from, leaseWindowMs }: Sender): string {
   return JSON.stringify({ cluster, from, leaseWindowMs, message });
@@ -75,7 +78,10 @@ export function decodeDatagram(text: string): Decoded {
     : ["requests", requestsDatagram];
   const trouble = shape(json);
   // Every field has been checked.
-  if (trouble === null) return { kind, ...json } as Decoded;
+  if (trouble === null) {
+    (json as { kind: string }).kind = kind;
+    return json as Decoded;
+  }
   const requestId = Array.isArray(requests) && requests.length === 1 ? Object(requests[0]).requestId : undefined;
   return {
     kind: "bad",
@@ -100,6 +106,13 @@ function pack(
   cluster: string,
   maxUnits: number,
 ): string[] {
+  // Usually all fit into one datagram, and one call is faster than many.
+  if (name === "responses" && contents.length > 0 && contents.length * SHORT_UNITS <= maxUnits) {
+    const all = JSON.stringify(contents);
+    if (all.length <= maxUnits || contents.length === 1) {
+      return [`{"cluster":${JSON.stringify(cluster)},"${name}":${all}}`];
+    }
+  }
   const datagrams: string[] = [];
   let texts: string[] = [];
   let units = 0;

@@ -1,4 +1,4 @@
-// Many clients, each with a socket of its own. All begin at once, spread over the nodes, and then write once per second:
+// Many clients, each with a connection or datagrams of its own. All begin at once, spread over the nodes, and then write once per second:
 //
 //   deno task crowd [--clients 1500,5000] [--ways datagrams,connections,http,library] [--writes 5] [--runs 1] [--keys N]
 //                   [--timeout SECONDS] [--starved] [--plain]
@@ -79,3 +79,5 @@ printTable([
     ...(["seconds", "p50", "p99", "megabytes"] as const).map((what) => median(runs.map((run) => run[what]))),
   ]),
 ]);
+// The shared sockets would keep the process alive.
+Deno.exit();

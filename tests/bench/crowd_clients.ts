@@ -1,8 +1,8 @@
-// Clients as other people write them from formats.md: each has a socket of its own, and one write at a time.
+// Clients as other people write them from formats.md: each has a connection or datagrams of its own, and one write at a time.
 import { addressAt } from "../../src/cli/bench/bound_node.ts";
 import type { Question } from "../../src/client/exchange.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
-import { openSocket } from "../../src/runtime/datagram_socket.ts";
+import { type DatagramSocket, openSocket, receiveAll } from "../../src/runtime/datagram_socket.ts";
 
 export type Outcome = "chosen" | "not_chosen" | "unknown";
 
@@ -49,55 +49,57 @@ class Line {
   }
 }
 
-/** A socket that repeats its question after 50 ms, and then up to every 500 ms, however slow the node is. */
-class Datagrams {
-  readonly #socket = openSocket(addressAt(0));
-  readonly #buffer = new Uint8Array(BUFFER_BYTES);
-  #received: (text: string) => void = () => {};
+/** Deno cannot serve thousands of busy UDP sockets in one process, so clients share these. */
+const SOCKETS = 100;
+const sockets: DatagramSocket[] = [];
+const waiting = new Map<string, (response: ClientResponse) => void>();
+let sending: Promise<unknown> = Promise.resolve();
 
-  constructor() {
-    (async () => {
-      while (true) {
-        const [bytes] = await this.#socket.receive(this.#buffer);
-        this.#received(decoder.decode(bytes));
-      }
-    })().catch(() => {});
-  }
-
-  ask(port: number, text: string, untilMs: number, requestId: string): Promise<string | null> {
-    return new Promise((resolve) => {
-      let timer: ReturnType<typeof setTimeout>;
-      const send = (pauseMs: number) => {
-        if (performance.now() > untilMs) return resolve(null);
-        this.#socket.send(encoder.encode(text), addressAt(port)).catch(() => {});
-        timer = setTimeout(send, pauseMs * (0.75 + Math.random() / 2), Math.min(2 * pauseMs, 500));
-      };
-      this.#received = (answer) => {
-        if (!answer.includes(`"${requestId}"`) || !answer.endsWith("]}")) return;
-        clearTimeout(timer);
-        resolve(answer);
-      };
-      send(50);
+function sharedSocket(number: number): DatagramSocket {
+  if (sockets.length < SOCKETS) {
+    sockets.push(openSocket(addressAt(0)));
+    receiveAll(sockets.at(-1)!, (bytes) => {
+      for (const response of JSON.parse(decoder.decode(bytes)).responses) waiting.get(response.requestId)?.(response);
     });
   }
+  return sockets[number % sockets.length]!;
+}
 
-  close(): void {
-    this.#socket.close();
-  }
+/** Repeats a question after 50 ms, and then up to every 500 ms, however slow the node is. */
+function askByDatagram(port: number, text: string, untilMs: number, requestId: string) {
+  const socket = sharedSocket(Number(requestId));
+  const bytes = encoder.encode(text);
+  return new Promise<ClientResponse | undefined>((resolve) => {
+    let timer: ReturnType<typeof setTimeout>;
+    const finish = (response?: ClientResponse) => {
+      clearTimeout(timer);
+      waiting.delete(requestId);
+      resolve(response);
+    };
+    const send = (pauseMs: number) => {
+      sending = sending.then(() => {
+        if (!waiting.has(requestId) || performance.now() > untilMs) return finish();
+        timer = setTimeout(send, pauseMs, Math.min(2 * pauseMs, 500));
+        return socket.send(bytes, addressAt(port)).catch(() => {});
+      });
+    };
+    waiting.set(requestId, finish);
+    send(50);
+  });
 }
 
 let requests = 0;
 
 export function sessionWriter(way: "datagrams" | "connections", cluster: string, port: number): Writer {
-  const channel = way === "datagrams" ? new Datagrams() : new Line();
+  const line = new Line();
   let session: readonly [number, string] | null = null;
   let sequence = 0;
   const ask = async (question: Question, untilMs: number): Promise<ClientResponse | undefined> => {
-    const requestId = `r${requests++}`;
+    const requestId = `${requests++}`;
     const text = `${JSON.stringify({ cluster, requests: [{ ...question, requestId }] })}\n`;
-    const answer = await channel.ask(port, text, untilMs, requestId);
-    const responses: ClientResponse[] = answer === null ? [] : JSON.parse(answer).responses;
-    const response = responses.find((response) => response.requestId === requestId);
+    const response: ClientResponse | undefined = way === "datagrams"
+      ? await askByDatagram(port, text, untilMs, requestId)
+      : JSON.parse(await line.ask(port, text, untilMs) ?? "{}").responses?.[0];
     if (response?.result !== "redirected") return response;
     port = Number(response.address.split(":")[1]);
     return ask(question, untilMs);
@@ -116,7 +118,7 @@ export function sessionWriter(way: "datagrams" | "connections", cluster: string,
       if (outcome !== "chosen") session = null;
       return outcome;
     },
-    close: () => channel.close(),
+    close: () => line.close(),
   };
 }
 

@@ -1,5 +1,5 @@
 import { Random } from "../../src/machine/random.ts";
-import { updateBytes, valueBytes } from "../../src/node/sizes.ts";
+import { measureList, updateBytes, valueBytes } from "../../src/node/sizes.ts";
 import { assertEquals } from "../assert.ts";
 
 const bytesOf = (data: unknown) => new TextEncoder().encode(JSON.stringify(data)).length;
@@ -17,5 +17,18 @@ Deno.test("computed sizes are those of the JSON, for every character and every n
       ...(random.chance(0.5) && { key: '"', expect: null, expectInstance: i }),
     };
     assertEquals(updateBytes(update), bytesOf(update));
+  }
+});
+
+Deno.test("a list that is measured step by step has the size of its JSON", () => {
+  const random = new Random(1);
+  let measured = measureList([], null);
+  for (let i = 0; i < 2000; i++) {
+    const added = random.chance(0.5) ? [[random.pick(["", "\n", "€"]), i]] : [];
+    measured = measureList(
+      measured.list.toSpliced(random.pick([0, 0, 1, 3]), random.pick([0, 1, 1]), ...added),
+      measured,
+    );
+    assertEquals(measured.bytes, bytesOf(measured.list));
   }
 });
