@@ -7,12 +7,14 @@ interface Read {
   readonly asker: Asker;
   readonly key: string;
   readonly deadlineMs: number;
-  /** `null` on a master, which asks nobody. */
+  /** `null` on a master, which asks nobody, and while too many polls are open. */
   poll: Poll | null;
 }
 
 /** How many reads may wait on a node. */
 export const MAX_READS = 1024;
+/** How many polls reads may keep open. Further reads share the next one, so that a crowd of readers cannot flood the peers. */
+export const MAX_POLLS = 16;
 
 /**
  * Linearizable reads: the value is at least as new as the question.
@@ -26,6 +28,9 @@ export const MAX_READS = 1024;
 export class Reads {
   /** The key is the request ID. */
   #waiting = new Map<string, Read>();
+  /** The open polls, the newest last, each with its reads. A poll serves only reads that arrived before it began. */
+  #polls = new Map<Poll, Set<Read>>();
+  #withoutPoll = new Set<Read>();
 
   /** `node` is the node to read from. */
   constructor(readonly node: ChainView) {}
@@ -43,16 +48,30 @@ export class Reads {
       const reason = `node ${this.node.name} has too many reads waiting: try again later, or ask another node`;
       return respond(this.node, asker, { result: "refused", reason });
     }
-    this.#waiting.set(requestId, { asker, key, deadlineMs, poll: null });
+    const read = { asker, key, deadlineMs, poll: null };
+    this.#waiting.set(requestId, read);
+    this.#withoutPoll.add(read);
     this.review();
   }
 
   /** Answers every read that is possible now. Call it after a change. */
   review(): void {
-    for (const [requestId, read] of this.#waiting) {
-      if (!this.node.isMaster) read.poll ??= this.node.polls.begin(() => this.review());
-      if (!this.isCurrent(read.poll)) continue;
-      this.#end(requestId, read);
+    for (const [poll, reads] of this.#polls) this.#answer(reads, poll);
+    const reads = this.#withoutPoll;
+    if (reads.size === 0) return;
+    if (this.node.isMaster) this.#answer(reads, null);
+    if (reads.size === 0 || this.#polls.size >= MAX_POLLS) return;
+    const poll = this.node.polls.begin(() => this.review());
+    for (const read of reads) read.poll = poll;
+    this.#polls.set(poll, reads);
+    this.#withoutPoll = new Set();
+    this.#answer(reads, poll);
+  }
+
+  #answer(reads: ReadonlySet<Read>, poll: Poll | null): void {
+    if (!this.isCurrent(poll)) return;
+    for (const read of reads) {
+      this.#end(read);
       respondValue(this.node, read.asker, read.key, "linearizable");
     }
   }
@@ -61,8 +80,8 @@ export class Reads {
   redirectAll(): void {
     const elsewhere = this.#waiting.size === 0 ? null : redirection(this.node, this.node.reach.delegate);
     if (elsewhere === null) return;
-    for (const [requestId, read] of this.#waiting) {
-      this.#end(requestId, read);
+    for (const read of this.#waiting.values()) {
+      this.#end(read);
       respond(this.node, read.asker, elsewhere);
     }
   }
@@ -70,15 +89,22 @@ export class Reads {
   /** Drops late reads, and drives the instance that a read waits for. Call it when time has passed. */
   timePasses(): void {
     const nowMs = this.node.env.now();
-    for (const [requestId, read] of this.#waiting) if (read.deadlineMs <= nowMs) this.#end(requestId, read);
+    for (const read of this.#waiting.values()) if (read.deadlineMs <= nowMs) this.#end(read);
     if (this.wantDecision) this.node.decisionWanted();
+    if (this.#withoutPoll.size === 0) return;
+    // The open polls may be stuck on old answers. So the newest one makes room, and its reads join the next.
+    for (const read of [...this.#polls.values()][MAX_POLLS - 1] ?? []) {
+      this.#leavePoll(read);
+      this.#withoutPoll.add(read);
+    }
+    this.review();
   }
 
   /** Whether a read waits for the current instance. Somebody has accepted a proposal there that may or may not be chosen. */
   get wantDecision(): boolean {
     const { instanceNumber } = this.node;
-    return [...this.#waiting.values()].some(({ poll }) =>
-      [...poll?.answers.values() ?? []].some((at) => at.instanceNumber === instanceNumber && at.hasAccepted)
+    return [...this.#polls.keys()].some(({ answers }) =>
+      [...answers.values()].some((at) => at.instanceNumber === instanceNumber && at.hasAccepted)
     );
   }
 
@@ -95,8 +121,20 @@ export class Reads {
     });
   }
 
-  #end(requestId: string, { poll }: Read): void {
-    this.#waiting.delete(requestId);
-    if (poll !== null) this.node.polls.end(poll);
+  #end(read: Read): void {
+    this.#waiting.delete(read.asker.requestId);
+    this.#withoutPoll.delete(read);
+    this.#leavePoll(read);
+  }
+
+  #leavePoll(read: Read): void {
+    const { poll } = read;
+    if (poll === null) return;
+    read.poll = null;
+    const reads = this.#polls.get(poll)!;
+    reads.delete(read);
+    if (reads.size > 0) return;
+    this.#polls.delete(poll);
+    this.node.polls.end(poll);
   }
 }

@@ -1,6 +1,6 @@
 // Linearizable reads: the value is no older than the question.
 import type { Position } from "../../src/node/messages.ts";
-import { MAX_READS } from "../../src/service/reads.ts";
+import { MAX_POLLS, MAX_READS } from "../../src/service/reads.ts";
 import { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { accept, accepted } from "../paxos/ids.ts";
@@ -104,4 +104,28 @@ Deno.test("a read without a quorum is given up in time, and too many reads at on
   cluster.heal();
   cluster.run(1000);
   assertEquals([reads[0], cluster.node("A").reads.size], [[], 0]);
+});
+
+Deno.test("a crowd of readers shares a few polls, and none gets a value from before its question (M8)", () => {
+  const cluster = new VirtualCluster();
+  cluster.run(100);
+  // The first polls hear that nothing has happened. Their answers arrive after a write.
+  const late: Parameters<VirtualCluster["send"]>[] = [];
+  let questions = 0;
+  cluster.isLost = (from, to, message) => {
+    if (from === "A" && to === "B" && message.type === "position_request") questions++;
+    if (message.type === "position") late.push([from, to, message]);
+    return to === "A";
+  };
+  const early = Array.from({ length: 500 }, () => cluster.get("A"));
+  cluster.run(2);
+  cluster.propose("B", "x");
+  cluster.run(10);
+  const later = Array.from({ length: 500 }, () => cluster.get("A"));
+  assertEquals(questions, MAX_POLLS);
+  cluster.heal();
+  for (const datagram of late) cluster.send(...datagram);
+  cluster.run(20);
+  assert(early.every((told) => told.length === 1));
+  assertEquals(new Set(later.map(([told]) => told?.result === "value" && told.value)), new Set(["x"]));
 });

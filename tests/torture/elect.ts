@@ -28,9 +28,9 @@ const FAULTS = 0.5;
 const [TORMENT_MS, CALM_MS] = [6000, 6000];
 const FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
 
-/** Writes a line each 20 ms: who it is, its fence, and for how many seconds the system has been up, which nobody can set. */
+/** Writes a line each 100 ms: who it is, its fence, and for how many seconds the system has been up, which nobody can set. */
 const TICK = `tick() { read -r up _ < /proc/uptime; echo "$PAXOS_NAME $PAXOS_FENCE $up $1" >> "$FILE"; }
-tick begin; for i in $(seq "$COUNT"); do sleep 0.02; tick run; done`;
+tick begin; for i in $(seq "$COUNT"); do sleep 0.1; tick run; done`;
 const JOB = `${TICK}; [ "$PAXOS_NAME" != "$FAILS_ON" ] || { tick fail; exit 1; }; tick end`;
 const SERVICE = `trap 'tick end; exit 0' TERM; COUNT=100000; ${TICK}`;
 
@@ -51,12 +51,7 @@ interface Report {
 
 class ElectTorture {
   readonly violations: string[] = [];
-  readonly jobs: Record<string, number> = {
-    "succeeded once": 0,
-    "succeeded again": 0,
-    "never ran": 0,
-    "never succeeded": 0,
-  };
+  readonly jobs: Record<string, number> = {};
   readonly faults: Record<string, number> = {};
   readonly reasons: Record<string, number> = {};
   readonly cleanMs: number[] = [];
@@ -108,10 +103,12 @@ class ElectTorture {
     const file = join(this.cluster.directory, key);
     const env = {
       FILE: file,
-      COUNT: String(random.below(100)),
+      COUNT: String(random.below(20)),
       FAILS_ON: random.chance(FAILS) ? random.pick(MACHINES) : "",
     };
     const options = ["--key", key, "--once", "3h", "--wait", String(WAIT_SECONDS)];
+    const retries = random.chance(0.5);
+    if (!retries) options.push("--no-retry");
     const all = random.shuffled(MACHINES).map((name) => this.#elect(name, options, JOB, env));
     const fault = this.isCalm || !random.chance(FAULTS) ? null : this.#disturb(all, file);
     const codes = await Promise.all(all.map((contender) => contender.exited));
@@ -125,12 +122,16 @@ class ElectTorture {
       : ticks.length > 0
       ? "never succeeded"
       : "never ran";
-    this.jobs[kind]!++;
+    const row = `${kind}${retries ? "" : ", --no-retry"}${fault === null ? "" : ", a contender got a signal"}`;
+    this.jobs[row] = (this.jobs[row] ?? 0) + 1;
+    const begins = ticks.filter(({ what }) => what === "begin").length;
+    if (!retries && begins > 1) this.violations.push(`${key} began ${begins} times with --no-retry`);
+    await this.cluster.client.propose(null, { key });
     const notes = all.flatMap(({ notes }) => notes).map((note) =>
       note.replace(/\d[\dT:.Z-]*/g, "N").replace(/web-N/g, "M")
     );
     for (const note of notes) this.reasons[note] = (this.reasons[note] ?? 0) + 1;
-    if (kind === "succeeded once" || notes.length > 0) return;
+    if (kind === "succeeded once" || notes.length > 0 || (!retries && ticks.at(-1)?.what === "fail")) return;
     if (fault === null) this.violations.push(`${key} ${kind}, and nobody said why: exit codes ${codes}`);
   }
 
@@ -157,7 +158,7 @@ class ElectTorture {
     const all = new Map(MACHINES.map((name) => [name, start(name)]));
     const untilMs = 20_000 * TTL_SECONDS;
     const next = async (fence: number): Promise<Tick | null> => {
-      for (const beganMs = performance.now(); performance.now() - beganMs < untilMs; await pause(20)) {
+      for (const beganMs = performance.now(); performance.now() - beganMs < untilMs; await pause(100)) {
         const ticks = this.#read(file);
         const found = ticks.find((tick) => tick.fence > fence);
         if (found) return found;
@@ -295,5 +296,6 @@ if (import.meta.main) {
   await Promise.all([clock, weather]);
   const report = torture.report(tormentor);
   console.log(JSON.stringify(report, null, 2));
+  await cluster[Symbol.asyncDispose]();
   Deno.exit(report.violations.length === 0 ? 0 : 1);
 }
