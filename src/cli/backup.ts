@@ -40,9 +40,13 @@ export const backup: Command = command({
   const waitMs = timeoutMs(timeout);
   return await withClient(terminal, config, async (client, { cluster }) => {
     const found = local ? await newestCopy(client, waitMs) : await readAll(client, { timeoutMs: waitMs });
-    if (typeof found === "string") {
-      const next = local ? "start one of the nodes" : asTyped(`${commandLine("backup --local", { config })} ${file}`);
-      terminal.note(escapeForTerminal(`error: nothing was saved: ${found}. If most nodes are gone for good: ${next}`));
+    if ("reason" in found) {
+      const next = found.outcome === "refused"
+        ? "A backup needs the usual values; a state machine of your own needs a query that returns its state"
+        : local
+        ? "Start one of the nodes"
+        : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${file}`)}`;
+      terminal.note(escapeForTerminal(`error: nothing was saved: ${found.reason}. ${next}`));
       return EXIT.unknown;
     }
     const { node, ...saved } = found;
@@ -63,23 +67,25 @@ export const backup: Command = command({
 });
 
 type Found = Omit<Backup, "cluster"> & { readonly node: string };
+type Failure = Exclude<GetOutcome, { outcome: "value" }>;
 
 /** Reads the named values and the one without a name. Returns the reason if that fails. */
 async function readAll(
   client: PaxosClient,
   options: { readonly timeoutMs: number; readonly node?: string; readonly local?: boolean },
-): Promise<Found | string> {
+): Promise<Found | Failure> {
   const read = (key: string): Promise<GetOutcome> => client.get({ ...options, key });
   const [named, unnamed] = await Promise.all([read(ALL_VALUES), read("")]);
-  if (named.outcome !== "value") return named.reason;
-  if (unnamed.outcome !== "value") return unnamed.reason;
+  if (named.outcome !== "value") return named;
+  if (unnamed.outcome !== "value") return unnamed;
   const instance = Math.min(named.nodeInstanceNumber, unnamed.nodeInstanceNumber);
   return { instance, value: unnamed.value, values: JSON.parse(named.value ?? "{}"), node: named.node };
 }
 
 /** Returns the copy of the node that has learned most. */
-async function newestCopy(client: PaxosClient, timeoutMs: number): Promise<Found | string> {
+async function newestCopy(client: PaxosClient, timeoutMs: number): Promise<Found | Failure> {
   const copies = await Promise.all(client.nodes.map((node) => readAll(client, { timeoutMs, node, local: true })));
-  const found = copies.filter((copy) => typeof copy !== "string").sort((a, b) => b.instance - a.instance);
-  return found[0] ?? `no node answers: ${client.nodes.join(", ")}`;
+  const found = copies.filter((copy) => "values" in copy).sort((a, b) => b.instance - a.instance);
+  return found[0] ?? copies.find((copy) => "outcome" in copy && copy.outcome === "refused") ??
+    { outcome: "unknown", reason: `no node answers: ${client.nodes.join(", ")}` };
 }

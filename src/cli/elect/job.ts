@@ -186,6 +186,7 @@ export class Job implements Contender {
     if (verdict.isOurs && before?.instanceNumber !== instanceNumber) this.#untilMs = nowMs + waitMs;
     // If this machine was asleep or could not read, silence in between means nothing.
     if (before !== null && nowMs - before.atMs > ttlMs / 2) this.#election.forget();
+    else if (before !== null) this.#election.excuse(nowMs - before.atMs);
     this.#election.observed(instanceNumber, nowMs, false);
   }
 

@@ -110,6 +110,12 @@ export class Election {
     this.#nextAtMs = nowMs + this.#lookMs;
   }
 
+  /** Call this with the time between two reads. While the cluster was slow, the holder may have waited for it too, so that is no silence. */
+  excuse(gapMs: number): void {
+    if (this.#seen === null) return;
+    this.#seen = { ...this.#seen, takeAtMs: this.#seen.takeAtMs + Math.max(gapMs - 2 * this.#lookMs, 0) };
+  }
+
   /** Forgets how long the value has not changed. */
   forget(): void {
     this.#seen = null;

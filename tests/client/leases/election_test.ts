@@ -136,3 +136,13 @@ Deno.test("the storm sees clocks that are too far off, leases that count from an
     assert(seen.some((violations) => violations.length > 0), name);
   }
 });
+
+Deno.test("time in which reads were slow does not count as silence of the holder", () => {
+  const stepAfter = (gapMs: number, nowMs: number) => {
+    const election = new Election(10_000);
+    election.observed(7, 0);
+    election.excuse(gapMs);
+    return election.next(nowMs).kind;
+  };
+  assertEquals([stepAfter(1200, 10_000), stepAfter(4000, 11_999), stepAfter(4000, 12_000)], ["try", "look", "try"]);
+});
