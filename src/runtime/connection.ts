@@ -22,6 +22,8 @@ export interface ConnectionEvents {
 export class Connection {
   /** Whether the other side has sent a valid message. Until then it is a stranger. */
   isKnown = false;
+  /** Whether an empty line came before the line that is being received. */
+  followsEmptyLine = false;
   /** When it last sent or received a whole line. */
   usedAtMs: number = performance.now();
   #beginnings: Uint8Array[] = [];
@@ -108,12 +110,18 @@ export class Connection {
       if (line.length > MAX_LINE_BYTES) return this.events.tooLong(this);
       this.usedAtMs = performance.now();
       if (line.length > 0) this.events.line(line, this);
+      this.followsEmptyLine = line.length === 0;
     }
     if (this.#isEnding || this.#isClosed || start === bytes.length) return;
     this.#beginnings.push(bytes.slice(start));
     this.#beginningBytes += bytes.length - start;
     if (this.#beginningBytes > MAX_LINE_BYTES) this.events.tooLong(this);
   }
+}
+
+/** Puts an empty line before this one. */
+export function afterEmptyLine(line: Uint8Array): Uint8Array {
+  return join([Uint8Array.of(NEWLINE), line]);
 }
 
 function join(parts: readonly Uint8Array[]): Uint8Array {

@@ -19,10 +19,12 @@ export interface ConnectionListenerOptions extends ConnectionEvents {
 
 /** Accepts connections and ends those that are of no use. */
 export class ConnectionListener {
+  /** Resolves after `close`, when the port is free again. */
+  readonly finished: Promise<void>;
   readonly #all = new Set<Connection>();
 
   private constructor(readonly listener: Deno.Listener, readonly options: ConnectionListenerOptions) {
-    this.#accept();
+    this.finished = this.#accept();
   }
 
   /** Returns why it cannot listen, as text, if another program has the port. */

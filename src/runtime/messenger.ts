@@ -81,7 +81,7 @@ export class Messenger {
       received(inputs);
     };
     const tooLong = (connection: Connection) => {
-      const origin = { from: connection.stream.address, connection, bytes: 0, manner: PLAIN };
+      const origin = { from: connection.stream.address, connection, manner: PLAIN };
       const { seal, sender: { cluster } } = this.options;
       // Only a valid tag would show who sent the line.
       if (seal !== null) connection.close();
@@ -158,7 +158,7 @@ export class Messenger {
 
   #understand(bytes: Uint8Array, from: Deno.NetAddr, connection: Connection | null): readonly Input[] {
     const { seal, watchman, drops, allSeal } = this.options;
-    const origin = { from, connection, bytes: bytes.length, manner: PLAIN };
+    const origin = { from, connection, manner: PLAIN };
     if (seal === null) return this.#take(decodeDatagram(decoder.decode(bytes)), null, origin);
     const opened = seal.open(bytes);
     if ("refused" in opened) {

@@ -2,7 +2,7 @@
 import type { ClientAddress } from "../node/ports.ts";
 import type { AddressBook } from "./address_book.ts";
 import { formatAddress, isLoopback } from "./addresses.ts";
-import type { Connection } from "./connection.ts";
+import { afterEmptyLine, type Connection } from "./connection.ts";
 import { ConnectionListener } from "./connection_listener.ts";
 import { Connections } from "./connections.ts";
 import { type DatagramSocket, isTooLarge, maxDatagramBytes, receiveAll } from "./datagram_socket.ts";
@@ -11,7 +11,7 @@ import { isNamed, osCode } from "./errors.ts";
 import { FormBook } from "./form_book.ts";
 import { type Manner, PLAIN, type Seal } from "./seal.ts";
 
-/** How long to answer over a connection after a peer has used it for a small message, in milliseconds. */
+/** How long to answer over a connection after a peer has asked for that, in milliseconds. */
 const ANSWER_MS = 3000;
 /** Ends the address of a client that is connected. */
 const CONNECTED = " tcp";
@@ -48,8 +48,6 @@ export interface Origin {
   readonly from: Deno.NetAddr;
   /** The connection; `null` for a datagram. */
   readonly connection: Connection | null;
-  /** The size of the message. */
-  readonly bytes: number;
   /** How it was protected. */
   readonly manner: Manner;
 }
@@ -62,11 +60,16 @@ export class Transport {
   readonly #connections = new Connections((line, connection) => this.#arrived(line, connection));
   /** Connected clients. */
   readonly #clients = new Map<ClientAddress, Connection>();
-  /** When peers last sent small messages over connections. They do so if no datagrams reach them. */
+  /**
+   * When peers last said that no datagrams reach them, with an empty line before a message. The message alone must not count, or two nodes
+   * would answer each other over their connection for ever.
+   */
   readonly #unreached = new Map<string, number>();
   readonly #forms: FormBook | null;
   #socket: DatagramSocket;
   #listener: ConnectionListener | null = null;
+  /** Whether another program had the TCP port at the last attempt. */
+  #lacksPort = false;
   #receive: Receive = () => {};
   #tooLong: (connection: Connection) => void = (connection) => connection.close();
 
@@ -94,6 +97,7 @@ export class Transport {
       closed: forget,
       trustsMachine: () => this.options.seal?.isOpen ?? true,
     });
+    this.#lacksPort = typeof listener === "string";
     if (typeof listener === "string") return listener;
     this.#listener = listener;
     return null;
@@ -112,6 +116,7 @@ export class Transport {
       socket = this.#socket;
       await receiveAll(socket, (bytes, from) => this.#receive(bytes, from, null));
     } while (socket !== this.#socket);
+    await this.#listener?.finished;
   }
 
   /** Goes on with another socket, because the machine has another address. */
@@ -122,23 +127,25 @@ export class Transport {
     former.close();
     if (this.#listener === null) return;
     this.#listener.close();
+    this.#listener = null;
     this.listen();
   }
 
-  /** Ends connections that are of no use. Call this now and then. */
+  /** Ends connections that are of no use, and takes the TCP port if it has become free. Call this now and then. */
   look(): void {
+    if (this.#lacksPort) this.listen();
     this.#listener?.look();
     this.#connections.look();
   }
 
   /** Call this when a valid message of a peer has arrived. */
-  heard(peer: string, { from, connection, bytes, manner }: Origin): void {
+  heard(peer: string, { from, connection, manner }: Origin): void {
     const { book } = this.options;
     this.#forms?.heard(peer, manner);
     if (connection !== null) {
       connection.isKnown = true;
       this.#connections.adopt(peer, connection);
-      if (bytes <= maxDatagramBytes(from)) this.#unreached.set(peer, performance.now());
+      if (connection.followsEmptyLine) this.#unreached.set(peer, performance.now());
       return;
     }
     const silentSinceMs = book.heard(peer, from);
@@ -156,7 +163,10 @@ export class Transport {
     const addresses = book.addressesOf(peer);
     const large: Deno.NetAddr[] = [];
     const all = () => book.allAddressesOf(peer);
-    const connect = (otherwise: () => void) => this.#connections.send(peer, all, this.#lineOf(bytes), otherwise);
+    const connect = (otherwise: () => void) => {
+      const line = this.#lineOf(bytes);
+      this.#connections.send(peer, all, book.isHeard(peer) ? line : afterEmptyLine(line), otherwise);
+    };
     const lose = () =>
       drops.count(`too large for a datagram, and node ${peer} accepts no connection: open its TCP port`);
     // The system may know a lower limit.
@@ -210,6 +220,7 @@ export class Transport {
 
   /** Ends everything. */
   close(): void {
+    this.#lacksPort = false;
     this.#listener?.close();
     this.#connections.close();
     this.#socket.close();

@@ -63,6 +63,11 @@ Deno.test({
       await hosts.mend(1);
       assertEquals(await cluster.get("A"), "one way");
     });
+    await t.step("two nodes agree although datagrams pass in one direction only", async () => {
+      await node(3).kill();
+      await hosts.drop(1, "ip saddr 10.77.0.2 ip protocol udp");
+      await cluster.propose("A", "answered over TCP");
+    });
     await t.step("nodes and clients need no UDP", async () => {
       for (const host of ALL) await hosts.drop(host, "ip protocol udp");
       await cluster.propose("A", "over TCP");

@@ -70,15 +70,20 @@ machineTest("a client whose datagrams are lost is answered over TCP, also with a
   client.close();
 });
 
-machineTest("a node goes on without TCP if another program has the port", async () => {
+machineTest("a node goes on without TCP if another program has the port, and takes it later", async () => {
   await using servers = new Servers();
   const { port } = servers.nodes.A!;
-  using _other = Deno.listen({ hostname: "127.0.0.1", port });
+  using other = Deno.listen({ hostname: "127.0.0.1", port });
   await Promise.all(["A", "B"].map((name) => servers.start(name)));
   const said = servers.events.flatMap(([name, event]) => event.kind === "trouble" ? [`${name} ${event.text}`] : []);
   assertEquals(said.length, 1);
   assertStringIncludes(said[0]!, `A no TCP connections on 127.0.0.1:${port}: EADDRINUSE`);
   assertEquals((await (await servers.client()).propose("x")).outcome, "chosen");
+  other.close();
+  const untilMs = performance.now() + 20_000;
+  while (await say(port, [get], 1).then(([answer]) => !answer?.includes('"responses"'), () => true)) {
+    assert(performance.now() < untilMs, "the port stays closed");
+  }
 });
 
 machineTest("only a few strangers are listened to, and the oldest has to go", async () => {
