@@ -1,5 +1,6 @@
 import type { Hello, StateChecksum } from "./messages.ts";
 import type { NodeView } from "./node_view.ts";
+import { RoundTrips } from "./round_trips.ts";
 import { NEWEST_VERSION } from "./rules.ts";
 import { USUAL_MACHINE } from "./state_machine.ts";
 
@@ -36,11 +37,15 @@ export interface IntroducingNode extends NodeView {
  * it starts, and repeats it now and then. Nodes of the first release never do, so nothing is known about them.
  */
 export class Introductions {
+  /** Knows how far away the peers are. */
+  readonly roundTrips: RoundTrips;
   #heard = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
   #told = new Map<string, { readonly atMs: number; readonly pauseMs: number }>();
 
   /** `node` is the node that introduces itself. */
-  constructor(readonly node: IntroducingNode) {}
+  constructor(readonly node: IntroducingNode) {
+    this.roundTrips = new RoundTrips(node);
+  }
 
   /** Returns what the peer has said about itself; `null` if it has not done so recently. */
   of(name: string): Hello | null {
@@ -99,6 +104,7 @@ export class Introductions {
       ...(leaseGuard.windowMs > 0 && { follows: version }),
       ...(timeMs !== undefined && { timeMs: Math.round(timeMs) }),
       ...(checksum !== undefined && { checksum }),
+      ...this.roundTrips.stampsFor(name),
       ...recollections.tell(name, known?.memory),
     };
   }
@@ -106,6 +112,7 @@ export class Introductions {
   /** Introduces this node to every peer and founder that is due. Call it at the start and regularly afterwards. */
   greet(): void {
     const { name: self, env, peers, options: { founders }, settings: { syncIntervalMs } } = this.node;
+    this.roundTrips.keep((name) => this.of(name) !== null);
     for (const name of new Set([...peers, ...founders.keys()])) {
       const told = this.#told.get(name);
       if (name === self || (told !== undefined && env.now() < told.atMs + told.pauseMs)) continue;
@@ -132,8 +139,9 @@ export class Introductions {
     this.#heard.set(from, { hello, atMs: this.node.env.now() });
     const [oldest] = this.#heard.keys();
     if (this.#heard.size > MAX_KNOWN) this.#heard.delete(oldest!);
+    const isFar = this.roundTrips.hear(from, hello);
     this.node.recollections.hear(from, hello);
-    if (hello.asks) this.#tell(from, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
+    if (hello.asks || isFar) this.#tell(from, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
   }
 
   #tell(name: string, pauseMs: number): void {

@@ -54,6 +54,10 @@ export interface Hello {
   readonly timeMs?: number;
   /** The last checksum of its state machine. */
   readonly checksum?: StateChecksum;
+  /** The reading of its monotonic clock, in milliseconds. */
+  readonly stampMs?: number;
+  /** The last `stampMs` of the receiver, plus the time since that arrived. The receiver's clock is one round trip ahead of it. */
+  readonly echoMs?: number;
   /** How far its state has come, if it has a vote. */
   readonly progress?: Progress;
   /** What it remembers of that memory of the receiver; `null` if nothing. */

@@ -96,7 +96,7 @@ export class Polls {
   }
 
   #setTimer(): void {
-    const { env, settings } = this.node;
-    this.node.out.setTimer("poll", settings.retransmitMinMs * (1 + env.random() / 2));
+    const { env, introductions: { roundTrips } } = this.node;
+    this.node.out.setTimer("poll", roundTrips.resendMs * (1 + env.random() / 2));
   }
 }

@@ -1,11 +1,14 @@
 import type { PeerMessage, Position } from "./messages.ts";
 import type { NodeView } from "./node_view.ts";
+import type { RoundTrips } from "./round_trips.ts";
 
 /** A peer is silent after so many questions without an answer. */
 const PATIENCE = 3;
 
 /** What it needs from its node. */
 export interface ReachingNode extends NodeView {
+  /** Knows how long answers take. */
+  readonly introductions: { readonly roundTrips: RoundTrips };
   /** A peer has reached a later instance. */
   peerIsAhead(name: string): void;
   /** A majority answers again. */
@@ -32,12 +35,12 @@ export class Reach {
 
   /** Call this when these peers get a message that they should answer. */
   asked(names: readonly string[]): void {
-    const { env, settings: { retransmitMinMs } } = this.node;
+    const { env, introductions: { roundTrips: { resendMs } } } = this.node;
     const atMs = env.now();
     for (const name of names) {
       const { times, atMs: lastMs } = this.#asked.get(name) ?? { times: 0, atMs: -Infinity };
       // Several questions at one moment are one: all of them may still be answered.
-      if (atMs - lastMs >= retransmitMinMs) this.#asked.set(name, { times: times + 1, atMs });
+      if (atMs - lastMs >= resendMs) this.#asked.set(name, { times: times + 1, atMs });
     }
     this.review();
   }
@@ -45,7 +48,7 @@ export class Reach {
   /** If no majority answers, asks until one does. Call it after a change of the members. */
   review(): void {
     if (this.#pauseMs > 0 || this.hasQuorum) return;
-    this.#pauseMs = this.node.settings.retransmitMinMs;
+    this.#pauseMs = this.node.introductions.roundTrips.resendMs;
     this.askAgain();
   }
 
@@ -83,14 +86,14 @@ export class Reach {
 
   /** Repeats the question. Called by the timer `reach`. */
   askAgain(): void {
-    const { env, out, peers, settings: { retransmitMaxMs } } = this.node;
+    const { env, out, peers, introductions: { roundTrips } } = this.node;
     if (this.#pauseMs === 0) return;
     // The number belongs to no poll. Everybody answers it, even the first release.
     for (const name of peers) out.send(name, { type: "position_request", poll: 0 });
     // A peer that falls silent now must not get this node's clients.
     this.asked(peers);
     out.setTimer("reach", this.#pauseMs * (1 + env.random() / 2));
-    this.#pauseMs = Math.min(2 * this.#pauseMs, retransmitMaxMs);
+    this.#pauseMs = roundTrips.nextPauseMs(this.#pauseMs);
   }
 
   #answers(name: string): boolean {

@@ -62,7 +62,7 @@ export interface ServerOptions {
   readonly lookup?: Lookup;
 }
 
-/** How long a master that stops tries to hand its lease over, in milliseconds. */
+/** How long a master that stops tries to hand its lease over, in milliseconds. It also gets three round trips: for the open instance, a ticket and the lease. */
 const HAND_OVER_MS = 200;
 /** How often it looks whether that is done, in milliseconds. */
 const LOOK_MS = 2;
@@ -176,7 +176,7 @@ export class Server {
     const { node, timers } = this.#parts;
     if (this.#ended || this.#leaves || !node.isMaster || node.peers.length === 0) return this.#end(null);
     this.#leaves = true;
-    const lastMs = performance.now() + HAND_OVER_MS;
+    const lastMs = performance.now() + HAND_OVER_MS + 3 * node.introductions.roundTrips.quorumMs;
     const wait = () => {
       if (!node.isMaster || performance.now() > lastMs) this.#end(null);
       else timers.set("stop", LOOK_MS, wait);

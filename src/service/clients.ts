@@ -89,9 +89,8 @@ export class Clients implements Service {
   /** A timer has gone off. */
   timerFired(name: string): void {
     if (name === "deadline") this.writes.expire();
-    if (name !== "poll") return;
-    this.node.reads.timePasses();
-    this.node.health.review();
+    if (name === "poll") this.node.reads.timePasses();
+    if (name === "status") this.node.health.review();
   }
 
   // For programs that use these parts through the clients.

@@ -52,6 +52,9 @@ export class Health {
       node.polls.end(poll);
       respond(node, asker, this.status(poll));
     }
+    // Far peers are asked again too seldom to notice the deadline on that occasion.
+    const [oldest] = this.#questions.values();
+    if (oldest !== undefined) node.out.setTimer("status", oldest.deadlineMs - env.now() + 1);
   }
 
   /** Returns the status. `poll` has the answers of the peers, if they were asked. */

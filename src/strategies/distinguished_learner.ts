@@ -29,6 +29,8 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B): B {
       super.timerFired(name);
       const { instanceNumber, decidedId } = this;
       if (name !== "tell" || decidedId === null) return;
+      // The next accept has told them. If votes take longer than this timer, it is still under way.
+      if (this.paxos.proposer.accept !== null) return;
       for (const peer of this.peers) this.out.send(peer, { type: "sync", instanceNumber, decidedId });
     }
   };

@@ -23,6 +23,8 @@ const ELECTION_SPREAD = 1 / 4;
 const MAX_ELECTION_SPREAD_MS = 100;
 /** How long a node waits after it has voted for another candidate, in milliseconds. */
 const MAX_CANDIDACY_MS = 500;
+/** It waits at least for so many round trips: two for the election, and one to hear of it. */
+const CANDIDACY_ROUND_TRIPS = 3;
 
 /**
  * Elects one master at a time. Only the master proposes updates, in a single round trip.
@@ -80,7 +82,9 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     /** The master adds a renewal to its entries when it is due. Other nodes propose only a lease for themselves, and no updates. */
     override nextEntry(): Entry | null {
       const entry = super.nextEntry();
-      if (this.isMaster && !this.lease.isRenewalDue(this.env.now())) return entry;
+      // A renewal in an instance of its own would make the next update wait. So an earlier update takes it along.
+      const earlyMs = entry === null ? 0 : 3 * this.introductions.roundTrips.quorumMs;
+      if (this.isMaster && !this.lease.isRenewalDue(this.env.now() + earlyMs)) return entry;
       const { updates = [], ...rest } = entry ?? {};
       return { ...rest, lease: this.#self, ...(this.isMaster && updates.length > 0 && { updates }) };
     }
@@ -188,7 +192,10 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     /** Tries again if nobody has won by then. */
     #giveRoom(): void {
       if (!this.#seeks) return;
-      const roomMs = Math.min(this.lease.windowMs / 2, MAX_CANDIDACY_MS);
+      const roomMs = Math.max(
+        Math.min(this.lease.windowMs / 2, MAX_CANDIDACY_MS),
+        CANDIDACY_ROUND_TRIPS * this.introductions.roundTrips.quorumMs,
+      );
       this.out.setTimer("election", roomMs * (1 + this.env.random()));
     }
 

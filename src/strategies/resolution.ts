@@ -1,4 +1,5 @@
 import type { AcceptMessage, PaxosMessage } from "../paxos/messages.ts";
+import { sameProposalId } from "../paxos/proposal_id.ts";
 import type { Entry } from "../node/entry.ts";
 import type { Chain } from "../node/chain.ts";
 import type { Constructor } from "./constructor.ts";
@@ -18,6 +19,8 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
     #phase: "idle" | "driving" | "backing off" = "idle";
     #backoffWindowMs = 0;
     #retransmitMs = 0;
+    /** When the last prepare or accept first left. */
+    #askedAtMs = -Infinity;
 
     override start(): void {
       super.start();
@@ -45,6 +48,7 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
 
     override acceptLeaves(message: AcceptMessage<Entry>): void {
       super.acceptLeaves(message);
+      if (!this.promisedEarlier) this.introductions.roundTrips.quorumAnswered(this.#askedAtMs);
       this.#phase = "driving";
       this.#startRetransmission();
     }
@@ -55,7 +59,10 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
       if (this.#phase !== "driving") return;
       this.#phase = "backing off";
       this.out.cancelTimer("retransmit");
-      this.out.setTimer("backoff", this.env.random() * this.#backoffWindowMs);
+      // The other proposer needs up to two round trips. An earlier prepare would stop it.
+      const { quorumMs } = this.introductions.roundTrips;
+      this.#backoffWindowMs = Math.max(this.#backoffWindowMs, quorumMs);
+      this.out.setTimer("backoff", 2 * quorumMs + this.env.random() * this.#backoffWindowMs);
       this.#backoffWindowMs = Math.min(this.#backoffWindowMs * 2, this.settings.backoffMaxMs);
     }
 
@@ -65,6 +72,10 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
     }
 
     override advance(instanceNumber: number): void {
+      const { proposer: { accept }, learner: { chosenId } } = this.paxos;
+      if (accept !== null && sameProposalId(chosenId, accept.proposalId)) {
+        this.introductions.roundTrips.quorumAnswered(this.#askedAtMs);
+      }
       super.advance(instanceNumber);
       this.#phase = "idle";
       this.#backoffWindowMs = this.settings.backoffMinMs;
@@ -96,8 +107,9 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
     }
 
     #startRetransmission(): void {
+      this.#askedAtMs = this.env.now();
       this.reach.asked(this.peers);
-      this.#retransmitMs = this.settings.retransmitMinMs;
+      this.#retransmitMs = this.introductions.roundTrips.resendMs;
       this.#setRetransmitTimer();
     }
 
@@ -112,7 +124,7 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
       else if (!leading) this.#sendAgain({ type: "prepare", proposalId }, answeredBy);
       // A quorum has promised, but there is nothing to propose.
       else this.#phase = "idle";
-      this.#retransmitMs = Math.min(this.#retransmitMs * 2, this.settings.retransmitMaxMs);
+      this.#retransmitMs = this.introductions.roundTrips.nextPauseMs(this.#retransmitMs);
       if (this.#phase === "driving") this.#setRetransmitTimer();
     }
 

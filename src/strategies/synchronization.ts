@@ -1,4 +1,5 @@
 import type { Chain } from "../node/chain.ts";
+import type { ChainMessage } from "../node/messages.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** A peer gets at most one question and one snapshot in this time, in milliseconds. */
@@ -20,12 +21,23 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
     #askedAt = -1;
     /** A peer that has moved on again during the pause. */
     #ahead: { readonly name: string; readonly of: number } | null = null;
+    /** Until when each far peer counts as working on the same instances as this node. */
+    #inStepUntilMs = new Map<string, number>();
 
     override start(): void {
       super.start();
       this.introductions.greet();
       for (const name of this.peers) this.#ask(name);
       this.#setTimer();
+    }
+
+    override isCurrent(from: string, message: ChainMessage): boolean {
+      const isCurrent = super.isCurrent(from, message);
+      const { quorumMs } = this.introductions.roundTrips;
+      if (isCurrent && quorumMs > SYNC_PAUSE_MS && this.peers.includes(from)) {
+        this.#inStepUntilMs.set(from, this.env.now() + 2 * quorumMs);
+      }
+      return isCurrent;
     }
 
     override peerIsAhead(name: string): void {
@@ -53,8 +65,13 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
       const left = this.#turns.filter((peer) => peers.includes(peer));
       this.#turns = left.length > 0 ? left : [...peers];
       const [peer] = this.#turns.splice(Math.floor(this.env.random() * this.#turns.length), 1);
-      if (peer !== undefined) this.#ask(peer);
+      if (peer !== undefined && !this.#isInStep(peer)) this.#ask(peer);
       this.#setTimer();
+    }
+
+    /** A position would be old when it arrives at such a peer, which would send the whole state for nothing. */
+    #isInStep(name: string): boolean {
+      return this.env.now() < (this.#inStepUntilMs.get(name) ?? -Infinity) && this.leaseView() !== "unknown";
     }
 
     /** Tells the peer the position of this node. If the peer is ahead, it answers with a snapshot. */

@@ -68,6 +68,8 @@ const snapshot = kept(
   { version: whole(1), now: whole(), closedUpTo: whole(), runs: kept({ name: text(100), version: whole(1) }) },
 );
 const progress = part({ instanceNumber: whole(), promisedId: orNull(proposalId), acceptedId: orNull(proposalId) });
+/** A monotonic clock may begin anywhere. */
+const reading = typed("number");
 const hello = part(
   { version: whole(1), memory: name, asks: typed("boolean") },
   {
@@ -77,6 +79,8 @@ const hello = part(
     follows: whole(1),
     leaseWindowMs: whole(),
     timeMs: whole(),
+    stampMs: reading,
+    echoMs: reading,
     checksum: part({ instanceNumber: whole(), sum: whole() }),
     machine: part({ name: text(100), oldest: whole(1), newest: whole(1) }),
     progress,

@@ -105,7 +105,7 @@ export class Hosts implements AsyncDisposable {
 
   /** Runs a `paxos` command on a host to its end. */
   async paxos(host: number, ...given: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
-    const { command, args } = selfCommand(given);
+    const { command, args } = selfCommand(given, ["--allow-run"]);
     return await this.run(host, command, ...args);
   }
 
@@ -116,7 +116,7 @@ export class Hosts implements AsyncDisposable {
 
   /** Starts a `paxos` command on a host. */
   start(host: number, ...given: string[]): HostProcess {
-    const { command, args } = selfCommand(given);
+    const { command, args } = selfCommand(given, ["--allow-run"]);
     return this.spawn(host, command, ...args);
   }
 

@@ -33,7 +33,7 @@ function conversations(): Line[][] {
 
 /** What no page can know: the process, its version, and how long something took. */
 const comparable = (text: string): string =>
-  text.replace(/"(pid|uptimeMs|heardMs)":[\d.]+/g, '"$1":0').replace(/"program":"[^"]*"/, '"program":""');
+  text.replace(/"(pid|uptimeMs|heardMs|stampMs)":[\d.]+/g, '"$1":0').replace(/"program":"[^"]*"/, '"program":""');
 
 /** What a peer says when A asks whether its state file is the newest: it remembers nothing else. */
 function confirm(from: string, question: string): string {
