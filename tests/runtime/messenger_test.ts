@@ -196,7 +196,11 @@ Deno.test("a datagram that cannot be sent counts as lost, and a dead peer on Win
     });
   scene.messenger.send("C", sync);
   await new Promise((resolve) => setTimeout(resolve));
-  assertEquals(lines, [`3 ${from("A", sync)}\n`], "what the system does not send as a datagram goes over a connection");
+  assertEquals(
+    lines,
+    [`3 \n${from("A", sync)}\n`],
+    "what the system does not send as a datagram goes over a connection",
+  );
   platform.connect = connect;
   assertEquals(["darwin", "windows"].map((os) => maxDatagramBytes({ hostname: "127.0.0.1" }, os)), [9216, 65_507]);
   await assertRejects(() => new Scene([new Error("the card is on fire")]).run(), Error, "the card is on fire");
