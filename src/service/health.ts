@@ -70,6 +70,7 @@ export class Health {
       pid: node.options.pid ?? 0,
       uptimeMs: env.now() - this.#startedAtMs,
       votes: node.seat.hasVote,
+      memory: node.seat.memory,
       members: members.save().members,
       peers: node.peers.map((name) => this.#report(name, poll)),
       voters: this.#voters(poll),

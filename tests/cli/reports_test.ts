@@ -120,6 +120,14 @@ Deno.test("when most members have lost their state, that is said, and what to do
   assertEquals(texts(cluster), ["B and C have lost their state, so this cluster can never choose a value again"]);
 });
 
+Deno.test("members that have just started again and have no vote yet have not lost their state", () => {
+  const cluster = new VirtualCluster({ recalls: true });
+  for (const name of NAMES) cluster.crash(name);
+  for (const name of ["B", "C"]) cluster.start(name);
+  const kinds = findingsOf(ask(cluster, { reach: false }), {}).map(({ kind }) => kind);
+  assertEquals(kinds, ["unreachable", "waiting", "waiting"]);
+});
+
 Deno.test("whoever waits is told for whom: silent nodes, a master that is gone, a lease that may stand", () => {
   const cluster = new VirtualCluster({ nodeClass: MasterNode });
   cluster.runUntil(() => cluster.masters.length === 1);
