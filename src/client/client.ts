@@ -185,6 +185,7 @@ export class PaxosClient extends ComposedCalls {
       const reason = `${MAX_OUTSTANDING} proposals of this client wait for their outcomes: wait for some of them`;
       return { outcome: "not_chosen", reason, cause: "busy", node: null };
     }
+    const enteredMs = performance.now();
     let session = this.#sessions.next();
     let isKnown = false;
     try {
@@ -203,7 +204,7 @@ export class PaxosClient extends ComposedCalls {
       isKnown = outcome.outcome === "chosen" || (outcome.outcome === "not_chosen" && outcome.cause !== "busy");
       return outcome;
     } finally {
-      this.#sessions.giveBack(isKnown ? session : null);
+      this.#sessions.giveBack(isKnown ? session : null, performance.now() - enteredMs);
     }
   }
 

@@ -15,7 +15,7 @@ export class SessionPool {
   /** The most recently used session is last. */
   #idle: { readonly tag: SessionTag; readonly usedAtMs: number }[] = [];
   #outstanding = 0;
-  #waiting = new Set<(granted: boolean) => void>();
+  #waiting = new Map<(granted: boolean) => void, { readonly untilMs: number; readonly timeoutMs: number }>();
 
   /** Waits until another update may be outstanding. Returns `false` if that takes too long, and otherwise call `giveBack` later. */
   async enter(timeoutMs: number): Promise<boolean> {
@@ -30,7 +30,7 @@ export class SessionPool {
         resolve(granted);
       };
       const stopTimer = platform.startTimer(timeoutMs, () => finish(false));
-      this.#waiting.add(finish);
+      this.#waiting.set(finish, { untilMs: performance.now() + timeoutMs, timeoutMs });
     });
   }
 
@@ -46,11 +46,15 @@ export class SessionPool {
     return null;
   }
 
-  /** Ends an outstanding update. Its session can be reused, unless it is `null`. */
-  giveBack(tag: SessionTag | null): void {
+  /** Ends an outstanding update, which took this long. Its session can be reused, unless it is `null`. */
+  giveBack(tag: SessionTag | null, tookMs: number): void {
     if (tag !== null) this.#idle.push({ tag, usedAtMs: performance.now() });
-    const [next] = this.#waiting;
-    if (next === undefined) this.#outstanding--;
-    else next(true);
+    for (const [finish, { untilMs, timeoutMs }] of this.#waiting) {
+      // An update that leaves shortly before its deadline ends as unknown. If it stays here, it is surely not chosen.
+      const hasTime = untilMs - performance.now() > Math.min(Math.max(3 * tookMs, timeoutMs / 5), timeoutMs / 2);
+      finish(hasTime);
+      if (hasTime) return;
+    }
+    this.#outstanding--;
   }
 }

@@ -62,7 +62,8 @@ export function askInTurn<T>(
       stopDoubtTimer?.();
       signal?.removeEventListener("abort", finish);
       resolve(best && { ...best, allRefused: refused.size === asked.size });
-      enough.abort();
+      // Without a reason, this would make an exception with a stack for each call.
+      enough.abort("answered");
     };
     const ask = (node: string) => {
       if (silent.has(node) || answered.has(node)) return;

@@ -5,6 +5,7 @@ import { standingValue } from "../service/replies.ts";
 import type { StatusResult } from "../node/requests.ts";
 import { isIpv6, isLoopback } from "../runtime/addresses.ts";
 import { type ClusterConfiguration, nodeAddress } from "../runtime/configuration.ts";
+import { BACKLOG } from "../runtime/connection_listener.ts";
 import { NetworkError, osReason } from "../runtime/errors.ts";
 import type { Traffic } from "../runtime/messenger.ts";
 import { type AccessRules, type Certificate, readRefusal, writeRefusal } from "./access.ts";
@@ -100,6 +101,7 @@ export class HttpService {
         {
           hostname: host,
           port,
+          tcpBacklog: BACKLOG,
           ...certificate,
           onListen: () => {},
           onError: () => text(500, "this request has failed"),

@@ -175,11 +175,15 @@ function conditionsOf(headers: Headers): Conditions | string {
 }
 
 /** Returns the text of the request, up to the length of a value; `undefined` if it is not UTF-8. */
-async function bodyOf({ body }: Request): Promise<string | undefined> {
+async function bodyOf(request: Request): Promise<string | undefined> {
+  const { headers } = request;
   const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   let value = "";
   try {
-    for await (const chunk of body ?? []) {
+    // A stream takes far more time and memory, so only a body that may be too long gets one.
+    const bytes = headers.has("transfer-encoding") ? Infinity : Number(headers.get("content-length") ?? Infinity);
+    if (bytes <= MAX_COMMAND_BYTES) return decoder.decode(await request.arrayBuffer());
+    for await (const chunk of request.body ?? []) {
       value += decoder.decode(chunk, { stream: true });
       if (value.length > MAX_COMMAND_BYTES) return value;
     }

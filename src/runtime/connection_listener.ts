@@ -7,7 +7,13 @@ import { streamOf } from "./platform.ts";
 /** How many connections may exist without a valid message. For one more, the oldest has to go. */
 export const MAX_STRANGERS = 32;
 /** How many connections may exist. */
-export const MAX_CONNECTIONS = 1000;
+export const MAX_CONNECTIONS = 10_000;
+/** How many connections the system may hold until they are accepted. */
+export const BACKLOG = 4096;
+/** How long a stranger has for its first line before a newer one may take its place, in milliseconds. */
+const GRACE_MS = 50;
+/** How many files the node must still be able to open if the system allows fewer connections. */
+const SPARE_FILES = 64;
 /** How long a stranger may take for its first line, and anybody for the end of a line, in milliseconds. */
 export const LINE_MS = 10_000;
 
@@ -22,6 +28,8 @@ export class ConnectionListener {
   /** Resolves after `close`, when the port is free again. */
   readonly finished: Promise<void>;
   readonly #all = new Set<Connection>();
+  #strangers: Connection[] = [];
+  #maxConnections = MAX_CONNECTIONS;
 
   private constructor(readonly listener: Deno.Listener, readonly options: ConnectionListenerOptions) {
     this.finished = this.#accept();
@@ -30,7 +38,7 @@ export class ConnectionListener {
   /** Returns why it cannot listen, as text, if another program has the port. */
   static open({ hostname, port }: Deno.NetAddr, options: ConnectionListenerOptions): ConnectionListener | string {
     try {
-      return new ConnectionListener(Deno.listen({ hostname, port }), options);
+      return new ConnectionListener(Deno.listen({ hostname, port, tcpBacklog: BACKLOG }), options);
     } catch (error) {
       if (isNamed(error, "NotCapable")) throw error;
       return `no TCP connections on ${formatAddress({ hostname, port })}: ${osReason(error)}. ` +
@@ -59,18 +67,35 @@ export class ConnectionListener {
         accepted = await this.listener.accept() as Deno.TcpConn;
       } catch (error) {
         if (isNamed(error, "BadResource", "Interrupted")) return;
+        if (String(error).includes("(os error 24)")) this.#spareFiles();
         // The client has gone before it was accepted, or there are too many open files.
         await new Promise((resolve) => setTimeout(resolve, 10));
         continue;
       }
       this.#welcome(accepted);
+      // In a crowd, the first lines have often arrived and were only not read yet.
+      const untilMs = (this.#nextToGo()?.usedAtMs ?? -Infinity) + GRACE_MS;
+      while (performance.now() < untilMs && this.#nextToGo() !== undefined) {
+        await new Promise((resolve) => setTimeout(resolve, 1));
+      }
     }
   }
 
+  /** Returns the stranger that would have to go for one more. */
+  #nextToGo(): Connection | undefined {
+    this.#strangers = this.#strangers.filter(({ isKnown, isClosed }) => !isKnown && !isClosed);
+    return this.#strangers.length >= MAX_STRANGERS ? this.#strangers[0] : undefined;
+  }
+
+  /** The process may open no more files. A node that cannot open its state file would stop. */
+  #spareFiles(): void {
+    this.#maxConnections = Math.max(this.#all.size - SPARE_FILES, SPARE_FILES);
+    for (const connection of [...this.#all].slice(this.#maxConnections)) connection.close();
+  }
+
   #welcome(accepted: Deno.TcpConn): void {
-    const strangers = [...this.#all].filter(({ isKnown }) => !isKnown);
-    if (strangers.length >= MAX_STRANGERS) strangers[0]!.close();
-    if (this.#all.size >= MAX_CONNECTIONS) return accepted.close();
+    this.#nextToGo()?.close();
+    if (this.#all.size >= this.#maxConnections) return accepted.close();
     const { line, tooLong, closed, trustsMachine } = this.options;
     const connection = new Connection(streamOf(accepted), {
       line,
@@ -82,5 +107,6 @@ export class ConnectionListener {
     });
     connection.isKnown = trustsMachine() && isLoopback(connection.stream.address.hostname);
     this.#all.add(connection);
+    this.#strangers.push(connection);
   }
 }

@@ -46,6 +46,12 @@ const INTRODUCTION_MS = 1000;
 /** So many answers leave before a save. Fewer wait for it, because their clients' next updates then share a fuller entry. */
 const MANY_RESPONSES = 65;
 
+/** So many datagrams that arrive together fill a third of the usual socket of Linux. */
+export const CROWD_DATAGRAMS = 64;
+
+/** Within so many microtasks a socket returns a datagram that is already waiting. */
+const RECEIVE_STEPS = 4;
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -75,10 +81,21 @@ export class Messenger {
   /** Passes incoming messages to the node until `close`. Messages that arrive together are passed together. */
   run(received: (inputs: readonly Input[]) => void): Promise<void> {
     let burst: Input[] = [];
+    let datagrams = 0;
     const handOver = () => {
+      if (datagrams >= CROWD_DATAGRAMS) this.transport.crowded();
+      datagrams = 0;
       const inputs = burst;
       burst = [];
       received(inputs);
+    };
+    // Datagrams that are already waiting arrive before the next turn of the event loop. So they share one save. But that turn takes time, so
+    // a datagram that no other one follows at once does not wait for it.
+    const handOverSoon = async () => {
+      const { received } = this.traffic;
+      for (let step = 0; step < RECEIVE_STEPS; step++) await null;
+      if (this.traffic.received === received) handOver();
+      else setImmediate(handOver);
     };
     const tooLong = (connection: Connection) => {
       const origin = { from: connection.stream.address, connection, manner: PLAIN };
@@ -89,8 +106,11 @@ export class Messenger {
     };
     return this.transport.run((bytes, from, connection) => {
       const inputs = this.#understand(bytes, from, connection);
-      // Datagrams that are already waiting arrive before the next turn of the event loop. So they share one save.
-      if (burst.length === 0 && inputs.length > 0) setImmediate(handOver);
+      if (burst.length === 0 && inputs.length > 0) {
+        if (connection === null) handOverSoon();
+        else setImmediate(handOver);
+      }
+      if (connection === null && inputs[0]?.kind === "request") datagrams++;
       burst.push(...inputs);
     }, tooLong);
   }

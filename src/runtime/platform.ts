@@ -38,6 +38,9 @@ export interface Platform {
   startTimer(delayMs: number, fire: () => void): () => void;
 }
 
+/** A command that asks once starts no more timers than this. */
+const FEW_TIMERS = 50;
+
 /** The current runtime. */
 export const platform: Platform = "Deno" in globalThis ? await denoPlatform() : await nodePlatform();
 
@@ -45,6 +48,7 @@ async function denoPlatform(): Promise<Platform> {
   // Deno has its own sockets only with --unstable-net. Without the flag the function does not exist, although its type says so.
   const hasSockets = typeof Deno.listenDatagram === "function";
   const listenAsNode = hasSockets ? null : listenWith(await import("node:dgram"));
+  let timers = 0;
   return {
     os: Deno.build.os,
     env: (name) => Deno.env.get(name),
@@ -52,8 +56,9 @@ async function denoPlatform(): Promise<Platform> {
     statSync: (path) => Deno.statSync(path),
     listen: listenAsNode ?? (({ hostname, port }) => Deno.listenDatagram({ transport: "udp", hostname, port })),
     connect: async ({ hostname, port }) => streamOf(await Deno.connect({ hostname, port })),
-    // The first call of `setTimeout` takes 8 ms, and an answer usually less than one.
+    // The first call of `setTimeout` takes 8 ms, and an answer usually less than one. But it is cheaper for a client that goes on.
     startTimer(delayMs, fire) {
+      if (++timers > FEW_TIMERS) return startTimeout(Math.ceil(delayMs), fire);
       const signal = AbortSignal.timeout(Math.ceil(delayMs));
       signal.addEventListener("abort", fire);
       return () => signal.removeEventListener("abort", fire);
@@ -73,11 +78,13 @@ async function nodePlatform(): Promise<Platform> {
     },
     listen: listenWith(dgram),
     connect: connectWithNode,
-    startTimer(delayMs, fire) {
-      const timer = setTimeout(fire, delayMs);
-      return () => clearTimeout(timer);
-    },
+    startTimer: startTimeout,
   };
+}
+
+function startTimeout(delayMs: number, fire: () => void): () => void {
+  const timer = setTimeout(fire, delayMs);
+  return () => clearTimeout(timer);
 }
 
 /** Gives a connection of Deno the form that all runtimes share. */

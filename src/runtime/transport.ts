@@ -13,6 +13,8 @@ import { type Manner, PLAIN, type Seal } from "./seal.ts";
 
 /** How long to answer over a connection after a peer has asked for that, in milliseconds. */
 const ANSWER_MS = 3000;
+/** How often a crowded node asks each peer for that, in milliseconds. */
+const CALL_MS = 500;
 /** Ends the address of a client that is connected. */
 const CONNECTED = " tcp";
 
@@ -60,11 +62,16 @@ export class Transport {
   readonly #connections = new Connections((line, connection) => this.#arrived(line, connection));
   /** Connected clients. */
   readonly #clients = new Map<ClientAddress, Connection>();
+  /** The clients of each connection. */
+  readonly #clientsOf = new Map<Connection, ClientAddress[]>();
   /**
    * When peers last said that no datagrams reach them, with an empty line before a message. The message alone must not count, or two nodes
    * would answer each other over their connection for ever.
    */
   readonly #unreached = new Map<string, number>();
+  /** When this node last asked each peer to use the connection because of a crowd. */
+  readonly #calledAtMs = new Map<string, number>();
+  #crowdedAtMs: number | null = null;
   readonly #forms: FormBook | null;
   #socket: DatagramSocket;
   #listener: ConnectionListener | null = null;
@@ -89,7 +96,10 @@ export class Transport {
   listen(): string | null {
     const forget = (connection: Connection) => {
       this.#connections.forget(connection);
-      for (const [client, one] of this.#clients) if (one === connection) this.#clients.delete(client);
+      for (const client of this.#clientsOf.get(connection) ?? []) {
+        if (this.#clients.get(client) === connection) this.#clients.delete(client);
+      }
+      this.#clientsOf.delete(connection);
     };
     const listener = ConnectionListener.open(this.address, {
       line: (line, connection) => this.#arrived(line, connection),
@@ -155,6 +165,14 @@ export class Transport {
     if (stale !== null && stale.usedAtMs > silentSinceMs) stale.close();
   }
 
+  /**
+   * Call this when so many datagrams arrive that the socket may overflow. It would lose votes too, and then no client gets an answer. So the
+   * peers are asked to use their connections.
+   */
+  crowded(): void {
+    this.#crowdedAtMs = performance.now();
+  }
+
   /** Sends a message to a peer. It may get lost. */
   toPeer(peer: string, payload: Uint8Array): void {
     const { book, drops } = this.options;
@@ -163,9 +181,10 @@ export class Transport {
     const addresses = book.addressesOf(peer);
     const large: Deno.NetAddr[] = [];
     const all = () => book.allAddressesOf(peer);
+    const calls = this.#takeCall(peer);
     const connect = (otherwise: () => void) => {
       const line = this.#lineOf(bytes);
-      this.#connections.send(peer, all, book.isHeard(peer) ? line : afterEmptyLine(line), otherwise);
+      this.#connections.send(peer, all, book.isHeard(peer) && !calls ? line : afterEmptyLine(line), otherwise);
     };
     const lose = () =>
       drops.count(`too large for a datagram, and node ${peer} accepts no connection: open its TCP port`);
@@ -179,7 +198,7 @@ export class Transport {
       }
     }
     const [first] = addresses;
-    if (large.length === 0 && first !== undefined && (isLoopback(first.hostname) || this.#isReached(peer))) return;
+    if (large.length === 0 && first !== undefined && !calls && this.#isReached(peer, first)) return;
     if (first === undefined && all().length === 0) return drops.count("a message to a node whose address is not known");
     this.#count(bytes);
     connect(() => {
@@ -197,8 +216,12 @@ export class Transport {
     const address = proved === null ? formatAddress(from) : `${proved} ${manner} ${formatAddress(from)}`;
     if (connection === null) return address;
     connection.isKnown = true;
-    this.#clients.set(`${address}${CONNECTED}`, connection);
-    return `${address}${CONNECTED}`;
+    const client = `${address}${CONNECTED}`;
+    if (this.#clients.get(client) !== connection) {
+      this.#clients.set(client, connection);
+      this.#clientsOf.set(connection, [...this.#clientsOf.get(connection) ?? [], client]);
+    }
+    return client;
   }
 
   /** Sends a message to a client. It may get lost. `tooLarge` is called if it fits into no datagram. */
@@ -227,10 +250,20 @@ export class Transport {
   }
 
   /** Returns whether the peer probably hears datagrams. */
-  #isReached(peer: string): boolean {
+  #isReached(peer: string, { hostname }: Deno.NetAddr): boolean {
     const unreachedAtMs = this.#unreached.get(peer);
     const isCalled = unreachedAtMs !== undefined && performance.now() - unreachedAtMs < ANSWER_MS;
-    return !isCalled && this.options.book.isHeard(peer);
+    return !isCalled && (isLoopback(hostname) || this.options.book.isHeard(peer));
+  }
+
+  /** Returns whether it is time to ask the peer to use the connection. */
+  #takeCall(peer: string): boolean {
+    if (this.#crowdedAtMs === null) return false;
+    const nowMs = performance.now();
+    if (nowMs - this.#crowdedAtMs > ANSWER_MS) this.#crowdedAtMs = null;
+    if (nowMs - (this.#calledAtMs.get(peer) ?? -Infinity) < CALL_MS) return false;
+    this.#calledAtMs.set(peer, nowMs);
+    return true;
   }
 
   #arrived(line: Uint8Array, connection: Connection): void {
@@ -273,10 +306,10 @@ interface Client {
 /** Splits the address of a client. With a secret, its name and the manner come first. */
 export function parseClient(client: ClientAddress): Client {
   const isConnected = client.endsWith(CONNECTED);
-  const words = (isConnected ? client.slice(0, -CONNECTED.length) : client).split(" ");
-  const at = words.at(-1)!;
-  const colon = at.lastIndexOf(":");
-  const [name, manner] = words.length === 1 ? ["", PLAIN] : [words[0]!, words[1]!];
-  const hostname = at.slice(0, colon).replace(/^\[|\]$/g, "");
-  return { name, manner, address: { transport: "udp", hostname, port: Number(at.slice(colon + 1)) }, isConnected };
+  const text = isConnected ? client.slice(0, -CONNECTED.length) : client;
+  const start = text.lastIndexOf(" ") + 1;
+  const colon = text.lastIndexOf(":");
+  const [name = "", manner = PLAIN] = start === 0 ? [] : text.split(" ");
+  const hostname = text[start] === "[" ? text.slice(start + 1, colon - 1) : text.slice(start, colon);
+  return { name, manner, address: { transport: "udp", hostname, port: Number(text.slice(colon + 1)) }, isConnected };
 }

@@ -130,11 +130,26 @@ Deno.test("64 updates of a client may be outstanding; one more waits, and is not
   const outstanding = Array.from({ length: 64 }, () => client.propose("x", { timeoutMs: 400 }));
   const late = await network.run(client.propose("late", { timeoutMs: 100 }));
   assertEquals(late.outcome === "not_chosen" && late.node, null);
+  const hurried = client.propose("late", { timeoutMs: 350 });
   const patient = client.propose("patient");
   for (const { outcome } of await network.run(Promise.all(outstanding))) assertEquals(outcome, "unknown");
   network.nodes.A = withSessions(() => CHOSEN);
   assertEquals((await network.run(patient)).outcome, "chosen");
+  assertEquals((await hurried).outcome, "not_chosen", "its turn came too late for an answer");
   assert(!JSON.stringify(network.asked).includes('"late"'));
+});
+
+Deno.test("a session that has found no room is not used again", async () => {
+  const text = "too many clients are at work (the limit is 10000 sessions)";
+  using network = new VirtualNetwork({
+    A: withSessions(() => ({ result: "proposed", outcome: "not_chosen", instanceNumber: 4, text })),
+  });
+  const client = await network.client();
+  for (const value of ["x", "y"]) {
+    const told = await network.run(client.propose(value));
+    assertEquals(told.outcome === "not_chosen" && told.cause, "busy");
+  }
+  assertEquals(network.tags("A"), ["s1 1", "s2 1"]);
 });
 
 Deno.test("what no node would take is refused before it leaves", async () => {

@@ -104,3 +104,15 @@ machineTest("only a few strangers are listened to, and the oldest has to go", as
   listener.close();
   for (const connection of connections) connection.close();
 });
+
+machineTest("more than a thousand clients are connected at once, and each gets its answer", async () => {
+  await using servers = new Servers();
+  await servers.start("A");
+  using open = new DisposableStack();
+  const buffer = new Uint8Array(1000);
+  for (let count = 0; count < 1100; count++) {
+    const connection = open.use(await Deno.connect({ hostname: "127.0.0.1", port: servers.nodes.A!.port }));
+    await connection.write(new TextEncoder().encode(get));
+    assert(await connection.read(buffer) !== null, `connection ${count} was closed`);
+  }
+});

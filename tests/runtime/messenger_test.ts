@@ -4,7 +4,7 @@ import type { Input } from "../../src/node/ports.ts";
 import { AddressBook } from "../../src/runtime/address_book.ts";
 import { type DatagramSocket, maxDatagramBytes } from "../../src/runtime/datagram_socket.ts";
 import { Drops } from "../../src/runtime/drops.ts";
-import { Messenger } from "../../src/runtime/messenger.ts";
+import { CROWD_DATAGRAMS, Messenger } from "../../src/runtime/messenger.ts";
 import { platform } from "../../src/runtime/platform.ts";
 import type { Seal } from "../../src/runtime/seal.ts";
 import { encodePeerMessage } from "../../src/wire/datagram.ts";
@@ -204,4 +204,42 @@ Deno.test("a datagram that cannot be sent counts as lost, and a dead peer on Win
   platform.connect = connect;
   assertEquals(["darwin", "windows"].map((os) => maxDatagramBytes({ hostname: "127.0.0.1" }, os)), [9216, 65_507]);
   await assertRejects(() => new Scene([new Error("the card is on fire")]).run(), Error, "the card is on fire");
+});
+
+Deno.test("many answers leave before a save, and a few wait for it", () => {
+  for (const [count, datagrams] of [[64, 0], [65, 1]] as const) {
+    const { messenger, socket } = new Scene();
+    for (let i = 0; i < count; i++) {
+      messenger.respond("127.0.0.1:99", { result: "refused", reason: "", requestId: `${i}`, node: "A" });
+    }
+    messenger.beforeSave();
+    assertEquals(socket.sent.length, datagrams);
+  }
+});
+
+Deno.test("a node in a crowd of datagrams asks its peers to use the connection, and a peer that is asked does so", async () => {
+  const { connect } = platform;
+  using undo = new DisposableStack();
+  undo.defer(() => void (platform.connect = connect));
+  const lines: string[] = [];
+  const turn = () => new Promise((resolve) => setImmediate(resolve));
+  const input = new ReadableStream<Uint8Array>({
+    start: (stream) => stream.enqueue(new TextEncoder().encode(`\n${from("B", sync)}\n`)),
+  });
+  const write = (bytes: Uint8Array) => Promise.resolve(lines.push(new TextDecoder().decode(bytes)));
+  platform.connect = () => Promise.resolve({ address: address(2), input, write, close: () => {} });
+  for (const [clients, count] of [[CROWD_DATAGRAMS - 1, 0], [CROWD_DATAGRAMS, 2]] as const) {
+    const requests = Array.from(
+      { length: clients },
+      (_, i): Datagram => [`{"cluster":"shop","requests":[${get}]}`, 99 + i],
+    );
+    const scene = new Scene([[from("B", sync), 2], ...requests]);
+    await scene.run();
+    for (let i = 0; i < 2; i++) {
+      scene.messenger.send("B", sync);
+      await turn();
+    }
+    assertEquals(lines.length, count);
+  }
+  assertEquals(lines[0], `\n${from("A", sync)}\n`);
 });

@@ -8,6 +8,7 @@
  */
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
+import { CROWDED_AT_WORK_MS } from "../../src/node/idle_sessions.ts";
 import { openSocket } from "../../src/runtime/datagram_socket.ts";
 import { residentMiB } from "../fuzz/live_node.ts";
 import { Cluster } from "../runtime/cluster.ts";
@@ -19,8 +20,10 @@ export type Told = Readonly<Record<string, number>>;
 const PROCESSES = 2;
 const MEASURE_MS = 5000;
 const WARM_UP_MS = 1500;
-/** After the end of the load a write has to be chosen within this time, in milliseconds. */
-const RECOVERY_MS = 1000;
+/** After the end of the load a write has to be chosen or refused within this time, in milliseconds. */
+const ANSWER_MS = 1000;
+/** It has to be chosen within this time, because the sessions of the crowd are then no longer at work. */
+const RECOVERY_MS = CROWDED_AT_WORK_MS + ANSWER_MS;
 /** The most that the memory of a node may grow from the second quarter of the overload to the last, in MiB. */
 const GROWTH_MIB = 64;
 
@@ -49,22 +52,25 @@ async function overload(seconds: number, times: number, master: boolean) {
   }
   const beganMs = performance.now();
   let outcome = "";
+  let answerMs = Infinity;
   // At first a node may still say that too much waits.
   while (outcome !== "chosen" && performance.now() - beganMs <= RECOVERY_MS) {
     ({ outcome } = await cluster.client.propose("after", { timeoutMs: 30_000 }));
+    if (outcome !== "unknown") answerMs = Math.min(answerMs, performance.now() - beganMs);
   }
   const recoveryMs = performance.now() - beganMs;
   const after = await measure(cluster.cluster, nodes);
 
   const violations: string[] = [];
   if (outcome !== "chosen" || recoveryMs > RECOVERY_MS) violations.push(`a write is ${outcome} after ${recoveryMs} ms`);
+  if (answerMs > ANSWER_MS) violations.push(`the first clear answer came after ${answerMs} ms`);
   if (after < sustained / 2) violations.push(`after the end ${Math.round(after)} writes/s are done`);
   if (quartersMiB[3]! - quartersMiB[1]! > GROWTH_MIB) violations.push("memory keeps growing");
   if (!told.chosen) violations.push("nothing was chosen while there was too much to do");
   if (!Object.keys(told).some((what) => what.includes("too many"))) {
     violations.push("nobody was told that it is too much");
   }
-  return { seconds, times, master, sustained, rate, told, quartersMiB, recoveryMs, after, violations };
+  return { seconds, times, master, sustained, rate, told, quartersMiB, answerMs, recoveryMs, after, violations };
 }
 
 /** Writes per second of clients that each wait for the outcome. */
