@@ -42,7 +42,9 @@ export const backup: Command = command({
     const found = local ? await newestCopy(client, waitMs) : await readAll(client, { timeoutMs: waitMs });
     if ("reason" in found) {
       const next = found.outcome === "refused"
-        ? "A backup needs the usual values; a state machine of your own needs a query that returns its state"
+        ? `A backup needs the usual values. To print the state of your own machine: ${
+          asTyped(commandLine("get", { config }))
+        }`
         : local
         ? "Start one of the nodes"
         : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${file}`)}`;
