@@ -12,6 +12,11 @@ export const MAX_CONNECTIONS = 10_000;
 export const BACKLOG = 4096;
 /** How long a stranger has for its first line before a newer one may take its place, in milliseconds. */
 const GRACE_MS = 50;
+/**
+ * Deno does 128 operations at once in a turn of the event loop. A further accept would queue behind all busy connections, and new clients
+ * would wait for seconds.
+ */
+const ACCEPTS_A_TURN = 16;
 /** How many files the node must still be able to open if the system allows fewer connections. */
 const SPARE_FILES = 64;
 /** How long a stranger may take for its first line, and anybody for the end of a line, in milliseconds. */
@@ -61,7 +66,8 @@ export class ConnectionListener {
   }
 
   async #accept(): Promise<void> {
-    while (true) {
+    for (let count = 1;; count++) {
+      if (count % ACCEPTS_A_TURN === 0) await new Promise((resolve) => setImmediate(resolve));
       let accepted: Deno.TcpConn;
       try {
         accepted = await this.listener.accept() as Deno.TcpConn;

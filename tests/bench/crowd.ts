@@ -1,4 +1,4 @@
-// Many clients, each with a connection or datagrams of its own. All begin at once, spread over the nodes, and then write once per second:
+// Many clients, each with a connection or datagrams of its own. They connect, write all at once, and then once per second:
 //
 //   deno task crowd [--clients 1500,5000] [--ways datagrams,connections,http,library] [--writes 5] [--runs 1] [--keys N]
 //                   [--timeout SECONDS] [--starved] [--plain]
@@ -32,9 +32,13 @@ function starve(pids: readonly number[]): Deno.ChildProcess {
 async function measure(way: string, clients: number) {
   await using system = await startPaxos({ serveArgs, http: way === "http", keys: Number(option("keys", "0")) });
   const { cluster: { cluster, nodes }, httpPorts, pids } = system;
+  // This process would take seconds to connect again while it is busy, so connections go to the master from the start.
+  const master = way === "connections" ? (await system.cluster.client.status("A"))?.master : null;
   const writers = await Promise.all(Array.from({ length: clients }, async (_, i): Promise<Writer> => {
     if (way === "http") return httpWriter(httpPorts[i % 3]!);
-    if (way === "datagrams" || way === "connections") return sessionWriter(way, cluster, nodes["ABC"[i % 3]!]!.port);
+    if (way === "datagrams" || way === "connections") {
+      return sessionWriter(way, cluster, nodes[master ?? "ABC"[i % 3]!]!.port);
+    }
     const client = await PaxosClient.open({ cluster, nodes });
     return {
       write: async (value) => (await client.propose(value, { timeoutMs })).outcome,

@@ -20,13 +20,17 @@ class Line {
   #connection: Promise<Deno.Conn> | null = null;
   #port = 0;
 
-  /** Returns an answer that ends with a closing brace or a line of text; `null` if none comes in time. */
-  async ask(port: number, text: string, untilMs: number): Promise<string | null> {
+  connect(port: number): Promise<Deno.Conn> {
     if (port !== this.#port) this.close();
     this.#port = port;
+    return this.#connection ??= Deno.connect({ hostname: "127.0.0.1", port });
+  }
+
+  /** Returns an answer that ends with a closing brace or a line of text; `null` if none comes in time. */
+  async ask(port: number, text: string, untilMs: number): Promise<string | null> {
     const timer = setTimeout(() => this.close(), Math.max(untilMs - performance.now(), 0));
     try {
-      const connection = await (this.#connection ??= Deno.connect({ hostname: "127.0.0.1", port }));
+      const connection = await this.connect(port);
       await connection.write(encoder.encode(text));
       let answer = "";
       while (!/(\}|[^\r]\n)$/.test(answer)) {
@@ -90,8 +94,9 @@ function askByDatagram(port: number, text: string, untilMs: number, requestId: s
 
 let requests = 0;
 
-export function sessionWriter(way: "datagrams" | "connections", cluster: string, port: number): Writer {
+export async function sessionWriter(way: "datagrams" | "connections", cluster: string, port: number): Promise<Writer> {
   const line = new Line();
+  if (way === "connections") await line.connect(port);
   let session: readonly [number, string] | null = null;
   let sequence = 0;
   const ask = async (question: Question, untilMs: number): Promise<ClientResponse | undefined> => {
@@ -122,8 +127,9 @@ export function sessionWriter(way: "datagrams" | "connections", cluster: string,
   };
 }
 
-export function httpWriter(port: number): Writer {
+export async function httpWriter(port: number): Promise<Writer> {
   const line = new Line();
+  await line.connect(port);
   return {
     async write(value, timeoutMs) {
       const request = `PUT /value HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: ${value.length}\r\n\r\n${value}`;
