@@ -81,7 +81,7 @@ function reasonOf(answer: ClientResponse): string {
 
 /** Says which nodes have not answered. */
 export function noAnswer(nodes: readonly string[], timeoutMs: number): string {
-  return `no answer from ${nodes.toSorted().join(", ")} in ${timeoutMs / 1000} s`;
+  return `no answer from ${nodes.toSorted().join(", ")} in ${Math.round(timeoutMs) / 1000} s`;
 }
 
 /** Interprets the result of a proposal. If one node has refused it, another may still have accepted it. */

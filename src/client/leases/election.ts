@@ -8,6 +8,8 @@ import type { ProposeOutcome } from "../outcomes.ts";
 
 /** The holder renews the lease after this part of the ttl. The time until it has to stop is for retries. */
 const RENEW = 1 / 3;
+/** On a slow network it renews earlier, so that time for so many writes remains. A write may have to wait for another instance. */
+const RENEWAL_WRITES = 2.5;
 /** The command starts only if the last write took at most this part of the ttl. Otherwise its renewals would come too late. */
 const SLOWEST_WRITE = 1 / 4;
 /** After so many slow writes in a row, the network is slow, and not only the moment. */
@@ -147,7 +149,7 @@ export class Election {
         }
         const fence = this.#lease?.fence ?? instanceNumber;
         this.#lease = { fence, instanceNumber, stopAtMs: sentAtMs + stopMs, killAtMs: sentAtMs + killMs };
-        this.#nextAtMs = sentAtMs + this.renewMs;
+        this.#nextAtMs = sentAtMs + Math.min(this.renewMs, stopMs - RENEWAL_WRITES * (nowMs - sentAtMs));
         return;
       }
       case "not_chosen":

@@ -17,6 +17,18 @@ function taking(instanceNumber: number): ElectionStep {
   return { kind: "try", condition: { expectInstance: instanceNumber }, timeoutMs: 5000 };
 }
 
+Deno.test("a holder keeps a ttl of 2 s although its writes take two or three round trips of 200 ms", () => {
+  const election = new Election(2000);
+  election.observed(null, 0);
+  for (let nowMs = 0, instanceNumber = 1; instanceNumber < 20; instanceNumber++) {
+    const step = election.next(nowMs);
+    const sentAtMs = step.kind === "wait" ? step.untilMs : nowMs;
+    nowMs = sentAtMs + (instanceNumber % 2 === 0 ? 610 : 410);
+    election.tried({ outcome: "chosen", instanceNumber, result: null, node: "A" }, sentAtMs, nowMs);
+    assertEquals(election.lease?.fence, 1);
+  }
+});
+
 Deno.test("a contender looks, and takes what it has seen unchanged for a ttl, from the first time that it saw it", () => {
   const election = new Election(TTL_MS);
   assertEquals(election.next(50), { kind: "look" });
