@@ -18,6 +18,13 @@ import { Pace, workOf } from "./pace.ts";
 
 /** After how many datagrams without an answer to try a connection. */
 const MAX_UNANSWERED = 2;
+/**
+ * A node answers all copies of a waiting request once, perhaps by a datagram that cannot arrive. So this ends the ID of a read that travels
+ * over a connection, which then gets an answer of its own.
+ */
+const CONNECTED = "~";
+/** Other requests must not wait twice at a node. The connection repeats them with one of so many datagrams, and the node then has the answer. */
+const REPEAT_EVERY = 5;
 /** How long a node counts as one of the first release, in milliseconds. It may be upgraded meanwhile. */
 const SIGNED_MS = 10_000;
 /** How long an objection explains why a node is silent, in milliseconds. */
@@ -53,8 +60,19 @@ interface Pending {
   readonly fail: (error: unknown) => void;
   /** How often it was sent. */
   sent: number;
-  /** The last connection that carried it. A connection loses nothing, so once is enough. */
+  /** Whether it waits for a connection that is being opened. */
+  isWaiting?: boolean;
+  /** The last connection that carried it. */
   connection: Connection | null;
+}
+
+function isRead({ operation }: ClientRequest): boolean {
+  return operation === "get" || operation === "status";
+}
+
+/** Returns whether a connection takes care of the request. A large one must not be queued again and again on a long link. */
+function isUnderWay({ isWaiting = false, connection }: Pending): boolean {
+  return isWaiting || (connection !== null && !connection.isClosed);
 }
 
 const encoder = new TextEncoder();
@@ -173,7 +191,7 @@ export class Exchange {
       const maxUnits = addresses.every(({ hostname }) => isLoopback(hostname)) ? MAX_PACKED_UNITS : MAX_REMOTE_UNITS;
       const large: Uint8Array[] = [];
       if (all.some(({ sent }) => sent > MAX_UNANSWERED)) this.#forms?.doubt(node);
-      for (const { bytes, question } of this.#encode(node, all, maxUnits)) {
+      for (const { bytes, question } of this.#encode(node, all.map(({ request }) => request), maxUnits)) {
         const datagram = question ?? bytes;
         const isSmall = addresses.every((address) => datagram.length <= maxDatagramBytes(address));
         if (!isSmall) large.push(bytes);
@@ -181,10 +199,12 @@ export class Exchange {
         else if (question !== null) this.#send(addresses, this.#forms!.ask(node), all);
       }
       const isUnreached = this.#unreached.has(node) && this.#connections.to(node) !== null;
-      const connection = this.#connections.to(node);
+      for (const pending of large.length === 0 ? all : []) {
+        if (pending.sent % REPEAT_EVERY === 0 && !isRead(pending.request)) pending.connection = null;
+      }
       const late = all.filter((pending) =>
         (large.length > 0 || isUnreached || pending.sent > MAX_UNANSWERED) &&
-        (connection === null || pending.connection !== connection)
+        !isUnderWay(pending)
       );
       this.#connect(node, late, () => {
         for (const bytes of large) this.#send(addresses, bytes, all);
@@ -196,18 +216,25 @@ export class Exchange {
   /** Sends requests over a connection. If there is none, calls `otherwise`. */
   #connect(node: string, all: readonly Pending[], otherwise: () => void): void {
     let isRefused = false;
-    for (const { bytes } of this.#encode(node, all, MAX_PACKED_UNITS)) {
+    const settle = (connection: Connection | null) => {
+      for (const pending of all) Object.assign(pending, { connection, isWaiting: false });
+    };
+    for (const pending of all) pending.isWaiting = true;
+    const requests = all.map(({ request }) =>
+      isRead(request) ? { ...request, requestId: request.requestId + CONNECTED } : request
+    );
+    for (const { bytes } of this.#encode(node, requests, MAX_PACKED_UNITS)) {
       const line = this.options.seal?.toLine(bytes) ?? bytes;
       this.#connections.send(node, () => this.options.book.allAddressesOf(node), line, () => {
+        settle(null);
         if (!isRefused) otherwise();
         isRefused = true;
-      });
+      }, settle);
     }
-    for (const pending of all) pending.connection = this.#connections.to(node);
   }
 
-  #encode(node: string, all: readonly Pending[], maxUnits: number): Letter[] {
-    return encodeRequests(all.map(({ request }) => request), this.options.cluster, maxUnits).map((text) => {
+  #encode(node: string, requests: readonly ClientRequest[], maxUnits: number): Letter[] {
+    return encodeRequests(requests, this.options.cluster, maxUnits).map((text) => {
       const bytes = encoder.encode(text);
       return this.#forms?.write(node, bytes) ?? { bytes, question: null };
     });
@@ -241,12 +268,13 @@ export class Exchange {
     if (sender !== null) this.#forms?.heard(sender, manner);
     for (const response of decoded.responses) {
       if (sender !== null && this.#forms?.refused(sender, response.requestId)) this.#askAgain(sender);
-      const pending = this.#pending.get(response.requestId);
+      const pending = this.#pending.get(isConnected ? response.requestId.replace(CONNECTED, "") : response.requestId);
       if (pending === undefined || (sender !== null && sender !== pending.node)) continue;
       this.#objections.delete(pending.node);
       if (response.result === "refused" && response.reason === ASK_OVER_TCP) {
-        const isAsked = pending.connection !== null && !pending.connection.isClosed;
-        if (!isAsked) this.#connect(pending.node, [pending], () => pending.finish(response));
+        if (!isRead(pending.request)) pending.connection = null;
+        this.#connections.insist(pending.node);
+        if (!isUnderWay(pending)) this.#connect(pending.node, [pending], () => pending.finish(response));
         continue;
       }
       const isLarge = bytes.length > maxDatagramBytes(from);

@@ -56,6 +56,11 @@ export function jsonBytes(data: unknown): number {
   return utf8Bytes(JSON.stringify(data));
 }
 
+/** Returns the beginning of a value that is too long for a status. */
+export function excerptOf(value: string): string {
+  return `${[...value.slice(0, 200)].slice(0, 100).join("")}...`;
+}
+
 /** Explains why a command of this size is too large; `null` if it is not. */
 export function tooLarge(bytes: number, maxBytes: number = MAX_COMMAND_BYTES): string | null {
   if (bytes <= maxBytes) return null;

@@ -127,7 +127,7 @@ export interface UpdatesResult extends Result<"updates"> {
 export interface StatusResult extends Result<"status"> {
   /** The current instance of the node. */
   readonly nodeInstanceNumber: number;
-  /** The value without a name, as this node knows it. */
+  /** The value without a name, as this node knows it. Of more than 60,000 characters, only the first 100 and `...`. */
   readonly value: string | null;
   /** The highest ID that its acceptor has promised. */
   readonly promisedId: ProposalId | null;

@@ -4,17 +4,21 @@ import { platform } from "./platform.ts";
 
 /** How long to wait for a connection, in milliseconds. */
 const CONNECT_MS = 1000;
+/** When to try the next address, in milliseconds. The system would wait for minutes if a firewall drops the packets. */
+const GIVE_UP_MS = 2500;
 /** How long to wait after a failure, in milliseconds. Until then messages leave as datagrams, whatever their size. */
-const RETRY_MS = 10_000;
+const RETRY_MS = 2000;
 /** How long to keep an unused connection, in milliseconds. */
 const IDLE_MS = 60_000;
 /** How many messages may wait for a connection. */
 const MAX_WAITING = 64;
 
+type Sent = (connection: Connection) => void;
+
 interface Way {
   connection: Connection | null;
   /** Messages that wait for the connection, and what to do with each if there will be none. */
-  waiting: { readonly line: Uint8Array; readonly otherwise: () => void }[];
+  waiting: { readonly line: Uint8Array; readonly otherwise: () => void; readonly sent: Sent }[];
   isConnecting: boolean;
   /** When the last attempt failed; `null` if it did not. */
   failedAtMs: number | null;
@@ -35,15 +39,29 @@ export class Connections {
 
   /**
    * Sends a message to a node, and connects to one of the addresses before if necessary. Older nodes have no connections, and firewalls may
-   * refuse them. Then `otherwise` is called.
+   * refuse them. Then `otherwise` is called, and not `sent`.
    */
-  send(name: string, addresses: () => readonly Deno.NetAddr[], line: Uint8Array, otherwise: () => void): void {
+  send(
+    name: string,
+    addresses: () => readonly Deno.NetAddr[],
+    line: Uint8Array,
+    otherwise: () => void,
+    sent: Sent = () => {},
+  ): void {
     const way = this.#wayTo(name);
-    if (way.connection !== null) return void way.connection.send(line);
-    if (way.failedAtMs !== null) otherwise();
-    else if (way.waiting.length < MAX_WAITING) way.waiting.push({ line, otherwise });
+    if (way.connection !== null) {
+      way.connection.send(line);
+      return sent(way.connection);
+    }
+    if (way.failedAtMs !== null || way.waiting.length >= MAX_WAITING) otherwise();
+    else way.waiting.push({ line, otherwise, sent });
     const mayTry = way.failedAtMs === null || performance.now() - way.failedAtMs >= RETRY_MS;
     if (!way.isConnecting && mayTry) this.#connect(way, addresses());
+  }
+
+  /** Lets the next message wait for a connection, although the last attempt has failed. Call this if it fits into no datagram. */
+  insist(name: string): void {
+    this.#wayTo(name).failedAtMs = null;
   }
 
   /** Uses a connection that the node has opened itself. Only this one passes, for example, if the node is behind NAT. */
@@ -90,9 +108,14 @@ export class Connections {
       for (const { otherwise } of waiting) otherwise();
     };
     for (const address of addresses) {
-      const stopTimer = platform.startTimer(CONNECT_MS, fail);
+      if (this.#isClosed) break;
+      const attempt = new AbortController();
+      const stopTimers = [
+        platform.startTimer(CONNECT_MS, fail),
+        platform.startTimer(GIVE_UP_MS, () => attempt.abort()),
+      ];
       try {
-        const stream = await platform.connect(address);
+        const stream = await platform.connect(address, attempt.signal);
         if (this.#isClosed || way.connection !== null) stream.close();
         else {
           this.#open(
@@ -108,7 +131,7 @@ export class Connections {
       } catch {
         // The next address may answer.
       } finally {
-        stopTimer();
+        for (const stop of stopTimers) stop();
       }
     }
     way.isConnecting = false;
@@ -120,6 +143,9 @@ export class Connections {
     way.failedAtMs = null;
     const { waiting } = way;
     way.waiting = [];
-    for (const { line } of waiting) connection.send(line);
+    for (const { line, sent } of waiting) {
+      connection.send(line);
+      sent(connection);
+    }
   }
 }

@@ -32,8 +32,8 @@ export interface Platform {
   statSync(path: string): Pick<Deno.FileInfo, "mode" | "isFile" | "size">;
   /** Opens a UDP socket. */
   listen(address: Pick<Deno.NetAddr, "hostname" | "port">): DatagramSocket;
-  /** Opens a TCP connection. */
-  connect(address: Pick<Deno.NetAddr, "hostname" | "port">): Promise<ByteStream>;
+  /** Opens a TCP connection. `signal` ends the attempt. */
+  connect(address: Pick<Deno.NetAddr, "hostname" | "port">, signal?: AbortSignal): Promise<ByteStream>;
   /** Calls `fire` after the delay. The result cancels that. */
   startTimer(delayMs: number, fire: () => void): () => void;
 }
@@ -55,7 +55,8 @@ async function denoPlatform(): Promise<Platform> {
     readFileSync: (path) => Deno.readFileSync(path),
     statSync: (path) => Deno.statSync(path),
     listen: listenAsNode ?? (({ hostname, port }) => Deno.listenDatagram({ transport: "udp", hostname, port })),
-    connect: async ({ hostname, port }) => streamOf(await Deno.connect({ hostname, port })),
+    connect: async ({ hostname, port }, signal) =>
+      streamOf(await Deno.connect({ hostname, port, ...(signal && { signal }) })),
     // The first call of `setTimeout` takes 8 ms, and an answer usually less than one. But it is cheaper for a client that goes on.
     startTimer(delayMs, fire) {
       if (++timers > FEW_TIMERS) return startTimeout(Math.ceil(delayMs), fire);
@@ -119,9 +120,12 @@ async function* piecesOf(connection: Deno.TcpConn): AsyncGenerator<Uint8Array> {
   }
 }
 
-async function connectWithNode({ hostname, port }: Pick<Deno.NetAddr, "hostname" | "port">): Promise<ByteStream> {
+async function connectWithNode(
+  { hostname, port }: Pick<Deno.NetAddr, "hostname" | "port">,
+  signal?: AbortSignal,
+): Promise<ByteStream> {
   const { connect } = await import("node:net");
-  const socket = connect({ host: hostname, port, noDelay: true, keepAlive: true });
+  const socket = connect({ host: hostname, port, noDelay: true, keepAlive: true, ...(signal && { signal }) });
   await new Promise<void>((resolve, reject) => socket.once("connect", resolve).once("error", reject));
   return {
     address: { transport: "tcp", hostname, port },

@@ -189,7 +189,10 @@ export class Transport {
     const lose = () =>
       drops.count(`too large for a datagram, and node ${peer} accepts no connection: open its TCP port`);
     // The system may know a lower limit.
-    const tooLarge = () => connect(lose);
+    const tooLarge = () => {
+      this.#connections.insist(peer);
+      connect(lose);
+    };
     for (const address of addresses) {
       if (datagram.length <= maxDatagramBytes(address)) this.#send(address, datagram, tooLarge);
       else {
@@ -202,7 +205,7 @@ export class Transport {
     if (first === undefined && all().length === 0) return drops.count("a message to a node whose address is not known");
     this.#count(bytes);
     connect(() => {
-      for (const address of large) this.#send(address, bytes, lose);
+      for (const address of large) this.#send(address, bytes, tooLarge);
     });
   }
 

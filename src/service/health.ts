@@ -1,3 +1,4 @@
+import { excerptOf, MAX_DATAGRAM_BYTES } from "../node/limits.ts";
 import type { Poll } from "../node/polls.ts";
 import type { Asker } from "../node/proposals.ts";
 import type { PeerReport, StatusResult } from "../node/requests.ts";
@@ -60,10 +61,12 @@ export class Health {
   /** Returns the status. `poll` has the answers of the peers, if they were asked. */
   status(poll: Poll | null): StatusResult {
     const { node, node: { env, paxos: { acceptor }, state: { members } } } = this;
+    const { value } = standingValue(node);
     return {
       result: "status",
       nodeInstanceNumber: node.instanceNumber,
-      value: standingValue(node).value,
+      // On a long link, the whole value would take so long that the node seems dead.
+      value: value !== null && value.length > MAX_DATAGRAM_BYTES ? excerptOf(value) : value,
       promisedId: acceptor.promisedId,
       acceptedId: acceptor.acceptedId,
       ...node.leaseStatus(),

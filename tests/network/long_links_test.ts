@@ -33,6 +33,11 @@ for (const { name, flags, prepares, packets } of MODES) {
         }
         throw new Error(JSON.stringify(attempts));
       });
+      await t.step("a read gets its large answer although its datagram was there first", async () => {
+        const value = "x".repeat(70_000);
+        await cluster.propose("A", value, "--key", "large");
+        assert(await cluster.get("B", "--key", "large") === value);
+      });
       await t.step("elect runs its command, or names a ttl with which it does", async () => {
         const args = (ttl: string) => ["--key", `ttl-${ttl}`, "--ttl", ttl, "--", "echo", "it runs"];
         const elect = hosts.start(CLIENT, "elect", "--config", cluster.config, ...args("2"));

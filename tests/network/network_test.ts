@@ -73,5 +73,14 @@ Deno.test({
       await cluster.propose("A", "over TCP");
       assertEquals(await cluster.get(), "over TCP");
     });
+    await t.step("a connection tries the next address of a name if the first one is silent", async () => {
+      await hosts.run(1, "ip", "address", "add", "fd77::1/64", "dev", "eth0", "nodad");
+      await hosts.run(CLIENT, "ip", "address", "add", "fd77::4/64", "dev", "eth0", "nodad");
+      await node(1).kill();
+      await cluster.serve(1, "--listen", "::").says(/listens on/);
+      await hosts.drop(1, "ip saddr 10.77.0.4");
+      hosts.names(CLIENT, `${hostsFile("10.77.0.33")}fd77::1 db1\n`);
+      assertEquals(await cluster.get("A", "--local"), "over TCP");
+    });
   },
 });

@@ -28,12 +28,19 @@ async function storeAndHeal(servers: Servers, value: string): Promise<void> {
   await servers.stop("C");
   Deno.removeSync(servers.stateFile("C"));
   const client = await servers.client();
+  const watched = client.watch({
+    node: "A",
+    from: a!.node.instanceNumber,
+    signal: AbortSignal.timeout(PATIENT.timeoutMs),
+  }).next();
   assertEquals((await client.propose(value, { node: "A", ...PATIENT })).outcome, "chosen");
+  const { value: event } = await watched;
+  assert(event?.kind === "update" && event.value === value);
   const { node } = await servers.start("C");
   await servers.until("C votes again", () => node.seat.hasVote);
   const found = await client.get({ node: "C", ...PATIENT });
   assert(found.outcome === "value" && found.value === value, found.outcome);
-  assert((await client.status("C", PATIENT))?.value === value);
+  assert((await client.status("C", PATIENT))?.value === (value.length > 60_000 ? `${value.slice(0, 100)}...` : value));
 }
 
 machineTest("a value of 300 kB is kept, and a client without connections gets a status and a reason", async () => {
@@ -52,6 +59,8 @@ machineTest("a value of 300 kB is kept, and a client without connections gets a 
   };
   assertEquals((await ask({ operation: "status", reach: false })).value, `${"x".repeat(100)}...`);
   assertEquals((await ask({ operation: "get", local: true, ...PATIENT })).reason, ASK_OVER_TCP);
+  await (await servers.client()).propose("€".repeat(30_000), { node: "A", ...PATIENT });
+  assertEquals((await ask({ operation: "status", reach: false })).value, `${"€".repeat(100)}...`);
   clearTimeout(late);
   socket.close();
 });
