@@ -1,14 +1,14 @@
-// `deno task pin`: finds a storm for each planted bug, on all cores, and writes `pins.json`. To be run when a change of the nodes has
+// `deno task pin [BUG...]`: finds a storm for each planted bug, on all cores, and writes `pins.json`. To be run when a change of the nodes has
 // moved the bugs to other seeds.
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { parseGenes, type Pin, PINS_FILE, readPins } from "./pins.ts";
 
-const pins: Record<string, Partial<Pin>> = {};
 const old = readPins();
+const pins: Record<string, Partial<Pin>> = Object.fromEntries(BUGS.map(({ name }) => [name, old[name] ?? {}]));
 
 /** What was found late before takes long again, so it comes first. */
 const effort = (name: string): number => old[name]?.story ? parseGenes(old[name].story).seed : Infinity;
-const waiting = BUGS.map(({ name }) => name).sort((a, b) => effort(b) - effort(a) || 0);
+const waiting = Deno.args.length > 0 ? [...Deno.args] : Object.keys(pins).sort((a, b) => effort(b) - effort(a) || 0);
 
 async function work(): Promise<void> {
   const worker = new Worker(new URL("pin_worker.ts", import.meta.url), { type: "module" });
@@ -20,6 +20,8 @@ async function work(): Promise<void> {
       worker.postMessage(name);
     });
     pins[name] = pin;
+    // A search takes minutes, and may be interrupted.
+    Deno.writeTextFileSync(PINS_FILE, `${JSON.stringify(pins, null, 2)}\n`);
     const { storm = "not found", story = "not found" } = pin;
     console.log(
       `${name}: storm ${storm}, short story ${story} (${((performance.now() - beganMs) / 1000).toFixed(1)} s)`,
@@ -29,8 +31,6 @@ async function work(): Promise<void> {
 }
 
 await Promise.all(Array.from({ length: navigator.hardwareConcurrency }, work));
-const inOrder = Object.fromEntries(BUGS.map(({ name }) => [name, pins[name]]));
-Deno.writeTextFileSync(PINS_FILE, `${JSON.stringify(inOrder, null, 2)}\n`);
 const missing = BUGS.filter(({ name }) => pins[name]?.storm === undefined || pins[name]?.story === undefined);
 for (const { name } of missing) console.error(`${name}: no storm, or none with a short story; see what has gone blind`);
 if (missing.length > 0) Deno.exit(1);
