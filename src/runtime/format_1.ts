@@ -10,8 +10,8 @@ import { exists, type Machine, makeDirectory, step, syncDirectory } from "./atom
 import { dirname, join } from "./paths.ts";
 import { REAL_MACHINE, StateStore } from "./state_store.ts";
 
-/** All nodes with a state of format 1 are members, and this is the memory of each. */
-const MEMORY = "format-1";
+/** Names what format 1 did not have, in the same way on every node: memories, and sessions of updates without one. */
+const MARK = "format-1";
 
 type Id = readonly [number: number, node: string] | null;
 
@@ -110,8 +110,12 @@ function checksum(text: string): string {
 
 function convert(old: Format1, fresh: NodeState): NodeState {
   const instanceNumber = old.instance_number;
-  // Before the first decision the cluster is founded anew. A node that had no vote asks the others for a seat.
-  const isMember = instanceNumber > 0 && old.abstains_through === undefined;
+  // A cluster in which nothing has happened is founded anew. A node that has voted may not have heard of the first decision.
+  const isFounded = instanceNumber > 0 || old.promised_id !== null;
+  // A node that had no vote asks the others for a seat.
+  const isMember = isFounded && old.abstains_through === undefined;
+  // A lease belongs to a memory, so no two nodes may have the same.
+  const memoryOf = (name: string) => `${MARK}-${old.nodes.toSorted().indexOf(name)}`;
   const members = fresh.snapshot.members.members.filter(({ name }) => old.nodes.includes(name));
   const sessions = (old.sessions ?? []).map(([openedAt, id, sequence, applied, at]): SessionState => [
     ...[openedAt, id, sequence] as const,
@@ -121,12 +125,12 @@ function convert(old: Format1, fresh: NodeState): NodeState {
   const values: NamedValue[] = value === null ? [] : [["", value, old.value_instance ?? instanceNumber - 1]];
   return {
     ...fresh,
-    ...(isMember && { memory: MEMORY, wasMember: true }),
+    ...(isMember && { memory: memoryOf(old.uid), wasMember: true }),
     instanceNumber,
     snapshot: {
       ...fresh.snapshot,
-      ...(instanceNumber > 0 && {
-        members: { members: members.map((member) => ({ ...member, memory: MEMORY })), removed: [] },
+      ...(isFounded && {
+        members: { members: members.map((member) => ({ ...member, memory: memoryOf(member.name) })), removed: [] },
       }),
       sessions,
       watermark: old.watermark,
@@ -163,7 +167,7 @@ function updatesOf(text: string, instanceNumber: number): NonNullable<Entry["upd
   return updates.map(({ value, session, expect, expect_instance: expectInstance }, index) => ({
     value,
     // An update without a session was applied once. Its new session is the same on every node.
-    session: session ?? [instanceNumber, MEMORY, index + 1],
+    session: session ?? [instanceNumber, MARK, index + 1],
     ...(expect !== undefined && { expect }),
     ...(expectInstance !== undefined && { expectInstance }),
   }));

@@ -92,13 +92,30 @@ machineTest("a node may have new peers, but the state of another cluster stays w
 });
 
 machineTest(
-  "a node that had lost its state then asks for a new seat, and so does one that never decided anything",
+  "a node that had lost its state then asks for a new seat, and so does one that never voted",
   () => {
     const { state: lost } = start(diskWith(changed((content) => content.abstains_through = 9)));
     assertEquals([lost?.wasMember, lost?.memory, lost?.instanceNumber], [false, fresh("A").memory, 6]);
-    const blank = { instance_number: 0, current_value: null, value_instance: null, sessions: [] };
+    const blank = { instance_number: 0, current_value: null, value_instance: null, sessions: [], promised_id: null };
     const { state: young } = start(diskWith(changed((content) => Object.assign(content, blank))));
     assertEquals(young?.snapshot, fresh("A", "B", "C").snapshot);
+  },
+);
+
+machineTest(
+  "a node that had not heard of the first decision keeps its seat, and each member has its own memory",
+  () => {
+    const voted = {
+      instance_number: 0,
+      current_value: null,
+      promised_id: [1, "A"],
+      accepted_id: [1, "A"],
+      accepted_value: "x",
+    };
+    const behind = start(diskWith(changed((content) => Object.assign(content, voted)))).state!;
+    const { members } = start(diskWith(recorded("state/A.json"))).state!.snapshot.members;
+    assertEquals([behind.snapshot.members.members, behind.memory], [members, members[0]!.memory]);
+    assertEquals(new Set(members.map(({ memory }) => memory)).size, 3);
   },
 );
 
