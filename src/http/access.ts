@@ -26,12 +26,15 @@ export function readRefusal({ isLocal, isEncrypted, token }: AccessRules, header
   if (!isLocal && !isEncrypted) {
     return text(403, "values are served on loopback addresses only, or with --http-cert and --http-token");
   }
-  if (token === null) {
-    return isLocal
-      ? null
-      : text(403, "values are served to other machines only with a token: start this node with --http-token");
+  if (token === null && !isLocal) {
+    return text(403, "values are served to other machines only with a token: start this node with --http-token");
   }
-  if (isToken(headers.get("authorization"), token)) return null;
+  return tokenRefusal(token, headers);
+}
+
+/** Returns a refusal if the service has a token, and the request lacks it. */
+export function tokenRefusal(token: string | null, headers: Headers): Response | null {
+  if (token === null || isToken(headers.get("authorization"), token)) return null;
   return text(401, "send the token of this service, as in: Authorization: Bearer TOKEN", {
     "www-authenticate": 'Bearer realm="paxos"',
   });

@@ -8,7 +8,7 @@ import { type ClusterConfiguration, nodeAddress } from "../runtime/configuration
 import { BACKLOG } from "../runtime/connection_listener.ts";
 import { NetworkError, osReason } from "../runtime/errors.ts";
 import type { Traffic } from "../runtime/messenger.ts";
-import { type AccessRules, type Certificate, readRefusal, writeRefusal } from "./access.ts";
+import { type AccessRules, type Certificate, readRefusal, tokenRefusal, writeRefusal } from "./access.ts";
 import type { EventFeed } from "./event_feed.ts";
 import { stateFields } from "./event_json.ts";
 import { Health } from "./health.ts";
@@ -140,6 +140,9 @@ export class HttpService {
     if (request.method !== "GET" && request.method !== "HEAD") {
       return text(405, `${pathname} is read-only: use GET`, { allow: "GET, HEAD" });
     }
+    const showsValues = pathname === "/status" || pathname === "/events";
+    const withoutToken = showsValues ? tokenRefusal(this.#access.token, request.headers) : null;
+    if (withoutToken !== null) return withoutToken;
     switch (pathname) {
       case "/metrics":
         return await this.#metrics(request.headers);

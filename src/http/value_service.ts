@@ -111,6 +111,12 @@ export class ValueService {
     if (typeof conditions === "string") return text(400, conditions);
     const value = request.method === "DELETE" ? null : await bodyOf(request);
     if (value === undefined) return text(400, "the value is not UTF-8 text: encode it, for example with base64");
+    if (value !== null && value.length > MAX_COMMAND_BYTES) {
+      return text(
+        413,
+        `the value has more than ${MAX_COMMAND_BYTES} bytes, which is the limit: send a shorter one, or a pointer to it`,
+      );
+    }
     const trouble = tooLarge(jsonBytes({ value, key }));
     if (trouble !== null) return text(413, trouble);
     // A proxy may have given up on this request and sent it to another node. It must not undo what came later.

@@ -58,3 +58,21 @@ machineTest("an address for HTTP that is taken ends the node, and says what to d
   assertEquals(code, 1);
   assertMatch(stderr, /Cannot serve HTTP on 127\.0\.0\.1, port \d+: EADDRINUSE.* Give --http another address/);
 });
+
+machineTest("a token protects every page that shows values, and no page that monitors need", async () => {
+  await using cluster = await Cluster.create();
+  await cluster.start("B", "C");
+  const [file, token] = [`${cluster.directory}/token`, "t".repeat(64)];
+  Deno.writeTextFileSync(file, token, { mode: 0o600 });
+  const node = new PaxosProcess(["serve", "A", "--http", "0", "--http-token", file, "--config", cluster.configFile]);
+  cluster.running.set("A", node);
+  const url = await urlOf(node, /serves HTTP on/);
+  const statuses = (headers: HeadersInit) =>
+    Promise.all(["values", "status", "events", "metrics", "livez"].map(async (path) => {
+      const { status, body } = await fetch(`${url}/${path}`, { headers });
+      await body?.cancel();
+      return status;
+    }));
+  assertEquals(await statuses({}), [401, 401, 401, 200, 200]);
+  assertEquals(await statuses({ authorization: `Bearer ${token}` }), [200, 200, 200, 200, 200]);
+});
