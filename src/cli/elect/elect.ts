@@ -15,6 +15,8 @@ import { Job } from "./job.ts";
 import { Service } from "./service.ts";
 
 const MAX_SECONDS = 86_400;
+/** The longest interval of a crontab is a year. */
+const MAX_ONCE_SECONDS = 366 * MAX_SECONDS;
 /** A job can wait for another machine, and should survive a cluster that is away for half a minute. */
 const JOB_TTL_MS = 60_000;
 const JOB_WAIT_MS = 600_000;
@@ -25,7 +27,7 @@ export const elect: Command = command({
   summary: "run a job or a service on exactly one of several machines",
   parameters: ["NAME?", "-- COMMAND..."],
   options: {
-    "key NAME": "the name of the job or service, the same on all machines",
+    "key NAME": "the name of the job or service, the same on all machines; a value of this name is overwritten",
     "once TIME": "run a job: machines that start within this time of each other share one run",
     "no-retry": "never run a job twice, also if it fails or its machine dies",
     "wait TIME":
@@ -55,7 +57,7 @@ export const elect: Command = command({
   const { COMMAND: program, key, config } = given;
   if (program.length === 0) throw new UsageError("COMMAND is missing: write it after --");
   const isJob = given.once !== undefined;
-  const onceMs = isJob ? duration("--once", given.once!, 0.001, MAX_SECONDS) : 0;
+  const onceMs = isJob ? duration("--once", given.once!, 0.001, MAX_ONCE_SECONDS) : 0;
   if (given["no-retry"] && !isJob) throw new UsageError("--no-retry is for jobs: add --once");
   const ttlMs = given.ttl === undefined
     ? isJob ? JOB_TTL_MS : TTL_MS.usual

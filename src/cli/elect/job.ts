@@ -171,6 +171,8 @@ export class Job implements Contender {
     this.#seen = { instanceNumber, record, verdict, atMs: nowMs };
     if (verdict.kind === "done") {
       say(`${record!.name} has the job`, false);
+      // One machine says so, and not all of them.
+      if (record!.run !== null && record!.name === this.options.name) this.#tellIfLeftOut(record!.run.dueMs);
       this.#code = 0;
       return;
     }
@@ -218,11 +220,22 @@ export class Job implements Contender {
     const { say } = this.options;
     this.#reason = "";
     say(`elected: runs the command, fence ${fence}`, false);
+    this.#tellIfLeftOut(this.#claimedMs);
     if (this.#lost === null) return;
     const { name, run } = this.#lost;
     const which = run === null ? "the last run" : `the run of ${formatTime(run.dueMs)}`;
     const next = run?.dueMs === this.#claimedMs ? ". Runs it again" : "";
     say(`${which} never reported its end: ${name} may have died${next}`, true);
+  }
+
+  /** After an outage one run serves all starts that have waited. Somebody may count on each of them. */
+  #tellIfLeftOut(runMs: number): void {
+    const { dueMs } = this.#judge;
+    if (runMs < dueMs + this.options.onceMs) return;
+    this.options.say(
+      `the run of ${formatTime(dueMs)} could not start in time: the run of ${formatTime(runMs)} takes its place`,
+      true,
+    );
   }
 
   #end(isFailed: boolean, nowMs: number, timeoutMs: number): void {

@@ -76,10 +76,12 @@ Deno.test("starts do not pile up while the cluster is away, and one run serves a
     assert(after.length <= 2, `${after.length} runs in the minute after the outage`);
     const gaveUp = report.left.filter(({ code }) => code === 124);
     assert(gaveUp.length > 50 && gaveUp.every(({ troubles }) => troubles.length === 1));
+    const replaced = report.left.flatMap(({ troubles }) => troubles.filter((text) => text.includes("takes its place")));
+    assert(replaced.length >= 5 && new Set(replaced).size === replaced.length, replaced.join("\n"));
   }
 });
 
-Deno.test("a run that takes longer than the interval delays the next one, and nobody complains", () => {
+Deno.test("a run that takes longer than the interval delays the next one, and nobody fails", () => {
   for (const report of storms({ commandMs: [MINUTE_MS, 3 * MINUTE_MS] }, 20)) {
     assertEquals([repeated(report), report.left.filter(({ code }) => code !== 0)], [0, []]);
   }
