@@ -124,7 +124,11 @@ export class Foundings {
     const isOutsider = isFounding === areFounding &&
       (isFounding ? names !== members.names.join(", ") : !haveCommon() && !this.#hasMissedAll(theirs));
 
+    const isNews = isOutsider && this.#outsiders.get(from)?.names !== names;
     remember(this.#outsiders, from, isOutsider ? { names, isFounding, atMs: this.node.env.now() } : null);
+    if (isNews && (!isFounding || (!options.join && this.rivals.includes(from)))) {
+      this.node.out.put({ kind: "trouble", text: this.troubles.find(({ about }) => about === from)!.text });
+    }
     remember(this.#proofs, from, isOutsider ? null : { memory, isFounding: areFounding });
     // A cluster that exists is preferred. This memory may have a seat in the other one by now.
     const isOther = !isKnown && names !== members.names.join(", ");

@@ -116,7 +116,9 @@ function ofState(seen: Sighting, evidence: Evidence): Explanation {
 
 /** Returns the command that starts the node, with the necessary options. */
 function startLine({ name, hasLease }: Sighting, { reports, options }: Evidence): string {
-  const hasMaster = hasLease || answersOf(reports).some(({ mode }) => mode === "master");
+  // A lease in the state file may be from before the master was switched off.
+  const answers = answersOf(reports);
+  const hasMaster = answers.length === 0 ? hasLease : answers.some(({ mode }) => mode === "master");
   return `${commandLine(`serve ${name}`, options)}${hasMaster ? " --master" : ""}`;
 }
 

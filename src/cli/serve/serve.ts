@@ -25,8 +25,8 @@ const DESCRIPTION = {
   options: {
     ...CONFIG,
     "state-dir DIR": "where to keep the state (default: stateDir in the configuration, else a directory of this user)",
-    master: "elect one node as master, which answers faster; use it for all nodes or for none",
-    join: "wait until a running cluster admits this node, also one with a new name; never found a cluster",
+    master: "elect one node as master, which answers faster; switch it on or off one node at a time",
+    join: "wait until a running cluster admits this node, also one with a new name; never start a new cluster",
     "http ADDRESS":
       "also serve values, status, metrics and events over HTTP on PORT, or on HOST:PORT (default host: 127.0.0.1)",
     "http-write": "with a secret, HTTP is read-only; let every program on this machine write anyway",
@@ -47,7 +47,7 @@ const DESCRIPTION = {
     "Start one node on each machine, with the same configuration file. The nodes keep the same values. Three nodes go on when one of them " +
     "is down, and five when two are. `paxos init` writes a configuration. Without one, nodes A, B and C run on this machine.",
     "The node runs until Ctrl+C or SIGTERM, and prints messages and chosen values. If there are more than a person can follow, " +
-    "it counts the rest. When it starts again, it goes on from its " +
+    "it says how many it has left out. When it starts again, it goes on from its " +
     "saved state. If that is lost, the other nodes admit it again by themselves.",
   ],
   examples: {

@@ -97,7 +97,7 @@ function objected(
   const next = kind === "other_configuration"
     ? `correct the address of node ${name} in the configuration`
     : answersOf(reports).length > 0
-    ? nextStep({ kind, about: name, text }, name, options)
+    ? nextStep({ kind, about: name, text }, name, reports, options)
     : `use the configuration and the secret file of node ${name} on this machine`;
   return { kind, node: name, text, next };
 }
@@ -163,17 +163,22 @@ function troubles(reports: readonly NodeReport[], options: StartOptions): Findin
     if (MUTUAL.includes(kind) && about !== null && complaints(kind, about) < complaints(kind, by)) continue;
     const key = `${kind} ${about ?? text}`;
     if (!found.has(key)) {
-      found.set(key, { kind, node: about ?? by, text, next: nextStep(trouble, about ?? by, options) });
+      found.set(key, { kind, node: about ?? by, text, next: nextStep(trouble, about ?? by, reports, options) });
     }
   }
   return [...found.values()];
 }
 
-function nextStep({ kind }: Trouble, name: string, options: StartOptions): string {
-  const start = commandLine(`serve ${name}`, options);
+function nextStep({ kind }: Trouble, name: string, reports: readonly NodeReport[], options: StartOptions): string {
+  const others = answersOf(reports).filter((answer) => answer.name !== name);
+  const start = `${commandLine(`serve ${name}`, options)}${
+    others.some(({ mode }) => mode === "master") ? " --master" : ""
+  }`;
   switch (kind) {
     case "waiting":
-      return "start the other members; a majority of them admits it";
+      return silentMembers(reports).length > 0
+        ? "start the other members; a majority of them admits it"
+        : `fix any other problem first, then look again: ${commandLine("doctor", options)}`;
     case "not_a_member":
       return `to make it a member: ${start} --join`;
     case "other_configuration":

@@ -14,8 +14,8 @@ export function actsOn({ possible, position: { repeats } }: Board): readonly Boa
   const acts: readonly BoardAct[] = [
     { code: "A1", label: `Tell A: ${DRINKS.A}` },
     { code: "C1", label: `Tell C: ${DRINKS.C}` },
-    { code: "A+", label: `A asks again (${repeats} left)` },
-    { code: "C+", label: `C asks again (${repeats} left)` },
+    { code: "A+", label: `A asks again (${repeats} left in all)` },
+    { code: "C+", label: `C asks again (${repeats} left in all)` },
     { code: "B×", label: "Restart B" },
     { code: "B∅", label: "Take B’s disk" },
   ];
