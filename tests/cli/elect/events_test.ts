@@ -195,7 +195,7 @@ for (const retries of [true, false]) {
     dying.die();
     assertEquals(await machines.room.run(standby.left), 0);
     assertEquals(machines.runs.length, retries ? 2 : 1);
-    const reason = "the run of 2026-01-31T00:01:00Z could not start in time: the run of 2026-01-31T00:02:06Z takes its place","the run of 2026-01-31T00:00:00Z never reported its end: a may have died";
+    const reason = "the run of 2026-01-31T00:00:00Z never reported its end: a may have died";
     if (retries) {
       const gapMs = machines.runs[1]!.startMs - machines.runs[0]!.endMs;
       assert(gapMs > 0.9 * MINUTE_MS && gapMs < 1.1 * MINUTE_MS, `${gapMs} ms`);
@@ -204,7 +204,9 @@ for (const retries of [true, false]) {
     // The next run reports it.
     await machines.pass(MINUTE_MS);
     const next = await machines.job("b", { tookMs: 5000 }, { retries });
-    assertEquals([await machines.room.run(next.left), next.troubles], [0, [reason]]);
+    const late =
+      "the run of 2026-01-31T00:01:00Z could not start in time: the run of 2026-01-31T00:02:06Z takes its place";
+    assertEquals([await machines.room.run(next.left), next.troubles], [0, [late, reason]]);
   });
 
   machineTest(`job, the lease is lost: ${title}`, async () => {
