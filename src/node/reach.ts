@@ -1,14 +1,14 @@
+import type { Introductions } from "./introductions.ts";
 import type { PeerMessage, Position } from "./messages.ts";
 import type { NodeView } from "./node_view.ts";
-import type { RoundTrips } from "./round_trips.ts";
 
 /** A peer is silent after so many questions without an answer. */
 const PATIENCE = 3;
 
 /** What it needs from its node. */
 export interface ReachingNode extends NodeView {
-  /** Knows how long answers take. */
-  readonly introductions: { readonly roundTrips: RoundTrips };
+  /** Knows what the peers are, and how long their answers take. */
+  readonly introductions: Introductions;
   /** A peer has reached a later instance. */
   peerIsAhead(name: string): void;
   /** A majority answers again. */
@@ -55,6 +55,7 @@ export class Reach {
   /** Takes note of any message from a peer. Only answers show that messages pass in both directions. */
   heard(from: string, message: PeerMessage): void {
     if (!isAnswerTo(this.node.name, message)) return;
+    if (message.type === "position" && message.voter === null && this.#hasLostSeat(from)) return;
     this.#asked.delete(from);
     if (this.#pauseMs === 0 || !this.hasQuorum) return;
     this.#pauseMs = 0;
@@ -94,6 +95,12 @@ export class Reach {
     this.asked(peers);
     out.setTimer("reach", this.#pauseMs * (1 + env.random() / 2));
     this.#pauseMs = roundTrips.nextPauseMs(this.#pauseMs);
+  }
+
+  /** Such a peer answers questions, but cannot vote until a majority without it has admitted it. */
+  #hasLostSeat(name: string): boolean {
+    const listed = this.node.state.members.find(name)?.memory ?? null;
+    return listed !== null && (this.node.introductions.of(name)?.memory ?? listed) !== listed;
   }
 
   #answers(name: string): boolean {

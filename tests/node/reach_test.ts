@@ -87,3 +87,13 @@ Deno.test("a node stops sending its clients to a peer that has fallen silent sin
   cluster.cut("A", "E");
   assert(cluster.runUntil(() => cluster.node("E").delegate === null, 10_000));
 });
+
+Deno.test("a peer that has lost its disk answers, but does not count towards a majority", () => {
+  const cluster = new VirtualCluster();
+  cluster.crash("B");
+  cluster.wipe("C");
+  cluster.start("C");
+  cluster.propose("A", "x");
+  cluster.run(1000);
+  assertEquals(cluster.runUntil(() => cluster.node("A").reach.hasQuorum, 3000), false);
+});
