@@ -1,11 +1,12 @@
 // A node that proposes when the search decides.
 import type { Entry } from "../node/entry.ts";
-import { Foundings } from "../node/foundings.ts";
+import type { Foundings } from "../node/foundings.ts";
 import { Introductions } from "../node/introductions.ts";
 import type { MemberChange, Members } from "../node/members.ts";
 import { Proposals } from "../node/proposals.ts";
 import { Reach } from "../node/reach.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
+import { SoleFounding } from "../sim/bugs/acquainted.ts";
 import type { Constructor } from "../strategies/constructor.ts";
 import type { Resolving } from "../strategies/resolution.ts";
 import type { Plan } from "./model.ts";
@@ -42,13 +43,6 @@ class Silence extends Introductions {
 /** Nodes do not judge by time whether a majority answers. The search decides who proposes. */
 class Trust extends Reach {
   override get hasQuorum(): boolean {
-    return true;
-  }
-}
-
-/** There is one cluster only. */
-class SoleFounding extends Foundings {
-  override includes(): boolean {
     return true;
   }
 }

@@ -10,10 +10,9 @@ import { type Genes, runStorm } from "../../src/sim/storm.ts";
 export const PIN_AGAIN = "if the nodes have changed, search all bugs again: deno task pin";
 
 /** How many events the story of a bug may have. */
-export const mostEvents = (name: string): number =>
-  TWO_ELECTIONS.includes(name) ? 30 : ADMISSIONS.includes(name) ? 26 : 20;
-/** These bugs need an admission at the right moment. Before it, the new node shows its version and its list of members. */
-const ADMISSIONS = ["prepare-outlives-members", "read-counts-old-memory", "read-counts-strangers"];
+export const mostEvents = (name: string): number => TWO_ELECTIONS.includes(name) || name === REPLACEMENT ? 30 : 20;
+/** This bug needs a member to be replaced while two nodes propose. */
+const REPLACEMENT = "prepare-outlives-members";
 /** These bugs need two elections and a restart. */
 const TWO_ELECTIONS = ["adopts-own-grant", "never-voted-need-not-wait", "old-view", "view-while-waiting"];
 /** How many storms are searched. */

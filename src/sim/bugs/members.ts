@@ -7,6 +7,7 @@ import { Seat } from "../../node/seat.ts";
 import { PlainNode, PlainNodeBase } from "../../node.ts";
 import { SingleRoundTrip, StableProposer } from "../../strategies/single_round_trip.ts";
 import { Host } from "../host.ts";
+import { Acquainted } from "./acquainted.ts";
 import { type Bug, changed, PLAIN, REPLACING, RESTLESS, SOURCES } from "./bug.ts";
 
 /** Takes an open seat without asking. */
@@ -44,7 +45,7 @@ class FragileHost extends Host {
 }
 
 /** Prepares once for all later instances, without leases. */
-const OneTripNode = SingleRoundTrip(PlainNodeBase);
+const OneTripNode = Acquainted(SingleRoundTrip(PlainNodeBase));
 
 /** Continues with old promises after the members have changed. */
 class HeadlongNode extends OneTripNode {

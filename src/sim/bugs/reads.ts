@@ -3,6 +3,7 @@ import type { Position } from "../../node/messages.ts";
 import type { Poll } from "../../node/polls.ts";
 import { Reads } from "../../service/reads.ts";
 import { MasterNode, PlainNode } from "../../node.ts";
+import { Acquainted } from "./acquainted.ts";
 import { type Bug, changed, REPLACING, RESTLESS, SOURCES, WITH_MASTER } from "./bug.ts";
 import { HAUNTED } from "./haunted.ts";
 
@@ -110,7 +111,7 @@ export const READ_BUGS: readonly Bug[] = [
     rule: "a memory that was replaced answers no reads for its replacement, though it may not know yet",
     ruleRef: "M3",
     source: SOURCES.safety,
-    ...changed({ nodeClass: NostalgicNode }, HAUNTED),
+    ...changed({ nodeClass: Acquainted(NostalgicNode) }, { ...HAUNTED, nodeClass: Acquainted(PlainNode) }),
     kinds: ["linearizability"],
   },
   {
