@@ -4,7 +4,7 @@ import type { Proposals } from "./proposals.ts";
 
 /** How long a session is at work after its last use, in milliseconds. */
 export const AT_WORK_MS = 30_000;
-/** The same if the table has been nearly full lately. A client repeats an unanswered update many times in this time. */
+/** The same if the table or the queue has been nearly full lately. A client repeats an unanswered update many times in this time. */
 export const CROWDED_AT_WORK_MS = 5000;
 /** The part of the table's room from which it is nearly full. */
 const NEARLY_FULL = 0.8;
@@ -38,7 +38,7 @@ export class IdleSessions {
     if (last !== undefined && nowMs <= last.endMs) last.decided = instanceNumber - 1;
     else this.#periods.push({ endMs: nowMs + PERIOD_MS, decided: instanceNumber - 1 });
     while ((this.#periods[1]?.endMs ?? nowMs) < nowMs - AT_WORK_MS) this.#periods.shift();
-    if (sessions.fullness >= NEARLY_FULL) this.#crowdedAtMs = nowMs;
+    if (sessions.fullness >= NEARLY_FULL || this.node.proposals.isCrowded) this.#crowdedAtMs = nowMs;
   }
 
   /** Whether one more session would find room. */

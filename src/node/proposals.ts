@@ -28,6 +28,12 @@ export interface Proposal {
 /** How many updates may wait on a node. */
 export const MAX_PROPOSALS: number = 2 * MAX_SESSIONS_AT_WORK;
 
+/** How many updates may wait on a node that cannot keep up. In a longer queue, each would get its turn just when its client gives up. */
+export const SHORT_QUEUE = 1024;
+
+/** A node cannot keep up if so many updates have run out of time in a longer queue. */
+const MANY_LATE = 200;
+
 /** An update overtakes others if its client gives up this much earlier, in milliseconds. Less is not worth the sorting. */
 const URGENT_MS = 100;
 
@@ -50,15 +56,21 @@ export class Proposals {
   /** The latest deadline since the updates were last put in order. */
   #latestMs = -Infinity;
   #isInOrder = true;
+  /** How many updates have run out of time in a long queue since none waited. */
+  #late = 0;
 
   /** How many updates wait. */
   get size(): number {
     return this.#updates.size;
   }
 
+  get #maxSize(): number {
+    return this.#late < MANY_LATE ? MAX_PROPOSALS : SHORT_QUEUE;
+  }
+
   /** Whether half of the room is used. The rest is for the sessions that are already open. */
   get isCrowded(): boolean {
-    return 2 * this.size >= MAX_PROPOSALS || 2 * this.#bytes >= MAX_WAITING_BYTES;
+    return 2 * this.size >= this.#maxSize || 2 * this.#bytes >= MAX_WAITING_BYTES;
   }
 
   /** All waiting updates. */
@@ -78,7 +90,7 @@ export class Proposals {
     const { asker: { requestId }, update: { session: [, id, sequence] } } = proposal;
     const waiting = this.#updates.get(id);
     const bytes = this.#bytes + proposal.bytes - (waiting?.bytes ?? 0);
-    if ((waiting === undefined && this.size >= MAX_PROPOSALS) || bytes > MAX_WAITING_BYTES) return false;
+    if ((waiting === undefined && this.size >= this.#maxSize) || bytes > MAX_WAITING_BYTES) return false;
     // A late datagram does not replace a newer update, and a duplicated one does not extend the deadline.
     const isNew = waiting === undefined ||
       (waiting.update.session[2] <= sequence && waiting.asker.requestId !== requestId);
@@ -127,6 +139,7 @@ export class Proposals {
     this.#updates.delete(update.session[1]);
     this.#bytes -= bytes;
     this.#removed++;
+    if (this.size === 0) this.#late = 0;
   }
 
   /**
@@ -158,6 +171,7 @@ export class Proposals {
   /** Removes and returns all updates whose deadline has passed. */
   expire(nowMs: number): Proposal[] {
     const late = this.all.filter(({ deadlineMs }) => deadlineMs <= nowMs);
+    if (this.size > SHORT_QUEUE) this.#late += late.length;
     for (const proposal of late) this.#remove(proposal);
     return late;
   }

@@ -1,6 +1,6 @@
 import { jsonBytes, MAX_ANSWER_BYTES, MAX_BYTES_AT_WORK, MAX_SESSIONS_AT_WORK, tooLarge } from "../node/limits.ts";
 import { OPEN_SEAT } from "../node/members.ts";
-import type { Asker } from "../node/proposals.ts";
+import { type Asker, SHORT_QUEUE } from "../node/proposals.ts";
 import type { ProposedResult, ProposeRequest, RemoveRequest } from "../node/requests.ts";
 import { rememberedResult } from "../node/results.ts";
 import { NO_ROOM, type UpdateResult } from "../node/sessions.ts";
@@ -13,6 +13,9 @@ const CROWDED =
   `${NO_ROOM} are at work (the limit is ${MAX_SESSIONS_AT_WORK} sessions, or ${MAX_BYTES_AT_WORK} bytes ` +
   "with their results): open a new session in a few seconds";
 const LATE = "no quorum has answered in time; the value may still be chosen";
+
+/** A long queue is searched for late updates only so often, in milliseconds. */
+const SWEEP_MS = 50;
 
 /** How much of a result that is too long for a datagram is told, in bytes. As JSON it may take six times as many. */
 const EXCERPT = { maxResultBytes: 9_000 };
@@ -100,8 +103,9 @@ export class Writes {
     this.#deadlineTimerMs = Infinity;
     for (const { asker } of this.node.proposals.expire(nowMs)) respond(this.node, asker, this.outcomeOfLate());
     for (const [requestId, { deadlineMs }] of this.#removals) if (deadlineMs <= nowMs) this.#removals.delete(requestId);
-    const { nextDeadlineMs } = this.node.proposals;
-    if (nextDeadlineMs !== null) this.#watchDeadline(nextDeadlineMs);
+    const { nextDeadlineMs, size } = this.node.proposals;
+    if (nextDeadlineMs === null) return;
+    this.#watchDeadline(size > SHORT_QUEUE ? Math.max(nextDeadlineMs, nowMs + SWEEP_MS) : nextDeadlineMs);
   }
 
   /** The answer to a client whose update has this result. */

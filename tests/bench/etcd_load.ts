@@ -125,9 +125,10 @@ export class EtcdLoad {
     await new Promise((resolve) => setTimeout(resolve, forMs));
     const elapsedMs = performance.now() - beganMs;
     this.#running = false;
+    const latenciesMs = Float64Array.from(this.#latenciesMs).sort();
     // What is under way comes to its end, so that nothing of it counts the next time.
     while (this.#waiting.size > 0) await new Promise((resolve) => setTimeout(resolve, 1));
-    return { elapsedMs, latenciesMs: Float64Array.from(this.#latenciesMs).sort(), errors: this.#errors };
+    return { elapsedMs, latenciesMs, errors: this.#errors };
   }
 
   /** Writes once, and returns how long that took, in milliseconds. */

@@ -77,6 +77,21 @@ Deno.test("an update whose client gives up soon overtakes those that can wait", 
   assertEquals(tally([...patient, urgent]), { chosen: 41 });
 });
 
+Deno.test("a node that cannot keep up keeps its queue short, so that some updates are still in time", () => {
+  const cluster = new VirtualCluster({ latencyMs: 25 });
+  const offer = (ticks: number) =>
+    tally(
+      Array.from({ length: ticks }, () => {
+        cluster.run(100);
+        return Array.from({ length: 500 }, () => cluster.propose("A", "x".repeat(400), {}, 1500));
+      }).flat(),
+    );
+  offer(35);
+  assert(offer(20).chosen! > 500);
+  cluster.run(2000);
+  assertEquals(offer(4).unknown, undefined, "a burst finds room again");
+});
+
 Deno.test("a full table with the longest results fits into a line, beside all values and in base64", () => {
   const sessions = new Sessions(Object.assign(new Values(), {
     apply: ({ value }: Update) => ({ applied: true, ...(value && { result: value }) }),

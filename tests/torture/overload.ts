@@ -59,6 +59,8 @@ async function overload(seconds: number, times: number, master: boolean) {
     if (outcome !== "unknown") answerMs = Math.min(answerMs, performance.now() - beganMs);
   }
   const recoveryMs = performance.now() - beganMs;
+  // Each save writes the sessions of the crowd until they are idle.
+  await pause(Math.max(CROWDED_AT_WORK_MS - recoveryMs, 0));
   const after = await measure(cluster.cluster, nodes);
 
   const violations: string[] = [];

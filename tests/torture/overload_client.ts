@@ -27,7 +27,7 @@ function take(response: ClientResponse): void {
     ? response.result
     : response.text === null
     ? response.outcome
-    : `${response.outcome}: ${response.text.replace(/^node \w+/, "the node")}`;
+    : `${response.outcome}: ${response.text.replace(/^node \w+/, "the node").replace(/ \(\d+\)/, "")}`;
   told[what] = (told[what] ?? 0) + 1;
 }
 
