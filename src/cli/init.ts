@@ -23,7 +23,7 @@ const KEYS: Readonly<Record<Key, string>> = {
 /** All in milliseconds. */
 const TIMES: Readonly<Record<keyof Settings, string>> = {
   leaseWindowMs: "how long a master keeps its lease, the same on all nodes",
-  retransmitMinMs: "the first pause before a message is sent again; it doubles",
+  retransmitMinMs: "the least pause before a message is sent again; it doubles",
   retransmitMaxMs: "the longest such pause",
   backoffMinMs: "how long a refused proposer waits at most, the first time; it doubles",
   backoffMaxMs: "the longest such wait",

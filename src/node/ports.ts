@@ -41,7 +41,7 @@ export interface Settings {
   readonly leaseWindowMs: number;
 }
 
-/** Settings for a local network. */
+/** The usual settings. Nodes wait longer by themselves if their round trips are long. */
 export const DEFAULT_SETTINGS: Settings = {
   syncIntervalMs: 1000,
   retransmitMinMs: 50,

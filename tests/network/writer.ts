@@ -51,8 +51,8 @@ function sentPackets(): number {
 }
 
 const writer = await (target === "etcd" ? etcd() : ours());
-// The first writes open a session or a connection, and find the master.
-for (let write = 0; write < Math.max(2, Number(count) / 10); write++) await writer.write();
+// The first writes open a session or a connection, and find the master. Nodes that have just met use TCP too for three seconds.
+for (const untilMs = performance.now() + 3000; performance.now() < untilMs;) await writer.write();
 const [firstNumber, firstPacket] = [await writer.proposalNumber(), sentPackets()];
 const timesMs: number[] = [];
 while (timesMs.length < Number(count)) timesMs.push(await writer.write());
