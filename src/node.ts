@@ -140,6 +140,7 @@ export type * from "./node/polls.ts";
 export type * from "./node/ports.ts";
 export type * from "./node/proposals.ts";
 export type * from "./node/reach.ts";
+export type { RoundTrips } from "./node/round_trips.ts";
 
 export type * from "./node/recollections.ts";
 export type * from "./node/requests.ts";
