@@ -54,10 +54,14 @@ export class Hosts implements AsyncDisposable {
     await using undo = new AsyncDisposableStack();
     const hosts = undo.use(new Hosts(count));
     const bridge = hosts.#name;
-    if (roundTripMs === 0) await must("ip", "link", "add", bridge, "up", "type", "bridge");
+    // The network has a namespace of its own, too. A browser in another test drops its requests when the machine gets a new card.
+    await must("ip", "netns", "add", bridge);
+    if (roundTripMs === 0) await must("ip", "-n", bridge, "link", "add", bridge, "up", "type", "bridge");
     else {
       const cards = Array.from({ length: count }, (_, index) => hosts.#nameOf(index + 1));
-      await hosts.#spawn(...denoRun("router.ts"), `${roundTripMs / 2}`, ...cards).says(/^ready$/);
+      await hosts.#spawn("ip", "netns", "exec", bridge, ...denoRun("router.ts"), `${roundTripMs / 2}`, ...cards).says(
+        /^ready$/,
+      );
     }
     for (let host = 1; host <= count; host++) {
       const name = hosts.#nameOf(host);
@@ -65,9 +69,9 @@ export class Hosts implements AsyncDisposable {
       hosts.names(host, "");
       await must("ip", "netns", "add", name);
       if (roundTripMs === 0) {
-        await must("ip", "link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", name);
-        await must("ip", "link", "set", name, "master", bridge, "up");
-      } else await must("ip", "link", "set", name, "netns", name, "name", "eth0");
+        await must("ip", "-n", bridge, "link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", name);
+        await must("ip", "-n", bridge, "link", "set", name, "master", bridge, "up");
+      } else await must("ip", "-n", bridge, "link", "set", name, "netns", name, "name", "eth0");
       await must("ip", "-n", name, "link", "set", "lo", "up");
       await must("ip", "-n", name, "link", "set", "eth0", "up");
       await hosts.address(host, `10.77.0.${host}`);
@@ -135,11 +139,10 @@ export class Hosts implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     for (const child of this.#children) await child.kill();
     for (let host = 1; host <= this.count; host++) {
-      await run("ip", "link", "del", this.#nameOf(host));
       await run("ip", "netns", "del", this.#nameOf(host));
       await run("rm", "-rf", `/etc/netns/${this.#nameOf(host)}`);
     }
-    await run("ip", "link", "del", this.#name);
+    await run("ip", "netns", "del", this.#name);
   }
 
   #nameOf(host: number): string {
