@@ -53,6 +53,8 @@ export class Job implements Contender {
   #instance: number | null = null;
   /** Whether the outcome of the last write must be found out by reading. */
   #isUnsure = false;
+  /** Whether a write has shown that the holder's silence is not the cluster's fault. */
+  #probe: "needed" | "sent" | "passed" = "needed";
   /** When to give up. */
   #untilMs: number;
   #reason = "";
@@ -80,6 +82,12 @@ export class Job implements Contender {
       return { kind: "start", lease, run: formatTime(this.#claimedMs) };
     } else if (lease === null && nowMs >= this.#untilMs && this.#reason !== "" && !this.#mayClaim(step.kind)) {
       return { kind: "leave", code: this.#giveUp() };
+    }
+    if (this.#needsProbe(nowMs)) {
+      this.#probe = "sent";
+      // The value is never the bare token, so this write passes through the chain and changes nothing.
+      const { token, ttlMs } = this.options;
+      return { kind: "write", value: token, condition: { expect: token }, timeoutMs: ttlMs };
     }
     if (step.kind === "wait") return step;
     if (step.kind === "look" || this.#isUnsure) {
@@ -118,6 +126,7 @@ export class Job implements Contender {
 
   written(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void {
     if (this.#ending !== null) return this.#ending.written(outcome, nowMs);
+    if (this.#probe === "sent") return this.#probed(outcome, nowMs);
     if (outcome.outcome === "chosen") {
       this.#instance = outcome.instanceNumber;
       const advice = this.#election.adviceOn(nowMs - sentAtMs);
@@ -149,6 +158,20 @@ export class Job implements Contender {
     this.#code = ELECT_EXIT.signal + signal;
     // The command has not started, so another machine may have the job at once.
     if (this.lease !== null) this.#end(true, nowMs, RELEASE_MS);
+  }
+
+  /** A cluster may answer reads while writes are stuck, among them the holder's report of the end. */
+  #needsProbe(nowMs: number): boolean {
+    const isSuspect = this.#instance === null && this.lease === null && this.#seen?.verdict.kind === "busy" &&
+      nowMs >= this.#election.takeAtMs - this.options.ttlMs / 2;
+    if (!isSuspect) this.#probe = "needed";
+    return isSuspect && this.#probe === "needed";
+  }
+
+  #probed({ outcome }: ProposeOutcome, nowMs: number): void {
+    this.#probe = outcome === "unknown" ? "needed" : "passed";
+    if (outcome === "unknown") this.#election.forget();
+    else this.#election.spare(nowMs + this.options.ttlMs / 3);
   }
 
   /** Whether this machine may still start the command, although its time is up. */

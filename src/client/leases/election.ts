@@ -114,8 +114,17 @@ export class Election {
 
   /** Call this with the time between two reads. While the cluster was slow, the holder may have waited for it too, so that is no silence. */
   excuse(gapMs: number): void {
-    if (this.#seen === null) return;
-    this.#seen = { ...this.#seen, takeAtMs: this.#seen.takeAtMs + Math.max(gapMs - 2 * this.#lookMs, 0) };
+    this.spare(this.takeAtMs + gapMs - 2 * this.#lookMs);
+  }
+
+  /** When the lease may be taken if the value does not change; `Infinity` if the value is unknown. */
+  get takeAtMs(): number {
+    return this.#seen?.takeAtMs ?? Infinity;
+  }
+
+  /** Gives the holder until this time at least. */
+  spare(untilMs: number): void {
+    if (this.#seen !== null) this.#seen = { ...this.#seen, takeAtMs: Math.max(this.#seen.takeAtMs, untilMs) };
   }
 
   /** Forgets how long the value has not changed. */

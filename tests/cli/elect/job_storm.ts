@@ -22,6 +22,8 @@ export interface JobStormOptions {
   readonly pauses?: number;
   /** When the cluster does not answer. */
   readonly outages?: readonly (readonly [fromMs: number, toMs: number])[];
+  /** Whether it still answers reads then. */
+  readonly answersReads?: boolean;
   /** How long a message takes at most. */
   readonly delayMs?: number;
   /** A defect: a job that is wrong in some way. */
@@ -203,7 +205,7 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
         case "look": {
           wake = wakeNow;
           const timeoutMs = nowMs + next.timeoutMs;
-          const arrivesMs = arrival();
+          const arrivesMs = options.answersReads ? nowMs + delay() : arrival();
           if (arrivesMs > timeoutMs) {
             return here(timeoutMs, () => {
               if (isOpen) job.looked({ outcome: "unknown", reason: "no node answers" }, local());
@@ -242,7 +244,9 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
           if (arrivesMs > nowMs + next.timeoutMs && random.chance(0.5)) return;
           return at(arrivesMs, () => {
             const { expect, expectInstance } = next.condition;
-            const holds = expect === null ? standing === null : standing?.instanceNumber === expectInstance;
+            const holds = expect !== undefined
+              ? (standing?.value ?? null) === expect
+              : standing?.instanceNumber === expectInstance;
             const instanceNumber = ++lastInstance;
             if (holds) standing = { instanceNumber, value: next.value! };
             // Some answers are lost, and the client asks again.

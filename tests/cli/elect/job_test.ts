@@ -124,3 +124,10 @@ Deno.test("by default a job waits until the next one is due or for ten minutes, 
   const minutes = (once: number, ttl: number) => usualWaitMs(once * 60_000, ttl * 60_000) / 60_000;
   assertEquals([minutes(60, 1), minutes(5, 1), minutes(1, 1), minutes(60, 15)], [10, 5, 2, 30]);
 });
+
+Deno.test("a job does not run again because its end waits in a cluster that only answers reads", () => {
+  const stuck = { outages: [[4000, 3 * MINUTE_MS]], answersReads: true } as const;
+  for (const report of storms({ ...RARE, ...stuck, slots: 1, commandMs: [5000, 10_000] })) {
+    assertEquals(report.started.map(({ code }) => code), [0]);
+  }
+});
