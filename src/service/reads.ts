@@ -42,6 +42,9 @@ export class Reads {
 
   /** Answers the client as soon as the value is known to be current. After the deadline it does not answer. */
   begin(asker: Asker, key: string, deadlineMs: number): void {
+    if (this.#waiting.size === 0 && this.node.isMaster && this.isCurrent(null)) {
+      return respondValue(this.node, asker, key, "linearizable");
+    }
     const { requestId } = asker;
     if (this.#waiting.has(requestId)) return;
     if (this.#waiting.size >= MAX_READS) {

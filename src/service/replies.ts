@@ -1,7 +1,8 @@
-import { jsonBytes, MAX_READ_BYTES } from "../node/limits.ts";
+import { MAX_READ_BYTES } from "../node/limits.ts";
 import { describeMistake, refusalOf } from "../node/mistakes.ts";
 import type { Asker } from "../node/proposals.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../node/requests.ts";
+import { valueBytes } from "../node/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
 
 /** Answers a client. */
@@ -23,17 +24,19 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
     }`;
     return respond(node, asker, { result: "refused", reason });
   }
-  const bytes = jsonBytes(value);
+  const bytes = valueBytes(value);
   if (bytes > MAX_READ_BYTES) {
     const reason = `the answer takes ${bytes} bytes as JSON, and ${MAX_READ_BYTES} is the limit`;
     return respond(node, asker, { result: "refused", reason });
   }
-  respond(node, asker, {
+  node.out.respond(asker.address, {
     result: "value",
     value,
     instanceNumber: decidedBy,
     nodeInstanceNumber: instanceNumber,
     read,
+    requestId: asker.requestId,
+    node: node.name,
   });
 }
 

@@ -106,8 +106,8 @@ function pack(
   cluster: string,
   maxUnits: number,
 ): string[] {
-  // Usually all fit into one datagram, and one call is faster than many.
-  if (name === "responses" && contents.length > 0 && contents.length * SHORT_UNITS <= maxUnits) {
+  // Answers to updates usually fit into one datagram, and one call is faster than many.
+  if (Object(contents[0]).result === "proposed" && contents.length * SHORT_UNITS <= maxUnits) {
     const all = JSON.stringify(contents);
     if (all.length <= maxUnits || contents.length === 1) {
       return [`{"cluster":${JSON.stringify(cluster)},"${name}":${all}}`];

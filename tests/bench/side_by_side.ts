@@ -24,6 +24,8 @@ async function measure(systems: readonly System[], operation: LoadOperation, cli
   const title = `${operation === "write" ? "commit" : "read"}, ${clients} client${clients === 1 ? "" : "s"}`;
   const able = [...systems.entries()].filter(([, { canRead }]) => canRead || operation === "write");
   const turns = await Promise.all(able.map(async ([at, { pids, load }]) => ({ at, pids, load: await load(clients) })));
+  // A write leads the clients to the master, as those of etcd ask its leader.
+  if (operation === "read") { for (const { load } of turns) await load.run("write", 100); }
   for (const { load } of turns) await load.run(operation, warmUpMs);
   for (let run = 0; run < runs; run++) {
     for (const { at, pids, load } of turns) {
