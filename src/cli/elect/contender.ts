@@ -46,3 +46,6 @@ export interface Contender {
 
 /** Prints a line. Trouble is always printed, and other news only if somebody wants to see them. */
 export type Say = (text: string, isTrouble: boolean) => void;
+
+/** How long a read may take if the command has to start at once, in milliseconds. */
+export const MIN_LOOK_MS = 5000;

@@ -1,5 +1,5 @@
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
-import { type Contender, ELECT_EXIT, type Say, type Step } from "./contender.ts";
+import { type Contender, ELECT_EXIT, MIN_LOOK_MS, type Say, type Step } from "./contender.ts";
 import { Election, type Lease } from "../../client/leases/election.ts";
 import { Ending } from "./ending.ts";
 import { formatRecord, formatTime, type JobRecord, parseRecord } from "./record.ts";
@@ -7,8 +7,6 @@ import { Judge, type JudgeOptions, type Verdict } from "./verdict.ts";
 
 /** The signal that ends a command whose lease is over. */
 const SIGTERM = 15;
-/** How long a read may take if the command has to start at once, in milliseconds. */
-const MIN_LOOK_MS = 5000;
 /** How long a machine that was told to end tries to hand the job on, in milliseconds. */
 const RELEASE_MS = 5000;
 

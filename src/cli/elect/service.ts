@@ -1,5 +1,5 @@
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
-import { type Contender, ELECT_EXIT, type Say, type Step } from "./contender.ts";
+import { type Contender, ELECT_EXIT, MIN_LOOK_MS, type Say, type Step } from "./contender.ts";
 import { Election, type Lease, RELEASE_MS } from "../../client/leases/election.ts";
 
 export interface ServiceOptions {
@@ -58,7 +58,10 @@ export class Service implements Contender {
           return { kind: "leave", code: ELECT_EXIT.notStarted };
         }
     }
-    if (step.kind === "look") return { kind: "look", timeoutMs: this.options.ttlMs };
+    if (step.kind === "look") {
+      const { ttlMs, waitMs } = this.options;
+      return { kind: "look", timeoutMs: Math.min(Math.max(waitMs - nowMs, MIN_LOOK_MS), ttlMs) };
+    }
     if (step.kind === "wait") return step;
     return { kind: "write", value: this.options.value, condition: step.condition, timeoutMs: step.timeoutMs };
   }
