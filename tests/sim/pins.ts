@@ -1,6 +1,7 @@
 // For each planted bug a storm that shows it, found by `deno task pin` and kept in `pins.json`. Running a storm again takes
 // milliseconds, finding it takes up to minutes.
 import type { Bug } from "../../src/sim/bugs/bug.ts";
+import { replay } from "../../src/sim/replay.ts";
 import { record } from "../../src/sim/schedule.ts";
 import { blockOf, Search } from "../../src/sim/search.ts";
 import { shrink, type Shrunk } from "../../src/sim/shrink.ts";
@@ -65,10 +66,16 @@ export function shortStory(bug: Bug, genes: Genes): Shrunk | null {
   return shrunk !== null && shrunk.schedule.events.length <= mostEvents(bug.name) ? shrunk : null;
 }
 
+/** Shrinking may remove what lets the rule help, such as the peers' knowledge of an older copy. Such a story does not show the rule. */
+function tellsStory(bug: Bug, genes: Genes): boolean {
+  const story = shortStory(bug, genes);
+  return story !== null && replay(story.schedule, bug.control ?? {}).violation === null;
+}
+
 /** Keeps what still holds of the old pin, and searches for the rest; a storm that is not found is missing. */
 export function findPin(bug: Bug, old: Partial<Pin> = {}): Partial<Pin> {
   let storm = old.storm !== undefined && shows(bug, parseGenes(old.storm)) ? old.storm : undefined;
-  let story = old.story !== undefined && shows(bug, parseGenes(old.story)) && shortStory(bug, parseGenes(old.story))
+  let story = old.story !== undefined && shows(bug, parseGenes(old.story)) && tellsStory(bug, parseGenes(old.story))
     ? old.story
     : undefined;
   const search = new Search(bug.subject);
@@ -77,7 +84,7 @@ export function findPin(bug: Bug, old: Partial<Pin> = {}): Partial<Pin> {
     const { genes, violation } = search.run(seed);
     if (violation === null || !bug.kinds.includes(violation.kind)) continue;
     storm ??= formatGenes(genes);
-    if (story === undefined && shrunk++ < STORIES_OF_BLOCK && shortStory(bug, genes)) story = formatGenes(genes);
+    if (story === undefined && shrunk++ < STORIES_OF_BLOCK && tellsStory(bug, genes)) story = formatGenes(genes);
   }
   return { ...(storm !== undefined && { storm }), ...(story !== undefined && { story }) };
 }
