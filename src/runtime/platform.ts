@@ -140,7 +140,7 @@ function listenWith(dgram: typeof import("node:dgram")): Platform["listen"] {
   return ({ hostname, port }) => {
     const socket = dgram.createSocket(hostname.includes(":") ? "udp6" : "udp4");
     socket.bind(port, hostname);
-    return new NodeSocket(socket);
+    return new NodeSocket(socket, { transport: "udp", hostname, port });
   };
 }
 
@@ -150,7 +150,12 @@ class NodeSocket implements DatagramSocket {
   #waiting: { resolve(datagram: [Uint8Array, Deno.NetAddr]): void; reject(error: Error): void } | null = null;
   #end: Error | null = null;
 
-  constructor(readonly socket: import("node:dgram").Socket) {
+  /** The socket is bound a moment later. Until then, `addr` is the address that was asked for. */
+  constructor(readonly socket: import("node:dgram").Socket, public addr: Deno.NetAddr) {
+    socket.on("listening", () => {
+      const { address, port } = socket.address();
+      this.addr = { transport: "udp", hostname: address, port };
+    });
     socket.on("message", (bytes, { address, port }) => {
       const datagram: [Uint8Array, Deno.NetAddr] = [bytes, { transport: "udp", hostname: address, port }];
       if (this.#waiting === null) this.#arrived.push(datagram);
@@ -158,11 +163,6 @@ class NodeSocket implements DatagramSocket {
       this.#waiting = null;
     });
     socket.on("error", (error) => this.#stop(error));
-  }
-
-  get addr(): Deno.NetAddr {
-    const { address, port } = this.socket.address();
-    return { transport: "udp", hostname: address, port };
   }
 
   send(bytes: Uint8Array, to: Deno.Addr): Promise<number> {

@@ -74,3 +74,25 @@ machineTest("a node that fails says why, if the program does not listen", async 
     console.error = error;
   }
 });
+
+machineTest("nodes run inside a program that was started without --unstable-net", async () => {
+  const { config, stateDir } = cluster();
+  const program = `import { PaxosClient } from "@paxos/paxos/client";
+import { runNode } from "@paxos/paxos/server";
+const config = ${JSON.stringify({ ...config, stateDir })};
+const nodes = await Promise.all(["A", "B"].map((name) => runNode({ name, config })));
+using client = await PaxosClient.open(config);
+console.log(typeof Deno.listenDatagram, (await client.propose("x", { timeoutMs: 30000 })).outcome);
+await Promise.all(nodes.map((node) => node.stop()));`;
+  Deno.writeTextFileSync(`${stateDir}/program.ts`, program);
+  const args = [
+    "run",
+    "-A",
+    "--no-config",
+    `--import-map=${import.meta.resolve("#import-map")}`,
+    `${stateDir}/program.ts`,
+  ];
+  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
+  Deno.removeSync(stateDir, { recursive: true });
+  assertEquals(new TextDecoder().decode(stdout), "undefined chosen\n", new TextDecoder().decode(stderr));
+});
