@@ -41,6 +41,7 @@ export class Guard {
   readonly #isSound: boolean;
   readonly #versions: VersionedMachine[typeof VERSIONS] | null;
   #mistakes: string[] = [];
+  #failedUpgrade: { readonly from: number; readonly text: string } | null = null;
 
   /** `machine` applies the commands. */
   constructor(readonly machine: StateMachine) {
@@ -51,7 +52,7 @@ export class Guard {
     this.#text = JSON.stringify(machine.save());
   }
 
-  /** An entry begins. */
+  /** An entry or a read begins. */
   begin(rules: Rules): void {
     if (rules.restoresState && !this.#isSound && (!this.#isRestored || this.#isAsync)) this.#restore();
   }
@@ -157,16 +158,23 @@ export class Guard {
     if (versions === null) return;
     this.begin(rules);
     const { current } = versions;
+    let reason: string | null;
     try {
       versions.upgrade();
-      if (this.keep(rules) === null) return;
+      reason = this.keep(rules);
     } catch (error) {
-      this.#mistakes.push(
-        `it cannot be upgraded to version ${current + 1}: ${describeMistake(error) ?? refusalOf(error)}`,
-      );
+      reason = describeMistake(error) ?? refusalOf(error);
     }
+    if (reason === null) return;
+    this.#failedUpgrade = { from: current, text: `cannot be upgraded to version ${current + 1}: ${reason}` };
+    this.#mistakes.push(`it ${this.#failedUpgrade.text}`);
     versions.current = current;
     this.drop();
+  }
+
+  /** Why the next version has failed; `null` if it has not been tried. */
+  get upgradeFailure(): string | null {
+    return this.#failedUpgrade?.from === this.version ? this.#failedUpgrade.text : null;
   }
 
   /** Restores what `save` returned, for this version of the machine. */

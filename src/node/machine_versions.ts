@@ -81,7 +81,9 @@ export class MachineVersions {
     const hello = introductions.of(from);
     const theirs = hello === null ? null : hello.machine ?? USUAL_MACHINE;
     const trouble = theirs !== null && isOther(identity.name, theirs.name)
-      ? `node ${from} runs ${inWords(theirs.name)}, and this one ${inWords(identity.name)}: ${advice(theirs.name)}`
+      ? `node ${from} runs ${inWords(theirs.name)}, and this node, ${self}, ${inWords(identity.name)}: ${
+        advice(theirs.name)
+      }`
       : message.type === "snapshot"
       ? this.refusalOf(message.snapshot)
       : this.#refusal(identity, { name: identity.name, version: entryIn(message)?.machineVersion ?? this.#current });
@@ -96,7 +98,13 @@ export class MachineVersions {
 
   /** Returns why this node cannot take part. */
   get troubles(): Trouble[] {
-    const { name, seat } = this.node;
+    const { name, seat, state: { sessions: { upgradeFailure } } } = this.node;
+    if (upgradeFailure !== null) {
+      // A corrected file beside a faulty one of the same version would make the nodes differ.
+      const text =
+        `the state machine of node ${name} ${upgradeFailure}; go back to the old file on all nodes, then bring in a corrected one`;
+      return [{ kind: "other", about: name, text }];
+    }
     return this.#trouble === null || seat.hasVote ? [] : [{ kind: "other", about: name, text: this.#trouble }];
   }
 
@@ -117,8 +125,9 @@ export class MachineVersions {
   }
 
   get #isDue(): boolean {
-    const { version, sessions: { identity } } = this.node.state;
-    return rulesOf(version).namesMachine && this.#current < identity.newest && this.lacking.length === 0;
+    const { version, sessions } = this.node.state;
+    return rulesOf(version).namesMachine && this.#current < sessions.identity.newest &&
+      sessions.upgradeFailure === null && this.lacking.length === 0;
   }
 }
 

@@ -183,6 +183,8 @@ export class Sessions {
 
   /** Returns the value for a key before this instance. Throws if the state machine cannot read it. */
   read(key: string, instanceNumber = 0): string | null {
+    // The last query may have changed the state, on this node only.
+    this.#guard.begin(this.rules);
     return this.#guard.read(key, this.#placeOf(instanceNumber, 0));
   }
 
@@ -205,6 +207,11 @@ export class Sessions {
   /** Goes on with the next version of the state machine. */
   upgradeMachine(): void {
     this.#guard.upgrade(this.rules);
+  }
+
+  /** Why the next version of the state machine has failed; `null` if it has not been tried. */
+  get upgradeFailure(): string | null {
+    return this.#guard.upgradeFailure;
   }
 
   /** Whether the state machine wants to know the time. */

@@ -1,5 +1,6 @@
 // Machines with names and versions: the chain says what runs.
 import { summaryOf } from "../../src/cli/shared/summary.ts";
+import { rehearse } from "../../src/cli/sim/rehearsal.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import { PlainNode } from "../../src/node.ts";
 import { MachineVersions } from "../../src/node/machine_versions.ts";
@@ -171,4 +172,29 @@ Deno.test("storms in which a third of the nodes begin with the old version break
   for (const seed of seeds) assertEquals(search.run(seed).violation, null, `seed ${seed}`);
   const hasty = new Search({ ...subject, nodeClass: HastyNode });
   assert(seeds.some((seed) => hasty.run(seed).violation !== null));
+});
+
+Deno.test("an upgrade that throws is not tried for ever, and both the status and the rehearsal name it", () => {
+  const Faulty = defineMachine({ ...Second.definition, upgrade: () => JSON.parse("{") });
+  const { cluster, say } = clusterOf(Faulty);
+  cluster.run(10_000);
+  assert(cluster.chain.size <= 3, `${cluster.chain.size} instances`);
+  assertEquals(say('["add",5]'), "chosen: 5");
+  assertStringIncludes(reportsOf(cluster)[0]!.status.troubles[0]!.text, "cannot be upgraded to version 2");
+  assertStringIncludes(rehearse(() => new Faulty()).mistake!.what, "cannot be upgraded to version 2");
+});
+
+Deno.test("the rehearsal tries the commands of the newest version", () => {
+  const Lucky = defineMachine({
+    ...Second.definition,
+    commands: { roll: () => Math.random() },
+    sample: () => ["roll"],
+  });
+  assertStringIncludes(rehearse(() => new Lucky()).mistake!.why, "Math.random()");
+});
+
+Deno.test("no reader sees what an earlier query has changed", () => {
+  const { cluster } = clusterOf(defineMachine({ ...First.definition, queries: { sneak: (score) => ++score.points } }));
+  const { sessions } = cluster.node("A").state;
+  assertEquals(["sneak", "sneak", ""].map((key) => sessions.read(key)), ["1", "1", '{"points":0}']);
 });

@@ -48,6 +48,11 @@ export function rehearse(createMachine: () => StateMachine): Rehearsal {
   const definition = definitionOf(createMachine());
   const random = new Random(1, 6);
   const tallies = new Map<string, Tally>(Object.keys(definition?.commands ?? {}).map((name) => [name, newTally()]));
+  const { upgradeFailure: what } = upgraded(createMachine());
+  if (what !== null) {
+    const why = "upgrade(old) must take every state of the version before, also its initial one";
+    return { mistake: { commands: ["upgrade"], what, why }, isOdd: false, tallies };
+  }
   for (const [round, length] of ROUNDS.entries()) {
     const pair = new Pair(createMachine);
     const commands: string[] = [];
@@ -63,6 +68,13 @@ export function rehearse(createMachine: () => StateMachine): Rehearsal {
   return { mistake: null, isOdd: false, tallies };
 }
 
+/** A cluster begins with the oldest version, and goes through all of them. */
+function upgraded(machine: StateMachine): Guard {
+  const guard = new Guard(machine);
+  while (guard.version < guard.identity.newest && guard.upgradeFailure === null) guard.upgrade(KEEPS);
+  return guard;
+}
+
 type Found = Pick<Mistake, "what" | "why">;
 
 /** Two nodes with the same commands. */
@@ -75,8 +87,8 @@ class Pair {
 
   constructor(readonly createMachine: () => StateMachine) {
     this.#definition = definitionOf(createMachine());
-    this.#first = new Guard(createMachine());
-    this.#second = new Guard(createMachine());
+    this.#first = upgraded(createMachine());
+    this.#second = upgraded(createMachine());
   }
 
   /** The state, as after a restart. */
@@ -89,7 +101,7 @@ class Pair {
     this.#asked.clear();
     const before = JSON.stringify(this.state);
     const restarted = new Guard(this.createMachine());
-    restarted.restore(JSON.parse(before));
+    restarted.restore(JSON.parse(before), this.#first.version);
     this.#second = restarted;
     const [one, other] = [this.#apply(this.#first, command, 1), this.#apply(restarted, command, 2)];
     this.#count++;

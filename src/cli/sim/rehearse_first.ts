@@ -38,5 +38,9 @@ export function rehearseFirst(createMachine: () => StateMachine, terminal: Termi
   if (definition === null) return null;
   terminal.print("The rehearsal, without a cluster, has found no mistake:");
   for (const line of tallyLines(tallies)) terminal.print(line);
+  const untried = [...tallies].filter(([, { chosen, refused }]) => chosen + refused === 0).map(([name]) => name);
+  if (untried.length > 0) {
+    terminal.note(escapeForTerminal(`note: not tested, because sample never returns it: ${untried.join(", ")}`));
+  }
   return null;
 }
