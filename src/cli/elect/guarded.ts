@@ -43,7 +43,7 @@ export class GuardedCommand {
     this.#lease = lease;
     this.#tellDeadline();
     clearTimeout(this.#killTimer);
-    this.#killTimer = setTimeout(() => this.#send("SIGKILL"), lease.killAtMs - performance.now());
+    this.#killTimer = setTimeout(() => this.#send("SIGKILL"), Math.max(lease.killAtMs - performance.now(), 0));
   }
 
   /** Ends the command with SIGTERM, and at the deadline with SIGKILL. */
