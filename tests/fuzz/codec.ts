@@ -55,10 +55,10 @@ function encode(decoded: Exclude<Decoded, { kind: "bad" }>): string[] {
     : encodeResponses(decoded.responses, decoded.cluster);
 }
 
-/** What datagrams mean, in however many of them it is sent. */
+/** What datagrams mean, in however many of them it is sent. The order of their keys means nothing. */
 function contentOf(all: readonly Decoded[]): string {
   return JSON.stringify(all.flatMap((one): readonly unknown[] => {
     if (one.kind === "requests") return one.requests;
-    return one.kind === "responses" ? one.responses : [one];
+    return one.kind === "responses" ? one.responses : Object.entries(one).sort(([a], [b]) => a < b ? -1 : 1);
   }));
 }
