@@ -107,6 +107,11 @@ export class Proposals {
     this.#changes.set(change.name, change);
   }
 
+  /** Drops all member changes, because they were meant for another cluster. */
+  dropChanges(): void {
+    this.#changes.clear();
+  }
+
   /** Returns an entry with as many updates as fit; `null` if nothing waits. */
   nextEntry(members: Members): Entry | null {
     for (const [name, change] of this.#changes) if (!members.allows(change)) this.#changes.delete(name);

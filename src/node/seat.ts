@@ -129,6 +129,7 @@ export class Seat {
     this.hasLeftFounding = true;
     this.isCleared = false;
     this.#answeredBy.clear();
+    this.node.proposals.dropChanges();
     if (acceptor.promisedId !== null) return this.renew();
     this.memory = this.#newMemory();
     leaseGuard.begin(this.memory, env.now(), leaseGuard.savedWindowMs);

@@ -139,3 +139,17 @@ Deno.test("a vote for one list of founders does not count for the list of a corr
   choose(cluster, "D", "y");
   assert(cluster.runUntil(() => cluster.node("A").seat.isMember && valueAt(cluster, "A") === "y", 10_000));
 });
+
+Deno.test("a founder that enters another cluster does not admit its former peers there (M12)", () => {
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
+  // A asks B for its seat, and nothing is decided among them.
+  cluster.isLost = (from, to, { type }) =>
+    "AB".includes(from) !== "AB".includes(to) || ("AB".includes(to) && type === "accept");
+  for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
+  cluster.run(5000);
+  cluster.crash("A");
+  cluster.heal();
+  assert(cluster.runUntil(() => cluster.node("B").seat.isMember, 20_000));
+  choose(cluster, "B", "x");
+  assertEquals(cluster.node("B").state.members.seatOf("A"), "open");
+});
