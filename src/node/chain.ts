@@ -99,6 +99,7 @@ export class Chain extends Hooks {
     if (input.kind === "request") this.clients.receive(input.from, input.request);
     if (input.kind === "message") {
       this.clients.heard(input.from);
+      this.recollections.heard(input.from);
       this.receive(input.from, input.message);
       this.reach.heard(input.from, input.message);
     }

@@ -30,6 +30,7 @@ export class Recollections {
   /** When to ask again, in milliseconds after the start. */
   #askFromMs = 0;
   #answeredBy = new Set<string>();
+  #heardOf = new Set<string>();
 
   /** `node` is the node that remembers. */
   constructor(readonly node: RecallingNode) {}
@@ -62,7 +63,9 @@ export class Recollections {
     const { node, node: { peers, env, state: { members }, settings: { foundingMs, joinIntervalMs } } } = this;
     const silent = peers.filter((name) => !this.#answeredBy.has(name));
     const waitedMs = env.now() - this.#beganAtMs;
-    const hasMajority = peers.length - silent.length + 1 >= members.quorumSize;
+    // As long as the first rules count, a peer that speaks of other things only is of the first release.
+    const missing = silent.filter((name) => node.state.version > 1 || !this.#heardOf.has(name));
+    const hasMajority = peers.length - missing.length + 1 >= members.quorumSize;
     const isEnough = silent.length === 0 || (waitedMs >= foundingMs && hasMajority);
     if (isEnough || waitedMs >= LONGEST_WAIT * foundingMs) {
       this.#restored = null;
@@ -74,6 +77,11 @@ export class Recollections {
       for (const name of silent) node.introductions.ask(name);
     }
     node.out.setTimer("recall", joinIntervalMs);
+  }
+
+  /** Any message of a peer has arrived. */
+  heard(from: string): void {
+    if (this.isAsking && this.node.state.members.find(from)) this.#heardOf.add(from);
   }
 
   /** A peer has voted. The vote may be late, and then it must be younger than the memory that the list names. */

@@ -178,8 +178,10 @@ export class Server {
     this.#leaves = true;
     const lastMs = performance.now() + HAND_OVER_MS + 3 * node.introductions.roundTrips.quorumMs;
     const wait = () => {
-      if (!node.isMaster || performance.now() > lastMs) this.#end(null);
-      else timers.set("stop", LOOK_MS, wait);
+      if (node.isMaster && performance.now() <= lastMs) return timers.set("stop", LOOK_MS, wait);
+      // Peers that have missed its last decision could not tell it after the restart that it still has the lease.
+      this.#guard(() => this.#loop.push({ kind: "timer", name: "tell" }));
+      this.#end(null);
     };
     this.#guard(() => this.#loop.push({ kind: "timer", name: LEAVE }));
     wait();

@@ -100,6 +100,11 @@ export class Lease extends LeaseGuard {
     this.#state = { ...this.#state, origin: { instanceNumber, atMs: nowMs } };
   }
 
+  /** Call this when another proposal has decided the instance. A lease in it may look the same, and be much older. */
+  withdraw(): void {
+    this.#state = { ...this.#state, origin: null };
+  }
+
   /**
    * Call this when the machine was suspended for this long, or may have been. The lease of this node, and one that it has proposed, are then
    * older than its clock says. Later ones are not.

@@ -1,4 +1,5 @@
 import type { AcceptMessage } from "../paxos/messages.ts";
+import { sameProposalId } from "../paxos/proposal_id.ts";
 import type { Entry, Holder } from "../node/entry.ts";
 import type { SnapshotMessage } from "../node/messages.ts";
 import type { LeaseEvent } from "../node/ports.ts";
@@ -103,6 +104,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       const hasDriven = this.paxos.proposer.accept !== null;
       if (entry.lease !== undefined) {
         const change = this.lease.holder(nowMs)?.memory === entry.lease.memory ? "renewed" : "granted";
+        if (this.#hasLostElection) this.lease.withdraw();
         this.lease.learn(entry.lease, this.instanceNumber, nowMs);
         this.#tell(change, entry.lease.node, this.lease.remainingMs(nowMs));
       }
@@ -112,6 +114,12 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       // the others vote only for it. So nobody else can resolve this.
       const isHolder = this.lease.holder(nowMs)?.memory === this.seat.memory;
       if ((hasDriven || isHolder) && !this.isMaster) this.decisionWanted();
+    }
+
+    /** Whether this node is a candidate, and the instance has chosen something else than its own free proposal. */
+    get #hasLostElection(): boolean {
+      const { proposer: { proposalId, free }, learner: { chosenId } } = this.paxos;
+      return proposalId !== null && !this.isMaster && !(free && sameProposalId(proposalId, chosenId));
     }
 
     override catchUp(from: string, message: SnapshotMessage): void {

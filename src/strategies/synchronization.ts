@@ -1,5 +1,5 @@
 import type { Chain } from "../node/chain.ts";
-import type { ChainMessage } from "../node/messages.ts";
+import type { ChainMessage, PeerMessage } from "../node/messages.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** A peer gets at most one question and one snapshot in this time, in milliseconds. */
@@ -51,7 +51,15 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
 
     override peerIsBehind(name: string): void {
       super.peerIsBehind(name);
+      // The peer would wait for a whole lease from now on, and so for longer than this node does.
+      if (this.leaseView() === "unknown") return;
       if (this.#mayAgain(this.#toldAtMs, name)) this.sendSnapshot(name);
+    }
+
+    /** Nodes of the first release do send such snapshots. */
+    override receive(from: string, message: PeerMessage): void {
+      const isEarly = message.type === "snapshot" && message.lease === "unknown" && message.answers === null;
+      if (!isEarly) super.receive(from, message);
     }
 
     override timerFired(name: string): void {

@@ -175,3 +175,35 @@ Deno.test("a master that loses its disk is replaced when its window ends, and co
   assert(cluster.nowMs - lostMs < 1.5 * WINDOW_MS);
   assert(cluster.runUntil(() => cluster.node(master).seat.hasVote, WINDOW_MS));
 });
+
+Deno.test("a lease from before a restart makes nobody master, even if the node has just proposed an equal one (L8)", () => {
+  const mastersAfter = (decider: "A" | "B") => {
+    const node = begin(MasterNode);
+    node.drive();
+    const own = node.paxos.proposer.proposalId!;
+    node.step({ kind: "timer", name: "none" });
+    // The node has stood still, so this promise is old. B has since finished what A proposed before its restart.
+    answers(node, "C", { type: "promise", proposalId: own, acceptedId: null, acceptedValue: null });
+    const old = accept("9.B", { lease: { node: "A", memory: "a0" } });
+    if (decider === "B") answers(node, "B", old);
+    answers(node, "B", { type: "sync", instanceNumber: 2, decidedId: decider === "B" ? old.proposalId : own });
+    return [node.instanceNumber, node.isMaster];
+  };
+  assertEquals([mastersAfter("A"), mastersAfter("B")], [[2, true], [2, false]]);
+});
+
+Deno.test("a master that restarts with a decision that nobody else knows does not prolong the election (L3)", () => {
+  for (let seed = 1; seed <= 30; seed++) {
+    const { cluster, master } = withMaster({ seed });
+    const told = cluster.propose(master, "x");
+    assert(cluster.runUntil(() => told.length > 0));
+    // It saves the decision when it speaks next.
+    cluster.isolate(master);
+    cluster.run(20);
+    cluster.crash(master);
+    cluster.run(200);
+    cluster.start(master);
+    cluster.heal();
+    assert(cluster.runUntil(() => cluster.masters.length > 0, WINDOW_MS), `seed ${seed}`);
+  }
+});

@@ -30,11 +30,8 @@ const STEPS = [["A", "new"], ["B", "new"], ["B", "old"], ["A", "old"], ["A", "ne
   "new",
 ]] as const;
 const LEASE_WINDOW_MS = 2000;
-/**
- * The first release hands no lease over, so the others wait for its end. They wait for a second one if they learn of a renewal only then.
- * Busy machines take longer to elect the next master.
- */
-const longestElectionMs = (master: boolean) => (master ? 2.5 : 1.5) * LEASE_WINDOW_MS;
+/** The first release hands no lease over, so the others wait for its end. Busy machines take longer to elect the next master. */
+const LONGEST_ELECTION_MS = 1.5 * LEASE_WINDOW_MS;
 /** How long clients write between two steps, in milliseconds. */
 const STEP_MS = 1500;
 /** A node must vote again within this time, in milliseconds. */
@@ -69,7 +66,7 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
     await cluster.until(name, "it votes", ({ votes }) => votes, PATIENCE_MS);
     const step = `${Object.keys(gapsMs).length + 1}: ${name} ${program}`;
     gapsMs[step] = Math.round(load.longestGapMs);
-    if (load.longestGapMs > longestElectionMs(master)) {
+    if (load.longestGapMs > LONGEST_ELECTION_MS) {
       violations.push(`${step}: no write was chosen for ${gapsMs[step]} ms`);
     }
   }
