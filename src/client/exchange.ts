@@ -2,6 +2,7 @@
 import { type ClientRequest, type ClientResponse, OPEN_ID } from "../node/requests.ts";
 import type { AddressBook } from "../runtime/address_book.ts";
 import { isLoopback } from "../runtime/addresses.ts";
+import { encodeText } from "../runtime/bytes.ts";
 import type { Connection } from "../runtime/connection.ts";
 import { Connections } from "../runtime/connections.ts";
 import { type DatagramSocket, maxDatagramBytes, receiveAll } from "../runtime/datagram_socket.ts";
@@ -75,7 +76,6 @@ function isUnderWay({ isWaiting = false, connection }: Pending): boolean {
   return isWaiting || (connection !== null && !connection.isClosed);
 }
 
-const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Matches answers with requests. Request IDs are random, so nobody can guess them. */
@@ -235,7 +235,7 @@ export class Exchange {
 
   #encode(node: string, requests: readonly ClientRequest[], maxUnits: number): Letter[] {
     return encodeRequests(requests, this.options.cluster, maxUnits).map((text) => {
-      const bytes = encoder.encode(text);
+      const bytes = encodeText(text);
       return this.#forms?.write(node, bytes) ?? { bytes, question: null };
     });
   }

@@ -5,6 +5,7 @@ import { compareProposalIds, type ProposalId, sameProposalId } from "../paxos/pr
 import { ChainState } from "./chain_state.ts";
 import { ClusterTime } from "./cluster_time.ts";
 import { Decisions } from "./decisions.ts";
+import type { Draft } from "./draft.ts";
 import type { Entry } from "./entry.ts";
 import { Foundings } from "./foundings.ts";
 import { IdleSessions } from "./idle_sessions.ts";
@@ -220,7 +221,11 @@ export class Chain extends Hooks {
   addressed(message: PaxosMessage<Entry>): ChainMessage {
     const { instanceNumber, decidedId } = this;
     const isFirst = message.type === "prepare" || (message.type === "accept" && this.promisedEarlier);
-    return { ...message, instanceNumber, ...(isFirst && decidedId !== null && { decidedId }) };
+    return Object.assign(
+      {},
+      message,
+      isFirst && decidedId !== null ? { instanceNumber, decidedId } : { instanceNumber },
+    );
   }
 
   /** Sends a message about the current instance to all members, including this node. */
@@ -317,17 +322,20 @@ export class Chain extends Hooks {
 
   /** Returns everything that must survive a crash. */
   save(): NodeState {
-    const { seat, leaseGuard, env, instanceNumber, state, paxos: { acceptor } } = this;
-    const leaseWindowMs = leaseGuard.windowToSave(env.now());
+    const { seat, instanceNumber, state, paxos: { acceptor } } = this;
     const peers = this.recollections.save();
-    return {
-      ...seat.save(),
+    const { memory, wasMember, leaseWindowMs } = seat.save();
+    const saved: Draft<NodeState> = {
+      memory,
+      wasMember,
       leaseWindowMs,
       instanceNumber,
       snapshot: state.save(),
       acceptor: acceptor.save(),
-      ...(peers.length > 0 && { peers }),
     };
+    if (peers.length > 0) saved.peers = peers;
+    if (seat.hasLeftFounding) saved.hasLeftFounding = true;
+    return saved;
   }
 
   /** Restores what `save` returned. Call it before the node starts. */
@@ -336,7 +344,6 @@ export class Chain extends Hooks {
     const isOutdated = this.foundings.isOutdated(state);
     // The others may still give the old memory a seat in another cluster.
     this.seat.restore(isOutdated ? { ...state, memory: this.seat.memory, hasLeftFounding: true } : state);
-    this.leaseGuard.savedWindowMs = state.leaseWindowMs;
     this.instanceNumber = state.instanceNumber;
     this.state.restore(isOutdated ? { ...snapshot, members: this.state.members.save() } : snapshot);
     this.paxos = this.createInstance(state.acceptor);

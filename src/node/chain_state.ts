@@ -1,3 +1,4 @@
+import type { Draft } from "./draft.ts";
 import type { Entry } from "./entry.ts";
 import type { MemberList, Members } from "./members.ts";
 import { rulesOf } from "./rules.ts";
@@ -51,16 +52,16 @@ export class ChainState {
 
   /** Returns everything as plain data. Until the next `apply` it is the same object. */
   save(): Snapshot {
-    const version = this.#version;
-    const { now } = this.sessions;
+    if (this.#saved !== null) return this.#saved;
+    const { now, runs: { runs } } = this.sessions;
+    const { sessions, watermark, machine, closedUpTo } = this.sessions.save();
+    const saved: Draft<Snapshot> = { members: this.members.save(), sessions, watermark, machine };
     // The first release reads the state as long as its own version counts.
-    return this.#saved ??= {
-      members: this.members.save(),
-      ...this.sessions.save(),
-      ...(version > 1 && { version }),
-      ...(now > 0 && { now }),
-      ...this.sessions.runs,
-    };
+    if (closedUpTo !== undefined) saved.closedUpTo = closedUpTo;
+    if (this.#version > 1) saved.version = this.#version;
+    if (now > 0) saved.now = now;
+    if (runs !== undefined) saved.runs = runs;
+    return this.#saved = saved;
   }
 
   /** Restores what `save` returned. */

@@ -46,10 +46,18 @@ export const MAX_DECISIONS = 1024;
 /** The longest description kept, in characters, and the number of updates in it. */
 const [MAX_TEXT, MAX_UPDATES] = [200, 20];
 
+/** The votes behind a decision, and the members of its instance. */
+interface Votes extends Omit<Decision, "instanceNumber" | "text"> {
+  readonly members: readonly string[];
+}
+
+/** How many of the last decisions to search for equal votes. */
+const LOOK_BACK = 4;
+
 /** Remembers how the last instances were decided, for `paxos explain`. */
 export class Decisions {
   /** A ring, by the number of the instance. */
-  readonly #kept: { readonly decision: Decision; readonly members: readonly string[] }[] = [];
+  readonly #kept: { readonly instanceNumber: number; readonly text: string; readonly votes: Votes }[] = [];
   /** The promises behind the accepts that this node has sent in the current instance, by proposal number. */
   #own = new Map<number, Pick<Decision, "promises" | "promisedEarlier">>();
 
@@ -58,23 +66,27 @@ export class Decisions {
 
   /** Returns how the instance was decided; `null` if this node has not seen it or has forgotten. */
   recall(instanceNumber: number): Decision | null {
-    return this.#find(instanceNumber)?.decision ?? null;
+    const kept = this.#find(instanceNumber);
+    if (kept === undefined) return null;
+    const { text, votes: { proposalId, acceptedBy, promises, promisedEarlier } } = kept;
+    return { instanceNumber, proposalId, text, acceptedBy: acceptedBy.toSorted(), promises, promisedEarlier };
   }
 
   /** Returns the members that decided the instance; `null` if this node does not remember it. */
   membersOf(instanceNumber: number): readonly string[] | null {
-    return this.#find(instanceNumber)?.members ?? null;
+    return this.#find(instanceNumber)?.votes.members ?? null;
   }
 
   #find(instanceNumber: number) {
     const kept = this.#kept[instanceNumber % MAX_DECISIONS];
-    return kept?.decision.instanceNumber === instanceNumber ? kept : undefined;
+    return kept?.instanceNumber === instanceNumber ? kept : undefined;
   }
 
   /** Call this when an accept leaves. It may win even if the node has moved on to another ID by then. */
   proposed({ number }: ProposalId): void {
     const { paxos: { proposer }, promisedEarlier } = this.node;
-    const promises = [...proposer.promises].map(([acceptor, { acceptedId }]) => ({ acceptor, acceptedId }));
+    const promises: PromiseRecord[] = [];
+    proposer.promises.forEach(({ acceptedId }, acceptor) => promises.push({ acceptor, acceptedId }));
     this.#own.set(number, { promises, promisedEarlier });
   }
 
@@ -83,20 +95,35 @@ export class Decisions {
     const { name, instanceNumber, paxos: { acceptor, learner }, state: { members } } = this.node;
     const hasVoted = sameProposalId(acceptor.acceptedId, proposalId);
     const own = proposalId.node === name ? this.#own.get(proposalId.number) : undefined;
-    const acceptedBy = [...learner.acceptedBy(proposalId)];
+    const acceptedBy = learner.acceptedBy(proposalId);
     // Its own vote may have gone to the proposer only.
     if (hasVoted && !acceptedBy.includes(name)) acceptedBy.push(name);
-    const decision = {
-      instanceNumber,
+    const votes = this.#shared({
       proposalId,
-      text: describe(value),
-      acceptedBy: acceptedBy.sort(),
+      acceptedBy,
       promises: own?.promises ?? null,
       promisedEarlier: own?.promisedEarlier ?? false,
-    };
-    this.#kept[instanceNumber % MAX_DECISIONS] = { decision, members: members.names };
+      members: members.names,
+    });
+    this.#kept[instanceNumber % MAX_DECISIONS] = { instanceNumber, text: describe(value), votes };
     if (this.#own.size > 0) this.#own = new Map();
   }
+
+  /** Under a master most decisions have equal votes. A copy for each would make the pauses of the garbage collector longer. */
+  #shared(votes: Votes): Votes {
+    for (let back = 1; back <= LOOK_BACK; back++) {
+      const earlier = this.#find(this.node.instanceNumber - back)?.votes;
+      if (earlier !== undefined && areEqual(earlier, votes)) return earlier;
+    }
+    return votes;
+  }
+}
+
+function areEqual(a: Votes, b: Votes): boolean {
+  // Promises that were given earlier for the same ID are the same.
+  const haveEqualPromises = a.promises === b.promises || (a.promisedEarlier && b.promisedEarlier);
+  return haveEqualPromises && a.members === b.members && sameProposalId(a.proposalId, b.proposalId) &&
+    a.acceptedBy.length === b.acceptedBy.length && a.acceptedBy.every((name) => b.acceptedBy.includes(name));
 }
 
 /** Describes the entry without building a long text first. */
@@ -108,6 +135,6 @@ function describe(entry: Entry): string {
   }
   const text = describeEntry(count === updates.length ? entry : { ...entry, updates: updates.slice(0, count) });
   if (text.length <= MAX_TEXT && count === updates.length) return text;
-  // A slice would keep the whole text in memory, so copy it.
-  return JSON.parse(JSON.stringify(`${text.slice(0, MAX_TEXT).toWellFormed()}...`));
+  // A slice would keep the whole text in memory, and `join` copies it.
+  return [text.slice(0, MAX_TEXT).toWellFormed(), "..."].join("");
 }

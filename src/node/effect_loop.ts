@@ -60,9 +60,10 @@ export class EffectLoop {
 
   #settle(): void {
     const effects = this.node.takeEffects();
-    const state = this.node.save();
     // The node may forget what it has told nobody. It will be saved together with the next message.
-    if (sameState(state, this.#lastSaved) || !effects.some(speaks)) return this.#perform(effects);
+    if (!effects.some(speaks)) return this.#perform(effects);
+    const state = this.node.save();
+    if (sameState(state, this.#lastSaved)) return this.#perform(effects);
     for (const effect of effects) if (isSafeBefore(effect)) this.#performOne(effect);
     this.#saving = true;
     this.store.save(state, (error) => {
@@ -94,6 +95,7 @@ export class EffectLoop {
       case "set_timer":
         return this.#setTimer(effect.name, effect.delayMs);
       case "cancel_timer":
+        if (this.#inbox.length === 0 && !this.#timers.get(effect.name)) return;
         this.#forgetTimer(effect.name);
         return this.outside.cancelTimer(effect.name);
       default:

@@ -39,11 +39,11 @@ export interface Entry {
 
 /** Describes the entry in words. */
 export function describeEntry({ members = [], lease, updates = [], version, machineVersion }: Entry): string {
-  return [
-    ...members.map(({ kind, name }) => `${kind} ${name}`),
-    ...(lease ? [`lease for ${lease.node}`] : []),
-    ...updates.map(({ key, value }) => `${key ? `${key} = ` : ""}${value ?? "(deleted)"}`),
-    ...(version ? [`version ${version}`] : []),
-    ...(machineVersion ? [`version ${machineVersion} of the state machine`] : []),
-  ].join(", ");
+  const parts: string[] = [];
+  for (const { kind, name } of members) parts.push(`${kind} ${name}`);
+  if (lease) parts.push(`lease for ${lease.node}`);
+  for (const { key, value } of updates) parts.push(`${key ? `${key} = ` : ""}${value ?? "(deleted)"}`);
+  if (version) parts.push(`version ${version}`);
+  if (machineVersion) parts.push(`version ${machineVersion} of the state machine`);
+  return parts.length === 1 ? parts[0]! : parts.join(", ");
 }

@@ -56,6 +56,8 @@ export class Outbox {
   /** Returns and removes all effects. */
   take(): Effect[] {
     this.hasVoted = false;
-    return this.#effects.splice(0);
+    const effects = this.#effects;
+    this.#effects = [];
+    return effects;
   }
 }

@@ -37,6 +37,9 @@ const MANY_LATE = 200;
 /** An update overtakes others if its client gives up this much earlier, in milliseconds. Less is not worth the sorting. */
 const URGENT_MS = 100;
 
+/** So few updates that have left the queue are not worth a new one. */
+const FEW_REMOVED = 16;
+
 /** How many bytes of updates may wait on a node. */
 export const MAX_WAITING_BYTES = 32_000_000;
 
@@ -115,17 +118,14 @@ export class Proposals {
   /** Returns an entry with as many updates as fit; `null` if nothing waits. */
   nextEntry(members: Members): Entry | null {
     for (const [name, change] of this.#changes) if (!members.allows(change)) this.#changes.delete(name);
-    if (this.#changes.size === 0 && this.#updates.size === 0) return null;
-    return {
-      ...(this.#changes.size > 0 && { members: [...this.#changes.values()] }),
-      ...(this.#updates.size > 0 && { updates: this.#batch() }),
-    };
+    const entry = this.#updates.size === 0 ? null : { updates: this.#batch() };
+    return this.#changes.size === 0 ? entry : { members: [...this.#changes.values()], ...entry };
   }
 
   /** If some updates must wait for a later entry, those go first whose clients give up first. */
   #batch(): Update[] {
     // Until the next full collection, V8 keeps everything that a Map has ever contained. A new Map has no past.
-    if (this.#removed >= this.size / 4) this.#renew(this.#updates);
+    if (this.#removed >= Math.max(this.size / 4, FEW_REMOVED)) this.#renew(this.#updates);
     const updates = this.#first();
     if (this.#isInOrder || updates.length === this.size) return updates;
     const sorted = [...this.#updates].sort((a, b) => a[1].deadlineMs - b[1].deadlineMs);

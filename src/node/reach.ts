@@ -4,6 +4,7 @@ import type { NodeView } from "./node_view.ts";
 
 /** A peer is silent after so many questions without an answer. */
 const PATIENCE = 3;
+const NOT_ASKED = { times: 0, atMs: -Infinity };
 
 /** What it needs from its node. */
 export interface ReachingNode extends NodeView {
@@ -25,6 +26,7 @@ export interface ReachingNode extends NodeView {
 export class Reach {
   /** How often each peer was asked without an answer, and when last. */
   #asked = new Map<string, { readonly times: number; readonly atMs: number }>();
+  #silent = new Set<string>();
   /** What peers have said: whether a majority answers them. */
   #told = new Map<string, boolean | undefined>();
   /** The pause before the next question, in milliseconds; 0 if nobody is being asked. */
@@ -38,9 +40,11 @@ export class Reach {
     const { env, introductions: { roundTrips: { resendMs } } } = this.node;
     const atMs = env.now();
     for (const name of names) {
-      const { times, atMs: lastMs } = this.#asked.get(name) ?? { times: 0, atMs: -Infinity };
+      const { times, atMs: lastMs } = this.#asked.get(name) ?? NOT_ASKED;
       // Several questions at one moment are one: all of them may still be answered.
-      if (atMs - lastMs >= resendMs) this.#asked.set(name, { times: times + 1, atMs });
+      if (atMs - lastMs < resendMs) continue;
+      this.#asked.set(name, { times: times + 1, atMs });
+      if (times + 1 >= PATIENCE) this.#silent.add(name);
     }
     this.review();
   }
@@ -56,7 +60,8 @@ export class Reach {
   heard(from: string, message: PeerMessage): void {
     if (!isAnswerTo(this.node.name, message)) return;
     if (message.type === "position" && message.voter === null && this.#hasLostSeat(from)) return;
-    this.#asked.delete(from);
+    if (this.#asked.has(from)) this.#asked.set(from, NOT_ASKED);
+    if (this.#silent.size > 0) this.#silent.delete(from);
     if (this.#pauseMs === 0 || !this.hasQuorum) return;
     this.#pauseMs = 0;
     this.node.out.cancelTimer("reach");
@@ -71,7 +76,7 @@ export class Reach {
 
   /** Whether a majority answers, as far as this node knows. A peer that was not asked counts. */
   get hasQuorum(): boolean {
-    return this.node.state.members.hasQuorum((name) => this.#answers(name));
+    return this.#silent.size === 0 || this.node.state.members.hasQuorum((name) => this.#answers(name));
   }
 
   /**
@@ -104,7 +109,7 @@ export class Reach {
   }
 
   #answers(name: string): boolean {
-    return (this.#asked.get(name)?.times ?? 0) < PATIENCE;
+    return !this.#silent.has(name);
   }
 }
 

@@ -69,13 +69,14 @@ export class Seat {
   }
 
   /** Returns its part of the state file. */
-  save(): Pick<NodeState, "memory" | "wasMember" | "hasLeftFounding"> {
-    const { memory, wasMember, hasLeftFounding } = this;
-    return hasLeftFounding ? { memory, wasMember, hasLeftFounding } : { memory, wasMember };
+  save(): Pick<NodeState, "memory" | "wasMember" | "leaseWindowMs"> {
+    const { memory, wasMember, node: { leaseGuard, env } } = this;
+    return { memory, wasMember, leaseWindowMs: leaseGuard.windowToSave(env.now()) };
   }
 
   /** Restores its part of the state file. */
-  restore({ memory, wasMember, hasLeftFounding = false }: NodeState): void {
+  restore({ memory, wasMember, leaseWindowMs, hasLeftFounding = false }: NodeState): void {
+    this.node.leaseGuard.savedWindowMs = leaseWindowMs;
     this.hasLeftFounding = hasLeftFounding;
     this.memory = memory;
     this.wasMember = wasMember;

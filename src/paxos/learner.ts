@@ -35,7 +35,9 @@ export class Learner {
 
   /** The acceptors that are known to have accepted the proposal. */
   acceptedBy(proposalId: ProposalId): string[] {
-    return [...this.votes].filter(([, vote]) => this.countsFor(vote, proposalId)).map(([acceptor]) => acceptor);
+    const acceptors: string[] = [];
+    for (const [acceptor, vote] of this.votes) if (this.countsFor(vote, proposalId)) acceptors.push(acceptor);
+    return acceptors;
   }
 
   /** Whether a vote counts for the proposal. */

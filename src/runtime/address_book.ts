@@ -56,6 +56,7 @@ export class AddressBook {
   /** Returns the addresses to which datagrams go. There may be none while a host name is being looked up. */
   addressesOf(name: string): readonly Deno.NetAddr[] {
     const heard = this.#heard.get(name) ?? [];
+    if (heard.length === 1 && this.now() - heard[0]!.atMs < HEARD_MS) return [heard[0]!.address];
     const recent = heard.filter(({ atMs }) => this.now() - atMs < HEARD_MS);
     if (recent.length > 0) return recent.map(({ address }) => address);
     return this.allAddressesOf(name).filter(({ hostname }) =>

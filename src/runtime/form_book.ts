@@ -65,8 +65,9 @@ export class FormBook {
   }
 
   #signs(node: string): boolean {
-    const sinceMs = this.now() - (this.#signing.get(node) ?? -Infinity);
-    return sinceMs < this.signedMs && this.seal.allowsSigned && !this.allSeal();
+    const refusedAtMs = this.#signing.get(node);
+    return refusedAtMs !== undefined && this.now() - refusedAtMs < this.signedMs && this.seal.allowsSigned &&
+      !this.allSeal();
   }
 
   #ask(node: string, sealed: Uint8Array): Uint8Array {

@@ -13,6 +13,7 @@ import {
 } from "../wire/datagram.ts";
 import { shortAnswer } from "../wire/large_answers.ts";
 import { formatAddress, isLoopback } from "./addresses.ts";
+import { encodeText } from "./bytes.ts";
 import { type Connection, MAX_LINE_BYTES } from "./connection.ts";
 import type { NodeLog } from "./log.ts";
 import { reasonToObject } from "./objections.ts";
@@ -52,7 +53,6 @@ export const CROWD_DATAGRAMS = 64;
 /** Within so many microtasks a socket returns a datagram that is already waiting. */
 const RECEIVE_STEPS = 4;
 
-const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Sends and receives the messages of a node. It counts and ignores invalid messages and those from other clusters. */
@@ -121,7 +121,7 @@ export class Messenger {
     if (log.showsMessages) log.sent(to, message);
     // A message to all nodes is one object, so it is encoded only once.
     if (this.#lastSent?.message !== message) {
-      this.#lastSent = { message, bytes: encoder.encode(encodePeerMessage(message, sender)) };
+      this.#lastSent = { message, bytes: encodeText(encodePeerMessage(message, sender)) };
     }
     this.transport.toPeer(to, this.#lastSent.bytes);
   }
@@ -158,7 +158,7 @@ export class Messenger {
       // Over a connection each answer has a line of its own, which is the simplest for other programs.
       const maxUnits = isConnected ? 0 : isLoopback(address.hostname) ? MAX_PACKED_UNITS : MAX_REMOTE_UNITS;
       for (const text of encodeResponses(responses, cluster, maxUnits)) {
-        this.transport.toClient(to, encoder.encode(text), () => this.#sendShorter(to, text));
+        this.transport.toClient(to, encodeText(text), () => this.#sendShorter(to, text));
       }
     }
     // Unlike `clear`, this lets V8 forget the old responses soon.
@@ -172,7 +172,7 @@ export class Messenger {
     const isSingle = responses.length === 1;
     const shorter = isSingle ? responses.flatMap((response) => shortAnswer(response) ?? []) : responses;
     for (const text of encodeResponses(shorter, cluster, 0)) {
-      this.transport.toClient(to, encoder.encode(text), isSingle ? undefined : () => this.#sendShorter(to, text));
+      this.transport.toClient(to, encodeText(text), isSingle ? undefined : () => this.#sendShorter(to, text));
     }
   }
 
@@ -195,7 +195,7 @@ export class Messenger {
     }
     // It only asks whether this node understands it.
     if (payload.length === 0) return [];
-    return this.#take(decodeDatagram(decoder.decode(payload)), sender, { ...origin, manner });
+    return this.#take(decodeDatagram(decoder.decode(payload)), sender, { from, connection, manner });
   }
 
   /**
@@ -205,8 +205,8 @@ export class Messenger {
   #explain(refusal: Refused, connection: Connection): void {
     const { from: node } = this.options.sender;
     const reason = reasonToObject(node, refusal);
-    const [text] = encodeResponses([{ result: "refused", reason, requestId: "", node }], ANY_CLUSTER);
-    connection.send(encoder.encode(text));
+    const [text = ""] = encodeResponses([{ result: "refused", reason, requestId: "", node }], ANY_CLUSTER);
+    connection.send(encodeText(text));
     connection.end();
   }
 
@@ -298,7 +298,7 @@ export class Messenger {
     watchman.differs(peer, how);
     if (message.type !== "join") return;
     const answer = encodePeerMessage({ type: "sync", instanceNumber: 0 }, sender);
-    this.transport.toAddress(from, peer, encoder.encode(answer));
+    this.transport.toAddress(from, peer, encodeText(answer));
   }
 
   /** Tells a client what is wrong with its request. */
@@ -313,8 +313,8 @@ export class Messenger {
     // Only a connection shows which request is meant if the request does not say it.
     if (requestId === undefined && connection === null) return;
     const response = { result: "refused", reason, requestId: requestId ?? "", node: this.options.sender.from } as const;
-    const [text] = encodeResponses([response], cluster);
-    this.transport.toClient(this.transport.clientAt(proved, origin), encoder.encode(text));
+    const [text = ""] = encodeResponses([response], cluster);
+    this.transport.toClient(this.transport.clientAt(proved, origin), encodeText(text));
     // A browser can be made to send HTTP to this port. What follows its first line must not count.
     if (requestId === undefined) connection?.end();
   }

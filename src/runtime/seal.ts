@@ -7,9 +7,9 @@ import {
   type Crypto,
   decodeSealed,
   fingerprintOf,
-  keyOf,
-  openSealed,
-  type SealedMessage,
+  hintOf,
+  MAX_KEYS,
+  OpeningKey,
   SealingKey,
 } from "./sealed.ts";
 import { decodeSigned, encodeSigned, type SignedMessage, TAG_DIGITS } from "./signed.ts";
@@ -62,8 +62,6 @@ export type Refusal =
   | "this node's own name"
   | "a malformed question";
 
-/** How many senders to remember with their keys. Only those who know the secret get in. */
-const MAX_KEYS = 1024;
 /** How many fingerprints of former secrets to remember. */
 const MAX_FORMER = 64;
 /** How a message in base64 begins. Connections carry lines, and sealed bytes may contain a newline. */
@@ -72,9 +70,9 @@ const LINE_START = "Y".charCodeAt(0);
 const QUESTION_START = new TextEncoder().encode('{"sealed":"');
 
 interface KnownKey {
-  readonly salt: Uint8Array;
+  readonly sender: string;
   readonly manner: Manner;
-  readonly bytes: Uint8Array;
+  readonly key: OpeningKey;
 }
 
 interface Libraries {
@@ -99,8 +97,8 @@ export class Seal {
   #manner: Manner = PLAIN;
   /** The keys with which it seals. */
   #own = new Map<Manner, SealingKey>();
-  /** The keys of others, by sender. */
-  #known = new Map<string, KnownKey>();
+  /** The keys of others, by their hints. */
+  #known = new Map<number, KnownKey>();
   readonly #expected: Uint8Array<ArrayBuffer> = new Uint8Array(TAG_DIGITS);
   readonly #encoder: TextEncoder = new TextEncoder();
 
@@ -207,8 +205,8 @@ export class Seal {
   }
 
   #open(bytes: Uint8Array): Opened {
-    const sealed = decodeSealed(bytes[0] === LINE_START ? this.#fromBase64(bytes) : bytes);
-    if (sealed !== null) return this.#openSealed(sealed);
+    const opened = this.#openSealed(bytes[0] === LINE_START ? this.#fromBase64(bytes) : bytes);
+    if (opened !== null) return opened;
     const signed = decodeSigned(bytes);
     if (signed !== null) return this.#openSigned(signed);
     return this.isOpen
@@ -216,22 +214,31 @@ export class Seal {
       : { refused: "no tag of the secret", sender: null, fingerprint: null };
   }
 
-  #openSealed(message: SealedMessage): Opened {
-    const { cipher, sender, fingerprint, salt } = message;
+  /** Returns `null` if the message has another form. */
+  #openSealed(bytes: Uint8Array): Opened | null {
+    const known = this.#known.get(hintOf(bytes));
+    if (!known?.key.fits(bytes)) return this.#openFirst(bytes);
+    const { sender, manner, key } = known;
+    const payload = key.open(bytes);
+    if (payload !== null) return { sender, payload, manner };
+    return { refused: "a wrong tag of the secret", sender, fingerprint: fingerprintIn(manner) };
+  }
+
+  #openFirst(bytes: Uint8Array): Opened | null {
+    const message = decodeSealed(bytes);
+    if (message === null) return null;
+    const { cipher, sender, fingerprint } = message;
     const refuse = (refused: Refusal): Refused => ({ refused, sender, fingerprint });
     const secret = this.#secrets.get(fingerprint);
     if (secret === undefined) return refuse(this.#former.includes(fingerprint) ? "an old secret" : "another secret");
     // A message that was reflected to its sender is sealed for another receiver.
     if (sender === this.name) return refuse("this node's own name");
     const manner = `${cipher}-${fingerprint}`;
-    const known = this.#known.get(sender);
-    const isKnown = known !== undefined && known.manner === manner &&
-      salt.every((byte, at) => byte === known.salt[at]);
-    const { crypto } = this.#libraries;
-    const bytes = isKnown ? known.bytes : keyOf(crypto, cipher, secret, salt);
-    const payload = openSealed(crypto, message, bytes, this.name);
+    const key = new OpeningKey(this.#libraries.crypto, message, secret, this.name);
+    const payload = key.open(bytes);
     if (payload === null) return refuse("a wrong tag of the secret");
-    if (!isKnown) this.#remember(sender, { salt: salt.slice(), manner, bytes });
+    if (this.#known.size >= MAX_KEYS) this.#known.clear();
+    this.#known.set(hintOf(bytes), { sender, manner, key });
     return { sender, payload, manner };
   }
 
@@ -252,15 +259,8 @@ export class Seal {
   /** Opens what `ask` has wrapped. It is never refused with an answer, which only the first release gives. */
   #openQuestion(payload: Uint8Array, refuse: (why: Refusal) => Refused): Opened {
     const start = QUESTION_START.length;
-    const sealed = decodeSealed(this.#fromBase64(payload.subarray(start, payload.indexOf(QUOTE, start))));
-    return sealed === null ? refuse("a malformed question") : this.#openSealed(sealed);
-  }
-
-  #remember(sender: string, key: KnownKey): void {
-    this.#known.delete(sender);
-    this.#known.set(sender, key);
-    const [oldest] = this.#known.keys();
-    if (this.#known.size > MAX_KEYS) this.#known.delete(oldest!);
+    const sealed = this.#fromBase64(payload.subarray(start, payload.indexOf(QUOTE, start)));
+    return this.#openSealed(sealed) ?? refuse("a malformed question");
   }
 
   #sign(receiver: string, payload: Uint8Array, fingerprint: string): Uint8Array {

@@ -1,4 +1,5 @@
 // The sealed form of a message: encrypted and authenticated. `formats.md` specifies it.
+import { allocate } from "./bytes.ts";
 import { MAX_SENDER_BYTES } from "./signed.ts";
 
 /** The library of the runtime that does the computing. */
@@ -9,6 +10,9 @@ export const CIPHERS = { chacha: "chacha20-poly1305", aesgcm: "aes-256-gcm" } as
 
 /** The word of a cipher. */
 export type Cipher = keyof typeof CIPHERS;
+
+/** How many senders and receivers to remember. Only those who know the secret get in. */
+export const MAX_KEYS = 8192;
 
 /** The length of a fingerprint, in bytes. */
 const FINGERPRINT_BYTES = 4;
@@ -32,8 +36,6 @@ export interface SealedMessage {
   readonly salt: Uint8Array;
   /** Everything before the content. */
   readonly header: Uint8Array;
-  /** The encrypted message, and the tag after it. */
-  readonly content: Uint8Array;
 }
 
 /** Returns bytes derived from a secret for one purpose, as in RFC 5869. */
@@ -51,13 +53,35 @@ export function keyOf(crypto: Crypto, cipher: Cipher, secret: Uint8Array, salt: 
   return derive(crypto, secret, salt, `paxos ${cipher}`, KEY_BYTES);
 }
 
+/** What a cipher needs besides its key, for the messages of one sender to one receiver. Only the counter changes. */
+class Inputs {
+  /** The header, and then the receiver. So a message that was sent back to its sender, or on to somebody else, does not open. */
+  readonly additionalData: Uint8Array;
+  readonly nonce: Uint8Array = new Uint8Array(NONCE_BYTES);
+  readonly headerBytes: number;
+
+  constructor(header: Uint8Array, receiver: string) {
+    this.headerBytes = header.length;
+    this.additionalData = Uint8Array.of(...header, ...encoder.encode(receiver));
+  }
+
+  /** Takes the counter of a message, which is the last part of its header. */
+  countAs(message: Uint8Array): void {
+    const { additionalData, nonce, headerBytes } = this;
+    for (let back = 1; back <= COUNTER_BYTES; back++) {
+      nonce[NONCE_BYTES - back] = additionalData[headerBytes - back] = message[headerBytes - back]!;
+    }
+  }
+}
+
 /** Seals messages with a key that nobody else uses. So a counter is a safe nonce. */
 export class SealingKey {
   readonly #crypto: Crypto;
   readonly #cipher: Cipher;
   readonly #key: Uint8Array;
+  /** The header of the next message. */
   readonly #header: Uint8Array;
-  #count = 0;
+  readonly #inputs = new Map<string, Inputs>();
 
   /** Makes a new key from the secret. Only tests give the salt. */
   constructor(
@@ -79,19 +103,76 @@ export class SealingKey {
 
   /** Seals a message for the receiver. */
   seal(receiver: string, payload: Uint8Array): Uint8Array<ArrayBuffer> {
-    const { length } = this.#header;
-    const bytes = new Uint8Array(length + payload.length + TAG_BYTES);
-    const counter = new DataView(bytes.buffer, length - COUNTER_BYTES);
-    bytes.set(this.#header);
-    counter.setBigUint64(0, BigInt(this.#count++));
-    const header = bytes.subarray(0, length);
-    const cipher = this.#crypto.createCipheriv(nameOf(this.#cipher), this.#key, nonceIn(header), OPTIONS);
-    cipher.setAAD(additionalData(header, receiver), { plaintextLength: payload.length });
-    bytes.set(cipher.update(payload), length);
+    const header = this.#header;
+    const bytes = allocate(header.length + payload.length + TAG_BYTES);
+    bytes.set(header);
+    // Adds one to the counter, with the carry.
+    for (let at = header.length - 1; ++header[at]! > 0xff;) at--;
+    const inputs = this.#inputsFor(receiver);
+    inputs.countAs(bytes);
+    const cipher = this.#crypto.createCipheriv(nameOf(this.#cipher), this.#key, inputs.nonce, OPTIONS);
+    cipher.setAAD(inputs.additionalData, { plaintextLength: payload.length });
+    bytes.set(cipher.update(payload), header.length);
     cipher.final();
-    bytes.set(cipher.getAuthTag(), length + payload.length);
+    bytes.set(cipher.getAuthTag(), header.length + payload.length);
     return bytes;
   }
+
+  #inputsFor(receiver: string): Inputs {
+    let inputs = this.#inputs.get(receiver);
+    if (inputs !== undefined) return inputs;
+    if (this.#inputs.size >= MAX_KEYS) this.#inputs.clear();
+    this.#inputs.set(receiver, inputs = new Inputs(this.#header, receiver));
+    return inputs;
+  }
+}
+
+/** Opens what one sender has sealed with one key. */
+export class OpeningKey {
+  readonly #crypto: Crypto;
+  readonly #cipher: Cipher;
+  readonly #key: Uint8Array;
+  readonly #inputs: Inputs;
+
+  /** Derives the key of this message from the secret. */
+  constructor(crypto: Crypto, { cipher, salt, header }: SealedMessage, secret: Uint8Array, receiver: string) {
+    this.#crypto = crypto;
+    this.#cipher = cipher;
+    this.#key = keyOf(crypto, cipher, secret, salt);
+    this.#inputs = new Inputs(header, receiver);
+  }
+
+  /** Returns whether the header of a message is that of the first one, but for the counter. */
+  fits(message: Uint8Array): boolean {
+    const { additionalData, headerBytes } = this.#inputs;
+    for (let at = 0; at < headerBytes - COUNTER_BYTES; at++) if (message[at] !== additionalData[at]) return false;
+    return message.length >= headerBytes + TAG_BYTES;
+  }
+
+  /** Returns what a message that fits says; `null` if it is for another receiver, or was changed. */
+  open(message: Uint8Array): Uint8Array | null {
+    const inputs = this.#inputs;
+    const encrypted = message.subarray(inputs.headerBytes, -TAG_BYTES);
+    inputs.countAs(message);
+    try {
+      // Anybody can name a cipher that this runtime lacks.
+      const decipher = this.#crypto.createDecipheriv(nameOf(this.#cipher), this.#key, inputs.nonce, OPTIONS);
+      decipher.setAAD(inputs.additionalData, { plaintextLength: encrypted.length });
+      decipher.setAuthTag(message.subarray(-TAG_BYTES));
+      const payload = decipher.update(encrypted);
+      // Only this checks the tag.
+      decipher.final();
+      return payload;
+    } catch {
+      return null;
+    }
+  }
+}
+
+/** Returns the beginning of the salt, if these bytes are a sealed message. It finds a known key faster than the whole header does. */
+export function hintOf(bytes: Uint8Array): number {
+  const at = bytes.indexOf(SPACE, WORD_LENGTH + 1) + 1 + FINGERPRINT_BYTES;
+  return bytes[at]! << 16 | bytes[at + 1]! << 8 | bytes[at + 2]!;
 }
 
 /** Splits a sealed message without copying it; `null` if it is not sealed. */
@@ -109,30 +190,7 @@ export function decodeSealed(bytes: Uint8Array): SealedMessage | null {
     fingerprint: toHex(bytes.subarray(senderEnd + 1, saltStart)),
     salt: bytes.subarray(saltStart, saltStart + SALT_BYTES),
     header: bytes.subarray(0, contentStart),
-    content: bytes.subarray(contentStart),
   };
-}
-
-/** Returns what a message says to this receiver; `null` if it has another key, or was changed. */
-export function openSealed(
-  crypto: Crypto,
-  { cipher, header, content }: SealedMessage,
-  key: Uint8Array,
-  receiver: string,
-): Uint8Array | null {
-  const encrypted = content.subarray(0, -TAG_BYTES);
-  try {
-    // Anybody can name a cipher that this runtime lacks.
-    const decipher = crypto.createDecipheriv(nameOf(cipher), key, nonceIn(header), OPTIONS);
-    decipher.setAAD(additionalData(header, receiver), { plaintextLength: encrypted.length });
-    decipher.setAuthTag(content.subarray(-TAG_BYTES));
-    const payload = decipher.update(encrypted);
-    // Only this checks the tag.
-    decipher.final();
-    return payload;
-  } catch {
-    return null;
-  }
 }
 
 const OPTIONS = { authTagLength: TAG_BYTES };
@@ -148,22 +206,6 @@ function cipherOf(bytes: Uint8Array): Cipher | null {
 }
 
 const WORDS = (Object.keys(CIPHERS) as Cipher[]).map((cipher) => [encoder.encode(cipher), cipher] as const);
-
-/** The counter is the last part of the header. */
-function nonceIn(header: Uint8Array): Uint8Array {
-  const nonce = new Uint8Array(NONCE_BYTES);
-  nonce.set(header.subarray(-COUNTER_BYTES), NONCE_BYTES - COUNTER_BYTES);
-  return nonce;
-}
-
-/** A message that was sent back to its sender, or on to somebody else, does not open. */
-function additionalData(header: Uint8Array, receiver: string): Uint8Array {
-  const name = encoder.encode(receiver);
-  const data = new Uint8Array(header.length + name.length);
-  data.set(header);
-  data.set(name, header.length);
-  return data;
-}
 
 function toHex(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");

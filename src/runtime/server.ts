@@ -10,7 +10,7 @@ import type { StateMachine } from "../node/state_machine.ts";
 import { AddressBook } from "./address_book.ts";
 import { formatAddress, type Lookup, writeAddress } from "./addresses.ts";
 import type { Machine } from "./atomic_file.ts";
-import { systemEnv } from "./clock.ts";
+import { StepClocks, systemEnv } from "./clock.ts";
 import { type ClusterConfiguration, nodeAddress } from "./configuration.ts";
 import { type DatagramSocket, openSocket } from "./datagram_socket.ts";
 import { Drops } from "./drops.ts";
@@ -78,6 +78,7 @@ interface Parts {
   readonly listener: Listener;
   readonly drops: Drops;
   readonly timers: Timers;
+  readonly clocks: StepClocks;
   readonly watchman: Watchman;
   readonly log: NodeLog;
 }
@@ -112,12 +113,13 @@ export class Server {
     const path = statePath(options.stateDir, cluster, name);
     const founders = new Map([...nodes].map(([node, at]) => [node, writeAddress(at)]));
     const { createMachine } = composition;
+    const clocks = new StepClocks();
     const node = new composition.nodeClass({
       name,
       founders,
       address: writeAddress(address),
       join: options.join || configuration.join,
-      env: systemEnv(),
+      env: systemEnv(clocks),
       settings,
       pid: Deno.pid,
       program: VERSION,
@@ -155,7 +157,7 @@ export class Server {
     const noConnections = options.withoutConnections ? null : messenger.transport.listen();
     if (noConnections !== null) tell(noConnections);
     undo.move();
-    return new Server({ owner, node, store, messenger, listener, drops, timers, watchman, log });
+    return new Server({ owner, node, store, messenger, listener, drops, timers, clocks, watchman, log });
   }
 
   private constructor(parts: Parts) {
@@ -308,7 +310,7 @@ export class Server {
   /** After an exception the node must not continue. It stops, and can restart from its saved state. */
   #guard(run: () => void): void {
     try {
-      run();
+      this.#parts.clocks.hold(run);
     } catch (error) {
       this.#end(asError(error));
     }

@@ -74,19 +74,20 @@ export function newestText(file: Uint8Array): { text: string } | { damage: strin
   if (slots.length === 0) return { damage: "none of its copies has the right checksum" };
   const saves = slots.map(({ save }) => save);
   const newest = newestSave(saves);
-  return slots.find(({ save }) => save === newest) ??
-    { damage: `it holds the saves ${saves.join(", ")}, which do not follow each other` };
+  const slot = slots.find(({ save }) => save === newest);
+  if (slot === undefined) return { damage: `it holds the saves ${saves.join(", ")}, which do not follow each other` };
+  return { text: new TextDecoder("utf-8", { ignoreBOM: true }).decode(slot.body) };
 }
 
 /** Decodes a slot; `null` if it is not valid. */
-function decodeSlot(slot: Uint8Array): { save: number; text: string } | null {
+function decodeSlot(slot: Uint8Array): { save: number; body: Uint8Array } | null {
   const end = slot.subarray(0, MAX_HEADER_BYTES).indexOf(NEWLINE);
   const header = HEADER.exec(new TextDecoder().decode(slot.subarray(0, Math.max(end, 0))));
   if (header === null) return null;
   const [, numbers, save, bytes, sum] = header;
   const body = slot.subarray(end + 1, end + 1 + Number(bytes));
   if (checksum(numbers!, body) !== sum) return null;
-  return { save: Number(save), text: new TextDecoder("utf-8", { ignoreBOM: true }).decode(body) };
+  return { save: Number(save), body };
 }
 
 function checksum(header: string, body: Uint8Array): string {

@@ -308,6 +308,14 @@ interface Client {
 
 /** Splits the address of a client. With a secret, its name and the manner come first. */
 export function parseClient(client: ClientAddress): Client {
+  if (last?.client !== client) last = { client, parts: split(client) };
+  return last.parts;
+}
+
+/** Each answer needs the parts twice. */
+let last: { readonly client: ClientAddress; readonly parts: Client } | null = null;
+
+function split(client: ClientAddress): Client {
   const isConnected = client.endsWith(CONNECTED);
   const text = isConnected ? client.slice(0, -CONNECTED.length) : client;
   const start = text.lastIndexOf(" ") + 1;

@@ -59,6 +59,7 @@ export class Reads {
 
   /** Answers every read that is possible now. Call it after a change. */
   review(): void {
+    if (this.#waiting.size === 0) return;
     for (const [poll, reads] of this.#polls) this.#answer(reads, poll);
     const reads = this.#withoutPoll;
     if (reads.size === 0) return;

@@ -16,7 +16,10 @@ export const MAX_WATCHERS = 1024;
 /** The total length of the values in one answer, in UTF-16 units. */
 const ENOUGH_UNITS = 8_000;
 
-type Change = readonly [key: string, value: string | null];
+/** What one instance has changed: a key, its value, the next key, and so on. Pairs would give the garbage collector far more to copy. */
+type Changes = readonly (string | null)[];
+
+const NOTHING: Changes = [];
 
 interface Watcher {
   readonly asker: Asker;
@@ -27,9 +30,10 @@ interface Watcher {
 
 /** Tells clients about updates as soon as they are applied. It remembers only the recent ones. */
 export class Watchers {
-  /** The changes of each instance, starting with `#first`. */
-  #recent: (readonly Change[])[] = [];
+  /** A ring with the changes of each instance, from `#first` to the one before `#next`. */
+  #recent: Changes[] = [];
   #first = 0;
+  #next = 0;
   #units = 0;
   /** The key is the request ID. */
   #waiting = new Map<string, Watcher>();
@@ -48,48 +52,57 @@ export class Watchers {
     // A client that asks where to begin is answered at once. If that answer is lost, it misses no update.
     if (from === null) return this.#answer(asker, key, instanceNumber);
     this.#waiting.delete(requestId);
-    this.#waiting.set(requestId, { asker, key, from, deadlineMs: env.now() + timeoutMs });
+    const watcher = { asker, key, from, deadlineMs: env.now() + timeoutMs };
+    if (this.#tells(watcher, from)) return;
+    this.#waiting.set(requestId, watcher);
     const [oldest] = this.#waiting.keys();
     if (this.#waiting.size > MAX_WATCHERS && oldest !== undefined) this.#waiting.delete(oldest);
-    this.#review();
   }
 
   /** Call this when an instance was applied with these results. */
   applied(results: readonly UpdateResult[]): void {
     const news = results.filter(({ applied, isNew }) => applied && isNew);
-    const changes = news.map(({ update: { key = "", value } }): Change => [key, value]);
-    this.#recent.push(changes);
+    const changes = new Array<string | null>(2 * news.length);
+    news.forEach(({ update: { key = "", value } }, index) => {
+      changes[2 * index] = key;
+      changes[2 * index + 1] = value;
+    });
     this.#units += unitsOf(changes);
-    while (this.#recent.length > MAX_RECENT || (this.#units > MAX_RECENT_UNITS && this.#recent.length > 1)) {
-      this.#units -= unitsOf(this.#recent.shift()!);
-      this.#first++;
+    while (this.#first < this.#next && (this.#next - this.#first >= MAX_RECENT || this.#units > MAX_RECENT_UNITS)) {
+      this.#units -= unitsOf(this.#changesOf(this.#first));
+      this.#recent[this.#first++ % MAX_RECENT] = NOTHING;
     }
-    this.#review();
+    this.#recent[this.#next++ % MAX_RECENT] = changes;
+    if (this.#waiting.size > 0) this.#review();
   }
 
   /** Call this after catching up. The updates in between are unknown, so clients are told about a gap. */
   skipped(): void {
     this.#recent = [];
     this.#units = 0;
-    this.#first = this.node.instanceNumber;
+    this.#first = this.#next = this.node.instanceNumber;
     this.#review();
   }
 
+  #changesOf(instanceNumber: number): Changes {
+    return instanceNumber < this.#next ? this.#recent[instanceNumber % MAX_RECENT] ?? NOTHING : NOTHING;
+  }
+
+  /** Those who wait have seen all instances but the last. */
   #review(): void {
-    const nowMs = this.node.env.now();
-    for (const [requestId, { asker, key, from, deadlineMs }] of this.#waiting) {
-      // If a value has not changed for long, an empty answer moves the client forward. Otherwise it would later seem to have missed
-      // something.
-      if (from >= this.#first && !this.#hasNews(key, from) && this.node.instanceNumber - from < MAX_RECENT / 2) {
-        continue;
-      }
-      this.#waiting.delete(requestId);
-      if (nowMs < deadlineMs) this.#answer(asker, key, from);
+    for (const [requestId, watcher] of this.#waiting) {
+      if (this.#tells(watcher, Math.max(watcher.from, this.#next - 1))) this.#waiting.delete(requestId);
     }
   }
 
-  #hasNews(key: string, from: number): boolean {
-    return this.#recent.slice(from - this.#first).some((changes) => changes.some(([changed]) => changed === key));
+  /** Answers the watcher if there is news since the instance `unseen`. Returns whether its wait is over. */
+  #tells({ asker, key, from, deadlineMs }: Watcher, unseen: number): boolean {
+    // If a value has not changed for long, an empty answer moves the client forward. Otherwise it would later seem to have missed
+    // something.
+    let isDue = from < this.#first || this.node.instanceNumber - from >= MAX_RECENT / 2;
+    for (let at = unseen; !isDue && at < this.#next; at++) isDue = valuesOf(this.#changesOf(at), key).length > 0;
+    if (isDue && this.node.env.now() < deadlineMs) this.#answer(asker, key, from);
+    return isDue;
   }
 
   #answer(asker: Asker, key: string, wanted: number): void {
@@ -97,16 +110,22 @@ export class Watchers {
     const updates: [number, string | null][] = [];
     let next = from;
     for (let units = 0; next < this.node.instanceNumber; next++) {
-      const changes = (this.#recent[next - this.#first] ?? []).filter(([changed]) => changed === key);
-      units += unitsOf(changes);
+      const values = valuesOf(this.#changesOf(next), key);
+      for (const value of values) units += value?.length ?? 0;
       // A single instance always fits.
       if (updates.length > 0 && units > ENOUGH_UNITS) break;
-      updates.push(...changes.map(([, value]): [number, string | null] => [next, value]));
+      for (const value of values) updates.push([next, value]);
     }
     respond(this.node, asker, { result: "updates", from, next, updates });
   }
 }
 
-function unitsOf(changes: readonly Change[]): number {
-  return changes.reduce((sum, [, value]) => sum + (value?.length ?? 0), 0);
+function valuesOf(changes: Changes, key: string): (string | null)[] {
+  return changes.filter((_, at) => at % 2 === 1 && changes[at - 1] === key);
+}
+
+function unitsOf(changes: Changes): number {
+  let units = 0;
+  for (let at = 1; at < changes.length; at += 2) units += changes[at]?.length ?? 0;
+  return units;
 }

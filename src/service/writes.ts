@@ -80,7 +80,7 @@ export class Writes {
         node: this.node.name,
       });
     }
-    this.#reviewRemovals();
+    if (this.#removals.size > 0) this.#reviewRemovals();
   }
 
   /** The node has caught up from a snapshot: answers the clients whose updates are in it. */
@@ -92,6 +92,7 @@ export class Writes {
 
   /** Sends all waiting clients to the node that can serve them. Their sessions prevent that an update is applied twice. */
   redirectAll(): void {
+    if (this.node.proposals.size === 0) return;
     const elsewhere = redirection(this.node, this.node.delegate);
     if (elsewhere === null) return;
     for (const { asker } of this.node.proposals.handOver()) respond(this.node, asker, elsewhere);

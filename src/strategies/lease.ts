@@ -79,8 +79,9 @@ export class Lease extends LeaseGuard {
   /** Returns the next time at which something changes; `null` if there is none. */
   nextChangeMs(nowMs: number): number | null {
     const { known, waitUntilMs, masterUntilMs, renewFromMs } = this.#state;
-    const moments = [known?.untilMs ?? -Infinity, waitUntilMs, masterUntilMs, renewFromMs].filter((ms) => ms > nowMs);
-    return moments.length === 0 ? null : Math.min(...moments);
+    const ahead = (ms = -Infinity) => ms > nowMs ? ms : Infinity;
+    const nextMs = Math.min(ahead(known?.untilMs), ahead(waitUntilMs), ahead(masterUntilMs), ahead(renewFromMs));
+    return nextMs === Infinity ? null : nextMs;
   }
 
   /**

@@ -33,6 +33,8 @@ export const MAX_REMOTE_UNITS = 900;
 
 /** About the length of the answer to an update. */
 const SHORT_UNITS = 125;
+/** If so many of them fit into a datagram, it matters little whether one more would. */
+const MANY = 100;
 
 /** Returns a message to a peer as text. */
 export function encodePeerMessage(message: PeerMessage, { cluster, from, leaseWindowMs }: Sender): string {
@@ -107,7 +109,12 @@ function pack(
   maxUnits: number,
 ): string[] {
   // Answers to updates usually fit into one datagram, and one call is faster than many.
-  if (Object(contents[0]).result === "proposed" && contents.length * SHORT_UNITS <= maxUnits) {
+  const count = Math.floor(maxUnits / SHORT_UNITS);
+  if (Object(contents[0]).result === "proposed" && count >= MANY && contents.length > count) {
+    const parts = Array.from({ length: Math.ceil(contents.length / count) }, (_, at) => at * count);
+    return parts.flatMap((from) => pack(name, contents.slice(from, from + count), cluster, maxUnits));
+  }
+  if (Object(contents[0]).result === "proposed" && contents.length <= count) {
     const all = JSON.stringify(contents);
     if (all.length <= maxUnits || contents.length === 1) {
       return [`{"cluster":${JSON.stringify(cluster)},"${name}":${all}}`];

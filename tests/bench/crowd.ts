@@ -1,14 +1,16 @@
 // Many clients, each with a connection or datagrams of its own. They connect, write all at once, and then once per second:
 //
 //   deno task crowd [--clients 1500,5000] [--ways datagrams,connections,http,library] [--writes 5] [--runs 1] [--keys N]
-//                   [--timeout SECONDS] [--starved] [--plain]
+//                   [--timeout SECONDS] [--starved] [--plain] [--systems paxos,etcd,bare,fair] [--etcd PATH]
 //
 // With `--starved` each node runs for 10 ms in every 100. Counts are sums over the runs, and the other figures are medians.
 // Fails if one write in a thousand ends as unknown. The shell must allow enough open files: `ulimit -n 20000`.
+import { Bound } from "../../src/cli/bench/bound.ts";
 import { percentile } from "../../src/cli/bench/load.ts";
 import { usesOf } from "../../src/cli/bench/processes.ts";
 import { PaxosClient } from "../../src/client/client.ts";
-import { httpWriter, sessionWriter, type Writer } from "./crowd_clients.ts";
+import { etcdRequest, grpcWriter, httpWriter, sessionWriter, type Writer } from "./crowd_clients.ts";
+import { EtcdCluster } from "./etcd_cluster.ts";
 import { option, startPaxos, VALUE } from "./systems.ts";
 import { median, printTable } from "./table.ts";
 
@@ -29,12 +31,37 @@ function starve(pids: readonly number[]): Deno.ChildProcess {
   return new Deno.Command(Deno.execPath(), { args: ["eval", "--no-config", program] }).spawn();
 }
 
-async function measure(way: string, clients: number) {
-  await using system = await startPaxos({ serveArgs, http: way === "http", keys: Number(option("keys", "0")) });
+/** The ways over which other systems can be asked. */
+const WAYS: Readonly<Record<string, readonly string[]>> = {
+  etcd: ["connections", "http"],
+  bare: ["datagrams"],
+  fair: ["datagrams"],
+};
+
+interface Target {
+  readonly pids: readonly number[];
+  readonly writer: (index: number) => Promise<Writer>;
+}
+
+async function start(name: string, way: string, running: AsyncDisposableStack): Promise<Target> {
+  if (name === "etcd") {
+    const etcd = running.adopt(EtcdCluster.start(option("etcd", "etcd")), (etcd) => etcd.close());
+    const leader = await etcd.leader();
+    return {
+      pids: etcd.children.map(({ pid }) => pid),
+      writer: (i) => way === "http" ? httpWriter(etcd.ports[i % 3]!, etcdRequest) : grpcWriter(leader, VALUE),
+    };
+  }
+  if (name === "bare" || name === "fair") {
+    const { pids, cluster, nodes } = running.use(await Bound.start(name));
+    return { pids, writer: () => sessionWriter("datagrams", cluster, nodes[0]![1].port) };
+  }
+  if (name !== "paxos") throw new Error(`There is no system ${name}: use paxos, etcd, bare or fair`);
+  const system = running.use(await startPaxos({ serveArgs, http: way === "http", keys: Number(option("keys", "0")) }));
   const { cluster: { cluster, nodes }, httpPorts, pids } = system;
   // This process would take seconds to connect again while it is busy, so connections go to the master from the start.
   const master = way === "connections" ? (await system.cluster.client.status("A"))?.master : null;
-  const writers = await Promise.all(Array.from({ length: clients }, async (_, i): Promise<Writer> => {
+  const writer = async (i: number): Promise<Writer> => {
     if (way === "http") return httpWriter(httpPorts[i % 3]!);
     if (way === "datagrams" || way === "connections") {
       return sessionWriter(way, cluster, nodes[master ?? "ABC"[i % 3]!]!.port);
@@ -44,7 +71,14 @@ async function measure(way: string, clients: number) {
       write: async (value) => (await client.propose(value, { timeoutMs })).outcome,
       close: () => client.close(),
     };
-  }));
+  };
+  return { pids, writer };
+}
+
+async function measure(system: string, way: string, clients: number) {
+  await using running = new AsyncDisposableStack();
+  const { pids, writer } = await start(system, way, running);
+  const writers = await Promise.all(Array.from({ length: clients }, (_, i) => writer(i)));
   await using _starver = Deno.args.includes("--starved") ? starve(pids) : null;
   const told = { chosen: 0, not_chosen: 0, unknown: 0 };
   const latenciesMs: number[] = [];
@@ -62,23 +96,37 @@ async function measure(way: string, clients: number) {
   const megabytes = Math.max(...(await usesOf(pids))!.map(({ memoryBytes }) => memoryBytes / 1e6));
   for (const writer of writers) writer.close();
   const sorted = Float64Array.from(latenciesMs).sort();
-  if (told.unknown * 1000 >= sorted.length) Deno.exitCode = 1;
+  if (system === "paxos" && told.unknown * 1000 >= sorted.length) Deno.exitCode = 1;
   return { ...told, seconds, p50: percentile(sorted, 50)!, p99: percentile(sorted, 99)!, megabytes };
 }
 
 const cases = option("clients", "1500,5000").split(",").map(Number).flatMap((clients) =>
-  option("ways", "datagrams,connections,http").split(",").map((way) => {
-    return { clients, way, runs: [] as Awaited<ReturnType<typeof measure>>[] };
-  })
+  option("ways", "datagrams,connections,http").split(",").flatMap((way) =>
+    option("systems", "paxos").split(",").filter((system) => WAYS[system]?.includes(way) ?? true).map((system) => {
+      return { clients, way, system, runs: [] as Awaited<ReturnType<typeof measure>>[] };
+    })
+  )
 );
 for (let run = 0; run < Number(option("runs", "1")); run++) {
-  for (const { way, clients, runs } of cases) runs.push(await measure(way, clients));
+  for (const { system, way, clients, runs } of cases) runs.push(await measure(system, way, clients));
 }
 printTable([
-  ["clients", "over", "chosen", "not chosen", "unknown", "seconds", "median, ms", "p99, ms", "largest node, MB"],
-  ...cases.map(({ clients, way, runs }) => [
+  [
+    "clients",
+    "over",
+    "system",
+    "chosen",
+    "not chosen",
+    "unknown",
+    "seconds",
+    "median, ms",
+    "p99, ms",
+    "largest node, MB",
+  ],
+  ...cases.map(({ clients, way, system, runs }) => [
     clients,
     way,
+    system,
     ...(["chosen", "not_chosen", "unknown"] as const).map((what) => runs.reduce((sum, run) => sum + run[what], 0)),
     ...(["seconds", "p50", "p99", "megabytes"] as const).map((what) => median(runs.map((run) => run[what]))),
   ]),

@@ -3,6 +3,7 @@ import { addressAt } from "../../src/cli/bench/bound_node.ts";
 import type { Question } from "../../src/client/exchange.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
 import { type DatagramSocket, openSocket, receiveAll } from "../../src/runtime/datagram_socket.ts";
+import { EtcdLoad } from "./etcd_load.ts";
 
 export type Outcome = "chosen" | "not_chosen" | "unknown";
 
@@ -127,13 +128,35 @@ export async function sessionWriter(way: "datagrams" | "connections", cluster: s
   };
 }
 
-export async function httpWriter(port: number): Promise<Writer> {
+function httpRequest(start: string, body: string): string {
+  return `${start} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+}
+
+export function etcdRequest(value: string): string {
+  return httpRequest("POST /v3/kv/put", JSON.stringify({ key: btoa("key"), value: btoa(value) }));
+}
+
+export async function grpcWriter(port: number, value: string): Promise<Writer> {
+  const load = await EtcdLoad.connect(port, 1, value);
+  return {
+    write: (_value, timeoutMs) =>
+      new Promise((resolve) => {
+        const timer = setTimeout(resolve, timeoutMs, "unknown");
+        load.writeOnce().then(() => resolve("chosen"), () => resolve("unknown")).finally(() => clearTimeout(timer));
+      }),
+    close: () => load.close(),
+  };
+}
+
+export async function httpWriter(
+  port: number,
+  request = (value: string) => httpRequest("PUT /value", value),
+): Promise<Writer> {
   const line = new Line();
   await line.connect(port);
   return {
     async write(value, timeoutMs) {
-      const request = `PUT /value HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: ${value.length}\r\n\r\n${value}`;
-      const status = (await line.ask(port, request, performance.now() + timeoutMs))?.split(" ", 2)[1];
+      const status = (await line.ask(port, request(value), performance.now() + timeoutMs))?.split(" ", 2)[1];
       return status === "200" ? "chosen" : status === "503" ? "not_chosen" : "unknown";
     },
     close: () => line.close(),

@@ -87,6 +87,7 @@ export class EtcdLoad {
   /** How many bytes of bodies etcd takes at present; calls for which there is no room wait. */
   #window = 65_535;
   #held = 0;
+  #whenIdle = () => {};
   #writing: Promise<unknown> = Promise.resolve();
 
   /** Connects to a member; `value` is what is written, under one key. */
@@ -137,7 +138,7 @@ export class EtcdLoad {
     this.#latenciesMs = [];
     this.#next();
     this.#flush();
-    while (this.#waiting.size > 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    await new Promise<void>((resolve) => this.#whenIdle = resolve);
     if (this.#latenciesMs.length === 0) throw new Error("etcd has refused a write");
     return this.#latenciesMs[0]!;
   }
@@ -174,7 +175,7 @@ export class EtcdLoad {
   }
 
   async #readAll(): Promise<void> {
-    let buffer = new Uint8Array(2 ** 17);
+    let buffer = new Uint8Array(Math.min(1024 * this.clients, 2 ** 17));
     let length = 0;
     while (true) {
       const read = await this.connection.read(buffer.subarray(length));
@@ -222,5 +223,6 @@ export class EtcdLoad {
     if (hasData) this.#latenciesMs.push(performance.now() - beganMs);
     else this.#errors++;
     if (this.#running) this.#next();
+    else if (this.#waiting.size === 0) this.#whenIdle();
   }
 }

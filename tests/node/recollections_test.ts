@@ -76,9 +76,10 @@ Deno.test("a node that starts from its newest state votes as soon as all have an
 Deno.test("beside nodes of the first release, a node votes after a second if it hears them", () => {
   const cluster = new VirtualCluster({ recalls: true, version: 1 });
   cluster.isLost = (_from, _to, message) => "hello" in message;
-  cluster.run(6000);
-  cluster.crash("B");
-  cluster.start("B");
+
+  for (const name of "ABC") cluster.crash(name);
+  cluster.run(10);
+  for (const name of "ABC") cluster.start(name, { recalls: name === "B" });
   write(cluster, "1");
   assertEquals([cluster.node("B").state.version, cluster.node("B").seat.hasVote], [1, false]);
   assert(cluster.runUntil(() => cluster.node("B").seat.hasVote, 1100));

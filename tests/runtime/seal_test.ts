@@ -2,7 +2,7 @@
 import { type Opened, PLAIN, Seal } from "../../src/runtime/seal.ts";
 import type { Secrets } from "../../src/runtime/secret.ts";
 import { ROUTINE_LOOK_MS, SecretFile, URGENT_LOOK_MS } from "../../src/runtime/secret_file.ts";
-import { type Crypto, decodeSealed, openSealed } from "../../src/runtime/sealed.ts";
+import { type Crypto, decodeSealed, OpeningKey } from "../../src/runtime/sealed.ts";
 import { assert, assertEquals, assertNotEquals } from "../assert.ts";
 
 const encode = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
@@ -128,11 +128,26 @@ Deno.test("a question with another secret is refused with its fingerprint", asyn
 });
 
 Deno.test("a message with a cipher that the runtime lacks does not open, and throws nothing", async () => {
-  const message = decodeSealed((await Seal.create("A", SECRET)).seal("B", encode("?"))!)!;
+  const bytes = (await Seal.create("A", SECRET)).seal("B", encode("?"))!;
   const createDecipheriv = () => {
     throw new Error("Unknown cipher");
   };
-  assertEquals(openSealed({ createDecipheriv } as unknown as Crypto, message, SECRET, "B"), null);
+  const crypto = { createDecipheriv, hkdfSync: () => new ArrayBuffer(32) } as unknown as Crypto;
+  assertEquals(new OpeningKey(crypto, decodeSealed(bytes)!, SECRET, "B").open(bytes), null);
+});
+
+Deno.test("one key counts its messages to all receivers, across carries, and a known key refuses each changed byte", async () => {
+  const [a, b, c] = await Promise.all(["A", "B", "C"].map((name) => Seal.create(name, SECRET)));
+  for (let count = 0; count <= 2 ** 16; count++) {
+    const { header } = decodeSealed(a!.seal(count % 2 === 0 ? "B" : "C", new Uint8Array())!)!;
+    assertEquals(new DataView(header.slice(-8).buffer).getBigUint64(0), BigInt(count));
+  }
+  const [forB, forC] = ["B", "C"].map((name) => a!.seal(name, encode("value"))!);
+  assertEquals([b!.open(forB!), c!.open(forC!), b!.open(forC!)].map((told) => "refused" in told), [false, false, true]);
+  for (const at of forB!.keys()) {
+    assertEquals("refused" in b!.open(forB!.with(at, forB![at]! ^ 1)), true, `byte ${at}`);
+    assertEquals("refused" in b!.open(forB!.subarray(0, at)), true, `${at} bytes`);
+  }
 });
 
 Deno.test("a seal follows its file, sooner for a message that does not open, and outlasts a broken file", async () => {

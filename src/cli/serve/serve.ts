@@ -1,5 +1,5 @@
 import { EventFeed } from "../../http/event_feed.ts";
-import { HttpService } from "../../http/http_service.ts";
+import type { HttpService } from "../../http/http_service.ts";
 import { loadConfiguration } from "../../runtime/configuration.ts";
 import { ReportedError, UsageError } from "../../runtime/errors.ts";
 import type { NodeLog } from "../../runtime/log.ts";
@@ -9,7 +9,7 @@ import { Server } from "../../runtime/server.ts";
 import type { Given } from "../shared/arguments.ts";
 import { type Command, command, CONFIG, type Description, EXIT } from "../shared/command.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { stateDirectory } from "../shared/cluster.ts";
+import { stateDirectory } from "../shared/state_directory.ts";
 import { httpAccess, parseHttpAddress } from "./http_address.ts";
 import { LogWriter } from "./log_writer.ts";
 import { nodeLog } from "./node_log.ts";
@@ -78,6 +78,8 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
   if (given.quiet && given.verbose) throw new UsageError("--quiet and --verbose contradict each other: leave one out");
   const httpAddress = given.http === undefined ? null : parseHttpAddress(given.http);
   const access = httpAccess(given);
+  // A node without HTTP saves the memory for that code, and for that of the client.
+  const httpModule = httpAddress && await import("../../http/http_service.ts");
   const configuration = loadConfiguration({ configFile: given.config, env: (name) => terminal.env(name) });
   const output = new LogWriter((text) => terminal.write(text));
   // Files need the time of each line, and people at a terminal do not. JSON has it already.
@@ -112,6 +114,7 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
     if (httpAddress !== null) {
       const mayWrite = configuration.secretFile === undefined || given["http-write"];
       const options = { name, configuration, observed: server, feed, mayWrite, ...access };
+      const { HttpService } = httpModule!;
       http = await HttpService.start({ address: httpAddress, ...options });
       print(format === "json" ? logLine(name, "http", { url: http.url }) : `serves HTTP on ${http.url}`);
     }

@@ -1,6 +1,6 @@
 // Functions for commands that talk to a cluster.
 import { PaxosClient } from "../../client/client.ts";
-import { type ClusterConfiguration, defaultStateDir, loadConfiguration } from "../../runtime/configuration.ts";
+import { type ClusterConfiguration, loadConfiguration } from "../../runtime/configuration.ts";
 import { positiveNumber } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
 
@@ -32,13 +32,4 @@ export async function withClient<T>(
 /** The value of `--timeout`, in milliseconds: at least 1. */
 export function timeoutMs(seconds: string = "5"): number {
   return Math.max(Math.round(positiveNumber("--timeout", seconds, MAX_TIMEOUT_SECONDS) * 1000), 1);
-}
-
-/** Returns the directory for the state of nodes on this machine. */
-export function stateDirectory(
-  option: string | undefined,
-  { stateDir }: ClusterConfiguration,
-  terminal: Terminal,
-): string {
-  return option ?? stateDir ?? defaultStateDir(Deno.build.os, (name) => terminal.env(name));
 }

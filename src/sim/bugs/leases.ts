@@ -83,13 +83,13 @@ class CredulousLease extends Lease {
 }
 
 /** Takes any lease for itself for the one that it has proposed. */
-class CredulousLease extends Lease {
+class HopefulLease extends Lease {
   override withdraw(): void {}
 }
 
 /** Becomes master through any lease for itself that it proposes, even one that it had to adopt. */
 class AdoptingNode extends MasterNode {
-  override readonly lease: Lease = new CredulousLease(this.settings.leaseWindowMs);
+  override readonly lease: Lease = new HopefulLease(this.settings.leaseWindowMs);
 
   override acceptLeaves(message: AcceptMessage<Entry>): void {
     if (message.value.lease?.memory === this.seat.memory) this.lease.originate(this.instanceNumber, this.env.now());

@@ -1,0 +1,11 @@
+import { type ClusterConfiguration, defaultStateDir } from "../../runtime/configuration.ts";
+import type { Terminal } from "./terminal.ts";
+
+/** Returns the directory for the state of nodes on this machine. */
+export function stateDirectory(
+  option: string | undefined,
+  { stateDir }: ClusterConfiguration,
+  terminal: Terminal,
+): string {
+  return option ?? stateDir ?? defaultStateDir(Deno.build.os, (name) => terminal.env(name));
+}
