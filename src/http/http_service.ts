@@ -136,7 +136,7 @@ export class HttpService {
     const refusal = refusalOf(request.headers, this.#hosts);
     if (refusal !== null) return text(403, refusal);
     const { pathname } = new URL(request.url);
-    if (/^\/values?(\/|$)/.test(pathname)) return await this.#value(request);
+    if (/^\/values?(\/|$)/.test(pathname)) return this.#value(request);
     if (request.method !== "GET" && request.method !== "HEAD") {
       return text(405, `${pathname} is read-only: use GET`, { allow: "GET, HEAD" });
     }
@@ -161,12 +161,13 @@ export class HttpService {
     }
   }
 
-  async #value(request: Request): Promise<Response> {
+  /** Thousands of these may wait. Each `await` on the way would keep its variables in memory. */
+  #value(request: Request): Response | Promise<Response> {
     const refusal = readRefusal(this.#access, request.headers);
     if (refusal !== null) return refusal;
     const isOld = this.#standstill.hasOldRequests;
     const whyNotWrite = isOld ? text(503, "this node stood still, and the request may be old", TRY_AGAIN) : null;
-    return await this.#values.answer(request, writeRefusal(this.#access) ?? whyNotWrite);
+    return this.#values.answer(request, writeRefusal(this.#access) ?? whyNotWrite);
   }
 
   async #metrics(headers: Headers): Promise<Response> {

@@ -48,18 +48,18 @@ export class ValueService {
   constructor(readonly options: ValueOptions) {}
 
   /** Answers a request for `/value`, `/values` or `/values/NAME`. `refusal` says why it may not write. */
-  async answer(request: Request, refusal: Response | null): Promise<Response> {
+  answer(request: Request, refusal: Response | null): Response | Promise<Response> {
     const url = new URL(request.url);
     const key = keyOf(url.pathname);
     if (key === null) return text(404, "name a value, as in /values/primary");
     const isRead = request.method === "GET" || request.method === "HEAD";
-    if (isRead) return await this.#read(key, url.searchParams, request.headers);
+    if (isRead) return this.#read(key, url.searchParams, request.headers);
     const isWrite = request.method === "PUT" || request.method === "DELETE";
     if (!isWrite || key === ALL_VALUES) {
       const allow = key === ALL_VALUES ? "GET, HEAD" : "GET, HEAD, PUT, DELETE";
       return text(405, `use one of ${allow}`, { allow });
     }
-    return refusal ?? await this.#write(key, request);
+    return refusal ?? this.#write(key, request);
   }
 
   async #read(key: string, query: URLSearchParams, headers: Headers): Promise<Response> {

@@ -63,6 +63,24 @@ export function encodeSlots(text: string): Uint8Array {
 
 /** Returns the newest state in a file, or a description of the damage. */
 export function newestText(file: Uint8Array): { text: string } | { damage: string } {
+  const slot = newestSlot(file);
+  return "damage" in slot ? slot : { text: new TextDecoder("utf-8", { ignoreBOM: true }).decode(slot.body) };
+}
+
+/** Returns whether the newest state in a file is the one in this buffer. */
+export function holds(file: Uint8Array, { bytes }: SlotBuffer): boolean {
+  const slot = newestSlot(file);
+  return "header" in slot && slot.header.every((byte, at) => byte === bytes[at]);
+}
+
+interface Slot {
+  readonly save: number;
+  /** Its first line, which has the checksum of the state. */
+  readonly header: Uint8Array;
+  readonly body: Uint8Array;
+}
+
+function newestSlot(file: Uint8Array): Slot | { damage: string } {
   const halfBytes = file.length / 2;
   const isWhole = halfBytes >= SMALLEST_SLOT_BYTES && Number.isInteger(Math.log2(halfBytes));
   if (!isWhole) return { damage: `no save leaves a file of ${file.length} bytes` };
@@ -74,20 +92,19 @@ export function newestText(file: Uint8Array): { text: string } | { damage: strin
   if (slots.length === 0) return { damage: "none of its copies has the right checksum" };
   const saves = slots.map(({ save }) => save);
   const newest = newestSave(saves);
-  const slot = slots.find(({ save }) => save === newest);
-  if (slot === undefined) return { damage: `it holds the saves ${saves.join(", ")}, which do not follow each other` };
-  return { text: new TextDecoder("utf-8", { ignoreBOM: true }).decode(slot.body) };
+  return slots.find(({ save }) => save === newest) ??
+    { damage: `it holds the saves ${saves.join(", ")}, which do not follow each other` };
 }
 
 /** Decodes a slot; `null` if it is not valid. */
-function decodeSlot(slot: Uint8Array): { save: number; body: Uint8Array } | null {
+function decodeSlot(slot: Uint8Array): Slot | null {
   const end = slot.subarray(0, MAX_HEADER_BYTES).indexOf(NEWLINE);
   const header = HEADER.exec(new TextDecoder().decode(slot.subarray(0, Math.max(end, 0))));
   if (header === null) return null;
   const [, numbers, save, bytes, sum] = header;
   const body = slot.subarray(end + 1, end + 1 + Number(bytes));
   if (checksum(numbers!, body) !== sum) return null;
-  return { save: Number(save), body };
+  return { save: Number(save), header: slot.subarray(0, end), body };
 }
 
 function checksum(header: string, body: Uint8Array): string {

@@ -15,7 +15,7 @@ import {
 import { StateError } from "./errors.ts";
 import { COPIES, pairOf } from "../node/state_copies.ts";
 import { dirname, join } from "./paths.ts";
-import { encodeSlots, newestText, SlotBuffer } from "./state_slots.ts";
+import { encodeSlots, holds, newestText, SlotBuffer } from "./state_slots.ts";
 
 /** A file made by this process. Files from earlier runs are never overwritten in place. */
 interface SlotFile {
@@ -43,7 +43,6 @@ export function statePath(stateDir: string, cluster: string, name: string): stri
  */
 export class StateStore {
   #current: SlotFile | null = null;
-  #lastText: string | null = null;
 
   private constructor(readonly path: string, readonly machine: Machine, readonly lock: OpenedFile) {}
 
@@ -93,7 +92,6 @@ export class StateStore {
     const current = this.#current;
     // After a failed write the file is not used again.
     this.#current = null;
-    this.#lastText = text;
     if (current !== null && this.#overwrite(current, text)) {
       this.#current = current;
       return;
@@ -105,7 +103,9 @@ export class StateStore {
     const file = step("open", path, () => machine.files.openSync(path, { write: true }));
     const slotBytes = slots.length / COPIES;
     const used = Array<number>(COPIES).fill(slotBytes);
-    this.#current = { file, slot: new SlotBuffer(slotBytes), used, lastSave: 0, copyDue: false };
+    const slot = new SlotBuffer(slotBytes);
+    slot.fill(0, text);
+    this.#current = { file, slot, used, lastSave: 0, copyDue: false };
   }
 
   /**
@@ -134,8 +134,7 @@ export class StateStore {
           "Make sure that the disk is there, and start the node again: if the file is lost, the other members admit the node anew.",
       );
     }
-    const newest = newestText(bytes);
-    if ("text" in newest && newest.text === this.#lastText) return;
+    if (holds(bytes, this.#current.slot)) return;
     throw new StateError(
       `The state file ${path} was changed or replaced while the node was running. ${adviceFor(path)}`,
     );

@@ -4,6 +4,9 @@ import { addressAt, RUNGS } from "../../src/cli/bench/bound_node.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { openSocket } from "../../src/runtime/datagram_socket.ts";
+import { FormBook } from "../../src/runtime/form_book.ts";
+import { Seal } from "../../src/runtime/seal.ts";
+import { randomClientName, readSecrets } from "../../src/runtime/secret.ts";
 import { Cluster } from "../runtime/cluster.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { EtcdLoad } from "./etcd_load.ts";
@@ -21,6 +24,7 @@ export interface PaxosOptions {
   readonly keys?: number;
   readonly valueBytes?: number;
   readonly http?: boolean;
+  readonly secret?: boolean;
 }
 
 export const VALUE: string = "v".repeat(200);
@@ -31,11 +35,12 @@ export function option(name: string, otherwise: string): string {
   return at < 0 ? otherwise : Deno.args[at + 1]!;
 }
 
-/** Starts `paxos`, `printing`, `plain`, `etcd` or a rung of the bound; or paxos with `members=N`, `keys=N` or `valueBytes=N`. */
+/** Starts `paxos`, `printing`, `plain`, `secret`, `etcd` or a rung of the bound; or paxos with `members=N`, `keys=N` or `valueBytes=N`. */
 export async function startSystem(name: string): Promise<System> {
   if (name === "paxos") return await startPaxos({});
   if (name === "printing") return await startPaxos({ serveArgs: ["--master"] });
   if (name === "plain") return await startPaxos({ serveArgs: ["--quiet"] });
+  if (name === "secret") return await startPaxos({ secret: true });
   if (name === "etcd") return startEtcd();
   const [, size, number] = /^(members|keys|valueBytes)=(\d+)$/.exec(name) ?? [];
   if (size !== undefined) return await startPaxos({ [size]: Number(number) });
@@ -57,6 +62,7 @@ export async function startPaxos(
   const httpPorts = http ? freePorts(members) : [];
   const cluster = await clusters.create({
     names,
+    secret: options.secret ?? false,
     serveArgs: (name) => [...serveArgs, ...http ? ["--http", `${httpPorts[names.indexOf(name)]}`] : []],
   });
   const stop = () => cluster[Symbol.asyncDispose]();
@@ -80,7 +86,9 @@ export async function startPaxos(
   }
   const nodes = names.map((name): NodeAt => [name, addressAt(cluster.nodes[name]!.port)]);
   const pids = [...cluster.running.values()].map(({ pid }) => pid);
-  const load = loadOn(cluster.cluster, nodes, "v".repeat(valueBytes));
+  const { secretFile } = cluster;
+  const forms = secretFile ? new FormBook(await Seal.create(randomClientName(), readSecrets(secretFile))) : undefined;
+  const load = loadOn(cluster.cluster, nodes, "v".repeat(valueBytes), forms);
   return { cluster, httpPorts, pids, canRead: true, load, [Symbol.asyncDispose]: stop };
 }
 
@@ -94,6 +102,7 @@ function startEtcd(): System {
   };
 }
 
-function loadOn(cluster: string, nodes: readonly NodeAt[], value: string): System["load"] {
-  return (clients) => Promise.resolve(new Load({ socket: openSocket(addressAt(0)), cluster, nodes, clients, value }));
+function loadOn(cluster: string, nodes: readonly NodeAt[], value: string, forms?: FormBook): System["load"] {
+  return (clients) =>
+    Promise.resolve(new Load({ socket: openSocket(addressAt(0)), cluster, nodes, clients, value, forms }));
 }
