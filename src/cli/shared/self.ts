@@ -12,7 +12,7 @@ export const ENVIRONMENT_VARIABLES = {
 export const ENVIRONMENT: readonly string[] = Object.keys(ENVIRONMENT_VARIABLES);
 
 /** Keeps the heap small. Otherwise a busy node would use far more memory than it needs. */
-export const HEAP_FLAG = "--v8-flags=--max-semi-space-size=8,--heap-growing-percent=40";
+export const HEAP_FLAG = "--v8-flags=--max-semi-space-size=4,--heap-growing-percent=25";
 
 const ROOT = new URL("../../../", import.meta.url);
 
