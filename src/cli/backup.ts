@@ -29,7 +29,7 @@ export const backup: Command = command({
     ...CONFIG,
   },
   help: [
-    "Writes all values to FILE as JSON, which you can read and edit. It replaces the file only when all of them are there.",
+    "Writes all values to FILE as JSON, which you can read and edit. It replaces the file only when the backup is complete.",
     "Exit codes: 0 saved, 1 the file cannot be written, 3 no majority of the nodes answered in time.",
   ],
   examples: {

@@ -40,7 +40,7 @@ export function generalHelp(commands: readonly Command[], typed: (text: string) 
   return [
     typed("usage: paxos <COMMAND> [ARGUMENTS]"),
     wrap(
-      "Keeps a few small values on several machines. All of them have the same values, and they go on when a minority of " +
+      "Keeps a few small values on several machines. All of them have the same values, and they keep working when a minority of " +
         "the machines is down. It can also run a job or a service on exactly one of the machines.",
     ),
     ...section("Commands:", commands.map(({ name, summary }) => [name, summary])),

@@ -13,22 +13,22 @@ type Key = Exclude<keyof ClusterConfiguration, "source" | "settings">;
 const KEYS: Readonly<Record<Key, string>> = {
   cluster: "the name of the cluster; nodes ignore messages from clusters with other names (default: unnamed)",
   nodes:
-    'the nodes that found the cluster, 2 to 31, each as "NAME": { "host": HOST, "port": PORT }; machines also find running nodes here',
+    'the nodes of the initial cluster, 2 to 31, each as "NAME": { "host": HOST, "port": PORT }; machines also find running nodes here',
   join: "true: the nodes only join a running cluster, and never found one (default: false)",
   stateDir: "where nodes keep their state (default: a directory of this user, see `paxos help`)",
   secretFile: "the file with the secret of the cluster (default: no secret)",
-  node: "the file of your own state machine, for `serve` and `sim` without --node (default: the usual values)",
+  node: "the file of your own state machine, for `serve` and `sim` without --node (default: the built-in machine)",
 };
 
 /** All in milliseconds. */
 const TIMES: Readonly<Record<keyof Settings, string>> = {
   leaseWindowMs: "how long a master keeps its lease, the same on all nodes",
-  retransmitMinMs: "the least pause before a message is sent again; it doubles",
+  retransmitMinMs: "the shortest pause before a message is sent again; it doubles",
   retransmitMaxMs: "the longest such pause",
   backoffMinMs: "how long a refused proposer waits at most, the first time; it doubles",
   backoffMaxMs: "the longest such wait",
   takeoverMs: "when another node finishes an instance that its proposer has left undecided",
-  syncIntervalMs: "how often a node tells a random peer how far it is",
+  syncIntervalMs: "how often a node sends a random peer its instance",
   joinIntervalMs: "the first pause before a node without a vote asks again; it doubles up to syncIntervalMs",
   foundingMs: "how long a founder waits for all others before a majority is enough",
 };

@@ -26,7 +26,7 @@ export const propose: Command = command({
     ...CONFIG,
   },
   help: [
-    "NODE is the node to ask. It returns when a majority of the nodes has saved the value.",
+    "NODE is the node to ask. The command returns when a majority of the nodes has saved the value.",
     "If VALUE is `-`, it is read from standard input, as UTF-8 text. Write -- before a value that begins with a dash.",
     "Prints one of these lines:\n" +
     "  chosen INSTANCE VALUE   the value is set (exit code 0)\n" +
@@ -35,7 +35,7 @@ export const propose: Command = command({
   ],
   examples: {
     "paxos propose A hello": "set the value through node A",
-    "paxos propose B v2 --expect v1": "replace v1 by v2, unless somebody was faster",
+    "paxos propose B v2 --expect v1": "set v2 only if the value is still v1",
     "paxos propose A on --key dark-mode": "set one of several named values",
     "paxos propose A - < notes.txt": "store a small file",
   },

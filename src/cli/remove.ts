@@ -14,11 +14,11 @@ export const remove: Command = command({
   parameters: ["NODE"],
   options: { ...TIMEOUT, ...CONFIG },
   help: [
-    "Use it when a machine is retired. The other nodes go on, and no longer count its vote. When the command returns, the machine " +
+    "Use it when a machine is retired. The other nodes keep working, and no longer count its vote. When the command returns, the machine " +
     "may be switched off. If the node still runs, it ends.",
     "To let a removed node return, start it with: `paxos serve NODE --join`",
   ],
-  examples: { "paxos remove C": "go on without C" },
+  examples: { "paxos remove C": "continue without C" },
 }, async ({ NODE: name, timeout, config }, terminal) => {
   const waitMs = timeoutMs(timeout);
   const untilMs = performance.now() + waitMs;

@@ -11,7 +11,7 @@ export const restore: Command = command({
   parameters: ["FILE"],
   options: { overwrite: "also replace values that are different in the cluster", ...TIMEOUT, ...CONFIG },
   help: [
-    "Sets all values that `paxos backup` has saved in FILE. Values that the cluster already has stay, unless you add --overwrite. You can " +
+    "Sets all values that `paxos backup` has saved in FILE. It keeps existing values, unless you add --overwrite. You can " +
     "repeat it after an interruption.",
     "Exit codes: 0 the cluster has all values of the file, 1 it has other values under some names, 3 some outcomes are unknown.",
   ],

@@ -18,7 +18,7 @@ export const status: Command = command({
   parameters: ["NODE..."],
   options: { json: "print a JSON array with one object per node; the verdict goes to standard error", ...CONFIG },
   help: [
-    "Prints a table of all nodes, or of the named ones. The lines below it say whether a majority is there, and what to do if something is " +
+    "Prints a table of all nodes, or of the named ones. The lines below it say whether a majority is available, and what to do if something is " +
     "wrong.",
     "Exit codes: 0 these nodes answer, reach each other and report no trouble, 1 otherwise.",
   ],

@@ -25,7 +25,7 @@ const DESCRIPTION = {
   parameters: ["MODEL..."],
   options: {
     list: "list the models, and the rules that --bug can switch off",
-    "bug BUG": "switch off the rule of this name, and show the shortest way to what goes wrong",
+    "bug BUG": "switch off the rule of this name, and show a shortest failing run",
     large: "check the large set: more proposals, instances and crashes; leave it running overnight",
     "nodes N": "how many nodes a model has, 2 to 5 (default: 3)",
     "states N": `stop a model after this many states, and call it not proved (default: ${DEFAULT_STATES}, about 2 GB)`,
@@ -35,7 +35,7 @@ const DESCRIPTION = {
   help: [
     "Can two nodes ever choose different values? This command runs the real classes in small models, and tries everything that can " +
     "happen within their bounds: each order of messages, lost and repeated messages, and a crash at each moment. If a rule breaks, " +
-    "it prints the shortest way there.",
+    "it prints a shortest failing run.",
     "Use it after a change to the algorithm, or to learn what a rule of Paxos is for. To test large clusters and long runs at random: " +
     "`paxos sim`.",
     "MODEL is a name from --list. Without MODEL it checks the standard set, which takes up to a minute.",

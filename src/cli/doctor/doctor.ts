@@ -24,7 +24,7 @@ export const doctor: Command = command({
     "state-dir DIR": "where the nodes of this machine keep their state, if they were started with this option",
   },
   help: [
-    "Asks all nodes how they are and whom they reach. If a node of this machine is silent, it looks at its port, process and state, " +
+    "Asks all nodes for their state and which peers they reach. If a node of this machine is silent, it looks at its port, process and state, " +
     "and tries to write to the disk. It changes nothing, and takes three seconds at most. Each problem comes with the next command.",
     "Exit codes: 0 nothing is wrong, 1 something is.",
   ],

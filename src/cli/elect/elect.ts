@@ -29,7 +29,7 @@ export const elect: Command = command({
   options: {
     "key NAME": "the name of the job or service, the same on all machines; a value of this name is overwritten",
     "once TIME": "run a job: machines that start within this time of each other share one run",
-    "no-retry": "never run a job twice, also if it fails or its machine dies",
+    "no-retry": "never run a job twice, even if it fails or its machine dies",
     "wait TIME":
       "start COMMAND within this time or not at all; 0 tries once (default for jobs: --once, at most 10m, at least twice --ttl; for services: no limit)",
     "ttl TIME":
@@ -44,7 +44,7 @@ export const elect: Command = command({
     "that cron starts on all machines: one of them runs it, and if it fails, another one tries.",
     "Times are in seconds, or as in 10m, 1h and 1d. `paxos get --all` shows who has which job or service.",
     "COMMAND finds these variables: PAXOS_KEY, PAXOS_NAME, PAXOS_RUN (when a job was due; a retry has the same) and PAXOS_FENCE, a number " +
-    "that is higher for each new holder. What COMMAND writes to should refuse lower numbers than it has seen.",
+    "that is higher for each new holder. Your storage should refuse a fence below the highest that it has seen.",
     "Exit codes: that of COMMAND, 128 plus the number of the signal that ended it (143 if its lease was over), 124 COMMAND did not start " +
     "in time, 126 it cannot be executed, 127 it was not found. 0 also means that another machine has done the job, or that the service was asked to stop.",
   ],

@@ -22,7 +22,7 @@ export const explain: Command = command({
     ...CONFIG,
   },
   help: [
-    "Each change of a value is an instance of Paxos, with a number that `paxos propose` prints. This command shows which nodes promised " +
+    "Each change of a value is chosen by an instance of Paxos, whose number `paxos propose` prints. This command shows which nodes promised " +
     "and accepted it, and why no other value could win.",
     "Nodes remember the last 1,024 instances since they started. Only the node that made the proposal knows the promises.",
     "Exit codes: 0 explained, 1 the instance is not decided or no node remembers it, 3 no node answers.",

@@ -24,8 +24,8 @@ export const secret: Command = command({
   parameters: ["STEP?", "FINGERPRINT?"],
   options: { force: "take the step even if it cuts off a node or a client", ...CONFIG },
   help: [
-    "Each step writes the next secret file. Take it on one machine, and copy the file to all nodes and clients before the next step. " +
-    "They read it by themselves. The same steps give a running cluster its first secret.",
+    "Each step rewrites the secret file. Run the step on one machine, and copy the file to all nodes and clients before the next step. " +
+    "They reload it automatically. The same steps give a running cluster its first secret.",
     "Without a step, it shows the fingerprints of this file and of the nodes. It never prints a secret.",
     "Exit codes: 0 done, 1 the step was not taken, for example because a node lacks the file of the step before.",
   ],

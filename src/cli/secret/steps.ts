@@ -12,7 +12,7 @@ export const STEPS = {
   promote: "second step: seal with the secret of this FINGERPRINT (default: the second one in the file)",
   retire: "third step: remove the secret of this FINGERPRINT (default: all but the first one)",
   "forbid-signed": "refuse messages that are only signed, because they hide nothing",
-  "allow-signed": "take them again",
+  "allow-signed": "accept signed messages again",
 } as const;
 
 export type Step = keyof typeof STEPS;

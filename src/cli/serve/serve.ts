@@ -26,7 +26,7 @@ const DESCRIPTION = {
     ...CONFIG,
     "state-dir DIR": "where to keep the state (default: stateDir in the configuration, else a directory of this user)",
     master: "elect one node as master, which answers faster; switch it on or off one node at a time",
-    join: "wait until a running cluster admits this node, also one with a new name; never start a new cluster",
+    join: "wait until a running cluster admits this node, even under a new name; never start a new cluster",
     "http ADDRESS":
       "also serve values, status, metrics and events over HTTP on PORT, or on HOST:PORT (default host: 127.0.0.1)",
     "http-write": "with a secret, HTTP is read-only; let every program on this machine write anyway",
@@ -45,11 +45,11 @@ const DESCRIPTION = {
     rejoin: "has no effect; older versions needed it after a node had lost its state",
   },
   help: [
-    "Start one node on each machine, with the same configuration file. The nodes keep the same values. Three nodes go on when one of them " +
+    "Start one node on each machine, with the same configuration file. The nodes keep the same values. Three nodes keep working when one of them " +
     "is down, and five when two are. `paxos init` writes a configuration. Without one, nodes A, B and C run on this machine.",
     "The node runs until Ctrl+C or SIGTERM, and prints messages and chosen values. If there are more than a person can follow, " +
-    "it says how many it has left out. When it starts again, it goes on from its " +
-    "saved state. If that is lost, the other nodes admit it again by themselves.",
+    "it says how many it has left out. When it starts again, it resumes from its " +
+    "saved state. If that is lost, the other nodes readmit it automatically.",
   ],
   examples: {
     "paxos serve A": "the first node; run B and C in two more terminals, then: paxos status",

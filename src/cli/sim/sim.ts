@@ -49,7 +49,7 @@ const DESCRIPTION = {
     "nodes N": "how many nodes found the cluster, 3 to 7 (default: each storm decides)",
     master: "run nodes with a master, and clocks that drift",
     "faults LIST":
-      "add rarer faults, with commas between them: clocks (somebody sets them), copies (older copies of state files come back), " +
+      "add rarer faults, separated by commas: clocks (somebody sets them), copies (older copies of state files come back), " +
       "files (configurations name different founders), versions (some nodes run the first release, and are upgraded)",
     "list-bugs": "list the rules that --bug can switch off",
     "bug BUG": "switch off the rule of this name, and show what goes wrong",

@@ -22,11 +22,11 @@ export const watch: Command = command({
   },
   help: [
     "Prints a line `INSTANCE VALUE` for each change, until Ctrl+C. Without NODE, any node may answer. Nodes remember the last 1,024 " +
-    'instances since they started. If changes are missing, a note says so, or with --json a line {"gap_from":0,"gap_to":4}.',
-    "With COMMAND, it runs COMMAND for the present value, and again after each change. COMMAND reads the value from standard input. Only " +
+    'instances since they started, or fewer if the values are large. If changes are missing, a note says so, or with --json a line {"gap_from":0,"gap_to":4}.',
+    "With COMMAND, it runs COMMAND for the current value, and again after each change. COMMAND reads the value from standard input. Only " +
     "one COMMAND runs at a time, and always for the newest value. If the value changes several times in the meantime, it runs once more.",
     "COMMAND finds PAXOS_KEY and PAXOS_INSTANCE in its environment, and PAXOS_DELETED=1 if there is no value. With --from, a value that " +
-    "is older than that is not worth a run. If COMMAND fails, watch ends with its exit code, so that a service manager can start it again.",
+    "was chosen before that instance does not start COMMAND. If COMMAND fails, watch ends with its exit code, so that a service manager can start it again.",
   ],
   examples: {
     "paxos watch": "print each change from now on",
