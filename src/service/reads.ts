@@ -116,6 +116,8 @@ export class Reads {
   protected isCurrent(poll: Poll | null): boolean {
     const { isMaster, state: { members }, instanceNumber } = this.node;
     if (isMaster) return true;
+    // These founders may yet hear of a cluster that has values, and enter that one.
+    if (members.isFounding) return false;
     return poll !== null && members.hasQuorum((name) => {
       const position = poll.answers.get(name);
       // The answer of a replaced memory does not count, even if it does not know yet that it was replaced.

@@ -153,3 +153,18 @@ Deno.test("a founder that enters another cluster does not admit its former peers
   choose(cluster, "B", "x");
   assertEquals(cluster.node("B").state.members.seatOf("A"), "open");
 });
+
+Deno.test("founders answer no read before they have decided something, because a cluster may exist already (M12)", () => {
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
+  cluster.isLost = (from, to, { type }) =>
+    "AB".includes(from) !== "AB".includes(to) || (!"AB".includes(to) && type === "prepare");
+  for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
+  cluster.run(3000);
+  choose(cluster, "A", "x");
+  const told = cluster.get("C");
+  cluster.run(100);
+  assertEquals(told, []);
+  cluster.isLost = (from, to, { type }) => !"AB".includes(from) && !"AB".includes(to) && type === "prepare";
+  assert(cluster.runUntil(() => told.length > 0, 4000));
+  assertEquals(Object(told[0]).value, "x");
+});

@@ -10,6 +10,7 @@ import { type Decision, textOf, type TrueChain } from "./true_chain.ts";
 /** A proposal and its acceptors. */
 interface Ballot {
   readonly proposal: string;
+  readonly proposer: string;
   entry: Entry | null;
   readonly acceptors: Set<string>;
 }
@@ -53,6 +54,11 @@ export class AgreementChecker implements Checker {
   announced({ name }: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen") return null;
     const { instanceNumber, entry } = effect;
+    // A proposer that votes last decides in the same step. It saves the decision, and its vote is neither saved nor sent.
+    if (!effect.beforeSave && !this.chain.decisions.has(instanceNumber)) {
+      const ballots = [...this.#ballots.get(instanceNumber)?.values() ?? []];
+      ballots.findLast(({ proposer }) => proposer === name)?.acceptors.add(name);
+    }
     // The members of this instance may have become known only now.
     for (const ballot of this.#ballots.get(instanceNumber)?.values() ?? []) {
       const violation = this.#count(instanceNumber, ballot);
@@ -77,7 +83,9 @@ export class AgreementChecker implements Checker {
     if (ballots === undefined) this.#ballots.set(instanceNumber, ballots = new Map());
     const proposal = formatProposalId(id);
     let ballot = ballots.get(proposal);
-    if (ballot === undefined) ballots.set(proposal, ballot = { proposal, entry: null, acceptors: new Set() });
+    if (ballot === undefined) {
+      ballots.set(proposal, ballot = { proposal, proposer: id.node, entry: null, acceptors: new Set() });
+    }
     return ballot;
   }
 
