@@ -30,14 +30,16 @@ const PAIRS_UP_TO = 40;
 /**
  * Shortens a recorded run; returns `null` if the replay does not show the violation. The result is deterministic.
  *
- * `maxReplayedEvents` limits the work. When it is reached, the result so far is returned.
+ * `maxReplayedEvents` limits the work. When it is reached, the result so far is returned. With a `control`, which has no bug, a shorter
+ * run counts only if the control survives it.
  */
 export function shrink(
   recorded: Schedule,
   subject: Subject,
   maxReplayedEvents: number = MAX_REPLAYED_EVENTS,
+  control?: Subject,
 ): Shrunk | null {
-  const shrinker = new Shrinker(subject, recorded, maxReplayedEvents);
+  const shrinker = new Shrinker(subject, recorded, maxReplayedEvents, control);
   return shrinker.run();
 }
 
@@ -47,7 +49,7 @@ class Shrinker {
   #best: Schedule;
   #violation: Violation | null = null;
 
-  constructor(readonly subject: Subject, recorded: Schedule, maxReplayedEvents: number) {
+  constructor(readonly subject: Subject, recorded: Schedule, maxReplayedEvents: number, readonly control?: Subject) {
     this.#best = recorded;
     this.#left = maxReplayedEvents;
   }
@@ -72,6 +74,7 @@ class Shrinker {
     const { violation, schedule, events } = replay(candidate, this.subject);
     this.#left -= events + START_COST;
     if (violation?.kind !== candidate.judge || schedule.events.length > this.#best.events.length) return false;
+    if (this.control !== undefined && replay(schedule, this.control).violation !== null) return false;
     this.#best = schedule;
     this.#violation = violation;
     return true;

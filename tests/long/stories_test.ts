@@ -1,4 +1,5 @@
 // A bug's story is short, and the rule is what it is about: the same few events break nothing where the rule is in place.
+import { paxos } from "../cli/fake_terminal.ts";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { replay } from "../../src/sim/replay.ts";
 import { assert, assertEquals } from "../assert.ts";
@@ -13,3 +14,8 @@ for (const bug of BUGS) {
     assertEquals(replay(story.schedule, bug.control ?? {}).violation, null);
   });
 }
+
+Deno.test("a story is not shrunk so far that its rule would no longer help", async () => {
+  const { printed } = await paxos(["sim", "--bug", "trusts-old-copy"]);
+  assert(printed.join("\n").includes("With the rule in place the same events break nothing."), printed.join("\n"));
+});

@@ -197,7 +197,7 @@ async function storm(job: SimJob, subject: Subject, seeds: Seeds, shard: Shard):
         examined = inBlock === block ? examined + 1 : 1;
         block = inBlock;
         if (examined <= STORIES_OF_BLOCK) {
-          summary.finding = shorter(summary.finding, examine(outcome, subject));
+          summary.finding = shorter(summary.finding, examine(outcome, subject, findBug(job.bug ?? "")));
           if (job.bug === null || lengthOf(summary.finding) <= SHORT_STORY_EVENTS) break;
         }
       }

@@ -2,7 +2,8 @@
 import type { Bug } from "../../sim/bugs/bug.ts";
 import type { Style } from "../../sim/diagram.ts";
 import { record } from "../../sim/schedule.ts";
-import { shrink, type Shrunk } from "../../sim/shrink.ts";
+import { replay } from "../../sim/replay.ts";
+import { MAX_REPLAYED_EVENTS, shrink, type Shrunk } from "../../sim/shrink.ts";
 import type { Subject } from "../../sim/subject.ts";
 import { tellStory } from "../../sim/story.ts";
 import { asTyped, quoted } from "../shared/self.ts";
@@ -16,9 +17,20 @@ export interface Finding extends SeedOutcome {
 }
 
 /** Runs the storm again and shrinks it. */
-export function examine(outcome: SeedOutcome, subject: Subject): Finding {
+export function examine(outcome: SeedOutcome, subject: Subject, bug?: Bug): Finding {
   const { schedule } = record(outcome.result.genes, subject);
-  return { ...outcome, nodes: schedule.hosts.length, shrunk: shrink(schedule, subject) };
+  let shrunk = shrink(schedule, subject);
+  const control = bug && controlOf(bug, subject);
+  // The shortest run may have lost what the rule relies on. Then it would not show what the rule is for.
+  if (control && shrunk && replay(shrunk.schedule, control).violation !== null) {
+    shrunk = shrink(schedule, subject, MAX_REPLAYED_EVENTS, control) ?? shrunk;
+  }
+  return { ...outcome, nodes: schedule.hosts.length, shrunk };
+}
+
+/** Returns the same cluster with the rule in place. */
+function controlOf({ control }: Bug, { nodes, faults = [] }: Subject): Subject {
+  return { ...control, ...(nodes !== undefined && { nodes }), faults };
 }
 
 /** Returns the command that shows the seed again. */
@@ -49,7 +61,6 @@ export function findingLines(
       `It could not be shrunk; to see all of it: ${style.escape(command)} --trace FILE`,
     ];
   }
-  const control = { ...bug?.control, ...(job.nodes !== null && { nodes: job.nodes }), faults: job.faults };
-  const off = bug === undefined ? null : { rule: bug.rule, control };
+  const off = bug === undefined ? null : { rule: bug.rule, control: controlOf(bug, subject) };
   return tellStory({ title, command, shrunk, subject, off }, style);
 }
