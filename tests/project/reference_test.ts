@@ -1,7 +1,9 @@
 // The page on formats names every field that a program can find in our JSON, and no other.
 import { reportToJson } from "../../src/cli/bench/report.ts";
+import { ELECT_EXIT } from "../../src/cli/elect/contender.ts";
+import { EXIT } from "../../src/cli/shared/command.ts";
 import { outcomeToJson, statusToJson } from "../../src/http/json.ts";
-import { eventFields } from "../../src/http/event_json.ts";
+import { eventFields, logLine } from "../../src/http/event_json.ts";
 import type { Trouble } from "../../src/node/trouble.ts";
 import type { NodeEvent } from "../../src/runtime/log.ts";
 import { join } from "../../src/runtime/paths.ts";
@@ -78,6 +80,10 @@ machineTest("the page on formats has the fields of every command that prints JSO
   };
   const named = Object.keys(printed).map((command) => [command, fieldsOf(command)]);
   assertEquals(named, Object.entries(printed).map(([command, json]) => [command, keysOf(json)]));
+  const file = join(servers.directory, "values.json");
+  await paxos(["backup", file, "--config", config], new FakeTerminal());
+  const [sentence] = /A backup has[^.]*/.exec(read("src/docs/formats.md").text)!;
+  assertEquals(namesIn(sentence).sort(), keysOf(JSON.parse(Deno.readTextFileSync(file))));
   const explainedFields = new Set(rows().flatMap(([field]) => namesIn(field!)));
   const fields = new Set(Object.values(printed).flatMap(keysOf));
   assertEquals([...fields].filter((field) => !explainedFields.has(field)), [], "fields without a meaning");
@@ -109,7 +115,14 @@ machineTest("the documents have every path of the HTTP service, and every status
   const sources = [...Deno.readDirSync(new URL("../../src/http/", import.meta.url))].map(({ name }) =>
     read(`src/http/${name}`).text
   );
-  const [, paths] = /const PATHS = "(.*)";/.exec(sources.join("\n"))!;
+  const code = sources.join("\n");
+  const all = (pattern: RegExp) => [...new Set([...code.matchAll(pattern)].map(([, found]) => found!))].sort();
+  const [, paths] = /const PATHS = "(.*)";/.exec(code)!;
+  assertEquals([...all(/(?:case|pathname ===) "(\/\w+)"/g), "/values/NAME"].sort(), paths!.split(", ").sort());
+  const requests = sectionOf(read("src/docs/formats.md"), "HTTP");
+  const named = (pattern: RegExp) => [...new Set([...requests.matchAll(pattern)].map(([, found]) => found!))].sort();
+  assertEquals(named(/`([A-Z]+) \/val/g), all(/method === "(\w+)"/g));
+  assertEquals(named(/NAME\?(\w+)/g), all(/query\.(?:get|has)\("(\w+)"/g));
   const pages = read("src/docs/formats.md").text + read("src/docs/operations.md").text;
   assertEquals(paths!.split(", ").filter((path) => !pages.includes(`${path}\``)), []);
   const statuses = sources.flatMap((text) => [...text.matchAll(/(?:\(|: |status === )([2-5]\d\d)\b/g)]);
@@ -127,4 +140,35 @@ machineTest("the page on commands has every variable that a command sets for its
   assert(names.size >= 6, `${[...names]}`);
   const page = read("src/docs/commands.md").text;
   assertEquals([...names].filter((name) => !page.includes(name)), []);
+});
+
+machineTest("the page on formats has the events that the log adds, and the fields of every line", () => {
+  const code = ["cli/serve/serve", "cli/serve/node_log", "http/event_feed"].map((file) => read(`src/${file}.ts`).text);
+  const calls = [...code.join().matchAll(/(?:write\(|#tell\(|logLine\([\w.]+, )"(\w+)", \{ (\w[^}]*) \}/g)];
+  assert(calls.length >= 8, `${calls.length} calls`);
+  for (const [, event, fields] of calls) {
+    const names = fields!.split(", ").map((field) => field.split(":")[0]!);
+    assertEquals(names.filter((name) => !fieldsOf(event!).includes(name)), [], event);
+  }
+  const line = rows().find(([from]) => from!.includes("--log json"))!;
+  assertEquals(namesIn(line.at(-1)!).sort(), keysOf(JSON.parse(logLine("A", "stopped", {}))));
+});
+
+machineTest("the page on commands has every exit code that a command names in its source", () => {
+  const page = read("src/docs/commands.md");
+  const codes: Record<string, number> = { ...EXIT, ...ELECT_EXIT };
+  const listed = (text: string) => /exit code[^]*?\n\n/i.exec(text)?.[0].match(/\d+/g)?.map(Number) ?? null;
+  assertEquals(listed(page.text), Object.values(EXIT));
+  for (const [, name = ""] of page.text.matchAll(/^## ([a-z]+)$/gm)) {
+    const section = sectionOf(page, name);
+    // The other commands have only the general list.
+    if (!section.includes("Exit codes:")) continue;
+    const isFolder = read("src/cli/commands.ts").text.includes(`"./${name}/`);
+    const files = isFolder
+      ? [...Deno.readDirSync(new URL(`../../src/cli/${name}`, import.meta.url))].map((file) => `${name}/${file.name}`)
+      : [`${name}.ts`];
+    const used = files.flatMap((file) => [...read(`src/cli/${file}`).text.matchAll(/EXIT\.(\w+)/g)]);
+    const known = [EXIT.usage, ...listed(section.slice(section.indexOf("Exit codes:")))!];
+    assertEquals(used.map(([, word]) => codes[word!]!).filter((code) => !known.includes(code)), [], name);
+  }
 });

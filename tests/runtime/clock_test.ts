@@ -1,6 +1,6 @@
 // Two clocks: one that never jumps, and one that shows for how long the machine was suspended.
-import { systemEnv } from "../../src/runtime/clock.ts";
-import { assert, assertEquals } from "../assert.ts";
+import { StepClocks, systemEnv } from "../../src/runtime/clock.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
 
 /** Both clocks, as a test sets them: the wall clock shows whole milliseconds. */
 function clocks() {
@@ -60,4 +60,17 @@ Deno.test("the system's own clocks agree with each other", () => {
   const before = performance.now();
   assert(env.nowAtLatest() - before < 1000);
   assert(env.random() >= 0 && env.random() < 1);
+});
+
+Deno.test("the clocks stand still during a step, and go on after it, even if it throws", () => {
+  let nowMs = 1;
+  const clocks = new StepClocks({ monotonicMs: () => nowMs, wallMs: () => 100 + nowMs });
+  const seen: number[] = [];
+  const step = () => {
+    nowMs++;
+    seen.push(clocks.monotonicMs(), clocks.wallMs());
+    throw new Error("planted");
+  };
+  for (let count = 0; count < 2; count++) assertThrows(() => clocks.hold(step), Error);
+  assertEquals([...seen, clocks.monotonicMs(), clocks.wallMs()], [1, 101, 2, 102, 3, 103]);
 });
