@@ -21,6 +21,8 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
     #retransmitMs = 0;
     /** When the last prepare or accept first left. */
     #askedAtMs = -Infinity;
+    /** The accept that led to the last backoff. */
+    #refused: AcceptMessage<Entry> | null = null;
 
     override start(): void {
       super.start();
@@ -32,6 +34,13 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
     override decisionWanted(): void {
       super.decisionWanted();
       if (this.#phase === "idle") this.drive();
+    }
+
+    /** An accept that was refused and then given up must not block what comes later. */
+    override offer(): void {
+      super.offer();
+      const isBlocked = this.#refused !== null && this.#refused === this.paxos.proposer.accept;
+      if (isBlocked && this.nextEntry() !== null) this.decisionWanted();
     }
 
     drive(): void {
@@ -88,6 +97,7 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
       if (name === "takeover" && this.#isNeeded()) this.drive();
       if (name !== "backoff" || this.#phase !== "backing off") return;
       this.#phase = "idle";
+      this.#refused = this.paxos.proposer.accept;
       if (this.#isNeeded()) this.drive();
     }
 

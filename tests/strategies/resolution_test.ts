@@ -99,3 +99,18 @@ Deno.test("a node that comes back with an accepted value finishes it, though nob
   assert(cluster.runUntil(() => cluster.node("B").instanceNumber === 2, 5000));
   assertEquals(cluster.node("B").state.sessions.machine.read(""), "x");
 });
+
+Deno.test("a proposer that has given up a refused accept proposes again for the next client", () => {
+  const cluster = new VirtualCluster();
+  cluster.isLost = (_from, _to, { type }) => type === "accept";
+  cluster.propose("A", "x", {}, 3);
+  // A promises more before its own promises arrive, so not even A accepts. C never goes on.
+  cluster.send("C", "A", { type: "prepare", instanceNumber: 1, proposalId: { number: 9, node: "C" } });
+  cluster.run(10_000);
+  const { proposer, acceptor } = cluster.node("A").paxos;
+  assertEquals([proposer.accept !== null, acceptor.acceptedId], [true, null]);
+  cluster.heal();
+  const told = cluster.propose("A", "z");
+  cluster.run(100);
+  assertEquals(Object(told[0]).outcome, "chosen");
+});
