@@ -30,8 +30,8 @@ interface Watcher {
 
 /** Tells clients about updates as soon as they are applied. It remembers only the recent ones. */
 export class Watchers {
-  /** A ring with the changes of each instance, from `#first` to the one before `#next`. */
-  #recent: Changes[] = [];
+  /** A ring with the changes of each instance, from `#first` to the one before `#next`; `null` for one that was skipped. */
+  #recent: (Changes | null)[] = [];
   #first = 0;
   #next = 0;
   #units = 0;
@@ -67,25 +67,34 @@ export class Watchers {
       changes[2 * index] = key;
       changes[2 * index + 1] = value;
     });
-    this.#units += unitsOf(changes);
+    this.#append(changes);
+    if (this.#waiting.size > 0) this.#review();
+  }
+
+  #append(changes: Changes | null): void {
+    this.#units += unitsOf(changes ?? NOTHING);
     while (this.#first < this.#next && (this.#next - this.#first >= MAX_RECENT || this.#units > MAX_RECENT_UNITS)) {
-      this.#units -= unitsOf(this.#changesOf(this.#first));
+      this.#units -= unitsOf(this.#changesOf(this.#first) ?? NOTHING);
       this.#recent[this.#first++ % MAX_RECENT] = NOTHING;
     }
     this.#recent[this.#next++ % MAX_RECENT] = changes;
-    if (this.#waiting.size > 0) this.#review();
   }
 
   /** Call this after catching up. The updates in between are unknown, so clients are told about a gap. */
   skipped(): void {
-    this.#recent = [];
-    this.#units = 0;
-    this.#first = this.#next = this.node.instanceNumber;
+    const { instanceNumber } = this.node;
+    const count = instanceNumber - this.#next;
+    if (this.#first === this.#next || count < 0 || count >= MAX_RECENT) {
+      this.#recent = [];
+      this.#units = 0;
+      this.#first = this.#next = instanceNumber;
+    }
+    while (this.#next < instanceNumber) this.#append(null);
     this.#review();
   }
 
-  #changesOf(instanceNumber: number): Changes {
-    return instanceNumber < this.#next ? this.#recent[instanceNumber % MAX_RECENT] ?? NOTHING : NOTHING;
+  #changesOf(instanceNumber: number): Changes | null {
+    return instanceNumber < this.#next ? this.#recent[instanceNumber % MAX_RECENT] ?? null : NOTHING;
   }
 
   /** Those who wait have seen all instances but the last. */
@@ -100,17 +109,24 @@ export class Watchers {
     // If a value has not changed for long, an empty answer moves the client forward. Otherwise it would later seem to have missed
     // something.
     let isDue = from < this.#first || this.node.instanceNumber - from >= MAX_RECENT / 2;
-    for (let at = unseen; !isDue && at < this.#next; at++) isDue = valuesOf(this.#changesOf(at), key).length > 0;
+    for (let at = unseen; !isDue && at < this.#next; at++) {
+      const changes = this.#changesOf(at);
+      isDue = changes === null || valuesOf(changes, key).length > 0;
+    }
     if (isDue && this.node.env.now() < deadlineMs) this.#answer(asker, key, from);
     return isDue;
   }
 
   #answer(asker: Asker, key: string, wanted: number): void {
-    const from = Math.max(wanted, this.#first);
+    let from = Math.max(wanted, this.#first);
+    while (this.#changesOf(from) === null) from++;
     const updates: [number, string | null][] = [];
     let next = from;
     for (let units = 0; next < this.node.instanceNumber; next++) {
-      const values = valuesOf(this.#changesOf(next), key);
+      const changes = this.#changesOf(next);
+      // The next answer tells of the gap.
+      if (changes === null) break;
+      const values = valuesOf(changes, key);
       for (const value of values) units += value?.length ?? 0;
       // A single instance always fits.
       if (updates.length > 0 && units > ENOUGH_UNITS) break;

@@ -79,3 +79,21 @@ Deno.test("those who wait are bounded, and nobody is told after the deadline", (
   assertEquals([late, first, others.every((answers) => answers.length === 1)], [[], [], true]);
   assertEquals(cluster.node("A").watchers.size, 0);
 });
+
+Deno.test("a node that has skipped one instance still knows the updates before and after it", () => {
+  const cluster = new VirtualCluster();
+  for (const value of ["before", "missed", "after"]) {
+    if (value === "missed") cluster.isolate("C");
+    cluster.propose("A", value);
+    cluster.run(100);
+    cluster.heal();
+    cluster.run(3000);
+  }
+  const told = [1, 2].map((from) => {
+    const answers = cluster.request("C", { operation: "watch", requestId: `from ${from}`, from, timeoutMs: 1000 });
+    cluster.run(10);
+    const answer = Object(answers[0]);
+    return [answer.from, answer.next, answer.updates];
+  });
+  assertEquals(told, [[1, 2, [[1, "before"]]], [3, 4, [[3, "after"]]]]);
+});
