@@ -63,7 +63,7 @@ export class ValueService {
   }
 
   async #read(key: string, query: URLSearchParams, headers: Headers): Promise<Response> {
-    const after = query.get("after");
+    const after = query.get("after")?.replace(/^"(.*)"$/, "$1") ?? null;
     if (after !== null && !/^\d{1,15}$/.test(after)) return text(400, "use the number of an instance, as in ?after=7");
     const isLocal = query.has("local");
     const found = after === null ? await this.#get(key, isLocal) : await this.#next(key, Number(after), isLocal);

@@ -102,7 +102,7 @@ machineTest("a read waits for a change, and for the first value too", async () =
     [200, tag, "1"],
     "it has changed already",
   );
-  const deletion = http.ask("GET", `/values/x?after=${JSON.parse(tag!)}`, { name: "B" });
+  const deletion = http.ask("GET", `/values/x?after=${tag}`, { name: "B" });
   await http.ask("DELETE", "/values/x");
   assertEquals((await deletion)[0], 404);
 });

@@ -40,7 +40,11 @@ export const doctor: Command = command({
     const seen = await Promise.all(
       silentMembers(reports).map((name) => lookAt(name, client, configuration, stateDir, reports)),
     );
-    const options = { config: given.config, "state-dir": given["state-dir"] };
+    // The next command may be for another shell or machine, which lacks the variable.
+    const options = {
+      config: given.config ?? (terminal.env("PAXOS_CONFIG") || undefined),
+      "state-dir": given["state-dir"],
+    };
     const evidence = { reports, stateDir, options, secretFile };
     // Only nodes on this machine need its disk. If one of them hangs, the disk may be the reason, and writing to it would hang too.
     const mayWrite = seen.every(({ isLocked }) => !isLocked) &&

@@ -93,6 +93,8 @@ function ofState(seen: Sighting, evidence: Evidence): Explanation {
       const voters = answersOf(reports).filter(({ votes }) => votes).length;
       const next = voters > membersOf(reports).length / 2
         ? `start it with the --state-dir that it had; if its state is lost, the others admit it anew: ${start}`
+        : membersOf(reports).some(({ memory }) => memory !== null)
+        ? `start it with the --state-dir that it had; if its state is lost, it is admitted anew once most members run: ${start}`
         : `if it has run before, find its state first: ${commandLine("doctor", { config: options.config })} ` +
           `--state-dir DIR; a new cluster starts with: ${start}`;
       return ["not_running", `node ${name} does not run, and ${stateDir} has no state of it`, next];
