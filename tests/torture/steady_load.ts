@@ -19,6 +19,13 @@ export class SteadyLoad {
     this.#works = clients.map((client, index) => this.#work(client, index));
   }
 
+  /** Waits until another write is chosen, for this time at most. The wait counts as a gap. */
+  async nextWrite(limitMs: number): Promise<void> {
+    const lastMs = this.#chosenAtMs;
+    while (this.#chosenAtMs === lastMs && performance.now() - lastMs < limitMs) await pause(THINK_MS);
+    this.longestGapMs = Math.max(this.longestGapMs, performance.now() - this.#chosenAtMs);
+  }
+
   async end(): Promise<readonly RecordedOperation[]> {
     this.#isOver = true;
     await Promise.all(this.#works);

@@ -64,6 +64,8 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
     programs.set(name, program);
     await cluster.start(name);
     await cluster.until(name, "it votes", ({ votes }) => votes, PATIENCE_MS);
+    // A gap is known only when it is over.
+    await load.nextWrite(PATIENCE_MS);
     const step = `${Object.keys(gapsMs).length + 1}: ${name} ${program}`;
     gapsMs[step] = Math.round(load.longestGapMs);
     if (load.longestGapMs > LONGEST_ELECTION_MS) {
