@@ -236,8 +236,9 @@ export class Chain extends Hooks {
 
   /** Sends a peer the whole result of the chain. `answers` is the memory that asked for it, if one did. */
   sendSnapshot(to: string, answers: string | null = null): void {
-    const { instanceNumber, state } = this;
-    this.out.send(to, { type: "snapshot", instanceNumber, snapshot: state.save(), lease: this.leaseView(), answers });
+    const { instanceNumber, state, seat: { memory, hasLeftFounding, wasMember } } = this;
+    const content = { instanceNumber, snapshot: state.save(), lease: this.leaseView(), answers };
+    this.out.send(to, { type: "snapshot", ...content, ...(hasLeftFounding && !wasMember && { memory }) });
   }
 
   #deliverToSelf(): void {

@@ -1,5 +1,5 @@
 import type { Introductions } from "./introductions.ts";
-import type { MemberList } from "./members.ts";
+import { type MemberList, NO_SEAT, OPEN_SEAT } from "./members.ts";
 import type { PeerMessage, SnapshotMessage } from "./messages.ts";
 import type { NodeState } from "./node_state.ts";
 import type { NodeView } from "./node_view.ts";
@@ -36,6 +36,15 @@ interface Outsider {
   readonly atMs: number;
 }
 
+/** A peer whose list has shown that it belongs here. */
+interface Proof {
+  /** The memory with which it had introduced itself last. It may have taken another one since. */
+  readonly memory: string | null;
+  /** The memory that came with the list. */
+  readonly applicant: string | undefined;
+  readonly isFounding: boolean;
+}
+
 /**
  * Tells the peers of this cluster from those of another one that was founded apart, because the configuration files named other founders.
  *
@@ -43,8 +52,7 @@ interface Outsider {
  * any, both nodes must want to found a cluster of the same nodes.
  */
 export class Foundings {
-  /** The peers whose lists have shown that they belong here, with the memory that they had. */
-  #proofs = new Map<string, { readonly memory: string | null; readonly isFounding: boolean }>();
+  #proofs = new Map<string, Proof>();
   #outsiders = new Map<string, Outsider>();
   #askedAtMs = new Map<string, number>();
   /** The last message of each peer that has to show where it belongs. */
@@ -63,22 +71,28 @@ export class Foundings {
 
   /**
    * Returns whether the message may leave. A node that has left a founding may have a seat there. Those peers would take its proposals for
-   * their own cluster's, so each receiver has to show first that it belongs here.
+   * their own cluster's, or admit its new memory. So each receiver has to show first that it belongs here.
    */
   maySend(to: string, message: PeerMessage): boolean {
     if (!this.node.seat.hasLeftFounding) return true;
     const isUnasked = "proposalId" in message ? message.proposalId.node !== to : "decidedId" in message;
-    if (!isUnasked || this.#hasProof(to)) return true;
+    const wantsFreeSeat = message.type === "join" && (message.instead === OPEN_SEAT || message.instead === NO_SEAT);
+    if (!(isUnasked || wantsFreeSeat) || this.#hasProof(to)) return true;
     this.#ask(to);
     return false;
   }
 
   /** Returns whether the sender is known to belong to the cluster of this node. Otherwise it asks, and keeps the message until then. */
   admits(from: string, message: PeerMessage): boolean {
-    if (this.includes(from)) return true;
-    remember(this.#held, from, message, MAX_HELD);
+    if (!this.includes(from)) remember(this.#held, from, message, MAX_HELD);
+    else if (message.type !== "join" || this.#mayApply(from, message.memory)) return true;
     this.#ask(from);
     return false;
+  }
+
+  /** A late `join` may be from the time when its sender founded another cluster. */
+  #mayApply(name: string, memory: string): boolean {
+    return (this.#proofs.get(name)?.applicant ?? memory) === memory;
   }
 
   /** Call this when a peer that may want nothing is heard. It asks again and again where the peer belongs while that is not here. */
@@ -111,7 +125,7 @@ export class Foundings {
   }
 
   /** Takes note of a peer's list. Returns whether this node may use the snapshot. */
-  hear(from: string, { snapshot: { members: theirs } }: SnapshotMessage): boolean {
+  hear(from: string, { snapshot: { members: theirs }, memory: applicant }: SnapshotMessage): boolean {
     const { options, state: { members }, introductions, seat } = this.node;
     const memory = introductions.last(from)?.memory ?? null;
     const { isFounding } = members;
@@ -129,10 +143,13 @@ export class Foundings {
     if (isNews && (!isFounding || (!options.join && this.rivals.includes(from)))) {
       this.node.out.put({ kind: "trouble", text: this.troubles.find(({ about }) => about === from)!.text });
     }
-    remember(this.#proofs, from, isOutsider ? null : { memory, isFounding: areFounding });
     // A cluster that exists is preferred. This memory may have a seat in the other one by now.
     const isOther = !isKnown && names !== members.names.join(", ");
-    if (isFounding && !areFounding && !options.join && isOther) seat.leaveFounding();
+    if (isFounding && !areFounding && !options.join && isOther) {
+      this.#proofs.clear();
+      seat.leaveFounding();
+    }
+    remember(this.#proofs, from, isOutsider ? null : { memory, applicant, isFounding: areFounding });
     return !isOutsider || isFounding;
   }
 

@@ -105,6 +105,8 @@ export interface SnapshotMessage extends Typed<"snapshot"> {
   readonly lease: LeaseView;
   /** The memory whose `join` this answers; `null` if this is not an answer. */
   readonly answers: string | null;
+  /** The memory of a sender that has left another founding, and has no seat here yet. Its earlier memories must get none. */
+  readonly memory?: string;
 }
 
 /** A node that wants a seat, and perhaps does not reach the master. */

@@ -49,7 +49,7 @@ export function fingerprintOf(crypto: Crypto, secret: Uint8Array): string {
 }
 
 /** Returns the key that belongs to a salt. */
-export function keyOf(crypto: Crypto, cipher: Cipher, secret: Uint8Array, salt: Uint8Array): Uint8Array {
+function keyOf(crypto: Crypto, cipher: Cipher, secret: Uint8Array, salt: Uint8Array): Uint8Array {
   return derive(crypto, secret, salt, `paxos ${cipher}`, KEY_BYTES);
 }
 

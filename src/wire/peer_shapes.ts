@@ -99,7 +99,8 @@ export const peerMessage: Shape = variant("type", {
   accept: (type) => part({ ...type, ...proposal, value: entry }, { ...decided, ticket: whole() }),
   accepted: (type) => part({ ...type, ...proposal }),
   sync: (type) => part({ ...type, ...instance }, { ...decided, hello }),
-  snapshot: (type) => part({ ...type, ...instance, snapshot, lease: leaseView, answers: orNull(name) }),
+  snapshot: (type) =>
+    part({ ...type, ...instance, snapshot, lease: leaseView, answers: orNull(name) }, { memory: name }),
   join: (type) =>
     part(
       { ...type, memory: name, address: text(300), instead: orNull(text(100)) },

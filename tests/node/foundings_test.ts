@@ -168,3 +168,33 @@ Deno.test("founders answer no read before they have decided something, because a
   assert(cluster.runUntil(() => told.length > 0, 4000));
   assertEquals(Object(told[0]).value, "x");
 });
+
+Deno.test("a founder that enters another cluster gets no seat there for its former memory (M12)", () => {
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
+  for (const name of "CDE") cluster.start(name);
+  choose(cluster, "C", "y");
+  cluster.start("A", THREE);
+  const former = cluster.node("A").seat.memory;
+  cluster.isLost = (from, _to, message) =>
+    from === "A" && ("hello" in message || (message.type === "join" && message.memory !== former));
+  cluster.run(3000);
+  assertEquals([valueAt(cluster, "A"), cluster.node("C").state.members.seatOf("A")], ["y", "open"]);
+  cluster.heal();
+  assert(cluster.runUntil(() => cluster.node("A").seat.isMember, 10_000));
+});
+
+Deno.test("a founder that enters another cluster asks its former peers for no seat (M12)", () => {
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
+  cluster.isLost = (from, to, { type }) =>
+    "AB".includes(from) !== "AB".includes(to) || ("AB".includes(to) && type === "accept");
+  for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
+  cluster.run(5000);
+  const former = cluster.node("A").seat.memory;
+  const asked = new Set<string>();
+  cluster.isLost = (from, to, message) => {
+    if (from === "A" && message.type === "join" && message.memory !== former && message.instead) asked.add(to);
+    return from === "B" || to === "B";
+  };
+  assert(cluster.runUntil(() => cluster.node("A").seat.isMember, 20_000));
+  assert(asked.size > 0 && !asked.has("B"), [...asked].join());
+});
