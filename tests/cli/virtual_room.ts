@@ -2,10 +2,11 @@
 // keep on their disks is real as well.
 import type { DatagramSocket } from "../../src/runtime/datagram_socket.ts";
 import { platform } from "../../src/runtime/platform.ts";
+import { Random } from "../../src/machine/random.ts";
 
 type Datagram = [bytes: Uint8Array, from: Deno.Addr];
 
-/** Until it is disposed of, every timer and every socket of this process is part of it. */
+/** Until it is disposed of, every timer and every socket of this process is part of it, and chance is seeded. */
 export class VirtualRoom implements Disposable {
   /** The time, in milliseconds. */
   nowMs = 0;
@@ -18,6 +19,7 @@ export class VirtualRoom implements Disposable {
     startTimer: platform.startTimer,
     performanceNow: performance.now,
     dateNow: Date.now,
+    random: Math.random,
     setTimeout: globalThis.setTimeout,
     clearTimeout: globalThis.clearTimeout,
   };
@@ -26,6 +28,8 @@ export class VirtualRoom implements Disposable {
 
   constructor() {
     platform.listen = ({ port }) => this.#open(port || ++this.#lastPort);
+    const random = new Random(1);
+    Math.random = () => random.unit();
     performance.now = () => this.nowMs;
     Date.now = () => 1_800_000_000_000 + this.nowMs;
     const setTimeout = (fire: () => void, delayMs = 0) => {
@@ -60,7 +64,8 @@ export class VirtualRoom implements Disposable {
 
   /** Gives the process its clock and its sockets back. */
   [Symbol.dispose](): void {
-    const { listen, startTimer, performanceNow, dateNow, setTimeout, clearTimeout } = this.#real;
+    const { listen, startTimer, performanceNow, dateNow, random, setTimeout, clearTimeout } = this.#real;
+    Math.random = random;
     platform.listen = listen;
     platform.startTimer = startTimer;
     performance.now = performanceNow;

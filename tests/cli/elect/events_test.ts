@@ -113,7 +113,7 @@ machineTest("service, writes that take too long: a ttl that works is named", asy
 
 machineTest("job, writes that take too long: a ttl that works is named", async () => {
   await using machines = await Machines.create();
-  machines.room.delayMs = 100;
+  machines.room.delayMs = 150;
   const slow = await machines.job("a", { tookMs: 1000 }, { ttlMs: 2000, renewMs: 700, waitMs: 20_000 });
   assertEquals(await machines.room.run(slow.left), 124);
   assertMatch(slow.troubles[0]!, /use --ttl \d+ on all machines$/);

@@ -118,8 +118,9 @@ export class Elect {
 
 /** `await using` ends all of them. */
 export class Machines implements AsyncDisposable {
-  readonly room: VirtualRoom = new VirtualRoom();
+  // Before the room seeds chance, or tests that run side by side would draw the same ports.
   readonly servers: Servers = new Servers();
+  readonly room: VirtualRoom = new VirtualRoom();
   readonly runs: Run[] = [];
 
   static async create(): Promise<Machines> {
