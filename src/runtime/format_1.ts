@@ -80,6 +80,16 @@ export function upgradeFormat1(
   }
 }
 
+/** Returns the length of the lease in a whole file of this format; `null` if the node has no such file. */
+export function leaseWindowOfFormat1(stateDir: string, name: string): number | null {
+  try {
+    const content: Format1 | null = JSON.parse(textOf(Deno.readFileSync(join(stateDir, `${name}.json`))) ?? "null");
+    return content?.uid === name ? content.lease_window_ms ?? 0 : null;
+  } catch {
+    return null;
+  }
+}
+
 /** Returns the content if the file has this format and is whole. */
 function textOf(bytes: Uint8Array): string | null {
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);

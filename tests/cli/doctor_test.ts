@@ -132,3 +132,11 @@ machineTest("the doctor names a state directory that cannot be written", async (
   const found = await findings(cluster, configure(cluster, "file.json", { stateDir: "/proc/paxos" }));
   if (Deno.build.os === "linux") assertEquals([found[0]?.kind, found[0]?.node], ["unwritable_directory", null]);
 });
+
+machineTest("the doctor sees a state file of format 1, which the next start converts", async () => {
+  await using cluster = await Cluster.create();
+  Deno.copyFileSync(new URL("../promises/8854041/state/A.json", import.meta.url), join(cluster.directory, "A.json"));
+  const found = await findings(cluster);
+  assertEquals(found.find(({ node }) => node === "A")?.text, "node A does not run");
+  assertStringIncludes(found.find(({ node }) => node === "B")!.text, "has no state of it");
+});

@@ -3,7 +3,9 @@ import { decodeState, StateDamage } from "../../node/node_state.ts";
 import { dirname, join } from "../../runtime/paths.ts";
 import { osCode, osReason } from "../../runtime/errors.ts";
 import { newestText } from "../../runtime/state_slots.ts";
-import { statePath } from "../../runtime/state_store.ts";
+import { exists } from "../../runtime/atomic_file.ts";
+import { leaseWindowOfFormat1 } from "../../runtime/format_1.ts";
+import { REAL_MACHINE, statePath } from "../../runtime/state_store.ts";
 
 export interface Examined {
   readonly name: string;
@@ -36,6 +38,10 @@ export async function examine({ name, cluster, address, stateDir }: Examined): P
   const state = isLocked
     ? { state: "usable", why: null, hasLease: false } as const
     : readState(path, { name, cluster });
+  // The next start converts such a file, unless the node has run with this version already.
+  const isNew = state.state === "none" && !exists(REAL_MACHINE, lockPath);
+  const oldLeaseMs = isNew ? leaseWindowOfFormat1(stateDir, name) : null;
+  if (oldLeaseMs !== null) return { port, isLocked, process, state: "usable", why: null, hasLease: oldLeaseMs > 0 };
   return { port, isLocked, process, ...state };
 }
 

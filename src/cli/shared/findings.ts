@@ -182,7 +182,7 @@ function nextStep({ kind }: Trouble, name: string, reports: readonly NodeReport[
     case "not_a_member":
       return `to make it a member: ${start} --join`;
     case "other_configuration":
-      return `start ${name} with the configuration and the mode (--master) of the other nodes: ${start}`;
+      return `start ${name} with the configuration file and the options of the other nodes: ${start}`;
     case "wrong_secret":
       return `give all nodes and clients the same secret file; if ${name} has none, or does not read it, start it again: ${start}`;
     case "slow_disk":
