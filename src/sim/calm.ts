@@ -6,6 +6,7 @@ import type { Member } from "../node/members.ts";
 import type { Datagram } from "./datagram.ts";
 import type { WorldEvent } from "./events.ts";
 import type { Host } from "./host.ts";
+import { Inspection } from "./inspection.ts";
 import { canDoWithout, connectedMajority, isConnected, newestMembers } from "./losses.ts";
 import { OwnCommands } from "./own_commands.ts";
 import type { Scheduler } from "./scheduler.ts";
@@ -58,6 +59,7 @@ export class Calm implements Scheduler {
 
   #observe: (event: WorldEvent, atMs: number) => void;
   readonly #own: OwnCommands;
+  readonly #inspection: Inspection;
 
   /** The scheduler of the world must now use this one. `observe` is called for each event. */
   constructor(
@@ -67,6 +69,7 @@ export class Calm implements Scheduler {
   ) {
     this.#observe = observe;
     this.#own = new OwnCommands(world, subject, 0);
+    this.#inspection = new Inspection(world);
   }
 
   /** Runs until the cluster has recovered. Reports a liveness violation if that takes too long. */
@@ -85,10 +88,16 @@ export class Calm implements Scheduler {
     // Nodes that disturb each other may still get something chosen now and then.
     this.#writes += PACE_WRITES;
     const slow = this.#runUntil(() => this.#chosen(), PACE_MS);
-    if (slow === null) return;
+    if (slow === null) return this.#inspect();
     const message =
       `${slow} were not enough for ${PACE_WRITES} writes of each client, although a majority is connected`;
     world.blame({ kind: "liveness", message });
+  }
+
+  #inspect(): void {
+    if (this.world.violation !== null) return;
+    for (const host of this.#working()) this.#inspection.ask(host);
+    this.#runUntil(() => this.#inspection.isOver, PACE_MS);
   }
 
   /** Runs until the condition holds. If that takes too long, returns the limit. */
@@ -124,7 +133,9 @@ export class Calm implements Scheduler {
   }
 
   /** Delivers every datagram soon. */
-  datagram({ id, type }: Datagram): void {
+  datagram(datagram: Datagram): void {
+    const { id, type } = datagram;
+    this.#inspection.see(datagram);
     this.#soon({ kind: "deliver", datagram: id }, type === "accept" ? ACCEPT_DELAY_MS : DELAY_MS);
   }
 

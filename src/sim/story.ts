@@ -113,6 +113,9 @@ export function tellStory(plot: Plot, style: Style = PLAIN_STYLE): string[] {
   ];
   if (schedule.judge === "liveness") {
     lines.push("", "Then comes the calm: all is mended, every datagram arrives, every save ends.");
+    if (schedule.events.some(({ act }) => act.kind === "cut")) {
+      lines.push("Only lost connections may stay lost, as long as one node reaches a majority.");
+    }
   }
   lines.push("", style.red(style.escape(`${violation.kind}: ${violation.message}`)));
   lines.push(`The rule that is broken: ${violation.rule ?? RULES[violation.kind]}.`);

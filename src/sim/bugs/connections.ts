@@ -2,6 +2,7 @@
 import type { JoinMessage } from "../../node/messages.ts";
 import { MasterNode, PlainNode } from "../../node.ts";
 import { Reach } from "../../node/reach.ts";
+import { Health } from "../../service/health.ts";
 import { type Bug, changed, PLAIN, SOURCES, WITH_MASTER } from "./bug.ts";
 
 /** Believes that a majority always answers. */
@@ -23,7 +24,18 @@ class SelfishNode extends MasterNode {
   }
 }
 
-/** Bugs that stop a cluster although one node still reaches a majority. */
+/** Believes that members which answer a client also answer each other. */
+class HopefulHealth extends Health {
+  override status(...[poll]: Parameters<Health["status"]>): ReturnType<Health["status"]> {
+    return { ...super.status(poll), voters: this.node.state.members.names };
+  }
+}
+
+class HopefulNode extends PlainNode {
+  override readonly health: Health = new HopefulHealth(this);
+}
+
+/** Bugs that stop a cluster, or misjudge it, although one node still reaches a majority. */
 export const CONNECTION_BUGS: readonly Bug[] = [
   {
     // All connections are lost but those of A. The others reach two of five nodes, and prepare one higher ID after the other. Each ends the
@@ -33,6 +45,15 @@ export const CONNECTION_BUGS: readonly Bug[] = [
     ruleRef: "section 4",
     source: "Ng, Haridi and Carbone, Omni-Paxos, EuroSys 2023, section 2",
     ...changed({ nodeClass: DisturbingNode }, { ...PLAIN, nodes: 5 }),
+    kinds: ["liveness"],
+  },
+  {
+    // All three nodes run and answer the operator, but A and B do not hear each other.
+    name: "status-counts-unreached",
+    rule: "the status of a node counts only members that have answered this node",
+    ruleRef: "section 4",
+    source: SOURCES.safety,
+    ...changed({ nodeClass: HopefulNode }),
     kinds: ["liveness"],
   },
   {
