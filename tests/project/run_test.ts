@@ -2,6 +2,7 @@
 import { assertEquals } from "../assert.ts";
 import { machineTest } from "../permissions.ts";
 import { failuresIn } from "../support/failures.ts";
+import { runTests } from "../support/test_process.ts";
 
 const FILES = {
   "helper.ts": "export const test = (name: string, run: () => void) => Deno.test(name, run);",
@@ -37,5 +38,22 @@ machineTest("failed tests, files and examples are read from what the test runner
     ]);
   } finally {
     await Deno.remove(cwd, { recursive: true });
+  }
+});
+
+machineTest("the tests of a process are counted, and a process that dies has failed", async () => {
+  const directory = await Deno.makeTempDir();
+  const counts = async (body: string) => {
+    const file = `${directory}/planted_test.ts`;
+    await Deno.writeTextFile(file, `Deno.test("good", () => {}); Deno.test("planted", () => { ${body} });`);
+    const { passed, failed, failures, errors } = await runTests([file], ["-A", "--no-check"], () => {});
+    return [passed, failed, failures.length, errors.includes("the reason")];
+  };
+  try {
+    assertEquals(await counts(""), [2, 0, 0, false]);
+    assertEquals(await counts(`throw new Error("the reason")`), [1, 1, 1, true]);
+    assertEquals(await counts(`Deno.kill(Deno.pid, "SIGKILL")`), [0, 1, 1, false]);
+  } finally {
+    await Deno.remove(directory, { recursive: true });
   }
 });
