@@ -183,7 +183,7 @@ export class Foundings {
         ? `node ${name} has voted to found a cluster of ${mine} before its file was changed, and node ${peer} founds one ` +
           `of ${names}: if no value was ever chosen, delete the state of node ${name}`
         : isFounding
-        ? `node ${peer} is configured to found a cluster of ${names}, and node ${name} one of ${mine}`
+        ? `node ${peer} is configured to found a cluster of ${names}, and node ${name} a cluster of ${mine}`
         : `node ${peer} belongs to another cluster of the same name, with the members ${names}, and node ${name} to one ` +
           `with the members ${mine}: they were founded apart, so give one of them another "cluster" name`;
       return [{ kind: "other_configuration", about: peer, text }];

@@ -112,10 +112,7 @@ export function tellStory(plot: Plot, style: Style = PLAIN_STYLE): string[] {
     ...(count === 0 ? ["Nothing has to happen before the calm."] : drawDiagram(schedule, subject, style)),
   ];
   if (schedule.judge === "liveness") {
-    lines.push("", "Then comes the calm: all is mended, every datagram arrives, every save ends.");
-    if (schedule.events.some(({ act }) => act.kind === "cut")) {
-      lines.push("Only lost connections may stay lost, as long as one node reaches a majority.");
-    }
+    lines.push("", "Then comes the calm: nothing else fails. A cut may last, as long as one node reaches a majority.");
   }
   lines.push("", style.red(style.escape(`${violation.kind}: ${violation.message}`)));
   lines.push(`The rule that is broken: ${violation.rule ?? RULES[violation.kind]}.`);
@@ -142,7 +139,7 @@ function tellControl(schedule: Schedule, subject: Subject, control: Subject, sty
     : `With the rule in place the same events still break something: ${violation.message}`;
   if (parting === null) {
     const where = schedule.judge === "liveness"
-      ? "Up to the last event it makes no difference, in the calm it does."
+      ? "The missing rule matters only during the calm."
       : "It makes no difference to states, datagrams, answers and timers, but to what a node says that it has learned.";
     return [`${where} ${style.escape(verdict)}`];
   }
@@ -157,7 +154,7 @@ function tellControl(schedule: Schedule, subject: Subject, control: Subject, sty
 
 const TAKE_NO_EVENT: Readonly<Record<Shortcut, string>> = {
   saves: "saves",
-  joins: "what nodes without a vote ask and are answered",
+  joins: "the messages of joining",
   clients: "what clients and nodes say to each other",
 };
 
@@ -169,6 +166,6 @@ function legend({ shortcuts, founded, hosts }: Schedule): string {
     ...(founded ? ["instance 0 has founded the cluster"] : []),
     ...hosts.flatMap(({ name, file }) => file ? [`the file of ${name} names ${file.join(", ")} as founders`] : []),
     ...(old.length > 0 ? [`at first the program of the first release runs on ${old.join(", ")}`] : []),
-    ...(silent.length > 0 ? [`these take no event: ${silent.map(([, what]) => what).join(", ")}`] : []),
+    ...(silent.length > 0 ? [`not shown: ${silent.map(([, what]) => what).join(", ")}`] : []),
   ].join("; ") + ".";
 }

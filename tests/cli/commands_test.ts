@@ -1,4 +1,5 @@
 // What the commands promise to say, against nodes in this process.
+import { programName } from "../../src/cli/shared/self.ts";
 import { join } from "../../src/runtime/paths.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { machineTest } from "../permissions.ts";
@@ -147,7 +148,10 @@ machineTest("status shows the members and a verdict; whoever waits is told why",
   assertEquals([late.code, late.printed], [3, [
     "unknown: no quorum has answered in time; the value may still be chosen",
   ]]);
-  assertEquals(late.noted, ["waits: 2 of 3 nodes do not answer (B, C)"]);
+  assertEquals(late.noted, [
+    "waits: 2 of 3 nodes do not answer (B, C)",
+    `waits: the others give no outcome unless they reach a majority; \`${programName()} doctor\` says what to do`,
+  ]);
 
   const { code, printed: [json], noted } = await ask(servers, ["status", "--json"]);
   const [a, b] = JSON.parse(json!);

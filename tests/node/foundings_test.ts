@@ -31,7 +31,7 @@ Deno.test("founders whose files differ found nothing until the files agree, and 
   for (const [name, about] of [["A", "D"], ["D", "A"]] as const) {
     const text = complaint(cluster, name, about);
     assertStringIncludes(text, `node ${about} is configured to found a cluster of A, B, C`);
-    assertStringIncludes(text, `node ${name} one of A, B, C`);
+    assertStringIncludes(text, `node ${name} a cluster of A, B, C`);
   }
   for (const name of ["A", "B"]) {
     cluster.crash(name);

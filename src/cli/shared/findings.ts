@@ -66,7 +66,9 @@ export function findingsOf(
     ...lost,
     ...outdated,
     ...silences,
-    ...told.filter(isNews).filter(({ kind, node }) => kind !== "waiting" || (lost.length === 0 && !misfits.has(node))),
+    ...told.filter(isNews).filter(({ kind, node }) => kind !== "waiting" || (lost.length === 0 && !misfits.has(node)))
+      // A node waits because of something else, so that comes first.
+      .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
     ...cuts(reports.filter(({ name }) => !misfits.has(name))),
   ];
 }
@@ -182,7 +184,7 @@ function nextStep({ kind }: Trouble, name: string, reports: readonly NodeReport[
     case "not_a_member":
       return `to make it a member: ${start} --join`;
     case "other_configuration":
-      return `start ${name} with the configuration file and the options of the other nodes: ${start}`;
+      return `make the configuration files of all nodes agree, then stop ${name} and start it again: ${start}`;
     case "wrong_secret":
       return `give all nodes and clients the same secret file; if ${name} has none, or does not read it, start it again: ${start}`;
     case "slow_disk":

@@ -3,6 +3,7 @@ import type { ClusterConfiguration } from "../../runtime/configuration.ts";
 import { platform } from "../../runtime/platform.ts";
 import { escapeForTerminal } from "./escape.ts";
 import { askNodes } from "./reports.ts";
+import { asTyped } from "./self.ts";
 import { missingConfiguration, reasonsToWait } from "./summary.ts";
 import type { Terminal } from "./terminal.ts";
 
@@ -22,7 +23,7 @@ export async function explainWait<T>(
     if (!isWaiting) return;
     const missing = missingConfiguration(reports, configuration);
     for (const reason of [...reasonsToWait(reports), ...missing === null ? [] : [missing]]) {
-      terminal.note(escapeForTerminal(reason));
+      terminal.note(escapeForTerminal(asTyped(reason)));
     }
   });
   try {

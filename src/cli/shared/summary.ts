@@ -101,6 +101,10 @@ export function reasonsToWait(reports: readonly NodeReport[]): string[] {
       silent.join(", ")
     })`,
   ];
+  const members = membersOf(reports);
+  if (answers.length > 0 && 2 * members.filter(({ name }) => silent.includes(name)).length >= members.length) {
+    reasons.push("waits: the others give no outcome unless they reach a majority; `paxos doctor` says what to do");
+  }
   reasons.push(...reports.flatMap(({ objection }) => objection ? [`waits: ${objection.text}`] : []));
   if (answers.some(({ name, master }) => name === master)) return reasons;
   for (const { name, master, leaseRemainingMs, leaseWaitMs, troubles } of answers) {
