@@ -133,6 +133,14 @@ export class Introductions {
     this.#tell(name, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
   }
 
+  /** A peer with this memory wants a seat. After a long cut the next greeting may be a minute away, and the admission would wait for it. */
+  expect(name: string, memory: string): void {
+    const { env, settings: { syncIntervalMs } } = this.node;
+    const told = this.#told.get(name);
+    if (told === undefined || this.of(name)?.memory === memory) return;
+    if (env.now() - told.atMs > REPEAT_INTERVALS * syncIntervalMs) this.ask(name);
+  }
+
   /** Takes note of what a peer says about itself. */
   receive(from: string, hello: Hello): void {
     this.#heard.delete(from);

@@ -29,6 +29,8 @@ export class Reach {
   #silent = new Set<string>();
   /** What peers have said: whether a majority answers them. */
   #told = new Map<string, boolean | undefined>();
+  /** The seat that each member has last asked for. Its introduction may be lost. */
+  #wanted = new Map<string, string>();
   /** The pause before the next question, in milliseconds; 0 if nobody is being asked. */
   #pauseMs = 0;
 
@@ -58,6 +60,9 @@ export class Reach {
 
   /** Takes note of any message from a peer. Only answers show that messages pass in both directions. */
   heard(from: string, message: PeerMessage): void {
+    if (message.type === "join" && message.for === undefined && message.instead !== null) {
+      if (this.node.state.members.find(from)?.memory === message.instead) this.#wanted.set(from, message.instead);
+    }
     if (!isAnswerTo(this.node.name, message)) return;
     if (message.type === "position" && message.voter === null && this.#hasLostSeat(from)) return;
     if (this.#asked.has(from)) this.#asked.set(from, NOT_ASKED);
@@ -105,7 +110,8 @@ export class Reach {
   /** Such a peer answers questions, but cannot vote until a majority without it has admitted it. */
   #hasLostSeat(name: string): boolean {
     const listed = this.node.state.members.find(name)?.memory ?? null;
-    return listed !== null && (this.node.introductions.of(name)?.memory ?? listed) !== listed;
+    if (listed === null) return false;
+    return this.#wanted.get(name) === listed || (this.node.introductions.of(name)?.memory ?? listed) !== listed;
   }
 
   #answers(name: string): boolean {

@@ -162,6 +162,7 @@ export class Seat {
     if (!this.hasVote && !this.wasMember && !this.#askedBack.has(from)) this.#ask([from]);
     this.#askedBack.add(from);
     if (instead === null) return;
+    node.introductions.expect(from, memory);
     if (!node.upgrade.knows(from, memory, version) || !node.machines.knows(from, memory)) {
       return node.out.drop("join: its sender is not known to have the version of the chain");
     }

@@ -89,11 +89,26 @@ Deno.test("a node stops sending its clients to a peer that has fallen silent sin
 });
 
 Deno.test("a peer that has lost its disk answers, but does not count towards a majority", () => {
+  for (const isIntroduced of [true, false]) {
+    const cluster = new VirtualCluster();
+    cluster.isLost = (_from, _to, message) => !isIntroduced && "hello" in message;
+    cluster.crash("B");
+    cluster.wipe("C");
+    cluster.start("C");
+    cluster.propose("A", "x");
+    cluster.run(1000);
+    assertEquals(cluster.runUntil(() => cluster.node("A").reach.hasQuorum, 3000), false);
+  }
+});
+
+Deno.test("a node that has lost its disk is admitted soon after a cut ends, however long the cut was (M5)", () => {
   const cluster = new VirtualCluster();
-  cluster.crash("B");
+  const { syncIntervalMs } = cluster.node("A").settings;
+  cluster.run(3000);
   cluster.wipe("C");
+  cluster.isLost = (from, to) => from === "C" || to === "C";
   cluster.start("C");
-  cluster.propose("A", "x");
-  cluster.run(1000);
-  assertEquals(cluster.runUntil(() => cluster.node("A").reach.hasQuorum, 3000), false);
+  cluster.run(90 * syncIntervalMs);
+  cluster.heal();
+  assert(cluster.runUntil(() => cluster.node("C").seat.hasVote, 4 * syncIntervalMs));
 });
