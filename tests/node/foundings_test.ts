@@ -23,6 +23,16 @@ function valueAt(cluster: VirtualCluster, name: string): string | null {
   return cluster.node(name).state.sessions.machine.read("");
 }
 
+/** C, D and E found a cluster. A and B are cut off: they ask each other for seats, and decide nothing. */
+function withStalledFounding(): VirtualCluster {
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
+  cluster.isLost = (from, to, { type }) =>
+    "AB".includes(from) !== "AB".includes(to) || ("AB".includes(to) && type === "accept");
+  for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
+  cluster.run(5000);
+  return cluster;
+}
+
 Deno.test("founders whose files differ found nothing until the files agree, and both name the lists (M12)", () => {
   const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
   for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
@@ -141,12 +151,7 @@ Deno.test("a vote for one list of founders does not count for the list of a corr
 });
 
 Deno.test("a founder that enters another cluster does not admit its former peers there (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
-  // A asks B for its seat, and nothing is decided among them.
-  cluster.isLost = (from, to, { type }) =>
-    "AB".includes(from) !== "AB".includes(to) || ("AB".includes(to) && type === "accept");
-  for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
-  cluster.run(5000);
+  const cluster = withStalledFounding();
   cluster.crash("A");
   cluster.heal();
   assert(cluster.runUntil(() => cluster.node("B").seat.isMember, 20_000));
@@ -184,11 +189,7 @@ Deno.test("a founder that enters another cluster gets no seat there for its form
 });
 
 Deno.test("a founder that enters another cluster asks its former peers for no seat (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
-  cluster.isLost = (from, to, { type }) =>
-    "AB".includes(from) !== "AB".includes(to) || ("AB".includes(to) && type === "accept");
-  for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
-  cluster.run(5000);
+  const cluster = withStalledFounding();
   const former = cluster.node("A").seat.memory;
   const asked = new Set<string>();
   cluster.isLost = (from, to, message) => {

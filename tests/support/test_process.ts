@@ -40,6 +40,8 @@ export async function runTests(
     }
   }
   const { success } = await child.status;
+  const warnings = await complaints;
+  if (success && warnings !== "") print(warnings.trimEnd());
   const sums = ending.findLast((line) => /^(ok|FAILED) \| /.test(line)) ?? "";
   const count = (what: string) => Number(new RegExp(`(\\d+) ${what}`).exec(sums)?.[1] ?? 0);
   const failures = failuresIn(tests.join("\n"));
@@ -49,6 +51,6 @@ export async function runTests(
     failed: Math.max(count("failed"), Number(!success)),
     ignored: count("ignored"),
     failures,
-    errors: [...ending.filter((line) => line !== sums), await complaints].join("\n"),
+    errors: [...ending.filter((line) => line !== sums), warnings].join("\n"),
   };
 }
