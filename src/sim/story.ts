@@ -154,7 +154,7 @@ function tellControl(schedule: Schedule, subject: Subject, control: Subject, sty
 
 const TAKE_NO_EVENT: Readonly<Record<Shortcut, string>> = {
   saves: "saves",
-  joins: "the messages of joining",
+  joins: "join messages",
   clients: "what clients and nodes say to each other",
 };
 

@@ -150,7 +150,7 @@ machineTest("status shows the members and a verdict; whoever waits is told why",
   ]]);
   assertEquals(late.noted, [
     "waits: 2 of 3 nodes do not answer (B, C)",
-    `waits: the others give no outcome unless they reach a majority; \`${programName()} doctor\` says what to do`,
+    `waits: the remaining nodes need a majority to serve this request; \`${programName()} doctor\` says what to do`,
   ]);
 
   const { code, printed: [json], noted } = await ask(servers, ["status", "--json"]);

@@ -38,7 +38,7 @@ export async function examine({ name, cluster, address, stateDir }: Examined): P
   const state = isLocked
     ? { state: "usable", why: null, hasLease: false } as const
     : readState(path, { name, cluster });
-  // The next start converts such a file, unless the node has run with this version already.
+  // The next start converts a file of format 1, unless the node has run with this version already.
   const isNew = state.state === "none" && !exists(REAL_MACHINE, lockPath);
   const oldLeaseMs = isNew ? leaseWindowOfFormat1(stateDir, name) : null;
   if (oldLeaseMs !== null) return { port, isLocked, process, state: "usable", why: null, hasLease: oldLeaseMs > 0 };

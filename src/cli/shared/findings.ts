@@ -67,7 +67,7 @@ export function findingsOf(
     ...outdated,
     ...silences,
     ...told.filter(isNews).filter(({ kind, node }) => kind !== "waiting" || (lost.length === 0 && !misfits.has(node)))
-      // A node waits because of something else, so that comes first.
+      // Waiting is a symptom, so list the causes first.
       .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
     ...cuts(reports.filter(({ name }) => !misfits.has(name))),
   ];

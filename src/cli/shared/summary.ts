@@ -103,7 +103,7 @@ export function reasonsToWait(reports: readonly NodeReport[]): string[] {
   ];
   const members = membersOf(reports);
   if (answers.length > 0 && 2 * members.filter(({ name }) => silent.includes(name)).length >= members.length) {
-    reasons.push("waits: the others give no outcome unless they reach a majority; `paxos doctor` says what to do");
+    reasons.push("waits: the remaining nodes need a majority to serve this request; `paxos doctor` says what to do");
   }
   reasons.push(...reports.flatMap(({ objection }) => objection ? [`waits: ${objection.text}`] : []));
   if (answers.some(({ name, master }) => name === master)) return reasons;
