@@ -21,6 +21,13 @@ export function understands(program: Program, message: PeerMessage): boolean {
   return program === "newest" || peerMessage(message) === null;
 }
 
+/** Returns the message as this program sends it. Snapshots of the first release do not name the sender's memory. */
+export function writtenBy(program: Program, message: PeerMessage): PeerMessage {
+  if (program === "newest" || message.type !== "snapshot") return message;
+  const { memory: _, ...rest } = message;
+  return rest;
+}
+
 const name: Shape = text(64, 1);
 
 const proposalId: Shape = record({ number: whole(), node: name });

@@ -5,7 +5,7 @@ import { decodeState, encodeState, type NodeState, type Owner, STATE_FORMAT, Sta
 import type { Env, Input, NodeOptions, Outside, Store } from "../node/ports.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { SimDisk } from "./disk.ts";
-import { type Program, understands } from "./first_release.ts";
+import { type Program, understands, writtenBy } from "./first_release.ts";
 import { Random } from "../machine/random.ts";
 
 /** A class of nodes. */
@@ -78,7 +78,8 @@ export class Host {
     this.program = options.program ?? "newest";
     this.founders = options.founders;
     const send: Outside["send"] = (to, message) => {
-      if (understands(this.program, message)) outside.send(to, message);
+      const written = writtenBy(this.program, message);
+      if (understands(this.program, written)) outside.send(to, written);
     };
     this.outside = { ...outside, send };
     this.random = new Random(options.seed, 7);
