@@ -53,7 +53,8 @@ export function askInTurn<T>(
   let best: Found<T> | null = null;
   let stopNextTimer = () => {};
   let stopDoubtTimer: (() => void) | undefined;
-  let mayFollow = true;
+  /** The nodes that have redirected the request in this turn. */
+  const redirecting = new Set<string>();
   let lastAsked = "";
 
   return new Promise((resolve, reject) => {
@@ -88,13 +89,11 @@ export function askInTurn<T>(
       }
       if (answer.result === "redirected" && !answered.has(answer.master)) {
         redirected(answer);
+        redirecting.add(node);
         // If two nodes each name the other as master, do not ask them in a tight loop.
-        if (mayFollow) {
-          ask(answer.master);
-          awaitTurn();
-        }
-        mayFollow = false;
-        return;
+        if (redirecting.has(answer.master)) return;
+        ask(answer.master);
+        return awaitTurn();
       }
       const found = { ...judge(answer), node: answer.node, allRefused: false };
       answered.add(node);
@@ -108,7 +107,7 @@ export function askInTurn<T>(
     };
     /** Ask a node again that has named a master, because the master may have changed. */
     const askNext = () => {
-      mayFollow = true;
+      redirecting.clear();
       const next = nodes.find((node) => !asked.has(node)) ??
         nodes.find((node) => !silent.has(node) && !answered.has(node));
       if (next !== undefined) ask(next);

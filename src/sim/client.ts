@@ -25,8 +25,8 @@ export class SimClient {
   #lastSeen = new Map<string | undefined, string | null>();
   #requests = 0;
   #calls = 0;
-  /** Whether it has followed a redirection. */
-  #followed = false;
+  /** The nodes that redirections have led it through since it last sent the request by itself. */
+  #visited = new Set<string>();
 
   /** `number` identifies the client. */
   constructor(readonly number: number) {}
@@ -61,7 +61,7 @@ export class SimClient {
   /** Returns a new request. An update may first need a session. */
   call(operation: ClientOperation, now: number): ClientRequest {
     this.#calls++;
-    this.#followed = false;
+    this.#visited.clear();
     const request: ClientRequest = operation.type === "read"
       ? {
         operation: "get",
@@ -79,7 +79,7 @@ export class SimClient {
 
   /** Returns the current request again. */
   retry(): ClientRequest {
-    this.#followed = false;
+    this.#visited.clear();
     return this.#pending!.request;
   }
 
@@ -90,11 +90,14 @@ export class SimClient {
     return request && { to: response.node, request };
   }
 
-  /** Follows one redirection per request, because two nodes may each name the other as master. */
-  #follow({ requestId }: ClientResponse, to: string): { readonly to: string; readonly request: ClientRequest } | null {
+  /** Visits no node twice, because two nodes may each name the other as master. */
+  #follow(
+    { requestId, node }: ClientResponse,
+    to: string,
+  ): { readonly to: string; readonly request: ClientRequest } | null {
     const pending = this.#pending;
-    if (pending === null || pending.request.requestId !== requestId || this.#followed) return null;
-    this.#followed = true;
+    if (pending === null || pending.request.requestId !== requestId || this.#visited.has(to)) return null;
+    this.#visited.add(node).add(to);
     return { to, request: pending.request };
   }
 

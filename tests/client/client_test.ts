@@ -210,3 +210,10 @@ Deno.test("a member is removed by its memory, so that a request that comes late 
   const outcome = await network.run(client.remove("E"));
   assertEquals(outcome.outcome === "not_chosen" && outcome.reason, "E is no member: the members are A, D");
 });
+
+Deno.test("a client follows several redirections in a row", async () => {
+  using network = new VirtualNetwork({ A: () => toMaster("B"), B: () => toMaster("C"), C: withSessions(() => CHOSEN) });
+  const client = await network.client();
+  assertEquals(await network.run(client.propose("x", { node: "A" })), chosenBy("C"));
+  assertEquals(network.nowMs, 0);
+});
