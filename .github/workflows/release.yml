@@ -1,5 +1,5 @@
 # A tag such as v1.2.3 releases the package, the executables and the page of the lab. Started by hand, this builds and tries everything,
-# and publishes nothing. src/docs/contributing.md says what has to exist before the first release.
+# and publishes nothing. src/docs/internals/contributing.md says what has to exist before the first release.
 name: release
 
 on:

@@ -2,7 +2,7 @@
 import type { Entry } from "../node/entry.ts";
 import type { NodeOptions } from "../node/ports.ts";
 import { ReplicatedValue } from "../service/replicated_value.ts";
-import { MasterNode, PlainNode } from "../node.ts";
+import { MasterNode, PlainNode } from "../mod.ts";
 import type { Constructor } from "../strategies/constructor.ts";
 import { Resolution, type Resolving } from "../strategies/resolution.ts";
 import { SingleRoundTrip } from "../strategies/single_round_trip.ts";

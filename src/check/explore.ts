@@ -1,6 +1,6 @@
 // Searches one model step by step, so that the caller can show progress.
-import type { Violation } from "../sim/events.ts";
-import type { Schedule } from "../sim/schedule.ts";
+import type { Violation } from "../sim/world/events.ts";
+import type { Schedule } from "../sim/shrink/schedule.ts";
 import type { Model } from "./model.ts";
 import { scheduleOf } from "./play.ts";
 import { type Progress, Search } from "./search.ts";

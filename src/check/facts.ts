@@ -2,7 +2,7 @@
 import type { PeerMessage } from "../node/messages.ts";
 import type { NodeState } from "../node/node_state.ts";
 import { formatProposalId, type ProposalId } from "../paxos/proposal_id.ts";
-import type { Violation } from "../sim/events.ts";
+import type { Violation } from "../sim/world/events.ts";
 import type { MachineState } from "./machine_state.ts";
 
 /** A proposal in an instance. */

@@ -1,10 +1,10 @@
 // Judges each state of the cluster by what all machines have revealed.
-import { ChainState, type Snapshot } from "../node/chain_state.ts";
-import { type Member, Members } from "../node/members.ts";
+import { ChainState, type Snapshot } from "../node/state/chain_state.ts";
+import { type Member, Members } from "../node/membership/members.ts";
 import type { NodeState } from "../node/node_state.ts";
-import { Sessions } from "../node/sessions.ts";
-import { Values } from "../node/values.ts";
-import type { Violation } from "../sim/events.ts";
+import { Sessions } from "../node/state/sessions.ts";
+import { Values } from "../node/state/values.ts";
+import type { Violation } from "../sim/world/events.ts";
 import { type Ballot, type Facts, isSame, type Verdict } from "./facts.ts";
 import type { Model } from "./model.ts";
 import {

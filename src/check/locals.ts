@@ -1,5 +1,5 @@
 import type { PeerMessage } from "../node/messages.ts";
-import type { Violation } from "../sim/events.ts";
+import type { Violation } from "../sim/world/events.ts";
 import { type Facts, factsOf, ownVotes, type Past } from "./facts.ts";
 import { Machine, type Outcome } from "./machine.ts";
 import type { MachineState } from "./machine_state.ts";

@@ -1,13 +1,13 @@
 // The state of a machine as plain data. Irrelevant details are left out, so that equivalent states are equal.
-import type { LeaseState } from "../strategies/lease.ts";
-import type { Leasing } from "../strategies/master_lease.ts";
-import { ChainState } from "../node/chain_state.ts";
+import type { LeaseState } from "../strategies/lease/lease.ts";
+import type { Leasing } from "../strategies/lease/master_lease.ts";
+import { ChainState } from "../node/state/chain_state.ts";
 import type { Entry } from "../node/entry.ts";
-import { type MemberChange, Members, OPEN_SEAT } from "../node/members.ts";
+import { type MemberChange, Members, OPEN_SEAT } from "../node/membership/members.ts";
 import type { NodeState } from "../node/node_state.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
-import { Sessions } from "../node/sessions.ts";
-import { Values } from "../node/values.ts";
+import { Sessions } from "../node/state/sessions.ts";
+import { Values } from "../node/state/values.ts";
 import type { InstanceState, PaxosInstance } from "../paxos/instance.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import { WINDOW_MS } from "./names.ts";

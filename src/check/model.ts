@@ -1,8 +1,8 @@
 import type { PeerMessage } from "../node/messages.ts";
-import { MAX_SESSIONS } from "../node/limits.ts";
+import { MAX_SESSIONS } from "../node/state/limits.ts";
 import type { Bug } from "../sim/bugs/bug.ts";
-import type { Cluster } from "../sim/cluster.ts";
-import type { NodeClass } from "../sim/host.ts";
+import type { Cluster } from "../sim/world/cluster.ts";
+import type { NodeClass } from "../sim/world/host.ts";
 import type { Subject } from "../sim/subject.ts";
 import type { Facts, Verdict } from "./facts.ts";
 

@@ -1,6 +1,6 @@
 // Everything that can happen, by number. The search compares only numbers.
 import type { PeerMessage } from "../node/messages.ts";
-import { CLUSTER } from "../sim/host.ts";
+import { CLUSTER } from "../sim/world/host.ts";
 import { decodeDatagram, encodePeerMessage } from "../wire/datagram.ts";
 import { memoryOf, WINDOW_MS } from "./names.ts";
 import { TIMERS } from "./searched.ts";

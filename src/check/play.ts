@@ -1,9 +1,9 @@
 // Converts a path of the search into a schedule of the simulator. The simulator then checks the same steps independently, and tells them as
 // a story.
-import type { Violation } from "../sim/events.ts";
-import { Replay } from "../sim/replay.ts";
-import type { Act, Letter, Schedule, ScheduledEvent } from "../sim/schedule.ts";
-import type { Shortcut } from "../sim/world_options.ts";
+import type { Violation } from "../sim/world/events.ts";
+import { Replay } from "../sim/shrink/replay.ts";
+import type { Act, Letter, Schedule, ScheduledEvent } from "../sim/shrink/schedule.ts";
+import type { Shortcut } from "../sim/world/world_options.ts";
 import type { Model } from "./model.ts";
 import type { Envelope, Step } from "./moves.ts";
 import { memoryOf } from "./names.ts";

@@ -1,11 +1,11 @@
 // The rules for every state. Each function returns the violation.
-import type { Snapshot } from "../node/chain_state.ts";
+import type { Snapshot } from "../node/state/chain_state.ts";
 import { describeEntry, type Entry } from "../node/entry.ts";
-import type { Member } from "../node/members.ts";
+import type { Member } from "../node/membership/members.ts";
 import type { PeerMessage } from "../node/messages.ts";
 import { compareProposalIds, formatProposalId, type ProposalId } from "../paxos/proposal_id.ts";
 import type { Bug } from "../sim/bugs/bug.ts";
-import type { Violation } from "../sim/events.ts";
+import type { Violation } from "../sim/world/events.ts";
 import { type Ballot, type Facts, isSame } from "./facts.ts";
 import type { Bounds } from "./model.ts";
 import { valueOf } from "./names.ts";

@@ -1,4 +1,4 @@
-import type { Violation } from "../sim/events.ts";
+import type { Violation } from "../sim/world/events.ts";
 import type { Verdict } from "./facts.ts";
 import { Judge } from "./judge.ts";
 import { Locals, type Note } from "./locals.ts";

@@ -1,10 +1,10 @@
 // A node that proposes when the search decides.
 import type { Entry } from "../node/entry.ts";
-import type { Foundings } from "../node/foundings.ts";
-import { Introductions } from "../node/introductions.ts";
-import type { MemberChange, Members } from "../node/members.ts";
-import { Proposals } from "../node/proposals.ts";
-import { Reach } from "../node/reach.ts";
+import type { Bootstrap } from "../node/membership/bootstrap.ts";
+import { Heartbeats } from "../node/peers/heartbeats.ts";
+import type { MemberChange, Members } from "../node/membership/members.ts";
+import { PendingUpdates } from "../node/pending_updates.ts";
+import { QuorumCheck } from "../node/peers/quorum_check.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { SoleFounding } from "../sim/bugs/acquainted.ts";
 import type { Constructor } from "../strategies/constructor.ts";
@@ -16,7 +16,7 @@ import { valueOf } from "./names.ts";
 export const TIMERS: readonly string[] = ["drive", "go on", "tell"];
 
 /** A node wants a different value in each instance. An operator may also want to remove a member. */
-class Wishes extends Proposals {
+class Wishes extends PendingUpdates {
   constructor(readonly node: ReplicatedValue, readonly plan: Plan) {
     super();
   }
@@ -35,13 +35,13 @@ class Wishes extends Proposals {
 }
 
 /** Nodes do not introduce themselves. That says nothing about the chain, and would only multiply the states. */
-class Silence extends Introductions {
+class Silence extends Heartbeats {
   override greet(): void {}
   override receive(): void {}
 }
 
 /** Nodes do not judge by time whether a majority answers. The search decides who proposes. */
-class Trust extends Reach {
+class Trust extends QuorumCheck {
   override get hasQuorum(): boolean {
     return true;
   }
@@ -53,10 +53,10 @@ export function Searched<B extends Constructor<ReplicatedValue & Resolving>>(Bas
   const end = founding ? instances : 1 + instances;
 
   return class Searched extends Base {
-    override readonly proposals: Proposals = new Wishes(this, plan);
-    override readonly introductions: Introductions = new Silence(this);
-    override readonly reach: Reach = new Trust(this);
-    override readonly foundings: Foundings = new SoleFounding(this);
+    override readonly proposals: PendingUpdates = new Wishes(this, plan);
+    override readonly introductions: Heartbeats = new Silence(this);
+    override readonly reach: QuorumCheck = new Trust(this);
+    override readonly foundings: Bootstrap = new SoleFounding(this);
 
     override start(): void {
       super.start();

@@ -1,5 +1,5 @@
 // Events that must be possible in a model. Otherwise it would prove nothing.
-import type { Member } from "../node/members.ts";
+import type { Member } from "../node/membership/members.ts";
 import type { Entry } from "../node/entry.ts";
 import type { Facts } from "./facts.ts";
 import type { Sometimes } from "./model.ts";

@@ -1,6 +1,6 @@
 import type { GetOutcome, PaxosClient } from "../client/client.ts";
-import { ALL_VALUES } from "../node/values.ts";
-import { osReason } from "../runtime/errors.ts";
+import { ALL_VALUES } from "../node/state/values.ts";
+import { osReason } from "../platform/errors.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { commandLine } from "./shared/findings.ts";

@@ -1,5 +1,5 @@
-import { loadConfiguration } from "../runtime/configuration.ts";
-import { UsageError } from "../runtime/errors.ts";
+import { loadConfiguration } from "../config/configuration.ts";
+import { UsageError } from "../platform/errors.ts";
 import { type Catalogue, type Command, command, EXIT } from "./shared/command.ts";
 import type { Terminal } from "./shared/terminal.ts";
 

@@ -1,4 +1,4 @@
-import { UsageError } from "../runtime/errors.ts";
+import { UsageError } from "../platform/errors.ts";
 import { type Catalogue, type Command, command, EXIT } from "./shared/command.ts";
 import { asTyped, ENVIRONMENT_VARIABLES } from "./shared/self.ts";
 

@@ -1,7 +1,7 @@
 import { DEFAULT_SETTINGS, type Settings } from "../node/ports.ts";
-import { builtInConfiguration, type ClusterConfiguration } from "../runtime/configuration.ts";
-import { osReason } from "../runtime/errors.ts";
-import { newSecret, SECRET_FILE } from "../runtime/secret.ts";
+import { builtInConfiguration, type ClusterConfiguration } from "../config/configuration.ts";
+import { osReason } from "../platform/errors.ts";
+import { newSecret, SECRET_FILE } from "../security/secret.ts";
 import { type Command, command, EXIT } from "./shared/command.ts";
 import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";

@@ -1,7 +1,7 @@
 import type { ProposeOutcome } from "../client/client.ts";
 import { outcomeToJson } from "../http/json.ts";
-import { jsonBytes, MAX_COMMAND_BYTES, tooLarge } from "../node/limits.ts";
-import { UsageError } from "../runtime/errors.ts";
+import { jsonBytes, MAX_COMMAND_BYTES, tooLarge } from "../node/state/limits.ts";
+import { UsageError } from "../platform/errors.ts";
 import { integerInRange } from "./shared/arguments.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";

@@ -1,5 +1,5 @@
 import type { PaxosClient, ProposeOutcome } from "../client/client.ts";
-import { ConfigurationError, osReason } from "../runtime/errors.ts";
+import { ConfigurationError, osReason } from "../platform/errors.ts";
 import type { Backup } from "./backup.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";

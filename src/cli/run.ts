@@ -1,4 +1,4 @@
-import { ReportedError, UsageError } from "../runtime/errors.ts";
+import { ReportedError, UsageError } from "../platform/errors.ts";
 import { type Command, EXIT } from "./shared/command.ts";
 import { COMMANDS } from "./commands.ts";
 import { escapeForTerminal } from "./shared/escape.ts";

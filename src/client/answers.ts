@@ -1,6 +1,6 @@
 // Interprets answers, and their absence.
 import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../node/requests.ts";
-import { isIpv6, isLoopback } from "../runtime/addresses.ts";
+import { isIpv6, isLoopback } from "../net/addresses.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause } from "./outcomes.ts";
 import type { Found, Judgement } from "./turns.ts";
 

@@ -4,16 +4,16 @@
  * @module
  */
 import type { Update } from "../node/entry.ts";
-import { jsonBytes, tooLarge } from "../node/limits.ts";
+import { jsonBytes, tooLarge } from "../node/state/limits.ts";
 import type { ClientResponse, ExplainedResult, StatusResult } from "../node/requests.ts";
-import { type NodeAddress, resolveAddress } from "../runtime/addresses.ts";
-import { loadConfiguration } from "../runtime/configuration.ts";
-import { openSocket } from "../runtime/datagram_socket.ts";
-import { ConfigurationError, type ReportedError } from "../runtime/errors.ts";
-import type { Objection } from "../runtime/objections.ts";
-import { Seal } from "../runtime/seal.ts";
-import { randomClientName } from "../runtime/secret.ts";
-import { SecretFile } from "../runtime/secret_file.ts";
+import { type NodeAddress, resolveAddress } from "../net/addresses.ts";
+import { loadConfiguration } from "../config/configuration.ts";
+import { openSocket } from "../net/datagram_socket.ts";
+import { ConfigurationError, type ReportedError } from "../platform/errors.ts";
+import type { AuthFailure } from "../security/auth_failures.ts";
+import { MessageSecurity } from "../security/message_security.ts";
+import { randomClientName } from "../security/secret.ts";
+import { SecretFile } from "../security/secret_file.ts";
 import { ANY_CLUSTER } from "../wire/datagram.ts";
 import {
   judgeExplained,
@@ -47,11 +47,12 @@ export type { UpdateOptions } from "./options.ts";
 export type { UpdateOutcome } from "./outcomes.ts";
 export type { ValueChange } from "./update.ts";
 export type { Answer, Arguments, Names } from "../machine/definition.ts";
-export type { Objection };
-export type { PeerReport, SecretsReport, Straggler } from "../node/requests.ts";
+export type { AuthFailure, AuthFailure as Objection };
+export type { Straggler, Trouble, TroubleKind } from "../deprecated.ts";
+export type { PeerReport, SecretsReport, StaleKeyClient } from "../node/requests.ts";
 export type { Decision, PromiseRecord } from "../node/decisions.ts";
-export type { Member } from "../node/members.ts";
-export type { Trouble, TroubleKind } from "../node/trouble.ts";
+export type { Member } from "../node/membership/members.ts";
+export type { Diagnostic, DiagnosticKind } from "../node/diagnostic.ts";
 export type { ProposalId } from "../paxos/proposal_id.ts";
 export { ConfigurationError, type ReportedError, WatchRefusedError };
 
@@ -127,7 +128,7 @@ export class PaxosClient extends ComposedCalls {
     if (addresses.length === 0 && first !== undefined) await resolveAddress(first);
     const seal = secretFile === undefined
       ? null
-      : await Seal.create(randomClientName(), await SecretFile.open(secretFile));
+      : await MessageSecurity.create(randomClientName(), await SecretFile.open(secretFile));
     book.from = localAddress(addresses);
     const socket = openSocket({ hostname: book.from, port: 0 });
     return new PaxosClient(list, new Exchange({ socket, cluster, book, seal }));
@@ -258,7 +259,7 @@ export class PaxosClient extends ComposedCalls {
   }
 
   /** Returns why a node does not answer, if it has just said that it cannot open the messages of this client. */
-  objectionOf(node: string): Objection | null {
+  objectionOf(node: string): AuthFailure | null {
     return this.#exchange.objectionOf(node);
   }
 

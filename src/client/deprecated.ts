@@ -1,6 +1,6 @@
 // Calls of the first version, commit 8854041. They name the node first, and a condition is an object.
-import { jsonBytes, tooLarge } from "../node/limits.ts";
-import { platform } from "../runtime/platform.ts";
+import { jsonBytes, tooLarge } from "../node/state/limits.ts";
+import { platform } from "../platform/platform.ts";
 import type { CallOptions, ClientOptions, ProposeOptions } from "./options.ts";
 import type { ProposeOutcome } from "./outcomes.ts";
 

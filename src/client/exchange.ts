@@ -1,17 +1,17 @@
 // Sends requests until they are answered or their time is up: first as datagrams, and over a connection if that does not help.
 import { type ClientRequest, type ClientResponse, OPEN_ID } from "../node/requests.ts";
-import type { AddressBook } from "../runtime/address_book.ts";
-import { isLoopback } from "../runtime/addresses.ts";
-import { encodeText } from "../runtime/bytes.ts";
-import type { Connection } from "../runtime/connection.ts";
-import { Connections } from "../runtime/connections.ts";
-import { type DatagramSocket, maxDatagramBytes, receiveAll } from "../runtime/datagram_socket.ts";
-import { isNamed } from "../runtime/errors.ts";
-import { platform } from "../runtime/platform.ts";
-import { FormBook, type Letter } from "../runtime/form_book.ts";
-import { type Objection, objectionIn, unsealedRefusalIn } from "../runtime/objections.ts";
-import { fingerprintIn, type Manner, PLAIN, type Seal } from "../runtime/seal.ts";
-import { ROUTINE_LOOK_MS, URGENT_LOOK_MS } from "../runtime/secret_file.ts";
+import type { AddressBook } from "../net/address_book.ts";
+import { isLoopback } from "../net/addresses.ts";
+import { encodeText } from "../platform/bytes.ts";
+import type { Connection } from "../net/connection.ts";
+import { Connections } from "../net/connections.ts";
+import { type DatagramSocket, maxDatagramBytes, receiveAll } from "../net/datagram_socket.ts";
+import { isNamed } from "../platform/errors.ts";
+import { platform } from "../platform/platform.ts";
+import { CipherNegotiation, type Letter } from "../security/cipher_negotiation.ts";
+import { type AuthFailure, objectionIn, unsealedRefusalIn } from "../security/auth_failures.ts";
+import { fingerprintIn, type MessageSecurity, PLAIN, type Protection } from "../security/message_security.ts";
+import { ROUTINE_LOOK_MS, URGENT_LOOK_MS } from "../security/secret_file.ts";
 import { clientRequest } from "../wire/client_shapes.ts";
 import { decodeDatagram, encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
 import { ASK_OVER_TCP } from "../wire/large_answers.ts";
@@ -51,7 +51,7 @@ export interface ExchangeOptions {
   /** The addresses of the nodes. */
   readonly book: AddressBook;
   /** Protects messages, if there is a secret. */
-  readonly seal: Seal | null;
+  readonly seal: MessageSecurity | null;
 }
 
 interface Pending {
@@ -88,16 +88,16 @@ export class Exchange {
   readonly #connections = new Connections((line, connection) => this.#receivedLine(line, connection));
   /** Nodes whose answers probably arrive only over a connection. They are asked there at once. */
   readonly #unreached = new Set<string>();
-  readonly #forms: FormBook | null;
+  readonly #forms: CipherNegotiation | null;
   /** The last objection of each node that has not answered since. */
-  readonly #objections = new Map<string, { readonly objection: Objection | null; readonly atMs: number }>();
+  readonly #objections = new Map<string, { readonly objection: AuthFailure | null; readonly atMs: number }>();
   /** How the last requests were protected. */
-  #manner: Manner = PLAIN;
+  #manner: Protection = PLAIN;
   #closed = false;
 
   /** Listens from now on. */
   constructor(readonly options: ExchangeOptions) {
-    this.#forms = options.seal && new FormBook(options.seal, SIGNED_MS);
+    this.#forms = options.seal && new CipherNegotiation(options.seal, SIGNED_MS);
     receiveAll(options.socket, (bytes, from) => this.#received(bytes, from, false)).catch(() => this.close());
   }
 
@@ -140,7 +140,7 @@ export class Exchange {
   }
 
   /** Returns why the node does not answer, if it has just said so. */
-  objectionOf(node: string): Objection | null {
+  objectionOf(node: string): AuthFailure | null {
     const last = this.#objections.get(node);
     return last !== undefined && performance.now() - last.atMs < OBJECTION_MS ? last.objection : null;
   }

@@ -1,6 +1,6 @@
-import { AddressBook } from "../runtime/address_book.ts";
-import { type NodeAddress, writeAddress } from "../runtime/addresses.ts";
-import { ConfigurationError } from "../runtime/errors.ts";
+import { AddressBook } from "../net/address_book.ts";
+import { type NodeAddress, writeAddress } from "../net/addresses.ts";
+import { ConfigurationError } from "../platform/errors.ts";
 
 /** The known nodes of a cluster. */
 export class NodeList {

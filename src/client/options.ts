@@ -1,5 +1,5 @@
 // The options of the client and its calls.
-import type { NodeAddress } from "../runtime/addresses.ts";
+import type { NodeAddress } from "../net/addresses.ts";
 
 export const DEFAULT_TIMEOUT_MS = 5000;
 

@@ -1,5 +1,5 @@
 // The results of the client. "Not chosen" is final: such a value will not be chosen later either.
-import { ReportedError } from "../runtime/errors.ts";
+import { ReportedError } from "../platform/errors.ts";
 
 /**
  * Why a value was not chosen. `condition`: its condition did not hold. `too_large`: the value is too long. `no_room`: all values together

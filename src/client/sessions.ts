@@ -1,6 +1,6 @@
 // The sessions of a client. Each can have one outstanding update.
 import type { SessionTag } from "../node/entry.ts";
-import { platform } from "../runtime/platform.ts";
+import { platform } from "../platform/platform.ts";
 
 /** How many updates of one client may be outstanding. Each needs a session, and every save writes all sessions. */
 export const MAX_OUTSTANDING = 64;

@@ -1,6 +1,6 @@
 // Asks one node after the other, without giving up on the silent ones. The first definite answer wins.
 import type { ClientResponse, RedirectedResult } from "../node/requests.ts";
-import { platform } from "../runtime/platform.ts";
+import { platform } from "../platform/platform.ts";
 import type { Exchange, Question } from "./exchange.ts";
 import { workOf } from "./pace.ts";
 

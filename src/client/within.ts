@@ -1,4 +1,4 @@
-import { platform } from "../runtime/platform.ts";
+import { platform } from "../platform/platform.ts";
 
 /** Waits for the promise, but no longer than this. */
 export function within(ms: number, promise: Promise<unknown>): Promise<void> {

@@ -1,4 +1,4 @@
-import type { NodeEvent } from "../runtime/log.ts";
+import type { NodeEvent } from "../server/log.ts";
 import { Histogram } from "./histogram.ts";
 
 /** The upper bounds of the histogram of save times, in milliseconds. */

@@ -1,4 +1,4 @@
-import type { Message, NodeEvent, NodeLog } from "../runtime/log.ts";
+import type { Message, NodeEvent, NodeLog } from "../server/log.ts";
 import { Counts } from "./counts.ts";
 import { eventFields, logLine } from "./event_json.ts";
 

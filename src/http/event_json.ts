@@ -2,7 +2,7 @@
 import { describeEntry } from "../node/entry.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { NodeState } from "../node/node_state.ts";
-import type { NodeEvent } from "../runtime/log.ts";
+import type { NodeEvent } from "../server/log.ts";
 
 /** Formats an event as one line. `time` is the wall clock in UTC. */
 export function logLine(name: string, event: string, fields: Readonly<Record<string, unknown>>): string {

@@ -1,6 +1,6 @@
 // Formats the counts of a node for Prometheus: in its classic text format, or as OpenMetrics 1.0.
 import type { StatusResult } from "../node/requests.ts";
-import type { Traffic } from "../runtime/messenger.ts";
+import type { Traffic } from "../server/messenger.ts";
 import { VERSION } from "../version.ts";
 import type { Counts } from "./counts.ts";
 import type { Histogram } from "./histogram.ts";

@@ -1,4 +1,4 @@
-import { type Clocks, SYSTEM_CLOCKS } from "../runtime/clock.ts";
+import { type Clocks, SYSTEM_CLOCKS } from "../platform/clock.ts";
 
 /** How often to look at the clocks, in milliseconds. */
 export const LOOK_MS = 250;

@@ -1,6 +1,6 @@
 import type { GetOutcome, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
-import { jsonBytes, MAX_COMMAND_BYTES, tooLarge } from "../node/limits.ts";
-import { ALL_VALUES } from "../node/values.ts";
+import { jsonBytes, MAX_COMMAND_BYTES, tooLarge } from "../node/state/limits.ts";
+import { ALL_VALUES } from "../node/state/values.ts";
 import {
   type Condition,
   conditionAt,

@@ -1,5 +1,5 @@
 // How commands and queries travel: as `["add",{"item":"chair"}]`. A name alone needs no JSON.
-import type { Command } from "../node/state_machine.ts";
+import type { Command } from "../node/state/state_machine.ts";
 
 /** A name with its argument. */
 export type Call = readonly [name: string, argument?: unknown];

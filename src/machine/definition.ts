@@ -1,6 +1,6 @@
 // The types of machines. All of them follow from the definition.
 import type { Edition } from "./versions.ts";
-import type { StateMachine } from "../node/state_machine.ts";
+import type { StateMachine } from "../node/state/state_machine.ts";
 
 /** When and where a command runs. All of it is the same on every node. */
 export interface Moment {

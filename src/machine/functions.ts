@@ -1,5 +1,11 @@
-import { MAX_RESULT_BYTES, utf8Bytes } from "../node/limits.ts";
-import { type Applied, type Command, type CommandPlace, PLACE, type PlacedMachine } from "../node/state_machine.ts";
+import { MAX_RESULT_BYTES, utf8Bytes } from "../node/state/limits.ts";
+import {
+  type Applied,
+  type Command,
+  type CommandPlace,
+  PLACE,
+  type PlacedMachine,
+} from "../node/state/state_machine.ts";
 import { callsIn, questionIn } from "./calls.ts";
 import type { Moment } from "./definition.ts";
 import { Random } from "./random.ts";

@@ -28,14 +28,14 @@
  *
  * @module
  */
-import { PLACE, type StateMachine } from "../node/state_machine.ts";
+import { PLACE, type StateMachine } from "../node/state/state_machine.ts";
 import type { Answer, Arguments, Commands, Definition, Machine, MachineClass, Names, Queries } from "./definition.ts";
 import { FunctionMachine, type Functions } from "./functions.ts";
 import { type Edition, Versions } from "./versions.ts";
 
 export type * from "./definition.ts";
 export type { Edition } from "./versions.ts";
-export type { Applied, Command, StateMachine } from "../node/state_machine.ts";
+export type { Applied, Command, StateMachine } from "../node/state/state_machine.ts";
 
 /** A class of your own that gets a name and versions. */
 export interface ClassDefinition extends Edition {

@@ -2,32 +2,32 @@ import { type Chosen, PaxosInstance } from "../paxos/instance.ts";
 import type { AcceptorState } from "../paxos/acceptor.ts";
 import type { AcceptMessage, PaxosMessage } from "../paxos/messages.ts";
 import { compareProposalIds, type ProposalId, sameProposalId } from "../paxos/proposal_id.ts";
-import { ChainState } from "./chain_state.ts";
-import { ClusterTime } from "./cluster_time.ts";
+import { ChainState } from "./state/chain_state.ts";
+import { ClusterTime } from "./state/cluster_time.ts";
 import { Decisions } from "./decisions.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry } from "./entry.ts";
-import { Foundings } from "./foundings.ts";
-import { IdleSessions } from "./idle_sessions.ts";
-import { Introductions } from "./introductions.ts";
+import { Bootstrap } from "./membership/bootstrap.ts";
+import { IdleSessions } from "./state/idle_sessions.ts";
+import { Heartbeats } from "./peers/heartbeats.ts";
 import { LeaseGuard } from "./lease_guard.ts";
-import { MachineVersions } from "./machine_versions.ts";
-import { Members } from "./members.ts";
+import { MachineVersions } from "./versions/machine_versions.ts";
+import { Members } from "./membership/members.ts";
 import type { ChainMessage, LeaseView, PeerMessage, SnapshotMessage } from "./messages.ts";
 import { Hooks } from "./hooks.ts";
 import type { NodeState } from "./node_state.ts";
 import { Outbox } from "./outbox.ts";
-import { Polls } from "./polls.ts";
+import { Polls } from "./peers/polls.ts";
 import type { Effect, Env, Input, Settings } from "./ports.ts";
-import { Proposals } from "./proposals.ts";
-import { Reach } from "./reach.ts";
-import { Recollections } from "./recollections.ts";
-import { Seat } from "./seat.ts";
+import { PendingUpdates } from "./pending_updates.ts";
+import { QuorumCheck } from "./peers/quorum_check.ts";
+import { RollbackDetector } from "./membership/rollback_detector.ts";
+import { Voter } from "./membership/voter.ts";
 import { NO_SERVICE, type Service } from "./service.ts";
-import { Sessions } from "./sessions.ts";
-import { StateChecksums } from "./state_checksums.ts";
-import { Upgrade } from "./upgrade.ts";
-import { Values } from "./values.ts";
+import { Sessions } from "./state/sessions.ts";
+import { StateChecksums } from "./peers/state_checksums.ts";
+import { Upgrade } from "./versions/upgrade.ts";
+import { Values } from "./state/values.ts";
 
 /**
  * A chain of instances of Paxos. This class has three jobs. It keeps the **chain** and moves on when an instance is decided. It **connects**
@@ -57,17 +57,17 @@ export class Chain extends Hooks {
   /** The effects that this node wants. */
   readonly out: Outbox = new Outbox(this.name, (to, message) => this.foundings.maySend(to, message));
   /** Decides whether this node has a vote. */
-  readonly seat: Seat = new Seat(this);
+  readonly seat: Voter = new Voter(this);
   /** The updates and member changes that wait here. */
-  readonly proposals: Proposals = new Proposals();
+  readonly proposals: PendingUpdates = new PendingUpdates();
   /** Answers clients. */
   readonly clients: Service = NO_SERVICE;
   /** Remembers how instances were decided. */
   readonly decisions: Decisions = new Decisions(this);
   /** Knows what the peers are. */
-  readonly introductions: Introductions = new Introductions(this);
+  readonly introductions: Heartbeats = new Heartbeats(this);
   /** Tells the peers from those of another cluster. */
-  readonly foundings: Foundings = new Foundings(this);
+  readonly foundings: Bootstrap = new Bootstrap(this);
   /** Gives the chain the next version of its rules. */
   readonly upgrade: Upgrade = new Upgrade(this);
   /** Gives the chain the next version of its state machine. */
@@ -79,9 +79,9 @@ export class Chain extends Hooks {
   /** Tells entries which sessions to drop. */
   readonly idleSessions: IdleSessions = new IdleSessions(this);
   /** Remembers how far the peers have come. */
-  readonly recollections: Recollections = new Recollections(this);
+  readonly recollections: RollbackDetector = new RollbackDetector(this);
   /** Knows whether a majority answers. */
-  readonly reach: Reach = new Reach(this);
+  readonly reach: QuorumCheck = new QuorumCheck(this);
   /** Asks peers for their position. */
   readonly polls: Polls = new Polls(this);
 

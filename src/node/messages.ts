@@ -1,8 +1,8 @@
 // The messages between nodes, as plain data.
-import type { MachineIdentity } from "./state_machine.ts";
+import type { MachineIdentity } from "./state/state_machine.ts";
 import type { PaxosMessage } from "../paxos/messages.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
-import type { Snapshot } from "./chain_state.ts";
+import type { Snapshot } from "./state/chain_state.ts";
 import type { Entry, Holder } from "./entry.ts";
 
 /** The place of the sender in the chain. */
@@ -83,7 +83,7 @@ export interface Progress {
 }
 
 /** What a node remembers of a peer. */
-export interface Recollection {
+export interface PeerProgress {
   /** The peer. */
   readonly name: string;
   /** The memory that has voted for it. */

@@ -1,10 +1,10 @@
 // The state that must survive a crash.
 import type { AcceptorState } from "../paxos/acceptor.ts";
 import { compareProposalIds, sameProposalId } from "../paxos/proposal_id.ts";
-import type { Snapshot } from "./chain_state.ts";
+import type { Snapshot } from "./state/chain_state.ts";
 import type { Entry } from "./entry.ts";
-import type { Recollection } from "./messages.ts";
-import { NEWEST_VERSION } from "./rules.ts";
+import type { PeerProgress } from "./messages.ts";
+import { NEWEST_VERSION } from "./versions/rules.ts";
 
 /** Everything that is durable. */
 export interface NodeState {
@@ -23,7 +23,7 @@ export interface NodeState {
   /** The longest lease that may still be valid, in milliseconds; 0 if there is none. */
   readonly leaseWindowMs: number;
   /** What the node remembers of its peers. */
-  readonly peers?: readonly Recollection[];
+  readonly peers?: readonly PeerProgress[];
 }
 
 /** The version of the state file while the chain follows the rules of the first release, which can then go on with it. */

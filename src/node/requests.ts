@@ -2,8 +2,8 @@
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { Decision } from "./decisions.ts";
 import type { Update } from "./entry.ts";
-import type { Member } from "./members.ts";
-import type { Trouble } from "./trouble.ts";
+import type { Member } from "./membership/members.ts";
+import type { Diagnostic } from "./diagnostic.ts";
 
 /** A client whose request IDs begin like this ignores unknown keys in responses. */
 export const OPEN_ID = "+";
@@ -159,7 +159,7 @@ export interface StatusResult extends Result<"status"> {
    */
   readonly voters?: readonly string[];
   /** The problems that this node knows of. */
-  readonly troubles: readonly Trouble[];
+  readonly troubles: readonly Diagnostic[];
   /** Which rules the chain follows. Nodes of the first release do not say so. */
   readonly rules?: VersionReport;
   /** Its secrets, if it has any. Nodes of the first release do not say so. */
@@ -185,11 +185,11 @@ export interface SecretsReport {
   /** Whether messages that are only signed count too. */
   readonly allowsSigned: boolean;
   /** The machines whose clients have lately not sealed with the first secret. */
-  readonly stragglers: readonly Straggler[];
+  readonly stragglers: readonly StaleKeyClient[];
 }
 
 /** A machine with a client that uses another secret than the node's first, or only signs. */
-export interface Straggler {
+export interface StaleKeyClient {
   /** Its address. */
   readonly host: string;
   /** The fingerprint of the client's secret. */

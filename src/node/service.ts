@@ -1,6 +1,6 @@
 import type { ClientAddress } from "./ports.ts";
 import type { ClientRequest } from "./requests.ts";
-import type { UpdateResult } from "./sessions.ts";
+import type { UpdateResult } from "./state/sessions.ts";
 
 /** What the chain needs from the room above it, which answers clients. */
 export interface Service {

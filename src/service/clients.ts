@@ -1,8 +1,8 @@
 import type { ClientAddress } from "../node/ports.ts";
-import type { Asker } from "../node/proposals.ts";
+import type { Asker } from "../node/pending_updates.ts";
 import type { ClientRequest, ClientResult, ValueResult } from "../node/requests.ts";
 import type { Service } from "../node/service.ts";
-import type { UpdateResult } from "../node/sessions.ts";
+import type { UpdateResult } from "../node/state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";
 import type { Health } from "./health.ts";
 import type { Reads } from "./reads.ts";

@@ -1,8 +1,8 @@
-import { excerptOf, MAX_DATAGRAM_BYTES } from "../node/limits.ts";
-import type { Poll } from "../node/polls.ts";
-import type { Asker } from "../node/proposals.ts";
+import { excerptOf, MAX_DATAGRAM_BYTES } from "../node/state/limits.ts";
+import type { Poll } from "../node/peers/polls.ts";
+import type { Asker } from "../node/pending_updates.ts";
 import type { PeerReport, StatusResult } from "../node/requests.ts";
-import type { Trouble } from "../node/trouble.ts";
+import type { Diagnostic } from "../node/diagnostic.ts";
 import type { ChainView } from "./chain_view.ts";
 import { respond, standingValue } from "./replies.ts";
 
@@ -99,7 +99,7 @@ export class Health {
     return { name, heardMs, answers: poll === null ? null : poll.answers.has(name) };
   }
 
-  #troubles(): Trouble[] {
+  #troubles(): Diagnostic[] {
     const { name, seat, upgrade, machines, paxos: { proposer: { exhausted, highestNumber } } } = this.node;
     const text =
       `node ${name} can propose nothing: it has seen proposal number ${highestNumber}, the highest there is, ` +

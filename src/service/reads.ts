@@ -1,5 +1,5 @@
-import type { Poll } from "../node/polls.ts";
-import type { Asker } from "../node/proposals.ts";
+import type { Poll } from "../node/peers/polls.ts";
+import type { Asker } from "../node/pending_updates.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, respond, respondValue } from "./replies.ts";
 

@@ -1,8 +1,8 @@
-import { MAX_READ_BYTES } from "../node/limits.ts";
-import { describeMistake, refusalOf } from "../node/mistakes.ts";
-import type { Asker } from "../node/proposals.ts";
+import { MAX_READ_BYTES } from "../node/state/limits.ts";
+import { describeMistake, refusalOf } from "../node/state/machine_errors.ts";
+import type { Asker } from "../node/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../node/requests.ts";
-import { valueBytes } from "../node/sizes.ts";
+import { valueBytes } from "../node/state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
 
 /** Answers a client. */

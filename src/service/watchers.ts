@@ -1,6 +1,6 @@
-import type { Asker } from "../node/proposals.ts";
+import type { Asker } from "../node/pending_updates.ts";
 import type { WatchRequest } from "../node/requests.ts";
-import type { UpdateResult } from "../node/sessions.ts";
+import type { UpdateResult } from "../node/state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";
 import { respond } from "./replies.ts";
 

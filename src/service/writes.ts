@@ -1,10 +1,16 @@
-import { jsonBytes, MAX_ANSWER_BYTES, MAX_BYTES_AT_WORK, MAX_SESSIONS_AT_WORK, tooLarge } from "../node/limits.ts";
-import { OPEN_SEAT } from "../node/members.ts";
-import { type Asker, SHORT_QUEUE } from "../node/proposals.ts";
+import {
+  jsonBytes,
+  MAX_ANSWER_BYTES,
+  MAX_BYTES_AT_WORK,
+  MAX_SESSIONS_AT_WORK,
+  tooLarge,
+} from "../node/state/limits.ts";
+import { OPEN_SEAT } from "../node/membership/members.ts";
+import { type Asker, SHORT_QUEUE } from "../node/pending_updates.ts";
 import type { ProposedResult, ProposeRequest, RemoveRequest } from "../node/requests.ts";
-import { rememberedResult } from "../node/results.ts";
-import { NO_ROOM, type UpdateResult } from "../node/sessions.ts";
-import { updateBytes } from "../node/sizes.ts";
+import { rememberedResult } from "../node/state/results.ts";
+import { NO_ROOM, type UpdateResult } from "../node/state/sessions.ts";
+import { updateBytes } from "../node/state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, respond } from "./replies.ts";
 

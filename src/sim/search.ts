@@ -1,7 +1,7 @@
 import { compareProposalIds, type ProposalId } from "../paxos/proposal_id.ts";
-import { leaseOf } from "./aim.ts";
+import { leaseOf } from "./faults/targeted_faults.ts";
 import { textOf } from "./checkers/true_chain.ts";
-import type { Host } from "./host.ts";
+import type { Host } from "./world/host.ts";
 import { Random } from "../machine/random.ts";
 import { type Genes, Storm, type StormResult, type Subject } from "./storm.ts";
 

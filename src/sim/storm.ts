@@ -1,15 +1,15 @@
-import { Agenda } from "./agenda.ts";
-import { Aim, drawClocksAtBound, drawMildWeather, findMaster } from "./aim.ts";
-import { Calm, CALM_CLIENTS } from "./calm.ts";
+import { EventQueue } from "./world/event_queue.ts";
+import { Aim, drawClocksAtBound, drawMildWeather, findMaster } from "./faults/targeted_faults.ts";
+import { CALM_CLIENTS, LivenessPhase } from "./liveness.ts";
 import { judgeHistory } from "./checkers/linearizability.ts";
 import type { ClientOperation } from "./checkers/history.ts";
-import type { Datagram } from "./datagram.ts";
-import type { WorldEvent } from "./events.ts";
-import { type Cluster, worldOf } from "./cluster.ts";
-import { drawLasting, drawLostConnections } from "./connections.ts";
-import { drawExtraFaults, drawFiles, drawPrograms } from "./extra_faults.ts";
-import { OwnCommands } from "./own_commands.ts";
-import { mayGoBack, mayLose, newestMembers, removable } from "./losses.ts";
+import type { Datagram } from "./world/datagram.ts";
+import type { WorldEvent } from "./world/events.ts";
+import { type Cluster, worldOf } from "./world/cluster.ts";
+import { drawLasting, drawLostConnections } from "./faults/connections.ts";
+import { drawExtraFaults, drawFiles, drawPrograms } from "./faults/extra_faults.ts";
+import { OwnCommands } from "./custom_commands.ts";
+import { mayGoBack, mayLose, newestMembers, removable } from "./faults/losses.ts";
 import { Random } from "../machine/random.ts";
 import {
   drawChanges,
@@ -19,12 +19,12 @@ import {
   drawStops,
   drawWeather,
   type Fault,
+  type FaultProfile,
   STORM_MS,
-  type Weather,
-} from "./weather.ts";
-import type { Scheduler } from "./scheduler.ts";
+} from "./faults/fault_profile.ts";
+import type { Scheduler } from "./world/scheduler.ts";
 import type { Genes, StormResult, Subject } from "./subject.ts";
-import { World } from "./world.ts";
+import { World } from "./world/world.ts";
 
 export type { Genes, StormResult, Subject } from "./subject.ts";
 
@@ -75,9 +75,9 @@ export class Storm implements Scheduler {
   /** How long the faults last, in virtual milliseconds. */
   readonly stormMs: number;
   #random: Random;
-  #weather: Weather;
-  #calm: Calm | null = null;
-  #agenda = new Agenda<Item>();
+  #weather: FaultProfile;
+  #calm: LivenessPhase | null = null;
+  #agenda = new EventQueue<Item>();
   /** The memories that somebody has asked to remove. This may still happen. */
   #leaving = new Set<string>();
   /** Each fork makes earlier plans void. */
@@ -134,7 +134,7 @@ export class Storm implements Scheduler {
   run(): StormResult {
     const { world, genes } = this;
     this.#rage();
-    this.#calm = new Calm(world, this.subject, this.observe);
+    this.#calm = new LivenessPhase(world, this.subject, this.observe);
     this.#calm.run();
     // Clients can only check the answers of the usual state machine.
     const isOne = (world.options.apart?.founded.size ?? 0) <= 1;

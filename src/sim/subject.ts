@@ -1,8 +1,8 @@
 // The options and results of a simulation.
-import type { StateMachine } from "../node/state_machine.ts";
-import type { Violation } from "./events.ts";
-import type { ExtraFault } from "./extra_faults.ts";
-import type { Host, NodeClass } from "./host.ts";
+import type { StateMachine } from "../node/state/state_machine.ts";
+import type { Violation } from "./world/events.ts";
+import type { ExtraFault } from "./faults/extra_faults.ts";
+import type { Host, NodeClass } from "./world/host.ts";
 
 /** The cluster to test. */
 export interface Subject {

@@ -4,7 +4,7 @@ import type { PrepareMessage } from "../paxos/messages.ts";
 import { compareProposalIds, type ProposalId } from "../paxos/proposal_id.ts";
 import { Proposer, type ProposerState } from "../paxos/proposer.ts";
 import type { Entry } from "../node/entry.ts";
-import type { MemberList } from "../node/members.ts";
+import type { MemberList } from "../node/membership/members.ts";
 import type { Chain } from "../node/chain.ts";
 import type { Constructor } from "./constructor.ts";
 

@@ -1,5 +1,5 @@
 // What a client gets by datagram if its answer fits into none.
-import { excerptOf } from "../node/limits.ts";
+import { excerptOf } from "../node/state/limits.ts";
 import { type ClientResponse, OPEN_ID } from "../node/requests.ts";
 
 /** The reason with which a node sends a client to its TCP port. Clients know these words. */

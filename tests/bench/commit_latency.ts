@@ -3,9 +3,9 @@
 //
 //   deno run -A --unstable-net --import-map=src/npm_import_map.json tests/bench/commit_latency.ts [PROPOSALS]
 import { percentile } from "../../src/cli/bench/load.ts";
-import { newestText } from "../../src/runtime/state_slots.ts";
-import { StateStore } from "../../src/runtime/state_store.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { newestText } from "../../src/storage/state_slots.ts";
+import { StateStore } from "../../src/storage/state_store.ts";
+import { Cluster } from "../support/cluster.ts";
 
 const proposals = Number(Deno.args[0] ?? 300);
 const WARM_UP = 20;

@@ -1,12 +1,12 @@
 // What the parts cost, one by one: deno bench -A --import-map=src/npm_import_map.json tests/bench/core_bench.ts
-import { PlainNode } from "../../src/node.ts";
+import { PlainNode } from "../../src/mod.ts";
 import type { Update } from "../../src/node/entry.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
 import { encodeState } from "../../src/node/node_state.ts";
 import { DEFAULT_SETTINGS, type Input } from "../../src/node/ports.ts";
-import { Seal } from "../../src/runtime/seal.ts";
-import { newSecret } from "../../src/runtime/secret.ts";
-import { SlotBuffer } from "../../src/runtime/state_slots.ts";
+import { MessageSecurity } from "../../src/security/message_security.ts";
+import { newSecret } from "../../src/security/secret.ts";
+import { SlotBuffer } from "../../src/storage/state_slots.ts";
 import { decodeDatagram, encodePeerMessage, encodeRequests } from "../../src/wire/datagram.ts";
 
 const sender = { cluster: "bench", from: "B", leaseWindowMs: 0 };
@@ -28,7 +28,7 @@ Deno.bench("codec: 64 requests, written", () => void encodeRequests(requests, "b
 Deno.bench("codec: 64 requests, read", () => requestTexts.forEach(decodeDatagram));
 
 const secret = new TextEncoder().encode(newSecret().trim());
-const [a, b] = [await Seal.create("A", secret), await Seal.create("B", secret)];
+const [a, b] = [await MessageSecurity.create("A", secret), await MessageSecurity.create("B", secret)];
 const bytes = new TextEncoder().encode(acceptText.slice(0, 300));
 const sealed = b.seal("A", bytes)!;
 Deno.bench("secret: 300 bytes sealed", () => void b.seal("A", bytes));

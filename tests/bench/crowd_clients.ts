@@ -2,7 +2,7 @@
 import { addressAt } from "../../src/cli/bench/bound_node.ts";
 import type { Question } from "../../src/client/exchange.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
-import { type DatagramSocket, openSocket, receiveAll } from "../../src/runtime/datagram_socket.ts";
+import { type DatagramSocket, openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import { EtcdLoad } from "./etcd_load.ts";
 
 export type Outcome = "chosen" | "not_chosen" | "unknown";

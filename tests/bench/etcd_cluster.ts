@@ -1,6 +1,6 @@
 // Three members of etcd, from the packages of Debian, on free ports of this machine.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { join } from "../../src/runtime/paths.ts";
+import { join } from "../../src/platform/paths.ts";
 
 const NAMES = ["a", "b", "c"];
 const READY_MS = 15_000;

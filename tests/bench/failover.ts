@@ -1,7 +1,7 @@
 // How long nothing is chosen after the master is killed: from the kill -9 to the next chosen value, over so many kills:
 //
 //   deno run -A --unstable-net --import-map=src/npm_import_map.json tests/bench/failover.ts [LEASE_WINDOW_MS] [KILLS]
-import { Cluster } from "../runtime/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 
 const [leaseWindowMs = 2000, kills = 20] = Deno.args.map(Number);
 

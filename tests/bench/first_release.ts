@@ -3,7 +3,7 @@
 //   deno task first-release [ROUNDS] [--secret] [OPTIONS OF paxos bench]
 //
 // Both get the load of this version, because the bench of that release refuses a secret. With a secret, its nodes only sign.
-import { Cluster } from "../runtime/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { checkOut } from "../torture/upgrade.ts";
 import { median, printTable } from "./table.ts";
 

@@ -3,7 +3,7 @@
 //
 //   deno run -A --unstable-net --import-map=src/npm_import_map.json tests/bench/loss.ts [VALUES] [LOSS]
 import { percentile } from "../../src/cli/bench/load.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { FAULTY_NODE } from "../torture/node.ts";
 
 const [values = 500, loss = 0.1] = Deno.args.map(Number);

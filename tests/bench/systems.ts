@@ -3,11 +3,11 @@ import { Bound } from "../../src/cli/bench/bound.ts";
 import { addressAt, RUNGS } from "../../src/cli/bench/bound_node.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { openSocket } from "../../src/runtime/datagram_socket.ts";
-import { FormBook } from "../../src/runtime/form_book.ts";
-import { Seal } from "../../src/runtime/seal.ts";
-import { randomClientName, readSecrets } from "../../src/runtime/secret.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { openSocket } from "../../src/net/datagram_socket.ts";
+import { CipherNegotiation } from "../../src/security/cipher_negotiation.ts";
+import { MessageSecurity } from "../../src/security/message_security.ts";
+import { randomClientName, readSecrets } from "../../src/security/secret.ts";
+import { Cluster } from "../support/cluster.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { EtcdLoad } from "./etcd_load.ts";
 
@@ -45,7 +45,7 @@ export async function startSystem(name: string): Promise<System> {
   const [, size, number] = /^(members|keys|valueBytes)=(\d+)$/.exec(name) ?? [];
   if (size !== undefined) return await startPaxos({ [size]: Number(number) });
   // Another checkout brings its own way to start nodes.
-  if (name.startsWith("/")) return await startPaxos({}, (await import(`${name}/tests/runtime/cluster.ts`)).Cluster);
+  if (name.startsWith("/")) return await startPaxos({}, (await import(`${name}/tests/support/cluster.ts`)).Cluster);
   const rung = RUNGS.find((rung) => rung === name);
   if (rung === undefined) throw new Error(`There is no system ${name}: see tests/bench/systems.ts`);
   const bound = await Bound.start(rung);
@@ -87,7 +87,9 @@ export async function startPaxos(
   const nodes = names.map((name): NodeAt => [name, addressAt(cluster.nodes[name]!.port)]);
   const pids = [...cluster.running.values()].map(({ pid }) => pid);
   const { secretFile } = cluster;
-  const forms = secretFile ? new FormBook(await Seal.create(randomClientName(), readSecrets(secretFile))) : undefined;
+  const forms = secretFile
+    ? new CipherNegotiation(await MessageSecurity.create(randomClientName(), readSecrets(secretFile)))
+    : undefined;
   const load = loadOn(cluster.cluster, nodes, "v".repeat(valueBytes), forms);
   return { cluster, httpPorts, pids, canRead: true, load, [Symbol.asyncDispose]: stop };
 }
@@ -102,7 +104,7 @@ function startEtcd(): System {
   };
 }
 
-function loadOn(cluster: string, nodes: readonly NodeAt[], value: string, forms?: FormBook): System["load"] {
+function loadOn(cluster: string, nodes: readonly NodeAt[], value: string, forms?: CipherNegotiation): System["load"] {
   return (clients) =>
     Promise.resolve(new Load({ socket: openSocket(addressAt(0)), cluster, nodes, clients, value, forms }));
 }

@@ -1,15 +1,15 @@
 // The stock, in a node whose guards are taken out: it calls the machine directly, and only measures the state after each entry.
-import { Guard } from "../../src/node/guard.ts";
+import { MachineRunner } from "../../src/node/state/machine_runner.ts";
 
-const { keep } = Guard.prototype;
-Guard.prototype.begin = () => {};
-Guard.prototype.apply = function (command, { instanceNumber }) {
+const { keep } = MachineRunner.prototype;
+MachineRunner.prototype.begin = () => {};
+MachineRunner.prototype.apply = function (command, { instanceNumber }) {
   return this.machine.apply(command, instanceNumber);
 };
-Guard.prototype.keep = function (rules) {
+MachineRunner.prototype.keep = function (rules) {
   return keep.call(this, { ...rules, restoresState: false });
 };
-Guard.prototype.save = function () {
+MachineRunner.prototype.save = function () {
   return this.machine.save();
 };
 

@@ -3,11 +3,11 @@ import { GALLERY, planOf } from "../../src/check/gallery.ts";
 import { type Model, modelOf } from "../../src/check/model.ts";
 import { scheduleOf } from "../../src/check/play.ts";
 import { findBug } from "../../src/sim/bugs/index.ts";
-import type { Violation } from "../../src/sim/events.ts";
-import { replay } from "../../src/sim/replay.ts";
-import type { Schedule } from "../../src/sim/schedule.ts";
-import { tellStory } from "../../src/sim/story.ts";
-import { traceSchedule } from "../../src/sim/trace.ts";
+import type { Violation } from "../../src/sim/world/events.ts";
+import { replay } from "../../src/sim/shrink/replay.ts";
+import type { Schedule } from "../../src/sim/shrink/schedule.ts";
+import { tellStory } from "../../src/sim/report/story.ts";
+import { traceSchedule } from "../../src/sim/report/trace.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { searchAll } from "./models.ts";
 

@@ -3,8 +3,8 @@
 import type { Model } from "../../src/check/model.ts";
 import type { Entry } from "../../src/node/entry.ts";
 import type { PaxosInstance } from "../../src/paxos/instance.ts";
-import { Replay } from "../../src/sim/replay.ts";
-import type { Act, Letter } from "../../src/sim/schedule.ts";
+import { Replay } from "../../src/sim/shrink/replay.ts";
+import type { Act, Letter } from "../../src/sim/shrink/schedule.ts";
 
 /** Acts that belong together: something happens, and the saves that it begins end, or the machine crashes and restarts. */
 type Move = readonly Act[];

@@ -1,7 +1,7 @@
 import { PLANS, STANDARD } from "../../src/check/models.ts";
 import { modelOf, type Sometimes } from "../../src/check/model.ts";
 import { Search } from "../../src/check/search.ts";
-import { PlainNode } from "../../src/node.ts";
+import { PlainNode } from "../../src/mod.ts";
 import type { Slip } from "../../src/sim/bugs/bug.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { searchAll, within } from "./models.ts";

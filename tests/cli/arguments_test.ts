@@ -1,5 +1,5 @@
 import { integerInRange, parseCommandLine, positiveNumber } from "../../src/cli/shared/arguments.ts";
-import { UsageError } from "../../src/runtime/errors.ts";
+import { UsageError } from "../../src/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 
 const PROPOSE = {

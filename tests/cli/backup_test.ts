@@ -1,6 +1,6 @@
 import { assertEquals, assertMatch } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
-import { Servers } from "../runtime/servers.ts";
+import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
 import { paxos } from "./fake_terminal.ts";
 
 /** Starts these nodes, and writes their configuration. */
@@ -12,7 +12,7 @@ async function founded(servers: Servers, name: string): Promise<string> {
   return config;
 }
 
-machineTest("a backup brings all values into another cluster, and replaces none that is there already", async () => {
+systemTest("a backup brings all values into another cluster, and replaces none that is there already", async () => {
   await using old = new Servers("old");
   const from = await founded(old, "old");
   const file = `${old.directory}/values.json`;
@@ -37,7 +37,7 @@ machineTest("a backup brings all values into another cluster, and replaces none 
   assertEquals(found.outcome === "value" && JSON.parse(found.value!), values);
 });
 
-machineTest("what one node still has can be saved when the majority is gone", async () => {
+systemTest("what one node still has can be saved when the majority is gone", async () => {
   await using servers = new Servers();
   const config = await founded(servers, "lost");
   const file = `${servers.directory}/values.json`;

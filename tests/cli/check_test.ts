@@ -1,9 +1,9 @@
 import { programName } from "../../src/cli/shared/self.ts";
 import { runJobs } from "../../src/cli/check/pool.ts";
 import { exitCodeOf, reportLines } from "../../src/cli/check/report.ts";
-import { PLAIN_STYLE } from "../../src/sim/diagram.ts";
+import { PLAIN_STYLE } from "../../src/sim/report/diagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";
 
 Deno.test("check says that a model is complete, with its counts and its bounds, and ends with 0", async () => {
@@ -74,7 +74,7 @@ Deno.test("what check cannot make sense of ends with 2", async () => {
 
 const JOBS = ["decision", "restart"].map((plan) => ({ plan, nodes: 3, bug: null, maxStates: 30_000 }));
 
-machineTest(
+systemTest(
   "models give the same counts on one core and on several, in the order in which they were asked for",
   async () => {
     const counts = async (cores: number) => {
@@ -96,7 +96,7 @@ Deno.test("a run that somebody ends says how far it came, and that this proves n
   assertStringIncludes(text, "nothing is proved");
 });
 
-machineTest("check --trace writes the way to what is wrong", async () => {
+systemTest("check --trace writes the way to what is wrong", async () => {
   const path = await Deno.makeTempFile();
   try {
     assertEquals((await paxos(["check", "--bug", "forget-disk", "--trace", path])).code, 1);

@@ -1,9 +1,9 @@
 // What the commands promise to say, against nodes in this process.
 import { programName } from "../../src/cli/shared/self.ts";
-import { join } from "../../src/runtime/paths.ts";
+import { join } from "../../src/platform/paths.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
-import { Servers } from "../runtime/servers.ts";
+import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
 import { FakeTerminal, paxos, type Said } from "./fake_terminal.ts";
 
 /** Runs a command against these nodes; they are found by the environment, so that this way is tried as well. */
@@ -22,7 +22,7 @@ async function founded(): Promise<Servers> {
   return servers;
 }
 
-machineTest("values are set, read, watched and explained as the contract says", async (t) => {
+systemTest("values are set, read, watched and explained as the contract says", async (t) => {
   await using servers = await founded();
   const run = (...args: string[]) => ask(servers, args);
   const first = servers.running.get("A")!.node.instanceNumber;
@@ -134,7 +134,7 @@ machineTest("values are set, read, watched and explained as the contract says", 
   });
 });
 
-machineTest("status shows the members and a verdict; whoever waits is told why", async () => {
+systemTest("status shows the members and a verdict; whoever waits is told why", async () => {
   await using servers = await founded();
   const healthy = await ask(servers, ["status"]);
   assertEquals([healthy.code, healthy.printed.slice(4)], [0, ["quorum: yes, 3 of 3 members vote and 2 are needed"]]);
@@ -165,7 +165,7 @@ machineTest("status shows the members and a verdict; whoever waits is told why",
   ]);
 });
 
-machineTest("remove returns when a majority of the others knows, and the node ends by itself", async () => {
+systemTest("remove returns when a majority of the others knows, and the node ends by itself", async () => {
   await using servers = await founded();
   const { code, printed, noted } = await ask(servers, ["remove", "C"]);
   assertEquals(code, 0);
@@ -177,7 +177,7 @@ machineTest("remove returns when a majority of the others knows, and the node en
   assertStringIncludes((await ask(servers, ["status"])).printed.join("\n"), "out of date: C is not a member");
 });
 
-machineTest("init writes a new cluster and a secret, and changes no file", async () => {
+systemTest("init writes a new cluster and a secret, and changes no file", async () => {
   const directory = Deno.makeTempDirSync();
   const before = Deno.cwd();
   try {

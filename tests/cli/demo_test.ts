@@ -4,9 +4,9 @@ import { runTour, TourError } from "../../src/cli/demo/tour.ts";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 
-machineTest("the guided tour wipes, heals and kills real nodes, says what happened and ends with 0", async () => {
+systemTest("the guided tour wipes, heals and kills real nodes, says what happened and ends with 0", async () => {
   const { command, args } = selfCommand(["demo"], ["--allow-run"]);
   const { code, stdout, stderr } = await new Deno.Command(command, { args: [...args], stdin: "null" }).output();
   const [told, complaint] = [new TextDecoder().decode(stdout), new TextDecoder().decode(stderr)];
@@ -19,7 +19,7 @@ machineTest("the guided tour wipes, heals and kills real nodes, says what happen
   await assertRejects(() => Deno.stat(directory), Deno.errors.NotFound);
 });
 
-machineTest("at the prompt values are typed, and nodes are killed, wiped and started again", async () => {
+systemTest("at the prompt values are typed, and nodes are killed, wiped and started again", async () => {
   await using cluster = new LocalCluster({ count: 3 });
   const client = await PaxosClient.open(cluster);
   const said: string[] = [];

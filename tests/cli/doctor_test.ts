@@ -1,13 +1,13 @@
 // Each thing that the doctor names, done to real processes, sockets and files while other nodes run.
 import type { Finding } from "../../src/cli/shared/findings.ts";
 import { programName } from "../../src/cli/shared/self.ts";
-import { openSocket } from "../../src/runtime/datagram_socket.ts";
-import { join } from "../../src/runtime/paths.ts";
-import { newSecret } from "../../src/runtime/secret.ts";
+import { openSocket } from "../../src/net/datagram_socket.ts";
+import { join } from "../../src/platform/paths.ts";
+import { newSecret } from "../../src/security/secret.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
-import { Cluster } from "../runtime/cluster.ts";
-import { PaxosProcess } from "../runtime/paxos_process.ts";
+import { systemTest } from "../permissions.ts";
+import { Cluster } from "../support/cluster.ts";
+import { PaxosProcess } from "../support/paxos_process.ts";
 import { paxos } from "./fake_terminal.ts";
 
 /** What the doctor finds; by default with the configuration of the whole cluster. */
@@ -36,7 +36,7 @@ function configure(cluster: Cluster, name: string, change: Record<string, unknow
 
 const start = (cluster: Cluster, name: string) => `${programName()} serve ${name} --config ${cluster.configFile}`;
 
-machineTest("the doctor finds nothing in a cluster that is well, and names what a silent node needs", async () => {
+systemTest("the doctor finds nothing in a cluster that is well, and names what a silent node needs", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   await cluster.founded();
@@ -70,7 +70,7 @@ machineTest("the doctor finds nothing in a cluster that is well, and names what 
   );
 });
 
-machineTest("the doctor never advises to begin anew when it does not find the state of a cluster", async () => {
+systemTest("the doctor never advises to begin anew when it does not find the state of a cluster", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   const config = configure(cluster, "other.json", { stateDir: join(cluster.directory, "empty") });
   for (const { kind, next } of await findings(cluster, config)) {
@@ -86,7 +86,7 @@ machineTest("the doctor never advises to begin anew when it does not find the st
   assertEquals(first?.next, `${programName()} serve A --config ${config} --state-dir ${cluster.directory}`);
 });
 
-machineTest("the doctor says on which side a secret is missing", async () => {
+systemTest("the doctor says on which side a secret is missing", async () => {
   await using open = await Cluster.create({ serveArgs: ["--quiet"] });
   await open.start();
   const secretFile = join(open.directory, "secret");
@@ -112,7 +112,7 @@ machineTest("the doctor says on which side a secret is missing", async () => {
   assert(kinds(await findings(secret)).includes("wrong_secret C"));
 });
 
-machineTest("the doctor names a node of another cluster, and one with another lease", async () => {
+systemTest("the doctor names a node of another cluster, and one with another lease", async () => {
   const settings = (name: string) => ({ leaseWindowMs: name === "C" ? 3000 : 2000 });
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"], settings });
   await cluster.start("A", "B");
@@ -125,7 +125,7 @@ machineTest("the doctor names a node of another cluster, and one with another le
   assertMatch(a!.text, /^node A belongs to cluster "test", and the request is for "other"/);
 });
 
-machineTest("the doctor names a state directory that cannot be written", async () => {
+systemTest("the doctor names a state directory that cannot be written", async () => {
   await using cluster = await Cluster.create();
   const file = join(cluster.directory, "file");
   Deno.writeTextFileSync(file, "");
@@ -133,7 +133,7 @@ machineTest("the doctor names a state directory that cannot be written", async (
   if (Deno.build.os === "linux") assertEquals([found[0]?.kind, found[0]?.node], ["unwritable_directory", null]);
 });
 
-machineTest("the doctor sees a state file of format 1, which the next start converts", async () => {
+systemTest("the doctor sees a state file of format 1, which the next start converts", async () => {
   await using cluster = await Cluster.create();
   Deno.copyFileSync(new URL("../promises/8854041/state/A.json", import.meta.url), join(cluster.directory, "A.json"));
   const found = await findings(cluster);

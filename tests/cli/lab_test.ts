@@ -1,10 +1,10 @@
 import { parseAttach } from "../../src/cli/lab/live.ts";
 import { answer } from "../../src/cli/lab/server.ts";
-import { UsageError } from "../../src/runtime/errors.ts";
+import { UsageError } from "../../src/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { paxos } from "./fake_terminal.ts";
-import { machineTest } from "../permissions.ts";
-import { PaxosProcess } from "../runtime/paxos_process.ts";
+import { systemTest } from "../permissions.ts";
+import { PaxosProcess } from "../support/paxos_process.ts";
 
 Deno.test("--attach takes the addresses of nodes and nothing else", () => {
   assertEquals(parseAttach("http://127.0.0.1:1,http://[::1]:2/"), ["http://127.0.0.1:1", "http://[::1]:2"]);
@@ -27,7 +27,7 @@ Deno.test("the lab shows runs that sim has printed, and gives only the built pag
   }
 });
 
-machineTest("the lab ends when it is interrupted, though a page is open that listens to a node", async () => {
+systemTest("the lab ends when it is interrupted, though a page is open that listens to a node", async () => {
   // It answers, and then says nothing for ever.
   const node = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen: () => {} },

@@ -1,10 +1,10 @@
 // A node and a client may be allowed very little: here is what they need, no more and no less.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
-import { join } from "../../src/runtime/paths.ts";
-import { newSecret } from "../../src/runtime/secret.ts";
+import { join } from "../../src/platform/paths.ts";
+import { newSecret } from "../../src/security/secret.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 
 const root = new URL("../../", import.meta.url);
 
@@ -152,7 +152,7 @@ function oneFewer({ permissions, rest }: CommandLine): { readonly without: strin
   );
 }
 
-machineTest("a node with a secret and HTTP, and clients, ask for nothing but what they are allowed", async () => {
+systemTest("a node with a secret and HTTP, and clients, ask for nothing but what they are allowed", async () => {
   await using machine = new Machine();
   const [serve, propose, get] = machine.lines();
   await Promise.all(["A", "B", "C"].map((name) => machine.serve(serve, name)));
@@ -166,7 +166,7 @@ machineTest("a node with a secret and HTTP, and clients, ask for nothing but wha
   for (const [name, line] of accounts) assertEquals(beyond(machine.account(name), line), [], name);
 });
 
-machineTest(
+systemTest(
   "each of these permissions is needed: without it the program says which, and ends with 2",
   async () => {
     await using machine = new Machine();
@@ -180,7 +180,7 @@ machineTest(
   },
 );
 
-machineTest("a program that asks for more is found, though it does without", async () => {
+systemTest("a program that asks for more is found, though it does without", async () => {
   await using machine = new Machine();
   const [, , get] = machine.lines();
   const greedy = join(machine.directory, "greedy.ts");

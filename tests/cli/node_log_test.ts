@@ -2,7 +2,7 @@ import { LogWriter } from "../../src/cli/serve/log_writer.ts";
 import { type LogStyle, nodeLog } from "../../src/cli/serve/node_log.ts";
 import { BURST_LINES, FILE_LINES, PERIOD_LINES } from "../../src/cli/serve/log_budget.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { FakeSystem } from "../runtime/fake_system.ts";
+import { FakeSystem } from "../platform/fake_system.ts";
 
 /** What a node says in its life, as the log prints it. */
 function tell(format: "text" | "json", quiet: boolean): string[] {

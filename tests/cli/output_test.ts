@@ -1,8 +1,8 @@
 // What happens to real processes whose standard streams are closed, full or slow.
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { systemTest } from "../permissions.ts";
+import { Cluster } from "../support/cluster.ts";
 
 /** Runs a shell script in which `$paxos` is the program. */
 async function shell(cluster: Cluster, script: string): Promise<string> {
@@ -17,7 +17,7 @@ async function shell(cluster: Cluster, script: string): Promise<string> {
   return new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
 }
 
-machineTest(
+systemTest(
   "output that cannot be written ends a command with a sentence at most, and a chosen value is no failure",
   async () => {
     await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
@@ -39,7 +39,7 @@ machineTest(
   },
 );
 
-machineTest("get --raw and propose - give the same value back, byte for byte", async () => {
+systemTest("get --raw and propose - give the same value back, byte for byte", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   const file = `${cluster.directory}/value`;
@@ -50,7 +50,7 @@ machineTest("get --raw and propose - give the same value back, byte for byte", a
   assertMatch(said, /^chosen \d+ a\\nb\nchosen \d+ a\\nb\nsame\n$/);
 });
 
-machineTest("Ctrl+C on a waiting propose says that the value may still be chosen, and ends with 3", async () => {
+systemTest("Ctrl+C on a waiting propose says that the value may still be chosen, and ends with 3", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start("A");
   const { command, args } = selfCommand(["propose", "A", "x", "--config", cluster.configFile]);
@@ -64,7 +64,7 @@ machineTest("Ctrl+C on a waiting propose says that the value may still be chosen
   assertEquals([code, new TextDecoder().decode(stdout)], [3, "unknown: interrupted; the value may still be chosen\n"]);
 });
 
-machineTest(
+systemTest(
   "a node whose log goes to a full disk or a closed pipe goes on, and says what it could not print",
   async () => {
     await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });

@@ -1,7 +1,7 @@
 // The rehearsal of `paxos sim --node` finds the mistakes that people make, and shows them in a few commands.
 import { mistakeLines, rehearse } from "../../src/cli/sim/rehearsal.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
-import type { Command, StateMachine } from "../../src/node/state_machine.ts";
+import type { Command, StateMachine } from "../../src/node/state/state_machine.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import Counter from "../support/counter.ts";
 

@@ -5,8 +5,8 @@ import type { NodeReport } from "../../src/cli/shared/reports.ts";
 import { adviceOf, missingConfiguration, reasonsToWait, summaryOf } from "../../src/cli/shared/summary.ts";
 import { REACH_MS } from "../../src/service/health.ts";
 import type { VersionReport } from "../../src/node/requests.ts";
-import { MasterNode } from "../../src/node.ts";
-import { builtInConfiguration, parseConfiguration } from "../../src/runtime/configuration.ts";
+import { MasterNode } from "../../src/mod.ts";
+import { builtInConfiguration, parseConfiguration } from "../../src/config/configuration.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 

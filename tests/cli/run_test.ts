@@ -3,7 +3,7 @@ import { COMMANDS } from "../../src/cli/commands.ts";
 import { LEAST_DENO, run } from "../../src/cli/run.ts";
 import { programName } from "../../src/cli/shared/self.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { COMMANDS_PAGE, commandsPage } from "./commands_page.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
@@ -64,7 +64,7 @@ Deno.test("completions offer commands, options, nodes, and the words that an opt
   assertEquals((await paxos(["completions", "tcsh"])).code, 2);
 });
 
-machineTest("bash completes a command line by the script", async () => {
+systemTest("bash completes a command line by the script", async () => {
   const [bash] = (await paxos(["completions", "bash"])).printed;
   const fake = 'paxos() { printf "%s\\n" status serve "$@"; }';
   const script = `${fake}\n${bash}\nCOMP_WORDS=(paxos s); COMP_CWORD=1; _paxos paxos s paxos; echo "\${COMPREPLY[@]}"`;
@@ -72,7 +72,7 @@ machineTest("bash completes a command line by the script", async () => {
   assertEquals([new TextDecoder().decode(stdout), new TextDecoder().decode(stderr)], ["status serve\n", ""]);
 });
 
-machineTest("commands.md is what `deno task commands` makes", async () => {
+systemTest("commands.md is what `deno task commands` makes", async () => {
   assertEquals(Deno.readTextFileSync(COMMANDS_PAGE), await commandsPage());
 });
 

@@ -3,12 +3,12 @@ import type { Finding } from "../../src/cli/shared/findings.ts";
 import { fingerprintsOf } from "../../src/cli/secret/steps.ts";
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
-import { platform } from "../../src/runtime/platform.ts";
-import { Seal } from "../../src/runtime/seal.ts";
-import { newSecret, readSecrets } from "../../src/runtime/secret.ts";
+import { platform } from "../../src/platform/platform.ts";
+import { MessageSecurity } from "../../src/security/message_security.ts";
+import { newSecret, readSecrets } from "../../src/security/secret.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
-import { Servers } from "../runtime/servers.ts";
+import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
 import { paxos } from "./fake_terminal.ts";
 
 const NAMES = ["A", "B", "C"];
@@ -106,7 +106,7 @@ async function diagnosis(config: string): Promise<string[]> {
   );
 }
 
-machineTest(
+systemTest(
   "a step waits for the machines that lack the file before, and a client with the old file learns that",
   async () => {
     await using site = await Site.withSecret();
@@ -149,7 +149,7 @@ machineTest(
   },
 );
 
-machineTest(
+systemTest(
   "a running cluster gets its first secret one node at a time, and no later file opens it again",
   async () => {
     await using site = new Site();
@@ -187,9 +187,9 @@ machineTest(
   },
 );
 
-machineTest("a client that only signs is answered in its form, until the operator forbids that", async () => {
+systemTest("a client that only signs is answered in its form, until the operator forbids that", async () => {
   await using site = await Site.withSecret();
-  const seal = await Seal.create("@small", readSecrets(site.fileOf("paxos")));
+  const seal = await MessageSecurity.create("@small", readSecrets(site.fileOf("paxos")));
   const request = new TextEncoder().encode('{"cluster":"test","requests":[{"operation":"open","requestId":"r"}]}');
   const ask = async () => {
     const connection = await Deno.connect({ hostname: "127.0.0.1", port: site.nodes.A!.port });
@@ -206,7 +206,7 @@ machineTest("a client that only signs is answered in its form, until the operato
   assertStringIncludes(await ask(), "sealed A ");
 });
 
-machineTest("a watch that has only a connection goes on after its secret is given up", async () => {
+systemTest("a watch that has only a connection goes on after its secret is given up", async () => {
   await using site = await Site.withSecret();
   const { listen } = platform;
   platform.listen = (address) => Object.assign(listen(address), { send: () => Promise.resolve(0) });
@@ -221,7 +221,7 @@ machineTest("a watch that has only a connection goes on after its secret is give
   assertEquals(value?.kind, "update");
 });
 
-machineTest(
+systemTest(
   "the doctor tells another secret from none, from a node that is down, and from a stale address",
   async () => {
     await using site = await Site.withSecret();

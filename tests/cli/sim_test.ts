@@ -3,7 +3,7 @@ import { sweep } from "../../src/cli/sim/pool.ts";
 import { replayCommand } from "../../src/cli/sim/story.ts";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";
 
 Deno.test("sim without a violation ends with 0 and says how much was done", async () => {
@@ -78,7 +78,7 @@ async function sweepOn(cores: number, shard?: { index: number; of: number }): Pr
   return outcomes;
 }
 
-machineTest("storms come out in the order of their seeds, the same on one core and on several", async () => {
+systemTest("storms come out in the order of their seeds, the same on one core and on several", async () => {
   const alone = await sweepOn(1);
   assertEquals(alone.length, 70);
   assertEquals(await sweepOn(2), alone);
@@ -88,7 +88,7 @@ machineTest("storms come out in the order of their seeds, the same on one core a
   assertEquals(shards.flat().sort((a, b) => seedOf(a) - seedOf(b)), alone);
 });
 
-machineTest("sim --trace writes the run of the seed", async () => {
+systemTest("sim --trace writes the run of the seed", async () => {
   const path = await Deno.makeTempFile();
   try {
     assertEquals((await paxos(["sim", "--seed", "3", "--trace", path])).code, 0);
@@ -100,12 +100,12 @@ machineTest("sim --trace writes the run of the seed", async () => {
   }
 });
 
-machineTest(
+systemTest(
   "sim --node runs a composition from a file, and refuses a class that is none of ours underneath",
   async () => {
     const dir = await Deno.makeTempDir();
     try {
-      const own = new URL("../../src/node.ts", import.meta.url);
+      const own = new URL("../../src/mod.ts", import.meta.url);
       Deno.writeTextFileSync(
         `${dir}/mine.ts`,
         `import { PlainNode } from "${own}";

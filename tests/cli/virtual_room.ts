@@ -1,7 +1,7 @@
 // A room of machines with real servers and real clients in one process, whose clock moves only when nothing else can happen. What they
 // keep on their disks is real as well.
-import type { DatagramSocket } from "../../src/runtime/datagram_socket.ts";
-import { platform } from "../../src/runtime/platform.ts";
+import type { DatagramSocket } from "../../src/net/datagram_socket.ts";
+import { platform } from "../../src/platform/platform.ts";
 import { Random } from "../../src/machine/random.ts";
 
 type Datagram = [bytes: Uint8Array, from: Deno.Addr];

@@ -1,9 +1,9 @@
 // `paxos watch` with a command, and before a reader that leaves.
 import { selfCommand } from "../../src/cli/shared/self.ts";
-import { join } from "../../src/runtime/paths.ts";
+import { join } from "../../src/platform/paths.ts";
 import { assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
-import { Servers } from "../runtime/servers.ts";
+import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 async function founded(): Promise<{ servers: Servers; config: string }> {
@@ -15,7 +15,7 @@ async function founded(): Promise<{ servers: Servers; config: string }> {
   return { servers, config };
 }
 
-machineTest("watch runs a command for the newest value, once at a time, until it fails", async () => {
+systemTest("watch runs a command for the newest value, once at a time, until it fails", async () => {
   const { servers, config } = await founded();
   await using _ = servers;
   const client = await servers.client();
@@ -51,7 +51,7 @@ machineTest("watch runs a command for the newest value, once at a time, until it
   assertEquals((await idle).code, 8);
 });
 
-machineTest("watch ends when its reader has left, and does not wait for another change", async () => {
+systemTest("watch ends when its reader has left, and does not wait for another change", async () => {
   const { servers, config } = await founded();
   await using _ = servers;
   await (await servers.client()).propose("hello");

@@ -1,7 +1,7 @@
 // The real values behind a scripted node, for calls that consist of several requests.
 import type { ClientRequest, ClientResult } from "../../src/node/requests.ts";
-import type { Command } from "../../src/node/state_machine.ts";
-import { Values } from "../../src/node/values.ts";
+import type { Command } from "../../src/node/state/state_machine.ts";
+import { Values } from "../../src/node/state/values.ts";
 import { type Script, withSessions } from "./virtual.ts";
 
 export class KeptValues {

@@ -1,8 +1,8 @@
 // One file of JavaScript, made from the client, runs wherever Deno, Node or Bun is installed.
-import { newSecret } from "../../src/runtime/secret.ts";
+import { newSecret } from "../../src/security/secret.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
-import { Servers } from "../runtime/servers.ts";
+import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
 
 const PROGRAM = `
 import { PaxosClient } from "./client.mjs";
@@ -24,7 +24,7 @@ const RUNTIMES: readonly (readonly [command: string, ...args: string[]])[] = [
   ["bun"],
 ];
 
-machineTest(
+systemTest(
   "the client runs on Deno, Node and Bun, finds the cluster by its file, and proves itself with the secret",
   async () => {
     await using servers = new Servers();

@@ -1,8 +1,8 @@
 // A client on a network in memory, and on a clock that moves only when nothing else can happen.
 import { PaxosClient } from "../../src/client/client.ts";
 import type { ClientRequest, ClientResult } from "../../src/node/requests.ts";
-import type { DatagramSocket } from "../../src/runtime/datagram_socket.ts";
-import { platform } from "../../src/runtime/platform.ts";
+import type { DatagramSocket } from "../../src/net/datagram_socket.ts";
+import { platform } from "../../src/platform/platform.ts";
 import { decodeDatagram, encodeResponses } from "../../src/wire/datagram.ts";
 
 /** What a node answers to a request; `null`: nothing. */

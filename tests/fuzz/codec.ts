@@ -1,4 +1,4 @@
-import { decodeSealed } from "../../src/runtime/sealed.ts";
+import { decodeSealed } from "../../src/security/encrypted.ts";
 import { Random } from "../../src/machine/random.ts";
 import {
   type Decoded,

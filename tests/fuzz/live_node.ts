@@ -1,11 +1,11 @@
 import type { StatusResult } from "../../src/client/client.ts";
 import { compareProposalIds } from "../../src/paxos/proposal_id.ts";
-import { writeAddress } from "../../src/runtime/addresses.ts";
-import { openSocket, receiveAll } from "../../src/runtime/datagram_socket.ts";
+import { writeAddress } from "../../src/net/addresses.ts";
+import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import { Random } from "../../src/machine/random.ts";
-import { StateStore } from "../../src/runtime/state_store.ts";
+import { StateStore } from "../../src/storage/state_store.ts";
 import { blocksOf, read } from "../support/documents.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { FAULTY_NODE } from "../torture/node.ts";
 import { Mutator, realTraffic } from "./mutation.ts";
 
@@ -33,7 +33,7 @@ const PATIENCE_MS = 20_000;
 export async function fuzzNode(seed: number, count: number, secret: boolean): Promise<NodeReport> {
   await using cluster = await Cluster.create({ program: FAULTY_NODE, secret });
   // With the state on the page about formats the node is a member, so that it votes.
-  const [page] = blocksOf(read("src/docs/formats.md"), "json");
+  const [page] = blocksOf(read("src/docs/reference/formats.md"), "json");
   const state = cluster.names.reduce(
     (text, name, index) => text.replace(`127.0.0.1:${1234 + index}`, writeAddress(cluster.nodes[name]!)),
     page!,

@@ -25,7 +25,7 @@ const TEXTS = ['""', '"A"', '"B"', '"\\ud800"', '"\\u0000"', '"__proto__"', '"co
 
 /** The datagrams on the page about formats, one of every type at least, as if they were of this cluster. */
 export function realTraffic(cluster = "test"): Uint8Array[] {
-  const { text } = read("src/docs/formats.md");
+  const { text } = read("src/docs/reference/formats.md");
   return [...text.matchAll(/^\w+ → \w+: (\{.*\})$/gm)].map(([, datagram]) =>
     encoder.encode(datagram!.replace('"cluster":"example"', `"cluster":"${cluster}"`))
   );

@@ -1,11 +1,11 @@
 import { assertEquals, assertMatch } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
 
 const folder = new URL("./certificate/", import.meta.url);
 const TOKEN = "0123456789abcdef0123456789abcdef";
 
-machineTest("other machines use the values with the certificate and a token, and not without either", async () => {
+systemTest("other machines use the values with the certificate and a token, and not without either", async () => {
   const [cert, key] = [
     Deno.readTextFileSync(new URL("cert.pem", folder)),
     Deno.readTextFileSync(new URL("key.pem", folder)),

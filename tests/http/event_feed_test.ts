@@ -1,5 +1,5 @@
 import { EventFeed } from "../../src/http/event_feed.ts";
-import { foundedStates } from "../../src/sim/founding.ts";
+import { foundedStates } from "../../src/sim/world/bootstrap.ts";
 import { assert, assertEquals } from "../assert.ts";
 
 /** The objects of the messages that have come. */

@@ -1,12 +1,12 @@
 import type { StatusOptions, StatusResult } from "../../src/client/client.ts";
-import type { Trouble } from "../../src/node/trouble.ts";
+import type { Diagnostic } from "../../src/node/diagnostic.ts";
 import { Health } from "../../src/http/health.ts";
 import { PaxosClient } from "../../src/client/client.ts";
-import { openSocket } from "../../src/runtime/datagram_socket.ts";
-import { newSecret } from "../../src/runtime/secret.ts";
+import { openSocket } from "../../src/net/datagram_socket.ts";
+import { newSecret } from "../../src/security/secret.ts";
 import { encodePeerMessage } from "../../src/wire/datagram.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
 
 type Peer = "votes" | "waits" | "is down";
@@ -14,7 +14,7 @@ type Peer = "votes" | "waits" | "is down";
 /** Node A of a cluster of three. */
 function healthOf(
   peers: Readonly<Record<"B" | "C", Peer>>,
-  troubles: readonly Pick<Trouble, "about" | "text">[] = [],
+  troubles: readonly Pick<Diagnostic, "about" | "text">[] = [],
   patienceMs = Infinity,
 ): Health {
   const all = Object.entries(peers);
@@ -78,7 +78,7 @@ async function staysWell(cluster: HttpCluster, send: () => Promise<unknown>): Pr
   assertEquals(JSON.parse((await cluster.ask("GET", "/status"))[2]).troubles, []);
 }
 
-machineTest("datagrams of strangers change nothing about the health of a node", async () => {
+systemTest("datagrams of strangers change nothing about the health of a node", async () => {
   await using cluster = await HttpCluster.start();
   const socket = openSocket({ hostname: "127.0.0.1", port: 0 });
   const { host, port } = cluster.servers.nodes.A!;
@@ -98,7 +98,7 @@ machineTest("datagrams of strangers change nothing about the health of a node", 
   socket.close();
 });
 
-machineTest("a client with an old secret changes nothing about the health of a node", async () => {
+systemTest("a client with an old secret changes nothing about the health of a node", async () => {
   const directory = Deno.makeTempDirSync();
   const [secretFile, old] = ["secret", "old"].map((name) => `${directory}/${name}`);
   for (const path of [secretFile!, old!]) Deno.writeTextFileSync(path, newSecret(), { mode: 0o600 });

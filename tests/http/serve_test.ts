@@ -1,9 +1,9 @@
 // The services of real processes, and readers who never stop reading.
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
-import { Cluster } from "../runtime/cluster.ts";
-import { PaxosProcess } from "../runtime/paxos_process.ts";
+import { systemTest } from "../permissions.ts";
+import { Cluster } from "../support/cluster.ts";
+import { PaxosProcess } from "../support/paxos_process.ts";
 import { readMetrics } from "./open_metrics.ts";
 
 /** Waits until the process prints the address of its service. */
@@ -11,7 +11,7 @@ async function urlOf(process: PaxosProcess, pattern: RegExp): Promise<string> {
   return /http:\/\/[\d.:]+/.exec(await process.line(pattern))![0];
 }
 
-machineTest(
+systemTest(
   "a node tells what happens to it, how it is and what it has counted; a stalled reader does not keep it alive",
   async () => {
     await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
@@ -50,7 +50,7 @@ machineTest(
   },
 );
 
-machineTest("an address for HTTP that is taken ends the node, and says what to do", async () => {
+systemTest("an address for HTTP that is taken ends the node, and says what to do", async () => {
   await using cluster = await Cluster.create();
   const taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { code, stderr } = await cluster.paxos("serve", "A", "--http", String(taken.addr.port));
@@ -59,7 +59,7 @@ machineTest("an address for HTTP that is taken ends the node, and says what to d
   assertMatch(stderr, /Cannot serve HTTP on 127\.0\.0\.1, port \d+: EADDRINUSE.* Give --http another address/);
 });
 
-machineTest("a token protects every page that shows values, and no page that monitors need", async () => {
+systemTest("a token protects every page that shows values, and no page that monitors need", async () => {
   await using cluster = await Cluster.create();
   await cluster.start("B", "C");
   const [file, token] = [`${cluster.directory}/token`, "t".repeat(64)];

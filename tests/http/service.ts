@@ -1,7 +1,7 @@
 import { EventFeed } from "../../src/http/event_feed.ts";
 import { type HttpOptions, HttpService } from "../../src/http/http_service.ts";
-import { parseConfiguration } from "../../src/runtime/configuration.ts";
-import { Servers, type StartOptions } from "../runtime/servers.ts";
+import { parseConfiguration } from "../../src/config/configuration.ts";
+import { Servers, type StartOptions } from "../support/servers.ts";
 
 /** How a cluster is started: like all its nodes and services. */
 interface HttpClusterOptions extends Partial<HttpOptions>, Pick<StartOptions, "master" | "createMachine" | "config"> {

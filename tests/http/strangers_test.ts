@@ -1,8 +1,8 @@
 import { parseHttpAddress } from "../../src/cli/serve/http_address.ts";
 import { isFamiliar } from "../../src/http/strangers.ts";
-import { UsageError } from "../../src/runtime/errors.ts";
+import { UsageError } from "../../src/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
 
 /** Sends a request as it stands, as a browser might; gives the status. */
@@ -13,7 +13,7 @@ async function send(url: URL, ...lines: string[]): Promise<number> {
   return Number(answer.split(" ")[1]);
 }
 
-machineTest(
+systemTest(
   "no page of another site reads or writes: not by a form, not by fetch, not under a name of its own",
   async () => {
     await using http = await HttpCluster.start();

@@ -1,13 +1,13 @@
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import type { PaxosClient, ProposeOutcome } from "../../src/client/client.ts";
 import { ValueService } from "../../src/http/value_service.ts";
-import type { Command } from "../../src/node/state_machine.ts";
-import { Values } from "../../src/node/values.ts";
+import type { Command } from "../../src/node/state/state_machine.ts";
+import { Values } from "../../src/node/state/values.ts";
 import { read } from "../support/documents.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
 
-machineTest("values are read and written over HTTP, under conditions on their entity tags", async () => {
+systemTest("values are read and written over HTTP, under conditions on their entity tags", async () => {
   await using http = await HttpCluster.start();
   const [nothing, , none] = await http.ask("GET", "/value");
   assertEquals([nothing, none], [404, "there is no value\n"]);
@@ -32,7 +32,7 @@ machineTest("values are read and written over HTTP, under conditions on their en
   assertEquals((await http.ask("GET", "/values/primary"))[0], 404);
 });
 
-machineTest("conditions take weak tags, lists of tags, and any value, and unchanged reads are short", async () => {
+systemTest("conditions take weak tags, lists of tags, and any value, and unchanged reads are short", async () => {
   await using http = await HttpCluster.start();
   const put = async (body: string, headers: Record<string, string>) =>
     (await http.ask("PUT", "/values/x", { body, ...headers })).slice(0, 2);
@@ -50,7 +50,7 @@ machineTest("conditions take weak tags, lists of tags, and any value, and unchan
   assertEquals((await http.ask("GET", "/values", { "if-none-match": all! }))[0], 200);
 });
 
-machineTest("the status of a write tells a condition, a size and a refusal apart", async () => {
+systemTest("the status of a write tells a condition, a size and a refusal apart", async () => {
   await using http = await HttpCluster.start({ createMachine: () => new Picky() });
   const put = async (path: string, body: string, headers = {}) => {
     const response = await fetch(http.url(path), { method: "PUT", body, headers });
@@ -80,7 +80,7 @@ Deno.test("every outcome of a write has its status, and says whether to try agai
     const service = new ValueService({ client, name: "A", stopping: new AbortController().signal });
     const response = await service.answer(new Request("http://localhost/value", { method: "PUT", body: "x" }), null);
     assertEquals([response.status, response.headers.get("retry-after")], [status, again], JSON.stringify(told));
-    assertMatch(read("src/docs/formats.md").text, new RegExp(`^\\| ${status} `, "m"));
+    assertMatch(read("src/docs/reference/formats.md").text, new RegExp(`^\\| ${status} `, "m"));
   }
 });
 
@@ -90,7 +90,7 @@ class Picky extends Values {
   }
 }
 
-machineTest("a read waits for a change, and for the first value too", async () => {
+systemTest("a read waits for a change, and for the first value too", async () => {
   await using http = await HttpCluster.start();
   const [, absent] = await http.ask("GET", "/values/x");
   const waiting = http.ask("GET", `/values/x?after=${JSON.parse(absent!)}`);
@@ -107,13 +107,13 @@ machineTest("a read waits for a change, and for the first value too", async () =
   assertEquals((await deletion)[0], 404);
 });
 
-machineTest("any node takes a write while another one is master", async () => {
+systemTest("any node takes a write while another one is master", async () => {
   await using http = await HttpCluster.start({ master: true });
   for (const name of ["A", "B", "C"]) assertEquals((await http.ask("PUT", "/value", { body: name, name }))[0], 200);
   assertEquals((await http.ask("GET", "/value"))[2], "C");
 });
 
-machineTest("what cannot be understood or is too large is refused, and changes nothing", async () => {
+systemTest("what cannot be understood or is too large is refused, and changes nothing", async () => {
   await using http = await HttpCluster.start();
   const cases: [method: string, path: string, status: number, more?: Record<string, string>][] = [
     ["PUT", "/value", 413, { body: "x".repeat(400_000) }],
@@ -148,7 +148,7 @@ machineTest("what cannot be understood or is too large is refused, and changes n
   assertEquals((await http.ask("GET", "/value"))[0], 404);
 });
 
-machineTest("writes are refused where a secret is not proved, and values beyond loopback addresses", async () => {
+systemTest("writes are refused where a secret is not proved, and values beyond loopback addresses", async () => {
   await using secret = await HttpCluster.start({ mayWrite: false });
   assertEquals((await secret.ask("PUT", "/value", { body: "x" }))[0], 403);
   assertEquals((await secret.ask("GET", "/value"))[0], 404);
@@ -191,7 +191,7 @@ value=$(curl -s "$1"); [ "$(put db-2 "$1")" = 200 ] && changed=True
 echo "$value $changed $(put db-3 "$1")"
 `;
 
-machineTest("curl, Python and Node need nothing but their standard clients", async () => {
+systemTest("curl, Python and Node need nothing but their standard clients", async () => {
   await using http = await HttpCluster.start();
   const programs: [name: string, ...args: string[]][] = [
     ["curl", "sh", "-c", CURL, "sh"],

@@ -3,7 +3,7 @@ import { type Browser, chromium, type Page } from "playwright-core";
 import { loadPage } from "../../src/cli/lab/page.ts";
 import { answer } from "../../src/cli/lab/server.ts";
 import { assertEquals } from "../assert.ts";
-import { canUseMachine } from "../permissions.ts";
+import { hasPermissions } from "../permissions.ts";
 
 /** Where Debian's package puts it, and others. */
 const PLACES = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
@@ -17,9 +17,9 @@ const ARGUMENTS = [
   "--disable-sync",
 ];
 
-const executablePath = canUseMachine ? PLACES.find(isThere) : undefined;
+const executablePath = hasPermissions ? PLACES.find(isThere) : undefined;
 
-if (canUseMachine && executablePath === undefined) {
+if (hasPermissions && executablePath === undefined) {
   console.log("tests of the lab in a browser are ignored, for there is none: install it by `apt-get install chromium`");
   if (Deno.env.get("CI") === "true") throw new Error("CI=true: no test may be ignored, install chromium");
 }

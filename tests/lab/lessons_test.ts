@@ -1,5 +1,5 @@
 import { LESSONS } from "../../src/lab/lessons/index.ts";
-import { begin, Pupil } from "../../src/lab/lessons/pupil.ts";
+import { begin, LessonProgress } from "../../src/lab/lessons/lesson_progress.ts";
 import { disagreement, perform } from "../../src/lab/model/acts.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { said } from "./said.ts";
@@ -58,7 +58,7 @@ const DUEL = [
 LESSONS.forEach((lesson, index) => {
   Deno.test(`lesson ${index + 1} is true at every caption, whatever the learner answers`, () => {
     for (const choice of [0, 1, 2]) {
-      const pupil = new Pupil(lesson);
+      const pupil = new LessonProgress(lesson);
       const seen: string[] = [];
       for (;;) {
         const { scene: { ring = [] }, run } = pupil;

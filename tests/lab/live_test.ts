@@ -5,7 +5,7 @@ import { Run } from "../../src/lab/model/run.ts";
 import { tell } from "../../src/lab/model/acts.ts";
 import { USUAL_START } from "../../src/lab/model/start.ts";
 import { stateFields } from "../../src/http/event_json.ts";
-import { UsageError } from "../../src/runtime/errors.ts";
+import { UsageError } from "../../src/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { said } from "./said.ts";
 

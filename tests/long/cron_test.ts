@@ -2,7 +2,7 @@
 import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
 import { assertEquals, assertStringIncludes } from "../assert.ts";
 import { HAS_HOSTS } from "../network/hosts.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { read } from "../support/documents.ts";
 
 const MACHINES = ["web-1", "web-2", "web-3"];
@@ -28,7 +28,7 @@ Deno.test({
     const write = (name: string, text: string) => Deno.writeTextFileSync(`${directory}/${name}`, text, { mode: 0o755 });
     const lines = (name: string) => Deno.readTextFileSync(`${directory}/${name}`).split("\n").slice(0, -1);
 
-    const line = /^```cron\n(.*)$/m.exec(read("src/docs/elect.md").text)![1]!
+    const line = /^```cron\n(.*)$/m.exec(read("src/docs/guides/elect.md").text)![1]!
       .replaceAll("/usr/local/bin", directory).replace("/etc/paxos/paxos.json", configFile);
     write("crontab", `${line}\n${line.replaceAll("backup", "broken").replace("--once", "--no-retry --once")}\n`);
     const { command, args } = selfCommand([], ["--allow-run"]);

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 import { assertEquals } from "../assert.ts";
 import { browserTest, closeBrowser } from "../lab/browser.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 
 Deno.test.afterAll(closeBrowser);
 

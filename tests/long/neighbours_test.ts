@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { HttpCluster } from "../http/service.ts";
 import { paxos } from "../cli/fake_terminal.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
 import { ReservedPorts } from "../support/ports.ts";
 
@@ -45,7 +45,9 @@ class Neighbour implements AsyncDisposable {
 
 /** A block of operations.md, with the addresses of this test. */
 function shown(language: string, addresses: Readonly<Record<string, string>>): string {
-  const block = new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, "m").exec(read("src/docs/operations.md").text)
+  const block = new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, "m").exec(
+    read("src/docs/guides/operations.md").text,
+  )
     ?.[1];
   assert(block !== undefined, language);
   return Object.entries(addresses).reduce((text, [from, to]) => text.replaceAll(from, to), block);
@@ -67,7 +69,7 @@ async function use(url: string): Promise<void> {
   await events.cancel();
 }
 
-machineTest("nginx in front of a node changes nothing for clients", async () => {
+systemTest("nginx in front of a node changes nothing for clients", async () => {
   await using http = await HttpCluster.start();
   await using nginx = new Neighbour();
   const location = shown("nginx", { "http://127.0.0.1:8080/": http.url("/") });
@@ -81,7 +83,7 @@ machineTest("nginx in front of a node changes nothing for clients", async () => 
   await use(url);
 });
 
-machineTest("haproxy asks whether a node is ready, and changes nothing for clients", async () => {
+systemTest("haproxy asks whether a node is ready, and changes nothing for clients", async () => {
   await using http = await HttpCluster.start();
   await using haproxy = new Neighbour();
   const listen = shown("haproxy", {
@@ -110,7 +112,7 @@ const SERIES = {
   "paxos_save_seconds_bucket{instance='a',le='+Inf'}": "0+10x40",
 };
 
-machineTest("promtool accepts the metrics, and the alerts fire when they should", async () => {
+systemTest("promtool accepts the metrics, and the alerts fire when they should", async () => {
   await using http = await HttpCluster.start();
   await using promtool = new Neighbour();
   const metrics = promtool.write("metrics", await (await fetch(http.url("/metrics"))).text());
@@ -146,7 +148,7 @@ machineTest("promtool accepts the metrics, and the alerts fire when they should"
   }
 });
 
-machineTest("fish and zsh complete a command line by their scripts", async () => {
+systemTest("fish and zsh complete a command line by their scripts", async () => {
   const output = async (shell: string, args: readonly string[]) => {
     const { stdout, stderr } = await new Deno.Command(shell, { args: [...args], stdin: "null" }).output();
     return new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);

@@ -2,10 +2,10 @@
 import npm from "../../package.json" with { type: "json" };
 import { LEAST_DENO } from "../../src/cli/run.ts";
 import { buildPackages, PACKAGES } from "../../src/release/packages.ts";
-import { builtInConfiguration } from "../../src/runtime/configuration.ts";
+import { builtInConfiguration } from "../../src/config/configuration.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
-import { Servers } from "../runtime/servers.ts";
+import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
 
 const root = new URL("../../", import.meta.url).pathname;
 const folder = Deno.makeTempDirSync({ prefix: "paxos-npm-" });
@@ -23,7 +23,7 @@ async function output(cwd: string, command: string, ...args: string[]): Promise<
   return printed!;
 }
 
-machineTest("one line installs the program from git or from a package, and another removes it", async () => {
+systemTest("one line installs the program from git or from a package, and another removes it", async () => {
   buildPackages(folder);
   const commit = (await output(root, "git", "rev-parse", "--short", "HEAD")).trim();
   for (
@@ -55,14 +55,14 @@ machineTest("one line installs the program from git or from a package, and anoth
   }
 });
 
-machineTest("a checkout runs with the oldest Deno that the program accepts", async () => {
+systemTest("a checkout runs with the oldest Deno that the program accepts", async () => {
   const project = Deno.makeTempDirSync({ dir: folder });
   await output(project, "npm", "install", `deno@${LEAST_DENO}`);
   const deno = `${project}/node_modules/.bin/deno`;
   await output(root, "bash", "tests/release/smoke.sh", deno, "task", "--quiet", "paxos");
 });
 
-machineTest(
+systemTest(
   "a TypeScript project installs the client, and runs on the oldest Node.js and on Deno without flags",
   async () => {
     await using servers = new Servers();

@@ -4,7 +4,7 @@ import { ENVIRONMENT } from "../../src/cli/shared/self.ts";
 import { PAGE_FILES } from "../../src/lab/files.ts";
 import { compileArgs, TARGETS } from "../../src/release/build.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
 import { tokensOf } from "../support/source.ts";
 import { Registry } from "../release/registry.ts";
@@ -19,7 +19,7 @@ async function output(command: string, args: string[], env: Record<string, strin
   return printed! + said!;
 }
 
-machineTest("the package holds the program and no more, and runs once it is installed", async () => {
+systemTest("the package holds the program and no more, and runs once it is installed", async () => {
   await bundlePage();
   await using registry = new Registry();
   const published = await output(Deno.execPath(), ["publish", "--dry-run", "--allow-dirty"], registry.env);
@@ -33,7 +33,7 @@ machineTest("the package holds the program and no more, and runs once it is inst
   const home = Deno.makeTempDirSync({ prefix: "paxos-install-" });
   try {
     const env = { ...registry.env, DENO_INSTALL_ROOT: home, TMPDIR: home };
-    const install = /^deno (install .* jsr:.*)$/m.exec(read("src/docs/operations.md").text)![1]!;
+    const install = /^deno (install .* jsr:.*)$/m.exec(read("src/docs/guides/operations.md").text)![1]!;
     await output(Deno.execPath(), install.split(" "), env, home);
     const smoke = new URL("../release/smoke.sh", import.meta.url).pathname;
     await output("bash", [smoke, `${home}/bin/paxos`], env, home);
@@ -42,7 +42,7 @@ machineTest("the package holds the program and no more, and runs once it is inst
   }
 });
 
-machineTest(
+systemTest(
   "an executable holds the modules of the program, its workers and the lab, and nothing else",
   async () => {
     await bundlePage();
@@ -81,7 +81,7 @@ function embeddedIn(bytes: Uint8Array): string[] {
   return paths(JSON.parse(text.slice(begin, begin + length)), "").sort();
 }
 
-machineTest("an executable may read exactly the environment variables that the program looks up", () => {
+systemTest("an executable may read exactly the environment variables that the program looks up", () => {
   const named = new Set<string>();
   const visit = (folder: URL): void => {
     for (const { name, isDirectory } of Deno.readDirSync(folder)) {
@@ -104,13 +104,13 @@ function lookedUp(source: string): string[] {
   });
 }
 
-machineTest("the workflow tries every executable on a machine of its own platform", () => {
+systemTest("the workflow tries every executable on a machine of its own platform", () => {
   const { text } = read(".github/workflows/release.yml");
   const tried = [...text.matchAll(/^ +- \{ runner: \S+, file: (\S+) \}$/gm)].map(([, file]) => file);
   assertEquals(tried, Object.keys(TARGETS));
 });
 
-machineTest("the release workflow publishes with the version of Deno that `.ci/run` installs", () => {
+systemTest("the release workflow publishes with the version of Deno that `.ci/run` installs", () => {
   const version = /^deno_version=(.*)$/m.exec(read(".ci/run").text)![1]!;
   const named = [...read(".github/workflows/release.yml").text.matchAll(/deno@(\S+)/g)].map(([, found]) => found);
   assertEquals(new Set(named), new Set([version]));

@@ -2,19 +2,19 @@
 import { fingerprintsOf, secretsAfter } from "../../src/cli/secret/steps.ts";
 import { writeSecrets } from "../../src/cli/secret/writing.ts";
 import { PaxosClient } from "../../src/client/client.ts";
-import { readSecrets } from "../../src/runtime/secret.ts";
+import { readSecrets } from "../../src/security/secret.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
-import { Cluster } from "../runtime/cluster.ts";
-import { PaxosProcess } from "../runtime/paxos_process.ts";
+import { systemTest } from "../permissions.ts";
+import { Cluster } from "../support/cluster.ts";
+import { PaxosProcess } from "../support/paxos_process.ts";
 import { SteadyLoad } from "../torture/steady_load.ts";
 
 const ROTATIONS = 100;
 const PATIENCE_MS = 30_000;
 const CLIENTS = ["one", "two"];
 
-machineTest(
+systemTest(
   "100 rotations of the secret fail no write, lose no update, end no lease, and are linearizable",
   async () => {
     await using cluster = await Cluster.create({

@@ -1,10 +1,10 @@
-// The standard set, all of it: what src/docs/testing.md says of it is so.
+// The standard set, all of it: what src/docs/internals/testing.md says of it is so.
 import { explore, type Report } from "../../src/check/explore.ts";
 import { modelOf, type Plan } from "../../src/check/model.ts";
 import { STANDARD } from "../../src/check/models.ts";
 import { assertEquals } from "../assert.ts";
 
-const page = Deno.readTextFileSync(new URL("../../src/docs/testing.md", import.meta.url));
+const page = Deno.readTextFileSync(new URL("../../src/docs/internals/testing.md", import.meta.url));
 const rows = page.matchAll(/^\| `([\w-]+)` +\|.*\| ([\d,]+) +\| (\d+) +\|$/gm);
 const table = new Map([...rows].map(([, name, states, depth]) => [name!, [states, depth]]));
 

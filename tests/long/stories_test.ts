@@ -1,7 +1,7 @@
 // A bug's story is short, and the rule is what it is about: the same few events break nothing where the rule is in place.
 import { paxos } from "../cli/fake_terminal.ts";
 import { BUGS } from "../../src/sim/bugs/index.ts";
-import { replay } from "../../src/sim/replay.ts";
+import { replay } from "../../src/sim/shrink/replay.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { mostEvents, parseGenes, PIN_AGAIN, readPins, shortStory } from "../sim/pins.ts";
 

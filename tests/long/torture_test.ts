@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { torture, type TortureOptions } from "../torture/torture.ts";
 
 const SHORT: TortureOptions = { seconds: 8, roundMs: 4000, seed: 1, nodes: 3, master: false };
@@ -13,17 +13,17 @@ async function findIn(file: string): Promise<string> {
   return text;
 }
 
-machineTest("some seconds of torture break no rule, and something has happened in them", async () => {
+systemTest("some seconds of torture break no rule, and something has happened in them", async () => {
   const { violations, operations, instances, faults } = await torture(SHORT);
   assertEquals(violations, []);
   assert(instances > 10 && faults.kills > 0 && faults.weather > 0, JSON.stringify({ instances, faults }));
   assert(operations["read ok"]! > 0 && operations["write chosen"]! > 0, JSON.stringify(operations));
 });
 
-machineTest("torture sees reads that ask nobody", async () => {
+systemTest("torture sees reads that ask nobody", async () => {
   assertMatch(await findIn("stale_node.ts"), /not linearizable/);
 });
 
-machineTest("torture sees nodes that decide alone", async () => {
+systemTest("torture sees nodes that decide alone", async () => {
   assertMatch(await findIn("lone_node.ts"), /instance \d+ chose .* at node ., and .* at node ./);
 });

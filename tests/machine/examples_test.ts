@@ -3,7 +3,7 @@ import { assert, assertEquals, assertStringIncludes, assertThrows } from "../ass
 import { loadSubject } from "../../src/cli/sim/job.ts";
 import { rehearse } from "../../src/cli/sim/rehearsal.ts";
 import { Search } from "../../src/sim/search.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import Flags from "./examples/flags.ts";
 import Jobs from "./examples/jobs.ts";
 import Stock from "./examples/stock.ts";
@@ -40,7 +40,7 @@ const job = (name: string) => ({
   faults: [],
 });
 
-machineTest("the machines pass their rehearsal and their storms, and every command of theirs is tried", async () => {
+systemTest("the machines pass their rehearsal and their storms, and every command of theirs is tried", async () => {
   for (const [name, Machine] of Object.entries({ flags: Flags, jobs: Jobs, stock: Stock })) {
     const { mistake, tallies } = rehearse(() => new Machine());
     assertEquals(mistake, null);
@@ -50,7 +50,7 @@ machineTest("the machines pass their rehearsal and their storms, and every comma
   }
 });
 
-machineTest("a storm reports a state that breaks the author's own rule", async () => {
+systemTest("a storm reports a state that breaks the author's own rule", async () => {
   const subject = await loadSubject(job("stock"));
   const check = (state: unknown) => {
     if ((state as Record<string, number>).chair! > 3) throw new Error("too many chairs");

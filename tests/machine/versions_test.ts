@@ -2,13 +2,13 @@
 import { summaryOf } from "../../src/cli/shared/summary.ts";
 import { rehearse } from "../../src/cli/sim/rehearsal.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
-import { PlainNode } from "../../src/node.ts";
-import { MachineVersions } from "../../src/node/machine_versions.ts";
+import { PlainNode } from "../../src/mod.ts";
+import { MachineVersions } from "../../src/node/versions/machine_versions.ts";
 import type { Outside } from "../../src/node/ports.ts";
-import { CHECKSUM_INSTANCES } from "../../src/node/state_checksums.ts";
-import { Host, type HostOptions } from "../../src/sim/host.ts";
+import { CHECKSUM_INSTANCES } from "../../src/node/peers/state_checksums.ts";
+import { Host, type HostOptions } from "../../src/sim/world/host.ts";
 import { Search } from "../../src/sim/search.ts";
-import type { StateMachine } from "../../src/node/state_machine.ts";
+import type { StateMachine } from "../../src/node/state/state_machine.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import Counter from "../support/counter.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";

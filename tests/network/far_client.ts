@@ -1,5 +1,5 @@
 import { PaxosClient } from "../../src/client/client.ts";
-import { type DatagramSocket, platform } from "../../src/runtime/platform.ts";
+import { type DatagramSocket, platform } from "../../src/platform/platform.ts";
 import { decodeDatagram, encodeResponses } from "../../src/wire/datagram.ts";
 import { assertEquals } from "../assert.ts";
 import type { VirtualCluster } from "../support/virtual_cluster.ts";

@@ -1,7 +1,7 @@
 // Machines with cards, addresses, firewalls and hosts files of their own, in network namespaces. Only root can make them.
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
-import { canUseMachine } from "../permissions.ts";
+import { hasPermissions } from "../permissions.ts";
 
 async function run(command: string, ...args: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
   const { code, stdout, stderr } = await new Deno.Command(command, { args, stdin: "null" }).output();
@@ -23,7 +23,7 @@ export function denoRun(file: string): string[] {
 const newName = () => `px${crypto.randomUUID().slice(0, 8)}`;
 
 async function canMakeHosts(): Promise<boolean> {
-  if (!canUseMachine || Deno.build.os !== "linux" || Deno.uid() !== 0) return false;
+  if (!hasPermissions || Deno.build.os !== "linux" || Deno.uid() !== 0) return false;
   const name = newName();
   try {
     Deno.statSync("/dev/net/tun");
@@ -38,7 +38,7 @@ async function canMakeHosts(): Promise<boolean> {
 
 /** Whether this machine can make others. */
 export const HAS_HOSTS: boolean = await canMakeHosts();
-if (canUseMachine && !HAS_HOSTS) {
+if (hasPermissions && !HAS_HOSTS) {
   console.log("tests on hosts of their own are ignored; they need Linux, root, /dev/net/tun, iproute2 and nftables");
 }
 

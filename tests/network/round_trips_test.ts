@@ -1,5 +1,5 @@
 // The real client and real nodes at every distance, on a virtual clock.
-import { MasterNode, PlainNode } from "../../src/node.ts";
+import { MasterNode, PlainNode } from "../../src/mod.ts";
 import { REACH_MS } from "../../src/service/health.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";

@@ -1,5 +1,5 @@
 // Three nodes with a secret, each on a host of its own, and a fourth host for clients.
-import { newSecret } from "../../src/runtime/secret.ts";
+import { newSecret } from "../../src/security/secret.ts";
 import { assertMatch } from "../assert.ts";
 import type { HostProcess, Hosts } from "./hosts.ts";
 

@@ -5,7 +5,7 @@ import { Chain } from "../../src/node/chain.ts";
 import type { Entry } from "../../src/node/entry.ts";
 import { DEFAULT_SETTINGS } from "../../src/node/ports.ts";
 import { ReplicatedValue } from "../../src/service/replicated_value.ts";
-import { MasterNode } from "../../src/node.ts";
+import { MasterNode } from "../../src/mod.ts";
 import { Resolution } from "../../src/strategies/resolution.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { accept, accepted, copy, id, nack, prepare, promise } from "../paxos/ids.ts";

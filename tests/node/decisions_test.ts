@@ -1,7 +1,7 @@
 // How an instance was decided, for those who ask.
 import { explanationLines, forcingPromise } from "../../src/cli/explain/explanation.ts";
 import { type Decision, MAX_DECISIONS } from "../../src/node/decisions.ts";
-import { MasterNode, PlainNode } from "../../src/node.ts";
+import { MasterNode, PlainNode } from "../../src/mod.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { accept, accepted, id, nack, promise } from "../paxos/ids.ts";
 import { answers, begin, entry } from "../support/alone.ts";

@@ -1,7 +1,7 @@
 import { EffectLoop, type Steppable } from "../../src/node/effect_loop.ts";
 import type { NodeState } from "../../src/node/node_state.ts";
 import type { Effect, Input } from "../../src/node/ports.ts";
-import { PlainNode } from "../../src/node.ts";
+import { PlainNode } from "../../src/mod.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { optionsFor } from "../support/alone.ts";
 

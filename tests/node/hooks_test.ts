@@ -1,5 +1,5 @@
 // What programs use of a node: they override its methods, and reach its parts.
-import { MasterNode } from "../../src/node.ts";
+import { MasterNode } from "../../src/mod.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { elect } from "../support/masters.ts";
 import { formatResult } from "../support/story.ts";

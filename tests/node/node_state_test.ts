@@ -1,5 +1,5 @@
 import { decodeState, encodeState, type NodeState, StateDamage } from "../../src/node/node_state.ts";
-import { PlainNode } from "../../src/node.ts";
+import { PlainNode } from "../../src/mod.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { accept, id } from "../paxos/ids.ts";
 import { answers, begin, entry } from "../support/alone.ts";

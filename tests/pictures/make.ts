@@ -3,9 +3,9 @@
 // and the outcomes of a proposal, and the page of the lab.
 import type { Page } from "playwright-core";
 import { BUGS } from "../../src/sim/bugs/index.ts";
-import { record } from "../../src/sim/schedule.ts";
+import { record } from "../../src/sim/shrink/schedule.ts";
 import { Search } from "../../src/sim/search.ts";
-import { shrink } from "../../src/sim/shrink.ts";
+import { shrink } from "../../src/sim/shrink/shrink.ts";
 import { closeBrowser, withLab } from "../lab/browser.ts";
 import { settle, solvePuzzle, tap } from "../lab/learner.ts";
 import { drawOutcomes, endInAllWays } from "./outcomes.ts";

@@ -1,5 +1,5 @@
 // The way of one proposal through a cluster with a master, as a real run went: time goes to the right.
-import { MasterNode } from "../../src/node.ts";
+import { MasterNode } from "../../src/mod.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ARROW, escapeXml, svg } from "./svg.ts";
 

@@ -1,6 +1,6 @@
 // A short run as a space-time diagram: time goes down, a lane a node, and each datagram goes from where it was sent to where it arrives.
-import { arrowOf, type DrawnEvent, lanesOf, tellEvents } from "../../src/sim/diagram.ts";
-import type { Schedule } from "../../src/sim/schedule.ts";
+import { arrowOf, type DrawnEvent, lanesOf, tellEvents } from "../../src/sim/report/diagram.ts";
+import type { Schedule } from "../../src/sim/shrink/schedule.ts";
 import type { Subject } from "../../src/sim/subject.ts";
 import { ARROW, escapeXml, svg } from "./svg.ts";
 

@@ -1,16 +1,16 @@
 // What the page on the architecture says of the source.
 import { assert, assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { read, sectionOf } from "../support/documents.ts";
 import { importsOf, tokensOf } from "../support/source.ts";
-import { Servers } from "../runtime/servers.ts";
+import { Servers } from "../support/servers.ts";
 import { layerOf } from "./layers.ts";
 
-const page = () => read("src/docs/architecture.md");
+const page = () => read("src/docs/internals/architecture.md");
 
-machineTest("a proposal passes the methods that the page lists, in this order", async () => {
+systemTest("a proposal passes the methods that the page lists, in this order", async () => {
   const section = sectionOf(page(), "One proposal, from the socket to the disk and back");
-  const listed = [...section.matchAll(/\[`(\w+)\.(\w+)`\]\(\.\.\/([\w./]+)\)/g)];
+  const listed = [...section.matchAll(/\[`(\w+)\.(\w+)`\]\(\.\.\/\.\.\/([\w./]+)\)/g)];
   assert(listed.length > 15, `${listed.length} methods`);
   const passed: string[] = [];
   for (const [, className, method, file] of listed) {
@@ -35,14 +35,14 @@ machineTest("a proposal passes the methods that the page lists, in this order", 
   }
 });
 
-machineTest("the reading order has every room of the source, each after those from which it imports", () => {
+systemTest("the reading order has every room of the source, each after those from which it imports", () => {
   const rows = sectionOf(page(), "Read the source in this order").split("\n").filter((line) => /^\| +\d+ /.test(line));
-  const rooms = rows.map((row) => /\]\(\.\.\/([\w.]+)\)/.exec(row)![1]!);
+  const rooms = rows.map((row) => /\]\(\.\.\/\.\.\/([\w.]+)\)/.exec(row)![1]!);
   const source = [...Deno.readDirSync(new URL("../../src/", import.meta.url))];
   const folders = source.filter(({ isDirectory }) => isDirectory).map(({ name }) => name);
-  assertEquals([...rooms, "docs"].sort(), [...folders, "node.ts"].sort());
+  assertEquals([...rooms, "docs"].sort(), [...folders, "mod.ts"].sort());
   for (const [index, room] of rooms.entries()) {
-    const above = new Set([...rooms.slice(0, index + 1), "version.ts"]);
+    const above = new Set([...rooms.slice(0, index + 1), "version.ts", "deprecated.ts"]);
     for (const path of filesOf(`src/${room}`)) {
       for (const { text } of importsOf(tokensOf(read(path).text)).filter(({ text }) => text.startsWith("."))) {
         const imported = layerOf(new URL(text, `file:///${path}`).pathname.slice(1));

@@ -1,6 +1,6 @@
 // A reader who follows a document types its commands in this order, and sees what it shows.
 import { assert, assertEquals, assertThrows } from "../assert.ts";
-import { canUseMachine, machineTest } from "../permissions.ts";
+import { hasPermissions, systemTest } from "../permissions.ts";
 import { DocSession, writeImportMap } from "../support/doc_session.ts";
 import { hasLines, promisedBy, type Step, stepsOf } from "../support/doc_steps.ts";
 import { documents } from "../support/documents.ts";
@@ -10,13 +10,13 @@ async function follow(steps: readonly Step[]): Promise<void> {
   for (const step of steps) await session.run(step);
 }
 
-for (const document of canUseMachine ? documents() : []) {
+for (const document of hasPermissions ? documents() : []) {
   const steps = stepsOf(document).filter((step) => !("isLong" in step && step.isLong));
   if (!steps.some(({ kind }) => kind === "commands")) continue;
-  machineTest(`every command of ${document.path} does what it says, one after the other`, () => follow(steps));
+  systemTest(`every command of ${document.path} does what it says, one after the other`, () => follow(steps));
 }
 
-machineTest("every program that a document shows has the right types", async () => {
+systemTest("every program that a document shows has the right types", async () => {
   const folder = await Deno.makeTempDir({ prefix: "paxos-programs-" });
   try {
     const programs = documents().flatMap(stepsOf).filter(({ kind }) => kind === "program") as { text: string }[];
@@ -37,7 +37,7 @@ machineTest("every program that a document shows has the right types", async () 
   }
 });
 
-machineTest("a command that ends otherwise than the document says, or prints something else, is noticed", async () => {
+systemTest("a command that ends otherwise than the document says, or prints something else, is noticed", async () => {
   const document = (text: string) => stepsOf({ path: "x.md", text });
   await follow(document("```sh\necho one; echo two # two\n```\n\n```text\n...\ntwo\n```\n"));
   for (

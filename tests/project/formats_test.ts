@@ -1,17 +1,17 @@
 // The page on formats, held against real nodes: every example on it is sent as it stands there, and every answer has to come.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { parseConfiguration } from "../../src/runtime/configuration.ts";
-import { openSocket, receiveAll } from "../../src/runtime/datagram_socket.ts";
+import { parseConfiguration } from "../../src/config/configuration.ts";
+import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import { loadComposition } from "../../src/cli/shared/node_file.ts";
-import { Seal } from "../../src/runtime/seal.ts";
-import { Server } from "../../src/runtime/server.ts";
-import { statePath, StateStore } from "../../src/runtime/state_store.ts";
+import { MessageSecurity } from "../../src/security/message_security.ts";
+import { Server } from "../../src/server/server.ts";
+import { statePath, StateStore } from "../../src/storage/state_store.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
-import { Servers } from "../runtime/servers.ts";
+import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
 import { blocksOf, read } from "../support/documents.ts";
 
-const PAGE = "src/docs/formats.md";
+const PAGE = "src/docs/reference/formats.md";
 
 /** One line of a conversation. */
 interface Line {
@@ -142,7 +142,7 @@ async function play(blocks: readonly (readonly Line[])[], master: boolean): Prom
   }
 }
 
-machineTest(
+systemTest(
   "a real node takes every example of the page as it stands there, and answers as the page says",
   async () => {
     const { random } = Math;
@@ -192,18 +192,18 @@ machineTest(
 
 const SECRET = "0123456789abcdef0123456789abcdef";
 
-machineTest("the signed example has the tag that the page describes", async () => {
+systemTest("the signed example has the tag that the page describes", async () => {
   const [line, payload] = /^sealed @me \w+ (.*)$/m.exec(read(PAGE).text)!;
-  const seal = await Seal.create("@me", new TextEncoder().encode(SECRET));
+  const seal = await MessageSecurity.create("@me", new TextEncoder().encode(SECRET));
   const signed = seal.seal("A", new TextEncoder().encode(payload), seal.signedManner)!;
   assertEquals(new TextDecoder().decode(signed), line);
 });
 
-machineTest("the sealed examples open, and Python seals and opens the same, as the page says", async () => {
+systemTest("the sealed examples open, and Python seals and opens the same, as the page says", async () => {
   const { text: page } = read(PAGE);
   assert(page.includes(`the secret \`${SECRET}\``));
   const [, message, ...sealed] = /^message +(.*)\n(chacha .*)\n(aesgcm .*)$/m.exec(page)!;
-  const a = await Seal.create("A", new TextEncoder().encode(SECRET));
+  const a = await MessageSecurity.create("A", new TextEncoder().encode(SECRET));
   const opened = sealed.map((line) => a.open(Uint8Array.fromHex(line.split(/ +/)[1]!)));
   for (const one of opened) assert(!("refused" in one) && new TextDecoder().decode(one.payload) === message);
 
@@ -228,7 +228,7 @@ print(sealed.hex(), unseal(secret, b"A", sealed) == message, unseal(secret, b"@m
   assertEquals(said, `${sealed[0]!.split(/ +/)[1]} True b'from A'\n`);
 });
 
-machineTest(
+systemTest(
   "the Python program of the page has 25 lines at most; it reads, writes under a condition and watches",
   async () => {
     const [short, program] = blocksOf(read(PAGE), "python");

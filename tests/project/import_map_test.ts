@@ -6,7 +6,7 @@ import map from "../../src/npm_import_map.json" with { type: "json" };
 import { HEAP_FLAG, selfCommand } from "../../src/cli/shared/self.ts";
 import { VERSION } from "../../src/version.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 
 const root = new URL("../../", import.meta.url);
 
@@ -36,7 +36,7 @@ Deno.test("each import map names itself, what the package exports, and the packa
   }
 });
 
-machineTest("npm installs this version, with the Deno that the tests use", () => {
+systemTest("npm installs this version, with the Deno that the tests use", () => {
   assertEquals([npm.name, npm.version], [deno.name, deno.version]);
   const tested = /^deno_version=(.*)$/m.exec(Deno.readTextFileSync(new URL(".ci/run", root)))![1];
   assertEquals(npm.peerDependencies.deno, tested);

@@ -4,40 +4,34 @@ import { importsOf, type Token, tokensOf } from "../support/source.ts";
 /** Files by their path from the root of the project. */
 export type Files = ReadonlyMap<string, string>;
 
-/** What each layer may import besides itself: only what stands above it. */
+const CONSENSUS = ["paxos", "node", "service", "strategies", "mod.ts", "wire"];
+/** The layers that use the operating system and that servers and clients share. */
+const SYSTEM = ["platform", "net", "security", "config"];
+
+/** What each layer may import besides itself. */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   paxos: [],
   node: ["paxos"],
   service: ["paxos", "node"],
   strategies: ["paxos", "node"],
-  "node.ts": ["paxos", "node", "service", "strategies"],
+  "deprecated.ts": ["node"],
+  "mod.ts": ["paxos", "node", "service", "strategies", "deprecated.ts"],
   wire: ["paxos", "node"],
   machine: ["node"],
-  runtime: ["paxos", "node", "service", "strategies", "node.ts", "wire", "version.ts"],
-  // A client speaks through the runtime's socket, to the addresses of its configuration.
-  client: ["paxos", "node", "service", "strategies", "node.ts", "wire", "runtime", "machine"],
-  http: ["paxos", "node", "service", "strategies", "node.ts", "wire", "runtime", "client", "version.ts"],
-  sim: ["paxos", "node", "service", "strategies", "node.ts", "wire", "machine"],
-  // The simulator tells what the search has found, and has the bugs that it looks for.
-  check: ["paxos", "node", "service", "strategies", "node.ts", "wire", "machine", "sim"],
-  lab: ["paxos", "node", "service", "strategies", "node.ts", "wire", "machine", "sim", "check"],
+  platform: ["node"],
+  net: ["platform"],
+  security: ["node", "wire", "platform"],
+  config: ["node", "platform", "net"],
+  storage: ["paxos", "node", "platform"],
+  server: [...CONSENSUS, ...SYSTEM, "storage", "version.ts"],
+  client: ["paxos", "node", "wire", "machine", "deprecated.ts", ...SYSTEM],
+  http: [...CONSENSUS, ...SYSTEM, "server", "client", "version.ts"],
+  sim: [...CONSENSUS, "machine"],
+  // The model checker uses the simulator's reports and planted bugs.
+  check: [...CONSENSUS, "machine", "sim"],
+  lab: [...CONSENSUS, "machine", "sim", "check"],
   "version.ts": [],
-  cli: [
-    "paxos",
-    "node",
-    "service",
-    "strategies",
-    "node.ts",
-    "wire",
-    "runtime",
-    "client",
-    "http",
-    "sim",
-    "machine",
-    "check",
-    "lab",
-    "version.ts",
-  ],
+  cli: [...CONSENSUS, ...SYSTEM, "storage", "server", "client", "http", "sim", "machine", "check", "lab", "version.ts"],
   "main.ts": ["cli"],
   // What makes the executables; no part of them.
   release: ["cli", "lab", "version.ts"],
@@ -49,7 +43,7 @@ export const PURE: readonly string[] = [
   "node",
   "service",
   "strategies",
-  "node.ts",
+  "mod.ts",
   "wire",
   "sim",
   "machine",
@@ -59,8 +53,8 @@ export const PURE: readonly string[] = [
 /** The packages that the program uses, each in the one file that wraps it: they have no types under the tasks' import map. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   "src/cli/shared/arguments.ts": ["@std/cli/parse-args"],
-  "src/runtime/json_document.ts": ["@std/jsonc/parse"],
-  "src/runtime/paths.ts": ["@std/path/posix", "@std/path/windows"],
+  "src/config/json_document.ts": ["@std/jsonc/parse"],
+  "src/platform/paths.ts": ["@std/path/posix", "@std/path/windows"],
 };
 
 /** A longer file may have more than one job. */
@@ -71,7 +65,7 @@ const CHAIN_KNOWERS: readonly string[] = ["src/service/chain_view.ts", "src/serv
 /** The core of the algorithm is what a stranger reads first: so many lines it may have, without comments and empty ones. */
 const MOST_CORE_LINES = 250;
 
-/** `src/paxos/learner.ts` is in layer `paxos`, `src/node.ts` in `node.ts`. */
+/** `src/paxos/learner.ts` is in layer `paxos`, `src/mod.ts` in `mod.ts`. */
 export function layerOf(path: string): string {
   return path.replace(/^src\//, "").split("/")[0]!;
 }
@@ -142,9 +136,9 @@ function targetsOf(path: string, source: string): string[] {
 
 function importTrouble(path: string, specifier: string): string | null {
   if (specifier.startsWith("node:")) {
-    return ["runtime", "cli"].includes(layerOf(path))
+    return [...SYSTEM, "storage", "server", "cli"].includes(layerOf(path))
       ? null
-      : `it imports ${specifier}, which runtime and command line alone may`;
+      : `it imports ${specifier}, which only the system layers and the command line may use`;
   }
   if (!specifier.startsWith(".")) {
     return PACKAGES[path]?.includes(specifier) ? null : `it imports ${specifier}, which is wrapped elsewhere`;

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { importsOf, tokensOf } from "../support/source.ts";
 import { complaints, type Files, layerOf, PURE, warnings } from "./layers.ts";
 
@@ -19,7 +19,7 @@ function planted(path: string, source: string): Files {
   return new Map([[path, source]]);
 }
 
-machineTest(
+systemTest(
   "every import points to a layer above, no file imports itself, pure layers are pure, one any, no bug switch",
   () => {
     const files = sourceFiles();
@@ -52,20 +52,21 @@ Deno.test("the check sees an import that points to a layer below or beside", () 
   const wrong: [string, string, string][] = [
     ["src/paxos/a.ts", 'import { x } from "../node/b.ts";', "paxos must not import node"],
     ["src/paxos/a.ts", '\nexport * from "../wire/b.ts";', "paxos must not import wire"],
-    ["src/node/a.ts", 'import type { x } from "../node.ts";', "node must not import node.ts"],
+    ["src/node/a.ts", 'import type { x } from "../mod.ts";', "node must not import mod.ts"],
     ["src/node/a.ts", 'const x = await import("../strategies/b.ts");', "node must not import strategies"],
     ["src/strategies/a.ts", 'import "../wire/b.ts";', "strategies must not import wire"],
     ["src/strategies/a.ts", 'import "../service/b.ts";', "strategies must not import service"],
     ["src/service/a.ts", 'import type { Chain } from "../node/chain.ts";', "it imports the whole chain: use ChainView"],
-    ["src/node.ts", 'import { x } from "./runtime/b.ts";', "node.ts must not import runtime"],
-    ["src/wire/a.ts", "import { x } from '../runtime/b.ts';", "wire must not import runtime"],
-    ["src/sim/bugs/a.ts", 'import { x } from "../../runtime/b.ts";', "sim must not import runtime"],
-    ["src/runtime/a.ts", 'import { x } from "../client/b.ts";', "runtime must not import client"],
-    ["src/runtime/a.ts", 'import { x } from "../sim/b.ts";', "runtime must not import sim"],
+    ["src/mod.ts", 'import { x } from "./server/b.ts";', "mod.ts must not import server"],
+    ["src/wire/a.ts", "import { x } from '../server/b.ts';", "wire must not import server"],
+    ["src/sim/bugs/a.ts", 'import { x } from "../../server/b.ts";', "sim must not import server"],
+    ["src/server/a.ts", 'import { x } from "../client/b.ts";', "server must not import client"],
+    ["src/server/a.ts", 'import { x } from "../sim/b.ts";', "server must not import sim"],
+    ["src/client/a.ts", 'import { x } from "../server/b.ts";', "client must not import server"],
     ["src/client/a.ts", 'import { x } from "../cli/b.ts";', "client must not import cli"],
     ["src/paxos/a.ts", 'import { x } from "../../tests/b.ts";', "paxos must not import tests"],
-    ["main.ts", 'import { x } from "./src/runtime/b.ts";', "main.ts must not import runtime"],
-    ["src/runtime/a.ts", 'import * as std from "@std/path/posix";', "it imports @std/path/posix"],
+    ["main.ts", 'import { x } from "./src/server/b.ts";', "main.ts must not import server"],
+    ["src/server/a.ts", 'import * as std from "@std/path/posix";', "it imports @std/path/posix"],
     ["src/sim/a.ts", 'import dns from "node:dns";', "it imports node:dns"],
     ["src/new/a.ts", "", "no layer is called new"],
   ];
@@ -80,8 +81,8 @@ Deno.test("the check lets imports pass that point to a layer above", () => {
   const right: [string, string][] = [
     ["src/paxos/a.ts", 'import { x } from "./b.ts";'],
     ["src/strategies/a.ts", 'import { x } from "../node/b.ts";'],
-    ["src/sim/bugs/a.ts", 'import { x } from "../../node.ts"; import { y } from "../world.ts";'],
-    ["src/cli/a.ts", 'import { x } from "../runtime/b.ts";'],
+    ["src/sim/bugs/a.ts", 'import { x } from "../../mod.ts"; import { y } from "../world.ts";'],
+    ["src/cli/a.ts", 'import { x } from "../server/b.ts";'],
     ["main.ts", 'import { x } from "./src/cli/b.ts";'],
   ];
   for (const [path, source] of right) assertEquals(complaints(planted(path, source)), []);
@@ -98,11 +99,11 @@ Deno.test("the check sees chance, clocks and waiting in pure layers, by file and
     "globalThis.x",
   ];
   for (const word of words) {
-    for (const path of ["src/paxos/a.ts", "src/node.ts", "src/wire/b.ts", "src/sim/bugs/c.ts", "src/check/d.ts"]) {
+    for (const path of ["src/paxos/a.ts", "src/mod.ts", "src/wire/b.ts", "src/sim/bugs/c.ts", "src/check/d.ts"]) {
       const [complaint] = complaints(planted(path, `// first line\nconst x = \`\${${word}}\`;`));
       assert(complaint?.startsWith(`${path}:${word.includes("\n") ? 3 : 2}: `), `${word} in ${path}: ${complaint}`);
     }
-    assertEquals(complaints(planted("src/runtime/a.ts", `const x = ${word};`)), []);
+    assertEquals(complaints(planted("src/server/a.ts", `const x = ${word};`)), []);
   }
 });
 
@@ -116,7 +117,7 @@ Deno.test("the check keeps the lab in the browser, and what it shows apart from 
     assertEquals(complaints(planted("src/lab/model/a.ts", `${word};`)).length, 1, word);
     assertEquals(complaints(planted("src/lab/page/a.ts", `${word};`)), [], word);
   }
-  assertEquals(complaints(planted("src/lab/model/a.ts", 'import { x } from "../../runtime/b.ts";')).length, 1);
+  assertEquals(complaints(planted("src/lab/model/a.ts", 'import { x } from "../../server/b.ts";')).length, 1);
 });
 
 Deno.test("the check reads neither comments nor texts nor regular expressions", () => {
@@ -173,14 +174,14 @@ async function checkPure(...paths: string[]): Promise<{ success: boolean; text: 
   return { success, text: new TextDecoder().decode(stderr) };
 }
 
-machineTest("the pure layers compile without the types of any runtime", async () => {
+systemTest("the pure layers compile without the types of any runtime", async () => {
   const present = new Set([...sourceFiles().keys()].map(layerOf));
   const paths = [...PURE.filter((layer) => present.has(layer)).map((layer) => `src/${layer}`), "src/lab/model"];
   assert(paths.length >= 6, `${paths}`);
   assertEquals(await checkPure(...paths), { success: true, text: "" });
 });
 
-machineTest("a compiler without the types of a runtime refuses a file that uses one", async () => {
+systemTest("a compiler without the types of a runtime refuses a file that uses one", async () => {
   const folder = await Deno.makeTempDir();
   try {
     const words = [

@@ -1,7 +1,7 @@
 // What others import: documented, with examples that run, and without packages of others.
 import deno from "../../deno.json" with { type: "json" };
 import { assert, assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
 
 const root = new URL("../../", import.meta.url);
@@ -22,7 +22,7 @@ interface Symbol {
   readonly declarations: readonly { readonly kind: string }[];
 }
 
-machineTest(
+systemTest(
   "the library is the node, its core, the client, machines, the simulator, the server and the command",
   () => {
     assertEquals(ENTRIES.map(([name]) => name), [
@@ -37,7 +37,7 @@ machineTest(
   },
 );
 
-machineTest("all that an entry shows is documented, and every type that it names can be imported from it", async () => {
+systemTest("all that an entry shows is documented, and every type that it names can be imported from it", async () => {
   const { success, stderr } = await run(
     "doc",
     "--lint",
@@ -47,7 +47,7 @@ machineTest("all that an entry shows is documented, and every type that it names
   assert(success, stderr);
 });
 
-machineTest(
+systemTest(
   "every class, function and constant of the library is used in an example of its entry, which `deno test --doc` runs",
   async () => {
     for (const [name, path] of ENTRIES) {
@@ -83,7 +83,7 @@ function importedFrom(entry: string, source: string): string[] {
     .flatMap(([, list]) => list!.split(",").map((name) => name.trim()));
 }
 
-machineTest("what is exported imports no package but the standard library", async () => {
+systemTest("what is exported imports no package but the standard library", async () => {
   for (const [name, path] of ENTRIES) {
     const { stdout } = await run("info", "--json", "--import-map=src/npm_import_map.json", path);
     const { modules }: { modules: { specifier: string }[] } = JSON.parse(stdout);
@@ -96,7 +96,7 @@ machineTest("what is exported imports no package but the standard library", asyn
   }
 });
 
-machineTest(
+systemTest(
   "the changelog has the form of Keep a Changelog, and a section for the version or for what is not released",
   () => {
     const { text } = read("CHANGELOG.md");

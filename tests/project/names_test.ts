@@ -3,7 +3,7 @@ import deno from "../../deno.json" with { type: "json" };
 import type { Command } from "../../src/cli/shared/command.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { documents } from "../support/documents.ts";
 
 /** Pieces of a document that are to be typed: the lines of its shell blocks, and what stands between backquotes. */
@@ -28,7 +28,7 @@ function hasOption({ options = {} }: Command, option: string): boolean {
 /** What may stand behind the name of the program without being a command: it is spoken of, or a file is. */
 const NO_COMMANDS = ["agent", "node", "paxos"];
 
-machineTest("every command and every option that a document names exists", async () => {
+systemTest("every command and every option that a document names exists", async () => {
   const wrong: string[] = [];
   let seen = 0;
   for (const { path, text } of documents()) {
@@ -53,7 +53,7 @@ machineTest("every command and every option that a document names exists", async
   assert(seen > 60, `${seen} commands`);
 });
 
-machineTest("every task that a document names exists", () => {
+systemTest("every task that a document names exists", () => {
   const tasks = new Set(Object.keys(deno.tasks));
   const named = documents().flatMap(({ path, text }) =>
     [...text.matchAll(/deno task (?:--quiet )?([a-z][\w-]*)/g)].map(([, task]) => ({ path, task: task! }))

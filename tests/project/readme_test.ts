@@ -6,13 +6,13 @@ import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { STANDARD } from "../../src/check/models.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { hasLines } from "../support/doc_steps.ts";
 import { anchorsOf, blocksOf, type Document, documents, exists, linksOf, read } from "../support/documents.ts";
 
 const root = new URL("../../", import.meta.url);
 
-machineTest("the README fits on a few screens, and has both commands to begin with in the first two", () => {
+systemTest("the README fits on a few screens, and has both commands to begin with in the first two", () => {
   const { text } = read("README.md");
   const lines = text.trimEnd().split("\n");
   const words = text.split(/\s+/).length;
@@ -21,7 +21,7 @@ machineTest("the README fits on a few screens, and has both commands to begin wi
   for (const command of ["npx -y deno task demo", "npx -y deno task test"]) assertStringIncludes(firstScreens, command);
 });
 
-machineTest("the README shows what the demo answers to the lines that it has you type", async () => {
+systemTest("the README shows what the demo answers to the lines that it has you type", async () => {
   const [shown] = blocksOf(read("README.md"), "console");
   const typed = [...shown!.matchAll(/^> (.*)$/gm)].map(([, line]) => line!);
   assert(typed.length >= 4, shown);
@@ -43,7 +43,7 @@ machineTest("the README shows what the demo answers to the lines that it has you
   assert(hasLines(printed, shown!.trimEnd().split("\n")), printed.join("\n"));
 });
 
-machineTest("the figures of the README are those of the program", () => {
+systemTest("the figures of the README are those of the program", () => {
   const text = read("README.md").text.replace(/\s+/g, " ");
   const tasks = read("deno.json").text;
   const storms = [...tasks.matchAll(/--seeds (\d+)/g)].reduce((sum, [, count]) => sum + Number(count), 0);
@@ -55,14 +55,14 @@ machineTest("the figures of the README are those of the program", () => {
   );
 });
 
-machineTest("the headline figures of the README are those of the benchmarks", () => {
+systemTest("the headline figures of the README are those of the benchmarks", () => {
   const speed = /^- \*\*Speed:\*\*[^\[]*/m.exec(read("README.md").text)![0];
   const figures = speed.match(/\d+[.,]\d+/g)!;
   assertEquals(figures.length, 4);
-  for (const figure of figures) assertStringIncludes(read("src/docs/benchmarks.md").text, `| ${figure} `);
+  for (const figure of figures) assertStringIncludes(read("src/docs/reference/benchmarks.md").text, `| ${figure} `);
 });
 
-machineTest("every excerpt in a document stands so in the file that it names", () => {
+systemTest("every excerpt in a document stands so in the file that it names", () => {
   const excerpts = documents().flatMap((document) => blocksOf(document, "ts")).map((code) =>
     /^\/\/ from (\S+)\n/.exec(code)
   );
@@ -74,7 +74,7 @@ machineTest("every excerpt in a document stands so in the file that it names", (
   }
 });
 
-machineTest("commands that a document leaves to another test are in that test", () => {
+systemTest("commands that a document leaves to another test are in that test", () => {
   const left = documents().flatMap(({ text }) => [
     ...text.matchAll(/<!-- test: skip (\S+) runs these lines -->\s+```sh\n([\s\S]*?)```/g),
   ]);
@@ -84,13 +84,13 @@ machineTest("commands that a document leaves to another test are in that test", 
   }
 });
 
-machineTest("the page for contributors names every program that the tests need", () => {
+systemTest("the page for contributors names every program that the tests need", () => {
   const needed = [...read(".ci/run").text.matchAll(/needed\+=\(([\w-]+)\)/g)].map(([, name]) => name!);
   assert(needed.length > 5, `${needed}`);
-  assertStringIncludes(read("src/docs/contributing.md").text, `apt-get install ${needed.join(" ")}\n`);
+  assertStringIncludes(read("src/docs/internals/contributing.md").text, `apt-get install ${needed.join(" ")}\n`);
 });
 
-machineTest("every path that a document names exists", () => {
+systemTest("every path that a document names exists", () => {
   const named = documents().flatMap(({ path, text }) =>
     [...text.matchAll(/`((?:src|tests)\/[\w/.-]+)`/g)].map(([, target]) => ({ path, target: target! }))
   );
@@ -98,7 +98,7 @@ machineTest("every path that a document names exists", () => {
   assertEquals(named.filter(({ target }) => !exists(target)), []);
 });
 
-machineTest("every link of a document leads to a file, and to a heading of it where it names one", () => {
+systemTest("every link of a document leads to a file, and to a heading of it where it names one", () => {
   const links = documents().flatMap(linksOf);
   assert(links.length > 100);
   const broken = links.filter(({ target, anchor }) =>
@@ -110,7 +110,7 @@ machineTest("every link of a document leads to a file, and to a heading of it wh
 /** A page that only says where its content has gone. */
 const pointsOn = ({ text }: Document) => text.split(/\s+/).length < 20;
 
-machineTest("every address that somebody may have linked to leads to its heading, or to a page that points on", () => {
+systemTest("every address that somebody may have linked to leads to its heading, or to a page that points on", () => {
   const lost = Object.entries(addresses).flatMap(([path, anchors]) => {
     const document = read(path);
     const known = anchorsOf(document);
@@ -119,7 +119,7 @@ machineTest("every address that somebody may have linked to leads to its heading
   assertEquals(lost, []);
 });
 
-machineTest("every document beside the code is to be found from the README", () => {
+systemTest("every document beside the code is to be found from the README", () => {
   const [readme, ...all] = documents();
   const beside = all.filter((document) => !pointsOn(document));
   const linked = new Set(linksOf(readme!).map(({ target }) => target));
@@ -127,7 +127,7 @@ machineTest("every document beside the code is to be found from the README", () 
   assertEquals(beside.map(({ path }) => path).filter((path) => !linked.has(path)), []);
 });
 
-machineTest("every picture is in a document", () => {
+systemTest("every picture is in a document", () => {
   const shown = new Set(documents().flatMap(linksOf).map(({ target }) => target));
   const pictures = [...Deno.readDirSync(new URL("src/docs/pictures/", root))].map(({ name }) => name);
   assertEquals(pictures.filter((name) => !shown.has(`src/docs/pictures/${name}`)), []);

@@ -4,19 +4,19 @@ import { ELECT_EXIT } from "../../src/cli/elect/contender.ts";
 import { EXIT } from "../../src/cli/shared/command.ts";
 import { outcomeToJson, statusToJson } from "../../src/http/json.ts";
 import { eventFields, logLine } from "../../src/http/event_json.ts";
-import type { Trouble } from "../../src/node/trouble.ts";
-import type { NodeEvent } from "../../src/runtime/log.ts";
-import { join } from "../../src/runtime/paths.ts";
+import type { Diagnostic } from "../../src/node/diagnostic.ts";
+import type { NodeEvent } from "../../src/server/log.ts";
+import { join } from "../../src/platform/paths.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
-import { machineTest } from "../permissions.ts";
-import { Servers } from "../runtime/servers.ts";
+import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
 import { read, sectionOf } from "../support/documents.ts";
 
 const rows = (): string[][] =>
-  sectionOf(read("src/docs/formats.md"), "JSON output").split("\n").filter((line) => /^\| `/.test(line)).map((line) =>
-    line.split("|").slice(1, -1).map((cell) => cell.trim())
-  );
+  sectionOf(read("src/docs/reference/formats.md"), "JSON output").split("\n").filter((line) => /^\| `/.test(line)).map((
+    line,
+  ) => line.split("|").slice(1, -1).map((cell) => cell.trim()));
 const namesIn = (cell: string): string[] => [...cell.matchAll(/`(\w+)`/g)].map(([, name]) => name!);
 
 /** The fields that the page names for this command or event. */
@@ -33,7 +33,7 @@ function keysOf(json: unknown): string[] {
   return [...new Set(Object.entries(json).flatMap(([key, value]) => [key, ...keysOf(value)]))].sort();
 }
 
-machineTest("the page on formats has the fields of every command that prints JSON", async () => {
+systemTest("the page on formats has the fields of every command that prints JSON", async () => {
   await using servers = new Servers();
   await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
   await servers.admitted("A", "B", "C");
@@ -62,7 +62,7 @@ machineTest("the page on formats has the fields of every command that prints JSO
     get: await ask("get"),
     watch: [await ask("watch", "--from", `${proposed.instance_number}`), { gap_from: 0, gap_to: 1 }],
     status: [await ask("status"), sealing, {
-      troubles: [{ kind: "slow_disk", about: "A", text: "" } satisfies Trouble],
+      troubles: [{ kind: "slow_disk", about: "A", text: "" } satisfies Diagnostic],
     }],
     explain: explained,
     doctor: [healthy, { findings: [{ kind: "other", node: "A", text: "", next: "" }] }],
@@ -82,14 +82,14 @@ machineTest("the page on formats has the fields of every command that prints JSO
   assertEquals(named, Object.entries(printed).map(([command, json]) => [command, keysOf(json)]));
   const file = join(servers.directory, "values.json");
   await paxos(["backup", file, "--config", config], new FakeTerminal());
-  const [sentence] = /A backup has[^.]*/.exec(read("src/docs/formats.md").text)!;
+  const [sentence] = /A backup has[^.]*/.exec(read("src/docs/reference/formats.md").text)!;
   assertEquals(namesIn(sentence).sort(), keysOf(JSON.parse(Deno.readTextFileSync(file))));
   const explainedFields = new Set(rows().flatMap(([field]) => namesIn(field!)));
   const fields = new Set(Object.values(printed).flatMap(keysOf));
   assertEquals([...fields].filter((field) => !explainedFields.has(field)), [], "fields without a meaning");
 });
 
-machineTest("the page on formats has the fields of every event", () => {
+systemTest("the page on formats has the fields of every event", () => {
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   const state = { instanceNumber: 1, snapshot: { machine: null }, acceptor };
   const events: { [K in NodeEvent["kind"]]: Extract<NodeEvent, { kind: K }> } = {
@@ -111,7 +111,7 @@ machineTest("the page on formats has the fields of every event", () => {
   }
 });
 
-machineTest("the documents have every path of the HTTP service, and every status", () => {
+systemTest("the documents have every path of the HTTP service, and every status", () => {
   const sources = [...Deno.readDirSync(new URL("../../src/http/", import.meta.url))].map(({ name }) =>
     read(`src/http/${name}`).text
   );
@@ -119,30 +119,30 @@ machineTest("the documents have every path of the HTTP service, and every status
   const all = (pattern: RegExp) => [...new Set([...code.matchAll(pattern)].map(([, found]) => found!))].sort();
   const [, paths] = /const PATHS = "(.*)";/.exec(code)!;
   assertEquals([...all(/(?:case|pathname ===) "(\/\w+)"/g), "/values/NAME"].sort(), paths!.split(", ").sort());
-  const requests = sectionOf(read("src/docs/formats.md"), "HTTP");
+  const requests = sectionOf(read("src/docs/reference/formats.md"), "HTTP");
   const named = (pattern: RegExp) => [...new Set([...requests.matchAll(pattern)].map(([, found]) => found!))].sort();
   assertEquals(named(/`([A-Z]+) \/val/g), all(/method === "(\w+)"/g));
   assertEquals(named(/NAME\?(\w+)/g), all(/query\.(?:get|has)\("(\w+)"/g));
-  const pages = read("src/docs/formats.md").text + read("src/docs/operations.md").text;
+  const pages = read("src/docs/reference/formats.md").text + read("src/docs/guides/operations.md").text;
   assertEquals(paths!.split(", ").filter((path) => !pages.includes(`${path}\``)), []);
   const statuses = sources.flatMap((text) => [...text.matchAll(/(?:\(|: |status === )([2-5]\d\d)\b/g)]);
-  const table = sectionOf(read("src/docs/formats.md"), "HTTP");
+  const table = sectionOf(read("src/docs/reference/formats.md"), "HTTP");
   const missing = new Set(statuses.map(([, status]) => status!).filter((status) => !table.includes(`\n| ${status} `)));
   assertEquals([...missing], []);
 });
 
-machineTest("the page on commands has every variable that a command sets for its COMMAND", () => {
+systemTest("the page on commands has every variable that a command sets for its COMMAND", () => {
   const folders = ["elect", "watch"].map((name) => `src/cli/${name}/`);
   const sources = folders.flatMap((folder) =>
     [...Deno.readDirSync(new URL(`../../${folder}`, import.meta.url))].map(({ name }) => read(folder + name).text)
   );
   const names = new Set(sources.flatMap((text) => [...text.matchAll(/\b(PAXOS_[A-Z]+):/g)].map(([, name]) => name!)));
   assert(names.size >= 6, `${[...names]}`);
-  const page = read("src/docs/commands.md").text;
+  const page = read("src/docs/reference/commands.md").text;
   assertEquals([...names].filter((name) => !page.includes(name)), []);
 });
 
-machineTest("the page on formats has the events that the log adds, and the fields of every line", () => {
+systemTest("the page on formats has the events that the log adds, and the fields of every line", () => {
   const code = ["cli/serve/serve", "cli/serve/node_log", "http/event_feed"].map((file) => read(`src/${file}.ts`).text);
   const calls = [...code.join().matchAll(/(?:write\(|#tell\(|logLine\([\w.]+, )"(\w+)", \{ (\w[^}]*) \}/g)];
   assert(calls.length >= 8, `${calls.length} calls`);
@@ -154,8 +154,8 @@ machineTest("the page on formats has the events that the log adds, and the field
   assertEquals(namesIn(line.at(-1)!).sort(), keysOf(JSON.parse(logLine("A", "stopped", {}))));
 });
 
-machineTest("the page on commands has every exit code that a command names in its source", () => {
-  const page = read("src/docs/commands.md");
+systemTest("the page on commands has every exit code that a command names in its source", () => {
+  const page = read("src/docs/reference/commands.md");
   const codes: Record<string, number> = { ...EXIT, ...ELECT_EXIT };
   const listed = (text: string) => /exit code[^]*?\n\n/i.exec(text)?.[0].match(/\d+/g)?.map(Number) ?? null;
   assertEquals(listed(page.text), Object.values(EXIT));

@@ -1,6 +1,6 @@
 // What `deno task test` says of failed tests at its end.
 import { assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { failuresIn } from "../support/failures.ts";
 import { runTests } from "../support/test_process.ts";
 
@@ -20,7 +20,7 @@ Deno.test("good", () => {});
 `,
 };
 
-machineTest("failed tests, files and examples are read from what the test runner prints, and no others", async () => {
+systemTest("failed tests, files and examples are read from what the test runner prints, and no others", async () => {
   const cwd = await Deno.makeTempDir();
   try {
     for (const [name, text] of Object.entries(FILES)) await Deno.writeTextFile(`${cwd}/${name}`, text);
@@ -41,7 +41,7 @@ machineTest("failed tests, files and examples are read from what the test runner
   }
 });
 
-machineTest("the tests of a process are counted, and a process that dies has failed", async () => {
+systemTest("the tests of a process are counted, and a process that dies has failed", async () => {
   const directory = await Deno.makeTempDir();
   const counts = async (body: string) => {
     const file = `${directory}/planted_test.ts`;

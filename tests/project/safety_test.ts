@@ -1,10 +1,10 @@
 // The page on safety: each rule with its code, its test and its bug.
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { linksOf, read } from "../support/documents.ts";
 
-const PATH = "src/docs/safety.md";
+const PATH = "src/docs/internals/safety.md";
 
 interface Rule {
   readonly title: string;
@@ -31,7 +31,7 @@ function linked({ text }: Rule, word: string): { label: string; target: string; 
   );
 }
 
-machineTest("every rule names its code: the file holds what the link says", () => {
+systemTest("every rule names its code: the file holds what the link says", () => {
   assert(rules().length > 12);
   for (const rule of rules()) {
     const code = linked(rule, "Code");
@@ -43,7 +43,7 @@ machineTest("every rule names its code: the file holds what the link says", () =
   }
 });
 
-machineTest("every rule links to a test, whose name is the title of the link", () => {
+systemTest("every rule links to a test, whose name is the title of the link", () => {
   for (const rule of rules()) {
     const tests = linked(rule, "Test");
     assert(tests.length > 0, rule.title);
@@ -53,7 +53,7 @@ machineTest("every rule links to a test, whose name is the title of the link", (
   }
 });
 
-machineTest("every bug of the gallery stands with the rule that it takes away, under the file that plants it", () => {
+systemTest("every bug of the gallery stands with the rule that it takes away, under the file that plants it", () => {
   const found = new Map<string, string>();
   for (const rule of rules()) {
     const bugs = linked(rule, "Bugs");

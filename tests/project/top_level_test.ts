@@ -1,7 +1,7 @@
 import { assertEquals } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 
-machineTest("the top level of the repository holds what a stranger looks for, and nothing else", async () => {
+systemTest("the top level of the repository holds what a stranger looks for, and nothing else", async () => {
   const { stdout } = await new Deno.Command("git", {
     args: ["ls-files"],
     cwd: new URL("../../", import.meta.url),

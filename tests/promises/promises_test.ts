@@ -2,16 +2,16 @@
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { EventFeed } from "../../src/http/event_feed.ts";
 import { HttpService } from "../../src/http/http_service.ts";
-import { loadConfiguration, parseConfiguration } from "../../src/runtime/configuration.ts";
+import { loadConfiguration, parseConfiguration } from "../../src/config/configuration.ts";
 import { assertEquals } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
-import { canUseMachine, machineTest } from "../permissions.ts";
-import { Servers } from "../runtime/servers.ts";
+import { hasPermissions, systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
 import { type CommandLine, type Datagram, type Exchange, request, Talker, TRACE } from "./conversation.ts";
 import { corrected, misfit, withoutNumbers } from "./fits.ts";
 
 const here = new URL("./", import.meta.url);
-const RELEASES = canUseMachine ? namesIn("").filter((name) => !name.endsWith(".ts")) : [];
+const RELEASES = hasPermissions ? namesIn("").filter((name) => !name.endsWith(".ts")) : [];
 /** Nodes found their cluster without waiting for B, which never runs. */
 const QUICK = { config: { foundingMs: 50 } };
 
@@ -45,7 +45,7 @@ async function valueFrom(release: string, folder: string, master: boolean): Prom
 }
 
 for (const release of RELEASES) {
-  machineTest(
+  systemTest(
     `the files that ${release} stored open with their value, and a node without one is admitted`,
     async () => {
       const { value } = read<{ value: string }>(release, "value.json");
@@ -53,12 +53,12 @@ for (const release of RELEASES) {
     },
   );
 
-  machineTest(`the configuration of ${release} loads`, () => {
+  systemTest(`the configuration of ${release} loads`, () => {
     const { nodes, settings } = loadConfiguration({ configFile: new URL(`${release}/paxos.json`, here).pathname });
     assertEquals([[...nodes.keys()], settings.leaseWindowMs], [["A", "B", "C"], 1000]);
   });
 
-  machineTest(`the programs of ${release} run`, async () => {
+  systemTest(`the programs of ${release} run`, async () => {
     const { log } = console;
     console.log = () => {};
     try {
@@ -70,7 +70,7 @@ for (const release of RELEASES) {
   });
 }
 
-machineTest(
+systemTest(
   "a value that a client of 8854041 was told survives, though no node had learned it when all were killed",
   async () => {
     const told = String(read("8854041", "killed/told.json"));
@@ -80,7 +80,7 @@ machineTest(
 );
 
 for (const release of RELEASES) {
-  machineTest(`commands, datagrams and HTTP requests of ${release} get the answers that they got then`, async () => {
+  systemTest(`commands, datagrams and HTTP requests of ${release} get the answers that they got then`, async () => {
     await using servers = new Servers("recorded");
     await Promise.all(["A", "C"].map((name) => servers.start(name, QUICK)));
     const a = servers.running.get("A")!;
@@ -131,7 +131,7 @@ for (const release of RELEASES) {
   });
 }
 
-machineTest("every option of a release is still there", async () => {
+systemTest("every option of a release is still there", async () => {
   for (const release of RELEASES.filter((release) => namesIn(`${release}/`).includes("options.json"))) {
     for (const [name, recorded] of Object.entries(read<Record<string, string[]>>(release, "options.json"))) {
       const options = Object.keys((await COMMANDS.load(name))?.options ?? {});

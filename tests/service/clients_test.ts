@@ -1,7 +1,7 @@
 // What clients are told of their updates.
 import type { ProposeRequest } from "../../src/node/requests.ts";
-import { PlainNode } from "../../src/node.ts";
-import { MAX_PROPOSALS } from "../../src/node/proposals.ts";
+import { PlainNode } from "../../src/mod.ts";
+import { MAX_PROPOSALS } from "../../src/node/pending_updates.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { accept, accepted } from "../paxos/ids.ts";
 import { begin, entry } from "../support/alone.ts";

@@ -1,6 +1,6 @@
 import { Search } from "../../src/sim/search.ts";
 import type { Genes } from "../../src/sim/subject.ts";
-import { traceStorm } from "../../src/sim/trace.ts";
+import { traceStorm } from "../../src/sim/report/trace.ts";
 import { assert, assertEquals, assertNotEquals } from "../assert.ts";
 
 interface Line {

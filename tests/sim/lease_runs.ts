@@ -1,7 +1,7 @@
 // Runs made by hand that show the bugs of the lease, each with what happens in it and nothing else.
 import { bringsAndElects, elects, restarts, takesOver, tells } from "./lease_steps.ts";
 import { type Step, write } from "./by_hand.ts";
-import { AIMED_SETTINGS } from "../../src/sim/weather.ts";
+import { AIMED_SETTINGS } from "../../src/sim/faults/fault_profile.ts";
 
 const WINDOW_MS = AIMED_SETTINGS.leaseWindowMs;
 

@@ -1,10 +1,10 @@
 // For each planted bug a storm that shows it, found by `deno task pin` and kept in `pins.json`. Running a storm again takes
 // milliseconds, finding it takes up to minutes.
 import type { Bug } from "../../src/sim/bugs/bug.ts";
-import { replay } from "../../src/sim/replay.ts";
-import { record } from "../../src/sim/schedule.ts";
+import { replay } from "../../src/sim/shrink/replay.ts";
+import { record } from "../../src/sim/shrink/schedule.ts";
 import { blockOf, Search } from "../../src/sim/search.ts";
-import { shrink, type Shrunk } from "../../src/sim/shrink.ts";
+import { shrink, type Shrunk } from "../../src/sim/shrink/shrink.ts";
 import { type Genes, runStorm } from "../../src/sim/storm.ts";
 
 /** What a test says when a pinned storm does not show its bug. */

@@ -1,10 +1,10 @@
 // Few storms of each kind; tests/long has more, and `paxos sim` as many as you like.
-import { FollowingNode, MasterNode, PlainNode } from "../../src/node.ts";
+import { FollowingNode, MasterNode, PlainNode } from "../../src/mod.ts";
 import type { Entry } from "../../src/node/entry.ts";
 import { PLAIN, RESTLESS, type Slip, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
 import { findBug } from "../../src/sim/bugs/index.ts";
 import { mixed } from "../../src/sim/bugs/modes.ts";
-import { MASTER_STORM_MS } from "../../src/sim/weather.ts";
+import { MASTER_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
 import { assert } from "../assert.ts";
 import Counter from "../support/counter.ts";
 import { rage } from "./storms.ts";

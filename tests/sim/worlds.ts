@@ -1,9 +1,9 @@
 // A world that does nothing by itself, for tests that make things happen one by one.
-import { worldOf } from "../../src/sim/cluster.ts";
-import type { Clock } from "../../src/sim/host.ts";
+import { worldOf } from "../../src/sim/world/cluster.ts";
+import type { Clock } from "../../src/sim/world/host.ts";
 import type { Subject } from "../../src/sim/subject.ts";
-import { World } from "../../src/sim/world.ts";
-import type { Shortcut, WorldOptions } from "../../src/sim/world_options.ts";
+import { World } from "../../src/sim/world/world.ts";
+import type { Shortcut, WorldOptions } from "../../src/sim/world/world_options.ts";
 import { assert } from "../assert.ts";
 
 /** What a test's world is made with; everything has a default. */

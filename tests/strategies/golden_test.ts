@@ -1,6 +1,6 @@
 // Golden dialogues: short stories, a line for each event, a save before the datagrams that it covers. A change to one of them is a change
 // of what the nodes say: review it like code, then accept it with `deno test -A -u`.
-import { MasterNode } from "../../src/node.ts";
+import { MasterNode } from "../../src/mod.ts";
 import { assert } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
 

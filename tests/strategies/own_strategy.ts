@@ -1,5 +1,5 @@
 // A strategy of one's own, in the place of `Resolution`: `paxos serve A --node tests/strategies/own_strategy.ts` runs it.
-import { type Constructor, ReplicatedValue, Synchronization } from "../../src/node.ts";
+import { type Constructor, ReplicatedValue, Synchronization } from "../../src/mod.ts";
 
 /** Whenever a timer goes off and something is undecided, it tries under a new ID: it never sends again, and never makes room. */
 function Stubbornness<B extends Constructor<ReplicatedValue>>(Base: B): B {

@@ -1,5 +1,5 @@
 import type { PeerMessage } from "../../src/node/messages.ts";
-import { PlainNode } from "../../src/node.ts";
+import { PlainNode } from "../../src/mod.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { nack } from "../paxos/ids.ts";
 import { begin, entry } from "../support/alone.ts";

@@ -4,7 +4,7 @@ import type { Entry, Update } from "../../src/node/entry.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
 import { DEFAULT_SETTINGS, type Effect, type NodeOptions } from "../../src/node/ports.ts";
 import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
-import { foundedStates } from "../../src/sim/founding.ts";
+import { foundedStates } from "../../src/sim/world/bootstrap.ts";
 import { formatAnnouncement, formatMessage, formatResult } from "./story.ts";
 
 const NAMES = ["A", "B", "C"];

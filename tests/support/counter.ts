@@ -1,4 +1,4 @@
-import type { Command, StateMachine } from "../../src/node/state_machine.ts";
+import type { Command, StateMachine } from "../../src/node/state/state_machine.ts";
 
 /** A replicated counter, as the documentation of `StateMachine` has it. */
 export default class Counter implements StateMachine {

@@ -22,10 +22,13 @@ export interface Link {
 
 /** The README first, then the documents in the order of their names. Needs permission to read. */
 export function documents(): Document[] {
-  const beside = [...Deno.readDirSync(new URL("src/docs/", root))].map(({ name }) => name).filter((name) =>
-    name.endsWith(".md")
+  return ["README.md", ...pagesIn("src/docs").sort()].map(read);
+}
+
+function pagesIn(folder: string): string[] {
+  return [...Deno.readDirSync(new URL(`${folder}/`, root))].flatMap(({ name, isDirectory }) =>
+    isDirectory ? pagesIn(`${folder}/${name}`) : name.endsWith(".md") ? [`${folder}/${name}`] : []
   );
-  return ["README.md", ...beside.sort().map((name) => `src/docs/${name}`)].map(read);
 }
 
 /** The document at this path from the root of the project. */
@@ -74,17 +77,6 @@ export function sectionOf({ text }: Document, title: string): string {
   const [, rest] = text.split(`\n## ${title}\n`);
   if (rest === undefined) throw new Error(`there is no section "${title}"`);
   return rest.split("\n## ")[0]!;
-}
-
-/** The sentences that a person reads one after the other: no code, tables, headings, comments or addresses. */
-export function sentencesOf({ text }: Document): string[] {
-  const prose = withoutCode(text)
-    .replace(/<!--[\s\S]*?-->|<a id=.*<\/a>/g, "")
-    .replace(/^(#|\||!\[|- (Code|Test|Bugs):).*(\n +.*)*$/gm, "")
-    .replace(/\]\([^)]*\)/g, "]");
-  const paragraphs = prose.split(/\n\s*\n|\n\s*(?=[-*] |\d+\. )/).map((paragraph) => paragraph.replace(/\s+/g, " "));
-  return paragraphs.flatMap((paragraph) => paragraph.split(/(?<=[.!?:]["*_)]*) (?=["*_([`]*[\p{Lu}`])/u))
-    .map((sentence) => sentence.replace(/^ ?([-*]|\d+\.) /, "").trim()).filter((sentence) => sentence !== "");
 }
 
 function withoutCode(text: string): string {

@@ -1,5 +1,5 @@
 // Clusters with a master, and what is looked at in them.
-import { MasterNode } from "../../src/node.ts";
+import { MasterNode } from "../../src/mod.ts";
 import { assert } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "./virtual_cluster.ts";
 

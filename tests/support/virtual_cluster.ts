@@ -5,11 +5,11 @@ import type { Entry, Update } from "../../src/node/entry.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
 import { decodeState, encodeState } from "../../src/node/node_state.ts";
 import { type Announcement, DEFAULT_SETTINGS, type NodeOptions, type Settings } from "../../src/node/ports.ts";
-import { NEWEST_VERSION } from "../../src/node/rules.ts";
+import { NEWEST_VERSION } from "../../src/node/versions/rules.ts";
 import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
-import { PlainNode } from "../../src/node.ts";
-import { foundedStates } from "../../src/sim/founding.ts";
+import { PlainNode } from "../../src/mod.ts";
+import { foundedStates } from "../../src/sim/world/bootstrap.ts";
 import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/wire/datagram.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
 

@@ -1,7 +1,7 @@
 // A peer that never forgets: it drives instance after instance through the node under test, and holds it to its word.
 import type { PeerMessage } from "../../src/node/messages.ts";
 import { compareProposalIds, type ProposalId } from "../../src/paxos/proposal_id.ts";
-import { type DatagramSocket, openSocket, receiveAll } from "../../src/runtime/datagram_socket.ts";
+import { type DatagramSocket, openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import { decodeDatagram, encodePeerMessage } from "../../src/wire/datagram.ts";
 
 /** How long it waits for an answer before it asks again under a higher ID, in milliseconds: the node may be dead. */

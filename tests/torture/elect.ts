@@ -11,9 +11,9 @@
  */
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
-import { join } from "../../src/runtime/paths.ts";
+import { join } from "../../src/platform/paths.ts";
 import { Random } from "../../src/machine/random.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { FAULTY_NODE } from "./node.ts";
 import { pause, Tormentor } from "./tormentor.ts";
 

@@ -1,5 +1,5 @@
 // The network between real processes: each node's own socket loses, doubles, delays and cuts off what leaves and what comes.
-import type { DatagramSocket } from "../../src/runtime/datagram_socket.ts";
+import type { DatagramSocket } from "../../src/net/datagram_socket.ts";
 
 /** How datagrams and saves fare. */
 export interface Faults {

@@ -1,10 +1,10 @@
 // What must hold, judged by what nodes have printed and clients were told.
-import { ChainState } from "../../src/node/chain_state.ts";
+import { ChainState } from "../../src/node/state/chain_state.ts";
 import type { Entry } from "../../src/node/entry.ts";
-import { Members } from "../../src/node/members.ts";
+import { Members } from "../../src/node/membership/members.ts";
 import type { NodeState } from "../../src/node/node_state.ts";
-import { Sessions } from "../../src/node/sessions.ts";
-import { Values } from "../../src/node/values.ts";
+import { Sessions } from "../../src/node/state/sessions.ts";
+import { Values } from "../../src/node/state/values.ts";
 import type { OperationOutcome } from "../../src/sim/checkers/history.ts";
 
 /** Replays the chain through the classes that the nodes run, and compares. Every value that is proposed is different. */

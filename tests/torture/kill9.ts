@@ -1,9 +1,9 @@
 // `kill -9` of one node, over and over, while a peer of the test's making writes through it as fast as it votes:
 //
 //   deno run -A --import-map=src/npm_import_map.json tests/torture/kill9.ts [KILLS]
-import { writeAddress } from "../../src/runtime/addresses.ts";
-import { StateStore } from "../../src/runtime/state_store.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { writeAddress } from "../../src/net/addresses.ts";
+import { StateStore } from "../../src/storage/state_store.ts";
+import { Cluster } from "../support/cluster.ts";
 import { DrivingPeer } from "./driving_peer.ts";
 import { FAULTY_NODE } from "./node.ts";
 import { pause } from "./tormentor.ts";

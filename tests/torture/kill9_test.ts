@@ -1,14 +1,14 @@
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { machineTest } from "../permissions.ts";
+import { systemTest } from "../permissions.ts";
 import { killNode } from "./kill9.ts";
 
-machineTest("a node that is killed ten times while it votes keeps every promise", async () => {
+systemTest("a node that is killed ten times while it votes keeps every promise", async () => {
   const { answers, instances, violations } = await killNode(10);
   assertEquals(violations, []);
   assert(answers > 20 && instances > 10, `${answers} answers, ${instances} instances`);
 });
 
-machineTest("a node that goes back to an older state file is caught", async () => {
+systemTest("a node that goes back to an older state file is caught", async () => {
   let first: Uint8Array | null = null;
   const { violations } = await killNode(10, (path) => {
     first ??= Deno.readFileSync(path);

@@ -1,5 +1,5 @@
 // A node with a rule taken away, so that torture is seen to find it: one vote decides.
-import { PlainNode } from "../../src/node.ts";
+import { PlainNode } from "../../src/mod.ts";
 import type { Entry } from "../../src/node/entry.ts";
 import type { AcceptorState } from "../../src/paxos/acceptor.ts";
 import { PaxosInstance } from "../../src/paxos/instance.ts";

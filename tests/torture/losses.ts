@@ -1,7 +1,7 @@
-// Which disk may be lost without harm: the rule of `src/sim/losses.ts` for real state files.
+// Which disk may be lost without harm: the rule of `src/sim/faults/losses.ts` for real state files.
 import { decodeState, type NodeState } from "../../src/node/node_state.ts";
-import { newestText } from "../../src/runtime/state_slots.ts";
-import type { Cluster } from "../runtime/cluster.ts";
+import { newestText } from "../../src/storage/state_slots.ts";
+import type { Cluster } from "../support/cluster.ts";
 
 /** What is on the disk of a node; `null` if there is nothing. */
 export function stateOf(cluster: Cluster, name: string): NodeState | null {

@@ -1,12 +1,12 @@
 // Runs a node as `paxos serve` does, with the same arguments, behind a faulty network. Each line on standard input is JSON and sets
 // some of the faults; each line that it prints is something that has happened.
 import { linesOf } from "../../src/cli/shared/lines.ts";
-import { loadConfiguration } from "../../src/runtime/configuration.ts";
-import { openSocket } from "../../src/runtime/datagram_socket.ts";
-import { ReportedError } from "../../src/runtime/errors.ts";
+import { loadConfiguration } from "../../src/config/configuration.ts";
+import { openSocket } from "../../src/net/datagram_socket.ts";
+import { ReportedError } from "../../src/platform/errors.ts";
 import { eventFields, logLine } from "../../src/http/event_json.ts";
 import { loadComposition } from "../../src/cli/shared/node_file.ts";
-import { Server } from "../../src/runtime/server.ts";
+import { Server } from "../../src/server/server.ts";
 import { FaultySocket, FINE } from "./faulty_socket.ts";
 
 /** For `program` of a `Cluster`. */

@@ -8,10 +8,10 @@
  */
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
-import { CROWDED_AT_WORK_MS } from "../../src/node/idle_sessions.ts";
-import { openSocket } from "../../src/runtime/datagram_socket.ts";
+import { CROWDED_AT_WORK_MS } from "../../src/node/state/idle_sessions.ts";
+import { openSocket } from "../../src/net/datagram_socket.ts";
 import { residentMiB } from "../fuzz/live_node.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { pause } from "./tormentor.ts";
 
 /** What the crowd was told, by what it was. */

@@ -5,7 +5,7 @@
 // Prints what it was told, as one line of JSON.
 import type { NodeAt } from "../../src/cli/bench/load.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
-import { openSocket, receiveAll } from "../../src/runtime/datagram_socket.ts";
+import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import { decodeDatagram, encodeRequests } from "../../src/wire/datagram.ts";
 
 const TICK_MS = 5;

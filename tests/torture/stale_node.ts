@@ -1,5 +1,5 @@
 // A node with a rule taken away, so that torture is seen to find it: a read asks nobody.
-import { PlainNode } from "../../src/node.ts";
+import { PlainNode } from "../../src/mod.ts";
 import { Reads } from "../../src/service/reads.ts";
 
 class StaleReads extends Reads {

@@ -1,6 +1,6 @@
 // What is done to a cluster of processes: signals, cuts, weather, lost disks, members that come and go.
 import type { Random } from "../../src/machine/random.ts";
-import type { Cluster } from "../runtime/cluster.ts";
+import type { Cluster } from "../support/cluster.ts";
 import { FINE } from "./faulty_socket.ts";
 import { mayLose, membersOf, removable } from "./losses.ts";
 

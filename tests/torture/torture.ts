@@ -11,11 +11,11 @@
  * @module
  */
 import { type GetOutcome, PaxosClient, type ProposeOutcome } from "../../src/client/client.ts";
-import { writeAddress } from "../../src/runtime/addresses.ts";
+import { writeAddress } from "../../src/net/addresses.ts";
 import type { ClientOperation, OperationOutcome, RecordedOperation } from "../../src/sim/checkers/history.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Random } from "../../src/machine/random.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { Judge } from "./judge.ts";
 import { stateOf } from "./losses.ts";
 import { FAULTY_NODE } from "./node.ts";

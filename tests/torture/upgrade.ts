@@ -10,7 +10,7 @@
  */
 import { PaxosClient } from "../../src/client/client.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
-import { Cluster } from "../runtime/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { SteadyLoad } from "./steady_load.ts";
 import { pause } from "./tormentor.ts";
 

@@ -1,11 +1,11 @@
 import { localAddress } from "../../client/answers.ts";
 import { Load, type LoadOperation, type LoadResult, type NodeAt, percentile } from "./load.ts";
-import { isLoopback, resolveAddress } from "../../runtime/addresses.ts";
-import { openSocket } from "../../runtime/datagram_socket.ts";
-import { ConfigurationError, NetworkError } from "../../runtime/errors.ts";
-import { FormBook } from "../../runtime/form_book.ts";
-import { Seal } from "../../runtime/seal.ts";
-import { randomClientName, readSecrets } from "../../runtime/secret.ts";
+import { isLoopback, resolveAddress } from "../../net/addresses.ts";
+import { openSocket } from "../../net/datagram_socket.ts";
+import { ConfigurationError, NetworkError } from "../../platform/errors.ts";
+import { CipherNegotiation } from "../../security/cipher_negotiation.ts";
+import { MessageSecurity } from "../../security/message_security.ts";
+import { randomClientName, readSecrets } from "../../security/secret.ts";
 import { integerInRange, positiveNumber } from "../shared/arguments.ts";
 import { type BenchReport, type Measured, reportLines, reportToJson } from "./report.ts";
 import { Bound } from "./bound.ts";
@@ -141,7 +141,7 @@ async function measureLoad(
 ): Promise<Measured[]> {
   const forms = secretFile === undefined
     ? undefined
-    : new FormBook(await Seal.create(randomClientName(), readSecrets(secretFile)));
+    : new CipherNegotiation(await MessageSecurity.create(randomClientName(), readSecrets(secretFile)));
   const socket = openSocket({ hostname: localAddress(nodes.map(([, address]) => address)), port: 0 });
   const load = new Load({ socket, cluster, nodes, forms, clients, value: "v".repeat(VALUE_BYTES) });
   const progress = new Progress();

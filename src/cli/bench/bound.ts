@@ -1,6 +1,6 @@
 // Runs the nodes of a bound as processes.
-import { openSocket } from "../../runtime/datagram_socket.ts";
-import { NetworkError } from "../../runtime/errors.ts";
+import { openSocket } from "../../net/datagram_socket.ts";
+import { NetworkError } from "../../platform/errors.ts";
 import { addressAt, BoundNode, CLUSTER, type Rung } from "./bound_node.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { linesOf } from "../shared/lines.ts";

@@ -3,11 +3,11 @@
 import type { Update } from "../../node/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { ClientRequest, ClientResponse, ProposeRequest } from "../../node/requests.ts";
-import { NEWEST_VERSION, rulesOf } from "../../node/rules.ts";
-import { Sessions } from "../../node/sessions.ts";
-import { Values } from "../../node/values.ts";
-import { type DatagramSocket, receiveAll } from "../../runtime/datagram_socket.ts";
-import { StateStore } from "../../runtime/state_store.ts";
+import { NEWEST_VERSION, rulesOf } from "../../node/versions/rules.ts";
+import { Sessions } from "../../node/state/sessions.ts";
+import { Values } from "../../node/state/values.ts";
+import { type DatagramSocket, receiveAll } from "../../net/datagram_socket.ts";
+import { StateStore } from "../../storage/state_store.ts";
 import { decodeDatagram, encodePeerMessage, encodeResponses } from "../../wire/datagram.ts";
 
 /** Each rung has the guarantees of those before it. `fair` adds the complete state file. */

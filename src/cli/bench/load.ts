@@ -1,8 +1,8 @@
 // Generates load with many clients in one process. It uses little processor time itself, so that the result depends on the cluster.
 import type { ClientRequest, ClientResponse, OpenedResult } from "../../node/requests.ts";
-import { type DatagramSocket, receiveAll } from "../../runtime/datagram_socket.ts";
-import type { FormBook } from "../../runtime/form_book.ts";
-import { PLAIN } from "../../runtime/seal.ts";
+import { type DatagramSocket, receiveAll } from "../../net/datagram_socket.ts";
+import type { CipherNegotiation } from "../../security/cipher_negotiation.ts";
+import { PLAIN } from "../../security/message_security.ts";
 import { decodeDatagram, encodeRequests } from "../../wire/datagram.ts";
 
 /** The least delay before a request is resent, and up to where it doubles, in milliseconds. */
@@ -30,7 +30,7 @@ export interface LoadOptions {
   /** The nodes. The clients ask the first one, and another one if it is silent. */
   readonly nodes: readonly NodeAt[];
   /** Protects messages, if there is a secret. */
-  readonly forms?: FormBook | undefined;
+  readonly forms?: CipherNegotiation | undefined;
   readonly clients: number;
   readonly value: string;
 }

@@ -1,6 +1,6 @@
 import { PaxosClient } from "../../client/client.ts";
-import { parseAddress, resolveAddress } from "../../runtime/addresses.ts";
-import type { ClusterConfiguration } from "../../runtime/configuration.ts";
+import { parseAddress, resolveAddress } from "../../net/addresses.ts";
+import type { ClusterConfiguration } from "../../config/configuration.ts";
 import { examine } from "./examination.ts";
 import { withClient } from "../shared/cluster.ts";
 import { stateDirectory } from "../shared/state_directory.ts";

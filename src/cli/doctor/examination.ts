@@ -1,11 +1,11 @@
 // Examines a node from its own machine, without asking it: its port, lock, process and state.
 import { decodeState, StateDamage } from "../../node/node_state.ts";
-import { dirname, join } from "../../runtime/paths.ts";
-import { osCode, osReason } from "../../runtime/errors.ts";
-import { newestText } from "../../runtime/state_slots.ts";
-import { exists } from "../../runtime/atomic_file.ts";
-import { leaseWindowOfFormat1 } from "../../runtime/format_1.ts";
-import { REAL_MACHINE, statePath } from "../../runtime/state_store.ts";
+import { dirname, join } from "../../platform/paths.ts";
+import { osCode, osReason } from "../../platform/errors.ts";
+import { newestText } from "../../storage/state_slots.ts";
+import { exists } from "../../storage/atomic_file.ts";
+import { leaseWindowOfFormat1 } from "../../storage/format_1.ts";
+import { REAL_MACHINE, statePath } from "../../storage/state_store.ts";
 
 export interface Examined {
   readonly name: string;

@@ -1,5 +1,5 @@
 // Explains why a member does not answer, as far as this machine can tell.
-import { formatAddress } from "../../runtime/addresses.ts";
+import { formatAddress } from "../../net/addresses.ts";
 import { type Examination, writeTrouble } from "./examination.ts";
 import { commandLine, type Finding, type StartOptions, unreachable } from "../shared/findings.ts";
 import { answersOf, membersOf, type NodeReport, reachedBy } from "../shared/reports.ts";

@@ -1,6 +1,6 @@
 import { TTL_MS } from "../../client/leases/election.ts";
-import { jsonBytes, tooLarge } from "../../node/limits.ts";
-import { UsageError } from "../../runtime/errors.ts";
+import { jsonBytes, tooLarge } from "../../node/state/limits.ts";
+import { UsageError } from "../../platform/errors.ts";
 import { duration } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG } from "../shared/command.ts";

@@ -1,6 +1,6 @@
 import type { Decision, PaxosClient } from "../../client/client.ts";
 import { formatProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
-import { ConfigurationError, osReason, UsageError } from "../../runtime/errors.ts";
+import { ConfigurationError, osReason, UsageError } from "../../platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
@@ -84,7 +84,7 @@ async function readTrace(path: string, number: number): Promise<Found> {
   } catch (error) {
     refuse(osReason(error));
   }
-  const { explainTrace } = await import("../../sim/explain.ts");
+  const { explainTrace } = await import("../../sim/report/explain.ts");
   const traced = explainTrace(text.split("\n"), number);
   switch (traced.kind) {
     case "damaged":

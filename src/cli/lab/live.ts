@@ -1,5 +1,5 @@
 // Passes the events of real nodes to the page. The page may only talk to its own server.
-import { UsageError } from "../../runtime/errors.ts";
+import { UsageError } from "../../platform/errors.ts";
 
 /** The delay before an unreachable node is tried again, in milliseconds. */
 const RETRY_MS = 500;

@@ -2,7 +2,7 @@
 // contains the built page.
 import { stripTypeScriptTypes } from "node:module";
 import { PAGE_FILES } from "../../lab/files.ts";
-import { ConfigurationError, NetworkError } from "../../runtime/errors.ts";
+import { ConfigurationError, NetworkError } from "../../platform/errors.ts";
 
 const ROOT = new URL("../../../", import.meta.url).href;
 const SOURCES = new URL("../../lab/page/", import.meta.url).href;

@@ -1,5 +1,5 @@
 import { closeServer } from "../../http/responses.ts";
-import { ConfigurationError } from "../../runtime/errors.ts";
+import { ConfigurationError } from "../../platform/errors.ts";
 import { loadPage } from "./page.ts";
 import { answer } from "./server.ts";
 

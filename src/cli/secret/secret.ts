@@ -1,8 +1,8 @@
-import { absentAsNull } from "../../runtime/atomic_file.ts";
-import { builtInConfiguration, type ClusterConfiguration } from "../../runtime/configuration.ts";
-import { ConfigurationError, ReportedError, UsageError } from "../../runtime/errors.ts";
-import { dirname, join } from "../../runtime/paths.ts";
-import { readSecrets, SECRET_FILE, type Secrets } from "../../runtime/secret.ts";
+import { absentAsNull } from "../../storage/atomic_file.ts";
+import { builtInConfiguration, type ClusterConfiguration } from "../../config/configuration.ts";
+import { ConfigurationError, ReportedError, UsageError } from "../../platform/errors.ts";
+import { dirname, join } from "../../platform/paths.ts";
+import { readSecrets, SECRET_FILE, type Secrets } from "../../security/secret.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";

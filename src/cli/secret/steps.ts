@@ -1,8 +1,8 @@
 // The steps that change a secret file, and whom each of them would cut off.
 import crypto from "node:crypto";
-import { ReportedError } from "../../runtime/errors.ts";
-import { fingerprintOf } from "../../runtime/sealed.ts";
-import { newSecret, NONE, type Secrets } from "../../runtime/secret.ts";
+import { ReportedError } from "../../platform/errors.ts";
+import { fingerprintOf } from "../../security/encrypted.ts";
+import { newSecret, NONE, type Secrets } from "../../security/secret.ts";
 import { answersOf, type NodeReport } from "../shared/reports.ts";
 import { describeStraggler, stragglersOf } from "../shared/secret_uses.ts";
 

@@ -1,8 +1,8 @@
 // Writes a secret file that running programs read at any time.
-import { absentAsNull, syncDirectory, writeAll } from "../../runtime/atomic_file.ts";
-import { isNamed, osReason, ReportedError } from "../../runtime/errors.ts";
-import { dirname } from "../../runtime/paths.ts";
-import { encodeSecrets, type Secrets } from "../../runtime/secret.ts";
+import { absentAsNull, syncDirectory, writeAll } from "../../storage/atomic_file.ts";
+import { isNamed, osReason, ReportedError } from "../../platform/errors.ts";
+import { dirname } from "../../platform/paths.ts";
+import { encodeSecrets, type Secrets } from "../../security/secret.ts";
 
 /** Replaces the file in one step. It keeps its owner, because root usually changes the file of a node's user. */
 export function writeSecrets(path: string, secrets: Secrets): void {

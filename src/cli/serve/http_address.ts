@@ -1,6 +1,6 @@
 import type { HttpAddress, HttpOptions } from "../../http/http_service.ts";
-import { ConfigurationError, osReason, UsageError } from "../../runtime/errors.ts";
-import { readSecret } from "../../runtime/secret.ts";
+import { ConfigurationError, osReason, UsageError } from "../../platform/errors.ts";
+import { readSecret } from "../../security/secret.ts";
 
 /** Parses the value of `--http`. A port alone means this machine. Throws a `UsageError` that shows the format. */
 export function parseHttpAddress(text: string): HttpAddress {

@@ -1,4 +1,4 @@
-import type { SystemTimers } from "../../runtime/timers.ts";
+import type { SystemTimers } from "../../platform/timers.ts";
 
 /** How many lines may be printed at once after a calm time. */
 export const BURST_LINES = 500;

@@ -1,10 +1,10 @@
 // The output of `paxos serve`: one line per event, as text or JSON.
 import { describeEntry } from "../../node/entry.ts";
 import type { LeaseEvent } from "../../node/ports.ts";
-import type { Message, NodeEvent, NodeLog } from "../../runtime/log.ts";
+import type { Message, NodeEvent, NodeLog } from "../../server/log.ts";
 import { eventFields, logLine } from "../../http/event_json.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
-import { SYSTEM_TIMERS, type SystemTimers } from "../../runtime/timers.ts";
+import { SYSTEM_TIMERS, type SystemTimers } from "../../platform/timers.ts";
 import { LogBudget } from "./log_budget.ts";
 
 export interface LogStyle {

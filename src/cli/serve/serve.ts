@@ -1,11 +1,11 @@
 import { EventFeed } from "../../http/event_feed.ts";
 import type { HttpService } from "../../http/http_service.ts";
-import { loadConfiguration } from "../../runtime/configuration.ts";
-import { ReportedError, UsageError } from "../../runtime/errors.ts";
-import type { NodeLog } from "../../runtime/log.ts";
+import { loadConfiguration } from "../../config/configuration.ts";
+import { ReportedError, UsageError } from "../../platform/errors.ts";
+import type { NodeLog } from "../../server/log.ts";
 import { logLine } from "../../http/event_json.ts";
 import { loadComposition } from "../shared/node_file.ts";
-import { Server } from "../../runtime/server.ts";
+import { Server } from "../../server/server.ts";
 import type { Given } from "../shared/arguments.ts";
 import { type Command, command, CONFIG, type Description, EXIT } from "../shared/command.ts";
 import type { Terminal } from "../shared/terminal.ts";

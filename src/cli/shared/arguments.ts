@@ -1,6 +1,6 @@
 // Parses the arguments of a command. One description of them serves the parser, the usage line, the help and the completions.
 import * as std from "@std/cli/parse-args";
-import { UsageError } from "../../runtime/errors.ts";
+import { UsageError } from "../../platform/errors.ts";
 
 /**
  * The arguments of a command. Parameters: `NODE`; `NODE?` is optional; `NODE...` takes all that follow; `-- COMMAND...` takes a command

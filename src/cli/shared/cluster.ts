@@ -1,6 +1,6 @@
 // Functions for commands that talk to a cluster.
 import { PaxosClient } from "../../client/client.ts";
-import { type ClusterConfiguration, loadConfiguration } from "../../runtime/configuration.ts";
+import { type ClusterConfiguration, loadConfiguration } from "../../config/configuration.ts";
 import { positiveNumber } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
 

@@ -1,13 +1,13 @@
 // Describes problems of a cluster. `status`, `doctor` and waiting commands use the same words.
-import type { Objection } from "../../client/client.ts";
-import type { Trouble, TroubleKind } from "../../node/trouble.ts";
+import type { AuthFailure } from "../../client/client.ts";
+import type { Diagnostic, DiagnosticKind } from "../../node/diagnostic.ts";
 import { type Answer, answersOf, brokenWays, membersOf, type NodeReport, reachedBy, rulesOf } from "./reports.ts";
 import { quoted } from "./self.ts";
 
 export interface Finding {
   /** Its kind, for programs. */
   readonly kind:
-    | TroubleKind
+    | DiagnosticKind
     | "not_running"
     | "unreachable"
     | "hangs"
@@ -92,7 +92,7 @@ export function unreachable(name: string, reports: readonly NodeReport[]): Findi
 /** Describes a node that has said why it cannot open the messages of this client. */
 function objected(
   name: string,
-  { kind, text }: Objection,
+  { kind, text }: AuthFailure,
   reports: readonly NodeReport[],
   options: StartOptions,
 ): Finding {
@@ -157,7 +157,7 @@ function troubles(reports: readonly NodeReport[], options: StartOptions): Findin
   const told = answersOf(reports).flatMap(({ name, troubles }) =>
     troubles.map((trouble) => ({ ...trouble, about: trouble.about ?? whoIsAt(trouble.text), by: name }))
   );
-  const complaints = (kind: TroubleKind, about: string | null) =>
+  const complaints = (kind: DiagnosticKind, about: string | null) =>
     told.filter((trouble) => trouble.kind === kind && trouble.about === about).length;
   const found = new Map<string, Finding>();
   for (const trouble of told) {
@@ -171,7 +171,7 @@ function troubles(reports: readonly NodeReport[], options: StartOptions): Findin
   return [...found.values()];
 }
 
-function nextStep({ kind }: Trouble, name: string, reports: readonly NodeReport[], options: StartOptions): string {
+function nextStep({ kind }: Diagnostic, name: string, reports: readonly NodeReport[], options: StartOptions): string {
   const others = answersOf(reports).filter((answer) => answer.name !== name);
   const start = `${commandLine(`serve ${name}`, options)}${
     others.some(({ mode }) => mode === "master") ? " --master" : ""

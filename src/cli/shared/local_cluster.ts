@@ -1,10 +1,10 @@
 // A temporary cluster of real processes, with real UDP and state files in a temporary directory.
-import type { NodeAddress } from "../../runtime/addresses.ts";
-import { openSocket } from "../../runtime/datagram_socket.ts";
-import { NetworkError } from "../../runtime/errors.ts";
-import { join } from "../../runtime/paths.ts";
-import { newSecret } from "../../runtime/secret.ts";
-import { statePath } from "../../runtime/state_store.ts";
+import type { NodeAddress } from "../../net/addresses.ts";
+import { openSocket } from "../../net/datagram_socket.ts";
+import { NetworkError } from "../../platform/errors.ts";
+import { join } from "../../platform/paths.ts";
+import { newSecret } from "../../security/secret.ts";
+import { statePath } from "../../storage/state_store.ts";
 import { linesOf } from "./lines.ts";
 import { selfCommand } from "./self.ts";
 

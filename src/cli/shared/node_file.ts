@@ -1,9 +1,9 @@
 // Handles `--node FILE.ts` and `--master`.
 import { defineMachine } from "../../machine/machine.ts";
-import { FollowingNode, MasterNode } from "../../node.ts";
-import type { StateMachine } from "../../node/state_machine.ts";
-import { ConfigurationError } from "../../runtime/errors.ts";
-import type { Composition } from "../../runtime/server.ts";
+import { FollowingNode, MasterNode } from "../../mod.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
+import { ConfigurationError } from "../../platform/errors.ts";
+import type { Composition } from "../../server/server.ts";
 
 /** Returns the usual node, or the class that the file exports. Throws a `ConfigurationError` if the file does not contain one. */
 export async function loadComposition(path: string | undefined, master: boolean): Promise<Composition> {

@@ -1,6 +1,6 @@
 import type { PaxosClient } from "../../client/client.ts";
-import type { ClusterConfiguration } from "../../runtime/configuration.ts";
-import { platform } from "../../runtime/platform.ts";
+import type { ClusterConfiguration } from "../../config/configuration.ts";
+import { platform } from "../../platform/platform.ts";
 import { escapeForTerminal } from "./escape.ts";
 import { askNodes } from "./reports.ts";
 import { asTyped } from "./self.ts";

@@ -1,7 +1,7 @@
 // Asks nodes for their status, and compares the answers.
-import type { Objection, PaxosClient, StatusResult } from "../../client/client.ts";
+import type { AuthFailure, PaxosClient, StatusResult } from "../../client/client.ts";
 import { REACH_MS } from "../../service/health.ts";
-import type { Member } from "../../node/members.ts";
+import type { Member } from "../../node/membership/members.ts";
 import type { VersionReport } from "../../node/requests.ts";
 
 /** The status of a node; `null` if it does not answer. */
@@ -9,7 +9,7 @@ export interface NodeReport {
   readonly name: string;
   readonly status: StatusResult | null;
   /** Why it does not answer, if it has said so. */
-  readonly objection?: Objection | null;
+  readonly objection?: AuthFailure | null;
 }
 
 export type Answer = StatusResult & { readonly name: string };

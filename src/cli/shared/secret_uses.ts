@@ -1,6 +1,6 @@
 // Says which machines use which secret.
-import type { SecretsReport, Straggler } from "../../node/requests.ts";
-import { NONE } from "../../runtime/secret.ts";
+import type { SecretsReport, StaleKeyClient } from "../../node/requests.ts";
+import { NONE } from "../../security/secret.ts";
 import { answersOf, type NodeReport } from "./reports.ts";
 
 /** Describes the secrets of a node or a file, such as `seals with 3f2a9c01, also opens 77b0e4d2`. */
@@ -15,7 +15,7 @@ export function describeSecrets({ fingerprints, allowsSigned }: Omit<SecretsRepo
 }
 
 /** Returns the clients that any node reports, the latest first. */
-export function stragglersOf(reports: readonly NodeReport[]): Straggler[] {
+export function stragglersOf(reports: readonly NodeReport[]): StaleKeyClient[] {
   const all = answersOf(reports).flatMap(({ secrets }) => secrets?.stragglers ?? []).sort((a, b) =>
     a.heardMs - b.heardMs
   );
@@ -23,7 +23,7 @@ export function stragglersOf(reports: readonly NodeReport[]): Straggler[] {
   return [...alike.values()].map(([latest]) => latest!);
 }
 
-export function describeStraggler({ host, fingerprint, signs, heardMs }: Straggler): string {
+export function describeStraggler({ host, fingerprint, signs, heardMs }: StaleKeyClient): string {
   const what = fingerprint === NONE ? "used no secret" : `${signs ? "only signed" : "sealed"} with ${fingerprint}`;
   return `a client at ${host} ${what}, ${Math.round(heardMs / 1000)} s ago`;
 }

@@ -1,4 +1,4 @@
-import { type ClusterConfiguration, defaultStateDir } from "../../runtime/configuration.ts";
+import { type ClusterConfiguration, defaultStateDir } from "../../config/configuration.ts";
 import type { Terminal } from "./terminal.ts";
 
 /** Returns the directory for the state of nodes on this machine. */

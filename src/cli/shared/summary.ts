@@ -1,6 +1,6 @@
 // Summarizes the status of a cluster in a few sentences.
-import { writeAddress } from "../../runtime/addresses.ts";
-import { builtInConfiguration, type ClusterConfiguration } from "../../runtime/configuration.ts";
+import { writeAddress } from "../../net/addresses.ts";
+import { builtInConfiguration, type ClusterConfiguration } from "../../config/configuration.ts";
 import { secretUses } from "./secret_uses.ts";
 import { type Answer, answersOf, membersOf, type NodeReport, rulesOf, votersOf } from "./reports.ts";
 

@@ -1,5 +1,5 @@
 // The streams and environment of a command.
-import { osCode, osReason } from "../../runtime/errors.ts";
+import { osCode, osReason } from "../../platform/errors.ts";
 
 /** Standard streams and environment variables. Tests use their own. */
 export interface Terminal {

@@ -1,4 +1,4 @@
-import { ConfigurationError, osReason } from "../../runtime/errors.ts";
+import { ConfigurationError, osReason } from "../../platform/errors.ts";
 
 /** Writes a trace as JSON Lines. `trace` passes on one line after the other. */
 export function writeTraceFile(path: string, trace: (write: (line: string) => void) => void): void {

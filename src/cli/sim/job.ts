@@ -1,12 +1,12 @@
 // The storms that one core runs.
 import { ReplicatedValue } from "../../service/replicated_value.ts";
-import { ConfigurationError } from "../../runtime/errors.ts";
+import { ConfigurationError } from "../../platform/errors.ts";
 import { loadComposition } from "../shared/node_file.ts";
 import { findBug } from "../../sim/bugs/index.ts";
-import type { ExtraFault } from "../../sim/extra_faults.ts";
+import type { ExtraFault } from "../../sim/faults/extra_faults.ts";
 import type { Search } from "../../sim/search.ts";
 import type { StormResult, Subject } from "../../sim/subject.ts";
-import { MASTER_STORM_MS } from "../../sim/weather.ts";
+import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
 
 import { definitionOf } from "./own_machine.ts";
 
@@ -57,7 +57,7 @@ export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJ
   if (!(composition.nodeClass.prototype instanceof ReplicatedValue)) {
     throw new ConfigurationError(
       `The node class of ${nodeFile} does not extend ReplicatedValue, so the simulator cannot look into it: ` +
-        "compose it from the classes of src/node.ts, as in: export default class MyNode extends Resolution(...) {}",
+        "compose it from the classes of src/mod.ts, as in: export default class MyNode extends Resolution(...) {}",
     );
   }
   const machine = bug === null ? composition.createMachine?.() : undefined;

@@ -1,5 +1,5 @@
 // What the simulator learns from a machine that `defineMachine` has made.
-import type { StateMachine } from "../../node/state_machine.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
 
 /** The parts of a definition that tests use. */
 export interface TestedDefinition {

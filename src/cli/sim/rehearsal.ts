@@ -1,9 +1,9 @@
 // Tries a state machine without a cluster: two nodes get the same commands, and must say and hold the same.
 import { wordsOf } from "../../machine/calls.ts";
 import { Random } from "../../machine/random.ts";
-import { Guard } from "../../node/guard.ts";
-import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/rules.ts";
-import type { StateMachine } from "../../node/state_machine.ts";
+import { MachineRunner } from "../../node/state/machine_runner.ts";
+import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/versions/rules.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
 import { elsewhere } from "./elsewhere.ts";
 import { definitionOf, type TestedDefinition } from "./own_machine.ts";
 
@@ -69,8 +69,8 @@ export function rehearse(createMachine: () => StateMachine): Rehearsal {
 }
 
 /** A cluster begins with the oldest version, and goes through all of them. */
-function upgraded(machine: StateMachine): Guard {
-  const guard = new Guard(machine);
+function upgraded(machine: StateMachine): MachineRunner {
+  const guard = new MachineRunner(machine);
   while (guard.version < guard.identity.newest && guard.upgradeFailure === null) guard.upgrade(KEEPS);
   return guard;
 }
@@ -80,8 +80,8 @@ type Found = Pick<Mistake, "what" | "why">;
 /** Two nodes with the same commands. */
 class Pair {
   readonly #definition: TestedDefinition | null;
-  readonly #first: Guard;
-  #second: Guard;
+  readonly #first: MachineRunner;
+  #second: MachineRunner;
   #count = 0;
   #asked = new Set<string>();
 
@@ -100,7 +100,7 @@ class Pair {
   run(command: string, tallies = new Map<string, Tally>()): Found | null {
     this.#asked.clear();
     const before = JSON.stringify(this.state);
-    const restarted = new Guard(this.createMachine());
+    const restarted = new MachineRunner(this.createMachine());
     restarted.restore(JSON.parse(before), this.#first.version);
     this.#second = restarted;
     const [one, other] = [this.#apply(this.#first, command, 1), this.#apply(restarted, command, 2)];
@@ -119,7 +119,7 @@ class Pair {
     return this.#judge(other.state);
   }
 
-  #apply(guard: Guard, value: string, node: number) {
+  #apply(guard: MachineRunner, value: string, node: number) {
     const place = { instanceNumber: this.#count + 1, position: 0, now: 1_700_000_000_000 + this.#count * 1_000 };
     return elsewhere(2 * this.#count + node, (what) => this.#asked.add(what), () => {
       const { applied, result } = guard.apply({ value }, place, KEEPS);

@@ -1,10 +1,10 @@
-import { loadConfiguration } from "../../runtime/configuration.ts";
-import { ConfigurationError, isNamed, UsageError } from "../../runtime/errors.ts";
+import { loadConfiguration } from "../../config/configuration.ts";
+import { ConfigurationError, isNamed, UsageError } from "../../platform/errors.ts";
 import { BUGS, findBug } from "../../sim/bugs/index.ts";
-import { EXTRA_FAULTS, type ExtraFault } from "../../sim/extra_faults.ts";
+import { EXTRA_FAULTS, type ExtraFault } from "../../sim/faults/extra_faults.ts";
 import { blockOf } from "../../sim/search.ts";
 import type { Subject } from "../../sim/subject.ts";
-import { traceStorm } from "../../sim/trace.ts";
+import { traceStorm } from "../../sim/report/trace.ts";
 import { type Given, integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";

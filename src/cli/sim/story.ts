@@ -1,11 +1,11 @@
 // Describes a seed that breaks a rule.
 import type { Bug } from "../../sim/bugs/bug.ts";
-import type { Style } from "../../sim/diagram.ts";
-import { record } from "../../sim/schedule.ts";
-import { replay } from "../../sim/replay.ts";
-import { MAX_REPLAYED_EVENTS, shrink, type Shrunk } from "../../sim/shrink.ts";
+import type { Style } from "../../sim/report/diagram.ts";
+import { record } from "../../sim/shrink/schedule.ts";
+import { replay } from "../../sim/shrink/replay.ts";
+import { MAX_REPLAYED_EVENTS, shrink, type Shrunk } from "../../sim/shrink/shrink.ts";
 import type { Subject } from "../../sim/subject.ts";
-import { tellStory } from "../../sim/story.ts";
+import { tellStory } from "../../sim/report/story.ts";
 import { asTyped, quoted } from "../shared/self.ts";
 import type { SeedOutcome, SimJob } from "./job.ts";
 

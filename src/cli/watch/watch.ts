@@ -1,5 +1,5 @@
 import type { WatchEvent } from "../../client/client.ts";
-import { UsageError } from "../../runtime/errors.ts";
+import { UsageError } from "../../platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";

@@ -1,5 +1,5 @@
 // Leases, as programs see them.
-import { ReportedError } from "../../runtime/errors.ts";
+import { ReportedError } from "../../platform/errors.ts";
 
 /** The options of a lease. */
 export interface LeaseOptions {

@@ -1,5 +1,5 @@
 // Does for a program what an election decides: contends for a lease, renews it, and releases it.
-import { platform } from "../../runtime/platform.ts";
+import { platform } from "../../platform/platform.ts";
 import { MAX_KEY_UNITS } from "../../wire/peer_shapes.ts";
 import { isRefusedByMachine } from "../answers.ts";
 import type { GetOptions, ProposeOptions, WatchOptions } from "../options.ts";

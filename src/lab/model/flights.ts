@@ -3,9 +3,9 @@ import type { Entry } from "../../node/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
 import type { TrueChain } from "../../sim/checkers/true_chain.ts";
-import type { Datagram } from "../../sim/datagram.ts";
-import type { Letter } from "../../sim/schedule.ts";
-import type { World } from "../../sim/world.ts";
+import type { Datagram } from "../../sim/world/datagram.ts";
+import type { Letter } from "../../sim/shrink/schedule.ts";
+import type { World } from "../../sim/world/world.ts";
 import { drinkOf, valueOf } from "./look.ts";
 import type { Flight } from "./moment.ts";
 

@@ -1,10 +1,10 @@
 // Converts the machines of a simulated world into what people see.
 import type { Entry } from "../../node/entry.ts";
 import type { NodeState } from "../../node/node_state.ts";
-import type { NamedValue } from "../../node/values.ts";
+import type { NamedValue } from "../../node/state/values.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
-import type { Host } from "../../sim/host.ts";
-import { leaseOf } from "../../sim/aim.ts";
+import type { Host } from "../../sim/world/host.ts";
+import { leaseOf } from "../../sim/faults/targeted_faults.ts";
 import type { Crown, DiskView, Drink, Drive, NodeView } from "./moment.ts";
 
 /** Returns the new value of an entry, given the state `before`; `null` if nothing changes. */

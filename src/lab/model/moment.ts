@@ -1,7 +1,7 @@
 // The visible state of a run at one moment, as plain data.
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
-import type { Act, Letter } from "../../sim/schedule.ts";
+import type { Act, Letter } from "../../sim/shrink/schedule.ts";
 
 /** An event of a run. Besides the events of a schedule, people can act on messages. */
 export type RunAct =

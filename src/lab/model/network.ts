@@ -1,6 +1,6 @@
 import { Random } from "../../machine/random.ts";
-import type { Act } from "../../sim/schedule.ts";
-import type { World } from "../../sim/world.ts";
+import type { Act } from "../../sim/shrink/schedule.ts";
+import type { World } from "../../sim/world/world.ts";
 import type { Flights } from "./flights.ts";
 
 /** The latency of a message and its random part, in milliseconds. */

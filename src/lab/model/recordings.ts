@@ -1,10 +1,10 @@
 // Opens storms of `paxos sim`, and traces of `paxos sim` and `paxos check`.
-import { MasterNode } from "../../node.ts";
-import { type Act, record, type Schedule, type ScheduledEvent } from "../../sim/schedule.ts";
+import { MasterNode } from "../../mod.ts";
+import { type Act, record, type Schedule, type ScheduledEvent } from "../../sim/shrink/schedule.ts";
 import { Search } from "../../sim/search.ts";
 import type { Genes, Subject } from "../../sim/subject.ts";
-import { TRACE_FORMAT, traceSchedule } from "../../sim/trace.ts";
-import { MASTER_STORM_MS } from "../../sim/weather.ts";
+import { TRACE_FORMAT, traceSchedule } from "../../sim/report/trace.ts";
+import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
 import { Run } from "./run.ts";
 import { scheduleOf, type Start, subjectOf, USUAL_START } from "./start.ts";
 

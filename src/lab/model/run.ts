@@ -1,8 +1,8 @@
 import type { TrueChain } from "../../sim/checkers/true_chain.ts";
-import { worldOf } from "../../sim/cluster.ts";
-import type { Letter, Schedule } from "../../sim/schedule.ts";
-import type { Scheduler } from "../../sim/scheduler.ts";
-import { World } from "../../sim/world.ts";
+import { worldOf } from "../../sim/world/cluster.ts";
+import type { Letter, Schedule } from "../../sim/shrink/schedule.ts";
+import type { Scheduler } from "../../sim/world/scheduler.ts";
+import { World } from "../../sim/world/world.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
 import { describeEntry } from "../../node/entry.ts";
 import { Flights } from "./flights.ts";

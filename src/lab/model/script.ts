@@ -1,5 +1,5 @@
 // A run in short form: the actions, and the number of automatic events between them. It is used for links and tests.
-import type { Schedule } from "../../sim/schedule.ts";
+import type { Schedule } from "../../sim/shrink/schedule.ts";
 import type { RunAct, RunEvent } from "./moment.ts";
 import { Run } from "./run.ts";
 import type { Start } from "./start.ts";

@@ -1,15 +1,15 @@
 // The initial state of a run: the machines, the missing rule, and who delivers the messages.
 import { planOf } from "../../check/gallery.ts";
 import { modelOf } from "../../check/model.ts";
-import { MAX_SESSIONS } from "../../node/limits.ts";
-import { Reach } from "../../node/reach.ts";
-import { MasterNode, PlainNode } from "../../node.ts";
+import { MAX_SESSIONS } from "../../node/state/limits.ts";
+import { QuorumCheck } from "../../node/peers/quorum_check.ts";
+import { MasterNode, PlainNode } from "../../mod.ts";
 import type { Chain } from "../../node/chain.ts";
 import { findBug } from "../../sim/bugs/index.ts";
-import type { NodeClass } from "../../sim/host.ts";
-import type { Schedule } from "../../sim/schedule.ts";
+import type { NodeClass } from "../../sim/world/host.ts";
+import type { Schedule } from "../../sim/shrink/schedule.ts";
 import type { Subject } from "../../sim/subject.ts";
-import type { Shortcut } from "../../sim/world_options.ts";
+import type { Shortcut } from "../../sim/world/world_options.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
 
 /** The initial state of a run in short form. */
@@ -73,10 +73,10 @@ export function subjectOf({ rule, master, model, nodes, byHand }: Classes): Subj
 /** Where the learner delivers the messages, a machine that does not answer has not lost its connections. */
 function patient(Base: NodeClass): NodeClass {
   return class extends (Base as Constructor<Chain>) {
-    override readonly reach: Reach = new PatientReach(this);
+    override readonly reach: QuorumCheck = new PatientReach(this);
   } as NodeClass;
 }
 
-class PatientReach extends Reach {
+class PatientReach extends QuorumCheck {
   override asked(): void {}
 }

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 import { LESSONS } from "../lessons/index.ts";
 import type { Option } from "../lessons/lesson.ts";
-import { begin, Pupil } from "../lessons/pupil.ts";
+import { begin, LessonProgress } from "../lessons/lesson_progress.ts";
 import type { Flight, Moment } from "../model/moment.ts";
 import { Caption, type Choice } from "./caption.ts";
 import { button, fill, h } from "./dom.ts";
@@ -21,7 +21,7 @@ export function nextLesson(): number | null {
 export class LessonView implements View {
   readonly element: HTMLElement;
   readonly title: string;
-  #pupil: Pupil;
+  #pupil: LessonProgress;
   #stage: Stage;
   #cases = h("div", { class: "cases" });
   #player: Player;
@@ -32,7 +32,7 @@ export class LessonView implements View {
   constructor(readonly number: number) {
     const lesson = LESSONS[number - 1]!;
     remember("lesson", String(number));
-    this.#pupil = new Pupil(lesson);
+    this.#pupil = new LessonProgress(lesson);
     const carries = lesson.steps.some(({ carry }) => carry !== undefined);
     this.#stage = new Stage(carries ? { flight: (flight) => void this.#carry(flight) } : {});
     this.#stage.judges = false;

@@ -1,7 +1,7 @@
 // All positions that a puzzle can reach, and how far each is from a disagreement.
 import type { PeerMessage } from "../../node/messages.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
-import type { Schedule } from "../../sim/schedule.ts";
+import type { Schedule } from "../../sim/shrink/schedule.ts";
 import type { Subject } from "../../sim/subject.ts";
 import { type Happening, type MachineState, playMachine } from "./machine.ts";
 import { codeOf, DRINKS, LETTERS, moveOf, receiverOf, type Side } from "./moves.ts";

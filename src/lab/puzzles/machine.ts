@@ -1,10 +1,10 @@
 // One machine of a puzzle on its own: the real node, effect loop and disk. What it does follows from what has happened to it.
 import type { PeerMessage } from "../../node/messages.ts";
 import { decodeState } from "../../node/node_state.ts";
-import { SimClient } from "../../sim/client.ts";
-import { worldOf } from "../../sim/cluster.ts";
-import { Host, type HostOptions } from "../../sim/host.ts";
-import type { Schedule } from "../../sim/schedule.ts";
+import { SimClient } from "../../sim/world/client.ts";
+import { worldOf } from "../../sim/world/cluster.ts";
+import { Host, type HostOptions } from "../../sim/world/host.ts";
+import type { Schedule } from "../../sim/shrink/schedule.ts";
 import type { Subject } from "../../sim/subject.ts";
 import { drinkIn } from "../model/look.ts";
 

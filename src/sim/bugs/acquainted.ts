@@ -1,10 +1,10 @@
 import type { Chain } from "../../node/chain.ts";
-import { Foundings } from "../../node/foundings.ts";
-import { Upgrade } from "../../node/upgrade.ts";
+import { Bootstrap } from "../../node/membership/bootstrap.ts";
+import { Upgrade } from "../../node/versions/upgrade.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
 
 /** There is one cluster only. */
-export class SoleFounding extends Foundings {
+export class SoleFounding extends Bootstrap {
   override includes(): boolean {
     return true;
   }
@@ -23,7 +23,7 @@ class SoleVersion extends Upgrade {
  */
 export function Acquainted<B extends Constructor<Chain>>(Base: B): B {
   return class Acquainted extends Base {
-    override readonly foundings: Foundings = new SoleFounding(this);
+    override readonly foundings: Bootstrap = new SoleFounding(this);
     override readonly upgrade: Upgrade = new SoleVersion(this);
   };
 }

@@ -1,14 +1,14 @@
 import type { Entry } from "../../node/entry.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
-import { MasterNode, PlainNode } from "../../node.ts";
+import { MasterNode, PlainNode } from "../../mod.ts";
 import type { Acceptor, AcceptorState } from "../../paxos/acceptor.ts";
 import { PaxosInstance } from "../../paxos/instance.ts";
 import type { Learner } from "../../paxos/learner.ts";
 import type { Proposer } from "../../paxos/proposer.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 import type { Subject } from "../subject.ts";
-import { AIMED_STORM_MS, BRIEF_STORM_MS } from "../weather.ts";
+import { AIMED_STORM_MS, BRIEF_STORM_MS } from "../faults/fault_profile.ts";
 
 /** A mixin that removes a rule from any class of nodes. */
 export type Slip = <B extends Constructor<ReplicatedValue>>(Base: B) => B;
@@ -19,7 +19,7 @@ export interface Bug {
   readonly name: string;
   /** The missing rule, as a sentence about the real node. */
   readonly rule: string;
-  /** The name of the rule or the section in `src/docs/safety.md`. */
+  /** The name of the rule or the section in `src/docs/internals/safety.md`. */
   readonly ruleRef: string;
   /** A source about the rule, or about a program with this bug. */
   readonly source: string;
@@ -42,7 +42,7 @@ export const SOURCES = {
   example: "https://github.com/cocagne/multi-paxos-example",
   live: "Chandra, Griesemer and Redstone, Paxos Made Live, section 5",
   leases: "Gray and Cheriton, Leases, SOSP 1989",
-  safety: "src/docs/safety.md",
+  safety: "src/docs/internals/safety.md",
 } as const;
 
 /** A correct cluster without a master. Three nodes and short storms are enough for most bugs, and easy to read. */

@@ -1,8 +1,8 @@
 // Planted bugs: moving along the chain, and proposing.
 import { type Decision, Decisions } from "../../node/decisions.ts";
 import type { PeerMessage, SnapshotMessage } from "../../node/messages.ts";
-import { Proposals } from "../../node/proposals.ts";
-import { MasterNode, PlainNode, PlainNodeBase } from "../../node.ts";
+import { PendingUpdates } from "../../node/pending_updates.ts";
+import { MasterNode, PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip } from "../../strategies/single_round_trip.ts";
 import { type Bug, changed, PLAIN, type Slip, slipped, SOURCES, WITH_MASTER } from "./bug.ts";
 
@@ -64,10 +64,10 @@ class PresumingNode extends OneTripNode {
 }
 
 /** Proposes one update at a time, and forgets the others. */
-class BusyProposals extends Proposals {
+class BusyProposals extends PendingUpdates {
   #lost = new Set<string>();
 
-  override add(proposal: Parameters<Proposals["add"]>[0]): boolean {
+  override add(proposal: Parameters<PendingUpdates["add"]>[0]): boolean {
     const session = `${proposal.update.session}`;
     if (this.all.length > 0) this.#lost.add(session);
     return this.#lost.has(session) || super.add(proposal);
@@ -75,7 +75,7 @@ class BusyProposals extends Proposals {
 }
 
 class BusyNode extends PlainNode {
-  override readonly proposals: Proposals = new BusyProposals();
+  override readonly proposals: PendingUpdates = new BusyProposals();
 }
 
 /** Tries again immediately after a refusal. */

@@ -1,19 +1,19 @@
 // Planted bugs: connections are lost, and all machines work.
 import type { JoinMessage } from "../../node/messages.ts";
-import { MasterNode, PlainNode } from "../../node.ts";
-import { Reach } from "../../node/reach.ts";
+import { MasterNode, PlainNode } from "../../mod.ts";
+import { QuorumCheck } from "../../node/peers/quorum_check.ts";
 import { Health } from "../../service/health.ts";
 import { type Bug, changed, PLAIN, SOURCES, WITH_MASTER } from "./bug.ts";
 
 /** Believes that a majority always answers. */
-class CarelessReach extends Reach {
+class CarelessReach extends QuorumCheck {
   override get hasQuorum(): boolean {
     return true;
   }
 }
 
 class DisturbingNode extends PlainNode {
-  override readonly reach: Reach = new CarelessReach(this);
+  override readonly reach: QuorumCheck = new CarelessReach(this);
 }
 
 /** Asks the master for nothing on behalf of others. */

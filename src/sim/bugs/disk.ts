@@ -2,8 +2,8 @@
 import { decodeState, encodeState, type NodeState } from "../../node/node_state.ts";
 import type { Input, Outside, Store } from "../../node/ports.ts";
 import { compareProposalIds, sameProposalId } from "../../paxos/proposal_id.ts";
-import { SimDisk } from "../disk.ts";
-import { Host, type HostOptions } from "../host.ts";
+import { SimDisk } from "../world/disk.ts";
+import { Host, type HostOptions } from "../world/host.ts";
 import { type Bug, changed, SOURCES, WITH_MASTER } from "./bug.ts";
 
 const NOTHING = { promisedId: null, acceptedId: null, acceptedValue: null };

@@ -3,12 +3,12 @@ import type { Entry } from "../../node/entry.ts";
 import type { LeaseView, SnapshotMessage } from "../../node/messages.ts";
 import type { Outside } from "../../node/ports.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
-import { MasterNode } from "../../node.ts";
+import { MasterNode } from "../../mod.ts";
 import type { AcceptMessage } from "../../paxos/messages.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
-import { Lease } from "../../strategies/lease.ts";
-import type { Leasing } from "../../strategies/master_lease.ts";
-import { Host, type HostOptions } from "../host.ts";
+import { Lease } from "../../strategies/lease/lease.ts";
+import type { Leasing } from "../../strategies/lease/master_lease.ts";
+import { Host, type HostOptions } from "../world/host.ts";
 import { type Bug, changed, type Slip, SOURCES, WITH_MASTER } from "./bug.ts";
 
 /** Replaces the lease of any class of nodes. */

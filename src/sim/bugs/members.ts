@@ -1,17 +1,17 @@
 // Planted bugs: who may vote while members change and disks are lost.
-import { Foundings } from "../../node/foundings.ts";
-import { OPEN_SEAT } from "../../node/members.ts";
+import { Bootstrap } from "../../node/membership/bootstrap.ts";
+import { OPEN_SEAT } from "../../node/membership/members.ts";
 import type { Hello, JoinMessage } from "../../node/messages.ts";
-import { Recollections } from "../../node/recollections.ts";
-import { Seat } from "../../node/seat.ts";
-import { PlainNode, PlainNodeBase } from "../../node.ts";
+import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
+import { Voter } from "../../node/membership/voter.ts";
+import { PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip, StableProposer } from "../../strategies/single_round_trip.ts";
-import { Host } from "../host.ts";
+import { Host } from "../world/host.ts";
 import { Acquainted } from "./acquainted.ts";
 import { type Bug, changed, PLAIN, REPLACING, RESTLESS, SOURCES } from "./bug.ts";
 
 /** Takes an open seat without asking. */
-class UnaskingSeat extends Seat {
+class UnaskingSeat extends Voter {
   override get hasVote(): boolean {
     const { name, state: { members } } = this.node;
     return super.hasVote || members.seatOf(name) === OPEN_SEAT;
@@ -19,7 +19,7 @@ class UnaskingSeat extends Seat {
 }
 
 class UnaskingNode extends PlainNode {
-  override readonly seat: Seat = new UnaskingSeat(this);
+  override readonly seat: Voter = new UnaskingSeat(this);
 }
 
 /** Votes for others before it is admitted. */
@@ -60,18 +60,18 @@ class HeadlongNode extends OneTripNode {
 }
 
 /** Proposes to admit any node that asks, however old the request is. */
-class HospitableSeat extends Seat {
+class HospitableSeat extends Voter {
   override receiveJoin(from: string, message: JoinMessage): void {
     super.receiveJoin(from, { ...message, instead: this.node.state.members.seatOf(from) });
   }
 }
 
 class HospitableNode extends PlainNode {
-  override readonly seat: Seat = new HospitableSeat(this);
+  override readonly seat: Voter = new HospitableSeat(this);
 }
 
 /** Stops as soon as it learns that it was removed. */
-class HurriedSeat extends Seat {
+class HurriedSeat extends Voter {
   override review(): void {
     const { name, out, state: { members } } = this.node;
     if (!this.wasMember || members.find(name) !== undefined) return super.review();
@@ -80,11 +80,11 @@ class HurriedSeat extends Seat {
 }
 
 class HurriedNode extends PlainNode {
-  override readonly seat: Seat = new HurriedSeat(this);
+  override readonly seat: Voter = new HurriedSeat(this);
 }
 
 /** Takes every node that speaks to it for one of its own cluster, whatever it was configured to found. */
-class TrustingFoundings extends Foundings {
+class TrustingFoundings extends Bootstrap {
   override get rivals(): readonly string[] {
     return [];
   }
@@ -97,18 +97,18 @@ class TrustingFoundings extends Foundings {
 }
 
 class TrustingNode extends PlainNode {
-  override readonly foundings: Foundings = new TrustingFoundings(this);
+  override readonly foundings: Bootstrap = new TrustingFoundings(this);
 }
 
 /** Uses its state file, whatever the others remember. */
-class TrustfulRecollections extends Recollections {
+class TrustfulRecollections extends RollbackDetector {
   override hear(from: string, { recalls, ...hello }: Hello): void {
     super.hear(from, { ...hello, ...(recalls && { recalls: { ...recalls, progress: null } }) });
   }
 }
 
 class TrustfulNode extends PlainNode {
-  override readonly recollections: Recollections = new TrustfulRecollections(this);
+  override readonly recollections: RollbackDetector = new TrustfulRecollections(this);
 }
 
 /** Bugs in how members are admitted and removed. */

@@ -1,7 +1,7 @@
 // Planted bugs: some nodes may become master, and others only follow it.
-import { FollowingNode, MasterNode, PlainNode } from "../../node.ts";
+import { FollowingNode, MasterNode, PlainNode } from "../../mod.ts";
 import type { NodeOptions } from "../../node/ports.ts";
-import type { NodeClass } from "../host.ts";
+import type { NodeClass } from "../world/host.ts";
 import { type Bug, changed, SOURCES, WITH_MASTER } from "./bug.ts";
 
 /** Returns a class whose nodes may become master after most of their starts, and are of the other class after the rest. */

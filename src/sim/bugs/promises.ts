@@ -1,7 +1,7 @@
 // Planted bugs: what acceptors promise, and for how long.
 import type { Entry } from "../../node/entry.ts";
 import type { ChainMessage, PeerMessage } from "../../node/messages.ts";
-import { PlainNode } from "../../node.ts";
+import { PlainNode } from "../../mod.ts";
 import { Acceptor, type AcceptorState } from "../../paxos/acceptor.ts";
 import type { AcceptedMessage, AcceptMessage, NackMessage } from "../../paxos/messages.ts";
 import { compareProposalIds, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";

@@ -1,11 +1,11 @@
 // Planted bugs: what a read must know.
 import type { Position } from "../../node/messages.ts";
-import type { Poll } from "../../node/polls.ts";
+import type { Poll } from "../../node/peers/polls.ts";
 import { Reads } from "../../service/reads.ts";
-import { MasterNode, PlainNode } from "../../node.ts";
+import { MasterNode, PlainNode } from "../../mod.ts";
 import { Acquainted } from "./acquainted.ts";
 import { type Bug, changed, REPLACING, RESTLESS, SOURCES, WITH_MASTER } from "./bug.ts";
-import { HAUNTED } from "./haunted.ts";
+import { WITH_ZOMBIE } from "./zombie.ts";
 
 /** Answers immediately with its own value. */
 class StaleReads extends Reads {
@@ -111,7 +111,7 @@ export const READ_BUGS: readonly Bug[] = [
     rule: "a memory that was replaced answers no reads for its replacement, though it may not know yet",
     ruleRef: "M3",
     source: SOURCES.safety,
-    ...changed({ nodeClass: Acquainted(NostalgicNode) }, { ...HAUNTED, nodeClass: Acquainted(PlainNode) }),
+    ...changed({ nodeClass: Acquainted(NostalgicNode) }, { ...WITH_ZOMBIE, nodeClass: Acquainted(PlainNode) }),
     kinds: ["linearizability"],
   },
   {

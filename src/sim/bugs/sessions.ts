@@ -1,18 +1,18 @@
 // Planted bugs: what clients are told, and how often updates are applied.
-import { ChainState } from "../../node/chain_state.ts";
+import { ChainState } from "../../node/state/chain_state.ts";
 import type { Update } from "../../node/entry.ts";
-import { Members } from "../../node/members.ts";
+import { Members } from "../../node/membership/members.ts";
 import type { SnapshotMessage } from "../../node/messages.ts";
-import type { Asker } from "../../node/proposals.ts";
+import type { Asker } from "../../node/pending_updates.ts";
 import type { ProposedResult, ProposeRequest } from "../../node/requests.ts";
-import { Sessions, type SessionState, type UpdateResult } from "../../node/sessions.ts";
-import type { Command } from "../../node/state_machine.ts";
-import { Values } from "../../node/values.ts";
-import { PlainNode } from "../../node.ts";
+import { Sessions, type SessionState, type UpdateResult } from "../../node/state/sessions.ts";
+import type { Command } from "../../node/state/state_machine.ts";
+import { Values } from "../../node/state/values.ts";
+import { PlainNode } from "../../mod.ts";
 import { Clients } from "../../service/clients.ts";
 import { respond } from "../../service/replies.ts";
 import { Writes } from "../../service/writes.ts";
-import type { NodeClass } from "../host.ts";
+import type { NodeClass } from "../world/host.ts";
 import { type Bug, changed, SOURCES } from "./bug.ts";
 
 /** Applies an update again if it arrives again. */

@@ -1,6 +1,6 @@
 // Planted bugs: when the chain takes the next version of its rules.
-import { Upgrade } from "../../node/upgrade.ts";
-import { PlainNode } from "../../node.ts";
+import { Upgrade } from "../../node/versions/upgrade.ts";
+import { PlainNode } from "../../mod.ts";
 import { type Bug, changed, PLAIN, SOURCES } from "./bug.ts";
 
 /** Believes that all members have the next version. */

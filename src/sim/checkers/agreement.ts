@@ -3,7 +3,7 @@ import { describeEntry, type Entry } from "../../node/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { type Decision, textOf, type TrueChain } from "./true_chain.ts";
 

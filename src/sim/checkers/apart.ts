@@ -1,8 +1,8 @@
-import type { MemberList } from "../../node/members.ts";
+import type { MemberList } from "../../node/membership/members.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 import type { Checker, Running, Witness } from "./checker.ts";
 import { textOf } from "./true_chain.ts";
 

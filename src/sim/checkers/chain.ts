@@ -1,6 +1,6 @@
 import type { PeerMessage } from "../../node/messages.ts";
 import type { Effect } from "../../node/ports.ts";
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { textOf, type TrueChain } from "./true_chain.ts";
 

@@ -1,9 +1,9 @@
-import type { Snapshot } from "../../node/chain_state.ts";
+import type { Snapshot } from "../../node/state/chain_state.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 
 /** The state of a node, as a checker sees it. */
 export interface Witness {

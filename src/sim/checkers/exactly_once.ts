@@ -1,5 +1,5 @@
 import type { Effect } from "../../node/ports.ts";
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 
 /** Exactly once: no value is applied by two instances. Simulated writes have different values, unless a machine makes its own commands. */

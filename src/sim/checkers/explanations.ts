@@ -1,7 +1,7 @@
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 import type { Checker, Running } from "./checker.ts";
 
 /** Whoever a node names as an acceptor of a decision has accepted it. */

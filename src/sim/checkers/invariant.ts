@@ -1,5 +1,5 @@
 import type { Effect } from "../../node/ports.ts";
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 
 /** The rule that the author of a state machine has written for its state. */

@@ -6,7 +6,7 @@
  * @module
  */
 
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 import { describeOperation, type History, type RecordedOperation } from "./history.ts";
 import { couldExplain, precedes, search, seesOneValue, type Step, toSteps } from "./linearizability_search.ts";
 

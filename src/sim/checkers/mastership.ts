@@ -1,4 +1,4 @@
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 import type { Checker, Running } from "./checker.ts";
 
 /** One master: no two nodes believe at the same time that they are master, even if one is paused. */

@@ -1,6 +1,6 @@
 import { compareProposalIds, formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
 import type { PeerMessage } from "../../node/messages.ts";
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 import type { Checker } from "./checker.ts";
 
 /** Promises are kept, over crashes and over instances: an acceptor never answers below an ID that it has promised or accepted. */

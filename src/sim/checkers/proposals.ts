@@ -2,7 +2,7 @@ import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
 import type { Entry } from "../../node/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
-import type { Violation } from "../events.ts";
+import type { Violation } from "../world/events.ts";
 import type { Checker } from "./checker.ts";
 import { textOf } from "./true_chain.ts";
 

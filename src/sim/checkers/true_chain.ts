@@ -1,4 +1,4 @@
-import type { ChainState, Snapshot } from "../../node/chain_state.ts";
+import type { ChainState, Snapshot } from "../../node/state/chain_state.ts";
 import type { Entry } from "../../node/entry.ts";
 
 /** A decision, as seen by an observer of all acceptors. */

@@ -1,10 +1,10 @@
 // Real contenders, real nodes, real signals. What ran when is told by one file to which the commands append.
 import { linesOf } from "../../../src/cli/shared/lines.ts";
 import { selfCommand } from "../../../src/cli/shared/self.ts";
-import { join } from "../../../src/runtime/paths.ts";
+import { join } from "../../../src/platform/paths.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
-import { machineTest } from "../../permissions.ts";
-import { Cluster } from "../../runtime/cluster.ts";
+import { systemTest } from "../../permissions.ts";
+import { Cluster } from "../../support/cluster.ts";
 import { paxos } from "../fake_terminal.ts";
 
 /** Starting the processes takes much of it on a busy machine. */
@@ -68,7 +68,7 @@ async function until<T>(
   }
 }
 
-machineTest("one of three contenders runs the command, whatever is killed, stopped or cut off", async (t) => {
+systemTest("one of three contenders runs the command, whatever is killed, stopped or cut off", async (t) => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   const file = join(cluster.directory, "ticks");
@@ -192,7 +192,7 @@ machineTest("one of three contenders runs the command, whatever is killed, stopp
   }
 });
 
-machineTest(
+systemTest(
   "a command gets the input of elect and the facts of its run, and elect ends as `timeout` does",
   async () => {
     await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });

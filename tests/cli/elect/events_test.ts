@@ -1,6 +1,6 @@
-// The table of events in src/docs/elect.md, row by row.
+// The table of events in src/docs/guides/elect.md, row by row.
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../../assert.ts";
-import { machineTest } from "../../permissions.ts";
+import { systemTest } from "../../permissions.ts";
 import { Machines, type Run } from "./machines.ts";
 
 const TTL_MS = 10_000;
@@ -16,7 +16,7 @@ function assertOneAtATime(runs: readonly Run[]): void {
   }
 }
 
-machineTest("service, SIGTERM: the command has its own time to end, and the next machine starts at once", async () => {
+systemTest("service, SIGTERM: the command has its own time to end, and the next machine starts at once", async () => {
   await using machines = await Machines.create();
   // It needs more time than a lease lasts.
   const first = await machines.service("first", { endsMs: 25_000 });
@@ -33,7 +33,7 @@ machineTest("service, SIGTERM: the command has its own time to end, and the next
   assertEquals([first.troubles, second.troubles], [[], []]);
 });
 
-machineTest("service, second SIGTERM: the command is killed", async () => {
+systemTest("service, second SIGTERM: the command is killed", async () => {
   await using machines = await Machines.create();
   const stubborn = await machines.service("first", { endsMs: Infinity });
   await machines.pass(2000);
@@ -42,7 +42,7 @@ machineTest("service, second SIGTERM: the command is killed", async () => {
   assertEquals(machines.runs[0]!.code, 137);
 });
 
-machineTest("service, its machine dies: another one starts it after a ttl", async () => {
+systemTest("service, its machine dies: another one starts it after a ttl", async () => {
   await using machines = await Machines.create();
   const first = await machines.service("first");
   await machines.pass(2000);
@@ -56,7 +56,7 @@ machineTest("service, its machine dies: another one starts it after a ttl", asyn
   assert(gapMs > 0.6 * TTL_MS && gapMs < 1.1 * TTL_MS + 100, `${gapMs} ms`);
 });
 
-machineTest("service, no quorum: the command ends after 0.6 to 0.8 ttl, and starts again with the quorum", async () => {
+systemTest("service, no quorum: the command ends after 0.6 to 0.8 ttl, and starts again with the quorum", async () => {
   await using machines = await Machines.create();
   const only = await machines.service("only", { endsMs: Infinity });
   await machines.pass(2 * TTL_MS);
@@ -74,7 +74,7 @@ machineTest("service, no quorum: the command ends after 0.6 to 0.8 ttl, and star
   assertOneAtATime(machines.runs);
 });
 
-machineTest("service, the wall clock is set: nothing happens", async () => {
+systemTest("service, the wall clock is set: nothing happens", async () => {
   await using machines = await Machines.create();
   const only = await machines.service("only");
   await machines.pass(2000);
@@ -87,7 +87,7 @@ machineTest("service, the wall clock is set: nothing happens", async () => {
   assertEquals([machines.runs.length, machines.runs[0]!.endMs, only.troubles], [1, Infinity, []]);
 });
 
-machineTest("service, --wait: it is not started later", async () => {
+systemTest("service, --wait: it is not started later", async () => {
   await using machines = await Machines.create();
   await machines.service("first");
   await machines.pass(2000);
@@ -96,7 +96,7 @@ machineTest("service, --wait: it is not started later", async () => {
   assertEquals(second.troubles, ["the command was not started in time: first holds the lease"]);
 });
 
-machineTest("service, writes that take too long: a ttl that works is named", async () => {
+systemTest("service, writes that take too long: a ttl that works is named", async () => {
   await using machines = await Machines.create();
   machines.room.delayMs = 100;
   const slow = await machines.service("slow", {}, { ttlMs: 2000 });
@@ -111,7 +111,7 @@ machineTest("service, writes that take too long: a ttl that works is named", asy
   assertEquals([machines.runs.length - length, machines.runs.at(-1)!.endMs, good.troubles], [1, Infinity, []]);
 });
 
-machineTest("job, writes that take too long: a ttl that works is named", async () => {
+systemTest("job, writes that take too long: a ttl that works is named", async () => {
   await using machines = await Machines.create();
   machines.room.delayMs = 150;
   const slow = await machines.job("a", { tookMs: 1000 }, { ttlMs: 2000, renewMs: 700, waitMs: 20_000 });
@@ -119,7 +119,7 @@ machineTest("job, writes that take too long: a ttl that works is named", async (
   assertMatch(slow.troubles[0]!, /use --ttl \d+ on all machines$/);
 });
 
-machineTest("job, all is well: one machine runs it, and nobody prints anything", async () => {
+systemTest("job, all is well: one machine runs it, and nobody prints anything", async () => {
   await using machines = await Machines.create();
   const all = [];
   for (const name of ["a", "b", "c"]) {
@@ -134,7 +134,7 @@ machineTest("job, all is well: one machine runs it, and nobody prints anything",
   assertEquals(value.value?.replace(/\d+ a/, "N a"), "over N a 2026-01-31T00:00:00Z 10000000");
 });
 
-machineTest("job, no quorum when it is due: it waits for --wait, then gives up with the reason", async () => {
+systemTest("job, no quorum when it is due: it waits for --wait, then gives up with the reason", async () => {
   await using machines = await Machines.create();
   await machines.stopNodes("A", "B", "C");
   const job = await machines.job("a", {}, { waitMs: 2 * MINUTE_MS });
@@ -145,7 +145,7 @@ machineTest("job, no quorum when it is due: it waits for --wait, then gives up w
   assertStringIncludes(job.troubles[0]!, "; asked the nodes of paxos.json");
 });
 
-machineTest("job, the previous run still goes on: all give up, and the holder says why", async () => {
+systemTest("job, the previous run still goes on: all give up, and the holder says why", async () => {
   await using machines = await Machines.create();
   await machines.job("a", { tookMs: 10 * MINUTE_MS });
   await machines.pass(MINUTE_MS);
@@ -156,7 +156,7 @@ machineTest("job, the previous run still goes on: all give up, and the holder sa
   assertEquals(next.map(({ troubles }) => troubles), [[reason], [], []]);
 });
 
-machineTest("job, --wait 0: it starts now or not at all", async () => {
+systemTest("job, --wait 0: it starts now or not at all", async () => {
   await using machines = await Machines.create();
   const first = await machines.job("a", { tookMs: 5 * MINUTE_MS }, { waitMs: 0 });
   await machines.pass(1000);
@@ -170,7 +170,7 @@ machineTest("job, --wait 0: it starts now or not at all", async () => {
 
 for (const retries of [true, false]) {
   const title = retries ? "another machine runs it" : "with --no-retry nobody runs it again";
-  machineTest(`job, the command fails or is stopped: ${title}`, async () => {
+  systemTest(`job, the command fails or is stopped: ${title}`, async () => {
     await using machines = await Machines.create();
     const failing = await machines.job("a", { tookMs: 5000, code: 3 }, { retries });
     const stopped = await machines.job("b", { tookMs: 50_000 }, { retries });
@@ -186,7 +186,7 @@ for (const retries of [true, false]) {
     assertOneAtATime(machines.runs);
   });
 
-  machineTest(`job, its machine dies: ${title}`, async () => {
+  systemTest(`job, its machine dies: ${title}`, async () => {
     await using machines = await Machines.create();
     const dying = await machines.job("a", { tookMs: MINUTE_MS }, { retries });
     await machines.pass(1000);
@@ -209,7 +209,7 @@ for (const retries of [true, false]) {
     assertEquals([await machines.room.run(next.left), next.troubles], [0, [late, reason]]);
   });
 
-  machineTest(`job, the lease is lost: ${title}`, async () => {
+  systemTest(`job, the lease is lost: ${title}`, async () => {
     await using machines = await Machines.create();
     const cut = await machines.job("a", { tookMs: 5 * MINUTE_MS }, { retries });
     await machines.pass(1000);
@@ -225,7 +225,7 @@ for (const retries of [true, false]) {
   });
 }
 
-machineTest(
+systemTest(
   "job, its end cannot be reported for a while: the holder keeps trying, and nobody runs it again",
   async () => {
     await using machines = await Machines.create();
@@ -241,7 +241,7 @@ machineTest(
   },
 );
 
-machineTest(
+systemTest(
   "job, a clock is wrong by a day: it runs, and says how to forget the wrong time; with --no-retry it does not run",
   async () => {
     await using machines = await Machines.create();

@@ -1,9 +1,9 @@
 import { DatabaseSync } from "node:sqlite";
 import { assertEquals } from "../../assert.ts";
-import { machineTest } from "../../permissions.ts";
+import { systemTest } from "../../permissions.ts";
 
-machineTest("the statements of elect.md let a database refuse an older holder", () => {
-  const text = Deno.readTextFileSync(new URL("../../../src/docs/elect.md", import.meta.url));
+systemTest("the statements of elect.md let a database refuse an older holder", () => {
+  const text = Deno.readTextFileSync(new URL("../../../src/docs/guides/elect.md", import.meta.url));
   const [create, update] = [...text.matchAll(/^```sql\n([^]*?)^```/gm)].map(([, sql]) => sql!);
   using database = new DatabaseSync(":memory:");
   database.exec(create!);

@@ -3,7 +3,7 @@ import { leaseMs } from "../../../src/client/leases/election.ts";
 import { linesOf } from "../../../src/cli/shared/lines.ts";
 import { selfCommand } from "../../../src/cli/shared/self.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { machineTest } from "../../permissions.ts";
+import { systemTest } from "../../permissions.ts";
 
 /** A deadline lies 6 s ahead at most, and from SIGTERM to SIGKILL it is 2 s. */
 const TTL_MS = 10_000;
@@ -78,7 +78,7 @@ class GuardProcess implements AsyncDisposable {
 
 const KILLED = [137, "SIGKILL"] as [number, Deno.Signal];
 
-machineTest("a guard that was never told a deadline, or a past one, does not start the command", async () => {
+systemTest("a guard that was never told a deadline, or a past one, does not start the command", async () => {
   await using orphan = new GuardProcess(["echo", "runs"]);
   await orphan.hangUp();
   await using late = new GuardProcess(["echo", "runs"]);
@@ -86,7 +86,7 @@ machineTest("a guard that was never told a deadline, or a past one, does not sta
   for (const guard of [orphan, late]) assertEquals(await guard.end(), { last: null, status: KILLED });
 });
 
-machineTest("a guard whose parent has given up before it was ready kills itself, and gives no exit code", async () => {
+systemTest("a guard whose parent has given up before it was ready kills itself, and gives no exit code", async () => {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const port = String((listener.addr as Deno.NetAddr).port);
   listener.close();
@@ -98,7 +98,7 @@ machineTest("a guard whose parent has given up before it was ready kills itself,
   assertEquals([stdout.length, stderr.length, signal], [0, 0, "SIGKILL"]);
 });
 
-machineTest("a guard ends by the command's exit code, or by that of a shell for one that cannot be run", async () => {
+systemTest("a guard ends by the command's exit code, or by that of a shell for one that cannot be run", async () => {
   await using brief = new GuardProcess(["sh", "-c", "exit 7"]);
   await using missing = new GuardProcess(["/nowhere/to/be/found"]);
   for (const guard of [brief, missing]) await guard.allow(LONGEST_MS);
@@ -113,7 +113,7 @@ async function started(command: readonly string[]): Promise<GuardProcess> {
   return guard;
 }
 
-machineTest(
+systemTest(
   "a guard whose parent is gone ends the command and all that it has started, before its deadline",
   async () => {
     await using guard = await started(["sh", "-c", `${STEADY[2]} & wait`]);
@@ -125,7 +125,7 @@ machineTest(
   },
 );
 
-machineTest(
+systemTest(
   "a guard asks a command to end when a deadline has passed without another one, and not before",
   async () => {
     await using guard = await started(POLITE);
@@ -136,7 +136,7 @@ machineTest(
   },
 );
 
-machineTest("a guard kills a command that does not heed SIGTERM", async () => {
+systemTest("a guard kills a command that does not heed SIGTERM", async () => {
   await using guard = await started(STUBBORN);
   const deadlineMs = Date.now();
   await guard.allow(0);

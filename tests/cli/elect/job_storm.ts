@@ -2,7 +2,7 @@
 import type { ProposeOutcome } from "../../../src/client/client.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
 import { Job, type JobOptions } from "../../../src/cli/elect/job.ts";
-import { Agenda } from "../../../src/sim/agenda.ts";
+import { EventQueue } from "../../../src/sim/world/event_queue.ts";
 import { Random } from "../../../src/machine/random.ts";
 
 export interface JobStormOptions {
@@ -75,7 +75,7 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
   const { seed, slots, everyMs, lateMs, commandMs, failures = 0, crashes = 0, pauses = 0, outages = [] } = options;
   const { delayMs = 50, create = (job) => new Job(job) } = options;
   const random = new Random(seed);
-  const agenda = new Agenda<() => void>();
+  const agenda = new EventQueue<() => void>();
   const started: Started[] = [];
   const left: Left[] = [];
   const running = lateMs.map(() => 0);

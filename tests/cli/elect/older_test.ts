@@ -1,12 +1,12 @@
 // While machines are upgraded one by one, both versions share jobs and services.
 import { assert, assertEquals } from "../../assert.ts";
-import { machineTest } from "../../permissions.ts";
+import { systemTest } from "../../permissions.ts";
 import { type Candidate, Machines, type Older } from "./machines.ts";
 
 const MINUTE_MS = 60_000;
 const SLOTS = 4;
 
-machineTest("a job runs once each minute on machines of two versions, although their clocks differ", async () => {
+systemTest("a job runs once each minute on machines of two versions, although their clocks differ", async () => {
   for (const isOlder of [["b"], ["a", "c"]]) {
     await using machines = await Machines.create();
     const left: Promise<number>[] = [];
@@ -29,7 +29,7 @@ machineTest("a job runs once each minute on machines of two versions, although t
   }
 });
 
-machineTest("a job that fails on a machine of one version is run by the other one", async () => {
+systemTest("a job that fails on a machine of one version is run by the other one", async () => {
   await using machines = await Machines.create();
   const failing = await machines.older("a", { tookMs: 5000, code: 1 }, MINUTE_MS);
   await machines.pass(1000);
@@ -43,7 +43,7 @@ machineTest("a job that fails on a machine of one version is run by the other on
   assertEquals(machines.runs.map(({ code }) => code), [1, 0, 1, 0]);
 });
 
-machineTest("a service moves between machines of two versions, and never runs on both", async () => {
+systemTest("a service moves between machines of two versions, and never runs on both", async () => {
   await using machines = await Machines.create();
   const first = await machines.older("a", {}, null);
   await machines.pass(2000);

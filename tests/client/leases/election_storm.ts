@@ -1,7 +1,7 @@
 // Machines that contend on a virtual clock, for one register, over a network that loses and delays.
 import type { ProposeOutcome } from "../../../src/client/client.ts";
 import { Election, type Lease, leaseMs } from "../../../src/client/leases/election.ts";
-import { Agenda } from "../../../src/sim/agenda.ts";
+import { EventQueue } from "../../../src/sim/world/event_queue.ts";
 import { Random } from "../../../src/machine/random.ts";
 
 /** What a storm is made of. */
@@ -43,7 +43,7 @@ const TIMER_MS = 0.001;
 /** Runs one; the first machine is paused more often than others. */
 export function electionStorm({ seed, ttlMs, rates, ttlsMs, leaseFromAnswer = false }: StormOptions): StormReport {
   const random = new Random(seed);
-  const agenda = new Agenda<() => void>();
+  const agenda = new EventQueue<() => void>();
   const terms: Term[] = [];
   let nowMs = 0;
   let standing: number | null = null;

@@ -1,7 +1,7 @@
 // Leases of programs. Each client asks its own node, so that a test can cut it off.
 import { LeaseError } from "../../../src/client/client.ts";
 import { Random } from "../../../src/machine/random.ts";
-import { platform } from "../../../src/runtime/platform.ts";
+import { platform } from "../../../src/platform/platform.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
 import { KeptValues } from "../kept_values.ts";
 import { type Script, silent, VirtualNetwork } from "../virtual.ts";

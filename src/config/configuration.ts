@@ -1,0 +1,253 @@
+// The configuration of a cluster: its nodes, the directory of the state, and all settings.
+import { DEFAULT_SETTINGS, type Settings } from "../node/ports.ts";
+import type { NodeAddress } from "../net/addresses.ts";
+import { ConfigurationError, isNamed, osCode, osReason } from "../platform/errors.ts";
+import { decodeJson, type JsonDocument, parseJson } from "./json_document.ts";
+import { dirname, isAbsolute, join } from "../platform/paths.ts";
+import { platform } from "../platform/platform.ts";
+
+/** The content of a configuration file. */
+export interface ClusterConfiguration {
+  /** The path of the file, or `built-in configuration`. */
+  readonly source: string;
+  /** The name of the cluster. Nodes ignore messages from clusters with other names. */
+  readonly cluster: string;
+  /** Whether the nodes only join an existing cluster, and never found one. */
+  readonly join: boolean;
+  /** The addresses of 2 to 31 nodes. These nodes found the cluster. Afterwards the chain contains the list of members. */
+  readonly nodes: ReadonlyMap<string, NodeAddress>;
+  /** The directory of the state files. The default depends on the platform (see `defaultStateDir`). */
+  readonly stateDir?: string;
+  /** The file with the shared secret. Without it, nothing proves who sent a datagram. */
+  readonly secretFile?: string;
+  /** The file of the state machine or node class. It is code, so only `serve` and `sim` load it. */
+  readonly node?: string;
+  /** The constants of time. */
+  readonly settings: Settings;
+}
+
+/** Returns an environment variable, like `Deno.env.get`. */
+export type Environment = (name: string) => string | undefined;
+
+/** Where to look for the configuration. */
+export interface LoadOptions {
+  /** The file given with `--config`. */
+  readonly configFile?: string | undefined;
+  /** Returns environment variables, for `PAXOS_CONFIG`. */
+  readonly env?: Environment;
+  readonly readFile?: (path: string) => Uint8Array;
+}
+
+/** Three nodes on this machine: A, B, C on 127.0.0.1:1234, 1235, 1236. */
+export const builtInConfiguration: ClusterConfiguration = {
+  source: "built-in configuration",
+  cluster: "local",
+  join: false,
+  nodes: new Map(["A", "B", "C"].map((name, index) => [name, { host: "127.0.0.1", port: 1234 + index }])),
+  settings: DEFAULT_SETTINGS,
+};
+
+/**
+ * Loads the file given with `--config`, or `$PAXOS_CONFIG`, or `paxos.json` in the current directory. Without any, returns the built-in
+ * configuration. Throws a `ConfigurationError` if the file cannot be used.
+ */
+export function loadConfiguration(options: LoadOptions = {}): ClusterConfiguration {
+  const { configFile, env = platform.env, readFile = platform.readFileSync } = options;
+  // If `--config` is given, the environment variable is not read, and needs no permission.
+  const fromEnvironment = configFile === undefined ? env("PAXOS_CONFIG") || undefined : undefined;
+  const named = configFile ?? fromEnvironment;
+  const path = named ?? "paxos.json";
+  let bytes: Uint8Array;
+  try {
+    bytes = readFile(path);
+  } catch (error) {
+    if (named === undefined && osCode(error) === "ENOENT") return builtInConfiguration;
+    if (isNamed(error, "NotCapable")) throw error;
+    const by = configFile !== undefined ? "named by --config" : named ? "named by $PAXOS_CONFIG" : "found here";
+    throw new ConfigurationError(
+      `Cannot read the configuration file ${JSON.stringify(path)} (${by}): ${osReason(error)}. ` +
+        `Name a file that can be read, or write one with: paxos init`,
+      { cause: error },
+    );
+  }
+  return parseConfiguration(decodeJson(bytes, path), path);
+}
+
+/**
+ * Parses a configuration, which may have comments and trailing commas. Relative paths in it start at the directory of `source`, the path of
+ * the file.
+ */
+export function parseConfiguration(text: string, source: string): ClusterConfiguration {
+  const document = parseJson(text, source);
+  const { cluster, join: joins = false, nodes, stateDir, secretFile, node, ...timing } = fieldsOf(
+    document,
+    "",
+    document.value,
+    [
+      "cluster",
+      "join",
+      "nodes",
+      "stateDir",
+      "secretFile",
+      "node",
+      ...Object.keys(DEFAULT_SETTINGS),
+    ],
+  );
+  return {
+    source,
+    cluster: parseCluster(document, cluster),
+    join: typeof joins === "boolean" ? joins : refuse(document, "join", joins, "use true or false"),
+    nodes: parseNodes(document, nodes),
+    ...(stateDir === undefined ? {} : { stateDir: parsePath(document, "stateDir", stateDir) }),
+    ...(secretFile === undefined ? {} : { secretFile: parsePath(document, "secretFile", secretFile) }),
+    ...(node === undefined ? {} : { node: parsePath(document, "node", node) }),
+    settings: parseSettings(document, timing),
+  };
+}
+
+/** Returns the address of a node. Throws a `ConfigurationError` if the configuration does not contain it. */
+export function nodeAddress(configuration: ClusterConfiguration, name: string): NodeAddress {
+  const address = configuration.nodes.get(name);
+  if (address !== undefined) return address;
+  const known = [...configuration.nodes.keys()].join(", ");
+  throw new ConfigurationError(
+    `There is no node ${JSON.stringify(name)} in ${configuration.source}: its nodes are ${known}. Name one of them.`,
+  );
+}
+
+/**
+ * Returns the default directory for state on this platform. `os` is like `Deno.build.os`. Throws a `ConfigurationError` if an environment
+ * variable is missing.
+ */
+export function defaultStateDir(os: string, env: Environment): string {
+  if (os === "windows") return `${fromEnv(env, "LOCALAPPDATA")}\\paxos`;
+  if (os === "darwin") return `${fromEnv(env, "HOME")}/Library/Application Support/paxos`;
+  const stateHome = env("XDG_STATE_HOME");
+  // According to the XDG base directory specification, relative paths are invalid and must be ignored.
+  return stateHome?.startsWith("/") ? `${stateHome}/paxos` : `${fromEnv(env, "HOME")}/.local/state/paxos`;
+}
+
+function fromEnv(env: Environment, name: string): string {
+  const value = env(name);
+  if (value) return value;
+  throw new ConfigurationError(
+    `Cannot tell where to keep state: the environment variable ${name} is not set. Name a directory with --state-dir.`,
+  );
+}
+
+/** The first version had no names for clusters. */
+function parseCluster(document: JsonDocument, value: unknown): string {
+  if (value === undefined) return "unnamed";
+  if (typeof value === "string" && NAME.test(value)) return value;
+  return refuse(document, "cluster", value, `give the cluster a name that no other cluster has, ${NAME_RULE}`);
+}
+
+const NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}$/;
+const NAME_RULE = 'use 1 to 64 letters, digits, "_", "." or "-", the first no "." or "-"';
+
+function parseNodes(document: JsonDocument, value: unknown): Map<string, NodeAddress> {
+  const entries = Object.entries(fieldsOf(document, "nodes", value));
+  for (const [name] of entries) {
+    const key = `nodes.${name}`;
+    if (document.repeated.has(key)) refuse(document, key, name, "the file names this node twice, keep one of them");
+  }
+  if (entries.length < 2 || entries.length > 31) {
+    refuse(document, "nodes", value, `it names ${entries.length} nodes, a cluster has 2 to 31`);
+  }
+  const nodes = new Map<string, NodeAddress>();
+  for (const [name, node] of entries) {
+    const key = `nodes.${name}`;
+    const refuseName = (why: string): never => refuse(document, "nodes", name, why, key);
+    if (!NAME.test(name)) refuseName(`a node's name becomes a file name, ${NAME_RULE}`);
+    // This applies on every platform, because machines share their configuration.
+    if (/^(con|prn|aux|nul|com\d|lpt\d)(\.|$)/i.test(name)) {
+      refuseName("Windows takes a file of that name for a device, use another name");
+    }
+    const fields = fieldsOf(document, key, node, ["host", "port"]);
+    const host = parseHost(document, `${key}.host`, fields.host);
+    const port = parseInteger(document, `${key}.port`, fields.port, 1, 65_535);
+    for (const [other, address] of nodes) {
+      if (other.toLowerCase() === name.toLowerCase()) {
+        refuseName(`a file system that ignores case would take it for ${other}, use another name`);
+      }
+      if (address.host.toLowerCase() === host.toLowerCase() && address.port === port) {
+        refuse(document, key, node, `that is the address of node ${other}, give each node its own`);
+      }
+    }
+    nodes.set(name, { host, port });
+  }
+  return nodes;
+}
+
+function parseHost(document: JsonDocument, key: string, value: unknown): string {
+  const name = /^[A-Za-z0-9_.-]+$/;
+  const ipv6 = /^(?=.*:.*:)[0-9A-Fa-f:.]+(%\w+)?$/;
+  if (typeof value !== "string" || !(name.test(value) || ipv6.test(value))) {
+    return refuse(document, key, value, "use a host name or an IP address, without port or brackets");
+  }
+  // Peers are recognized by the address of their datagrams, which is never a wildcard.
+  if (/^[0:.]+$/.test(value)) {
+    refuse(
+      document,
+      key,
+      value,
+      "use an address that the other nodes can send to, and start this node with --listen 0.0.0.0",
+    );
+  }
+  return value;
+}
+
+function parsePath(document: JsonDocument, key: string, value: unknown): string {
+  if (typeof value !== "string" || value === "" || value.includes("\0")) {
+    return refuse(document, key, value, "use a path");
+  }
+  return isAbsolute(value) ? value : join(dirname(document.source), value);
+}
+
+function parseSettings(document: JsonDocument, given: Record<string, unknown>): Settings {
+  const entries = Object.entries(given).map(([key, value]) => {
+    const least = key === "leaseWindowMs" ? 150 : 1;
+    return [key, parseInteger(document, key, value, least, 86_400_000)] as const;
+  });
+  const settings: Settings = { ...DEFAULT_SETTINGS, ...Object.fromEntries(entries) };
+  const { retransmitMinMs, retransmitMaxMs, backoffMinMs, backoffMaxMs } = settings;
+  if (retransmitMinMs > retransmitMaxMs) {
+    refuse(document, "retransmitMinMs", retransmitMinMs, `it is above retransmitMaxMs, ${retransmitMaxMs}`);
+  }
+  if (backoffMinMs > backoffMaxMs) {
+    refuse(document, "backoffMinMs", backoffMinMs, `it is above backoffMaxMs, ${backoffMaxMs}`);
+  }
+  return settings;
+}
+
+function parseInteger(document: JsonDocument, key: string, value: unknown, least: number, most: number): number {
+  const number = typeof value === "string" && /^\d+$/.test(value) ? Number(value) : value;
+  if (typeof number === "number" && Number.isInteger(number) && number >= least && number <= most) return number;
+  return refuse(document, key, value, `use a whole number from ${least} to ${most}`);
+}
+
+/** Returns the fields of a JSON object. If `known` is given, no other keys are allowed. */
+function fieldsOf(
+  document: JsonDocument,
+  key: string,
+  value: unknown,
+  known?: readonly string[],
+): Record<string, unknown> {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) {
+    return refuse(document, key || "the document", value, "use a JSON object");
+  }
+  for (const [name, field] of Object.entries(value)) {
+    if (known !== undefined && !known.includes(name)) {
+      const path = key ? `${key}.${name}` : name;
+      refuse(document, path, field, `this key is unknown, the known ones are ${known.join(", ")}`);
+    }
+  }
+  return { ...value };
+}
+
+/** Throws an error that names the line of `place`, the path of a key. */
+function refuse(document: JsonDocument, key: string, value: unknown, why: string, place: string = key): never {
+  const text = JSON.stringify(value) ?? "missing";
+  const shown = text.length > 80 ? `${text.slice(0, 80)}...` : text;
+  throw new ConfigurationError(`${document.locate(place)}: ${key} is ${shown}: ${why}.`);
+}

@@ -1,0 +1,77 @@
+// Addresses of nodes: as text, and as the numbers that the system finds for their host names.
+import { ConfigurationError, osReason } from "../platform/errors.ts";
+
+/** Returns all IP addresses of a host name. Rejects if there are none. */
+export type Lookup = (host: string) => Promise<readonly string[]>;
+
+/** The address of a node, as written in the configuration. */
+export interface NodeAddress {
+  /** An IP address or a host name, without port and brackets. */
+  readonly host: string;
+  /** The UDP port, 1 to 65535. */
+  readonly port: number;
+}
+
+/** Formats an address, such as `127.0.0.1:1234` or `[::1]:1234`. */
+export function formatAddress({ hostname, port }: Pick<Deno.NetAddr, "hostname" | "port">): string {
+  return isIpv6(hostname) ? `[${hostname}]:${port}` : `${hostname}:${port}`;
+}
+
+/** Formats an address from the configuration. */
+export function writeAddress({ host, port }: NodeAddress): string {
+  return formatAddress({ hostname: host, port });
+}
+
+/** Parses an address; `null` if the text is not valid. */
+export function parseAddress(text: string): NodeAddress | null {
+  const [, ipv6, name, port] = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(text) ?? [];
+  const host = ipv6 ?? name;
+  return host === undefined || Number(port) > 65_535 ? null : { host, port: Number(port) };
+}
+
+/** Returns whether only this machine can reach the IP address. */
+export function isLoopback(ip: string): boolean {
+  return ip === "::1" || ip.startsWith("127.");
+}
+
+/** Returns whether this is an IPv6 address. */
+export function isIpv6(ip: string): boolean {
+  return ip.includes(":");
+}
+
+/** Finds all IP addresses of a node, IPv4 first. Throws a `ConfigurationError` if the name cannot be found. */
+export async function resolveAddresses(
+  { host, port }: NodeAddress,
+  lookup: Lookup = systemLookup,
+): Promise<readonly [Deno.NetAddr, ...Deno.NetAddr[]]> {
+  const ips = literal(host) ?? await lookup(host).catch((error: unknown) => {
+    throw new ConfigurationError(
+      `Cannot find the address of host ${JSON.stringify(host)}: ${osReason(error)}. ` +
+        `Correct the name, or write its IP address into the configuration.`,
+      { cause: error },
+    );
+  });
+  const [first = host, ...others] = [...new Set(ips)].sort((a, b) => Number(isIpv6(a)) - Number(isIpv6(b)));
+  const at = (hostname: string): Deno.NetAddr => ({ transport: "udp", hostname, port });
+  return [at(first), ...others.map(at)];
+}
+
+/** Finds the IP address of a node, preferably IPv4. Throws a `ConfigurationError` if the name cannot be found. */
+export async function resolveAddress(address: NodeAddress, lookup?: Lookup): Promise<Deno.NetAddr> {
+  return (await resolveAddresses(address, lookup))[0];
+}
+
+/** If the host is an IP address, returns it in the form that sockets use. */
+export function literal(host: string): readonly string[] | null {
+  if (/^((25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(\.(?=\d)|$)){4}$/.test(host)) return [host];
+  if (!isIpv6(host)) return null;
+  const url = `http://[${host}]`;
+  return [URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : host];
+}
+
+/** Uses the operating system, which also knows the hosts file. It is loaded only when needed, because most clusters use IP addresses. */
+async function systemLookup(host: string): Promise<readonly string[]> {
+  const { lookup } = await import("node:dns/promises");
+  const addresses = await lookup(host, { all: true });
+  return addresses.map(({ address }) => address);
+}

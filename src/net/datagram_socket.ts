@@ -1,0 +1,74 @@
+// UDP sockets, without the differences between runtimes and systems.
+import { formatAddress, isLoopback } from "./addresses.ts";
+import { isNamed, NetworkError, osCode, osReason } from "../platform/errors.ts";
+import { type DatagramSocket, platform } from "../platform/platform.ts";
+
+export type { DatagramSocket };
+
+/** One byte more than the largest possible datagram. */
+const BUFFER_BYTES = 65_508;
+
+/** The largest datagram that every network carries in one piece, in bytes (RFC 8085, section 3.2, and RFC 9000, section 14). */
+const MAX_REMOTE_BYTES = 1200;
+/** The largest datagram on one machine, in bytes. */
+const MAX_LOCAL_BYTES = 65_507;
+/** The same on macOS, which refuses to send more than `net.inet.udp.maxdgram`. */
+const MAX_MACOS_BYTES = 9216;
+
+/** Returns how many bytes a datagram to this address may have. Larger messages need a connection. */
+export function maxDatagramBytes({ hostname }: Pick<Deno.NetAddr, "hostname">, os: string = platform.os): number {
+  if (!isLoopback(hostname)) return MAX_REMOTE_BYTES;
+  return os === "darwin" ? MAX_MACOS_BYTES : MAX_LOCAL_BYTES;
+}
+
+/** Returns whether the system has refused to send a datagram because of its size. */
+export function isTooLarge(error: unknown): boolean {
+  // An error without a code still has the number of macOS or Windows.
+  return /EMSGSIZE$/.test(osCode(error) ?? "") || /\(os error (40|10040)\)/.test(String(error));
+}
+
+/**
+ * Windows fails a receive if an earlier datagram found no receiver (`WSAECONNRESET`) or ran out of hops (`WSAENETRESET`), and if this one
+ * is larger than the buffer. The socket still works.
+ */
+function isAboutOneDatagram(error: unknown): boolean {
+  return isNamed(error, "ConnectionReset") || String(error).includes("(os error 10052)") || isTooLarge(error);
+}
+
+/** Opens a UDP socket. Port 0 means any free port. Throws a `ReportedError` that says what to do if it fails. */
+export function openSocket(address: Pick<Deno.NetAddr, "hostname" | "port">): DatagramSocket {
+  try {
+    return platform.listen(address);
+  } catch (error) {
+    if (isNamed(error, "NotCapable")) throw error;
+    const whatToDo = isNamed(error, "AddrInUse")
+      ? "Another process listens there, perhaps this node: stop it, or give the node another port in the configuration"
+      : isNamed(error, "AddrNotAvailable")
+      ? "This machine has no such address: run the node on the machine that has it, or correct the configuration"
+      : "Remove the cause, or give the node another address in the configuration";
+    throw new NetworkError(`Cannot listen on ${formatAddress(address)}: ${osReason(error)}. ${whatToDo}.`, {
+      cause: error,
+    });
+  }
+}
+
+/**
+ * Calls `received` for each datagram until the socket is closed. The bytes are only valid during the call, because the buffer is reused.
+ */
+export async function receiveAll(
+  socket: DatagramSocket,
+  received: (bytes: Uint8Array, from: Deno.NetAddr) => void,
+): Promise<void> {
+  const buffer = new Uint8Array(BUFFER_BYTES);
+  while (true) {
+    let datagram: [Uint8Array, Deno.Addr];
+    try {
+      datagram = await socket.receive(buffer);
+    } catch (error) {
+      if (isAboutOneDatagram(error)) continue;
+      if (isNamed(error, "Interrupted", "BadResource")) return;
+      throw error;
+    }
+    received(datagram[0], datagram[1] as Deno.NetAddr);
+  }
+}

@@ -1,0 +1,30 @@
+// Problems with a node, its machine or its peers.
+
+/** The kinds of problems. */
+export type DiagnosticKind =
+  /** This node waits to be admitted. */
+  | "waiting"
+  /** This node is no longer a member, or never was. */
+  | "not_a_member"
+  /** A peer has another cluster name, other founders, another mode or another lease length. */
+  | "other_configuration"
+  /** A peer uses another secret, or none. */
+  | "wrong_secret"
+  /** The disk is slow. */
+  | "slow_disk"
+  /** The wall clock jumped. */
+  | "clock_jump"
+  /** The process was suspended or blocked. */
+  | "stood_still"
+  /** Anything else. */
+  | "other";
+
+/** A problem that a node has noticed. */
+export interface Diagnostic {
+  /** Its kind. */
+  readonly kind: DiagnosticKind;
+  /** The node to repair; `null` if it is unknown. */
+  readonly about: string | null;
+  /** A description, without a full stop. */
+  readonly text: string;
+}

@@ -1,0 +1,102 @@
+import type { Position, PositionMessage, PositionRequestMessage } from "../messages.ts";
+import type { Heartbeats } from "./heartbeats.ts";
+import type { NodeView } from "../node_view.ts";
+import type { QuorumCheck } from "./quorum_check.ts";
+
+/** What polls need from their node. */
+export interface PollingNode extends NodeView {
+  /** Knows which peers understand what this one says. */
+  readonly introductions: Heartbeats;
+  /** Knows whether a majority answers. */
+  readonly reach: QuorumCheck;
+  /** With which memory it votes. */
+  readonly seat: { readonly hasVote: boolean; readonly memory: string };
+  /** A peer has reached a later instance. */
+  peerIsAhead(name: string): void;
+}
+
+/** A question to all members: which instance are you at? */
+export interface Poll {
+  /** A number that identifies the poll. */
+  readonly number: number;
+  /** The answers so far, by member. */
+  readonly answers: Map<string, Position>;
+  /** Called after each answer. */
+  readonly answered: () => void;
+}
+
+/** Asks all members for their position, and repeats the question until they answer. */
+export class Polls {
+  #open = new Map<number, Poll>();
+  #lastNumber = 0;
+
+  /** `node` is the node that asks. */
+  constructor(readonly node: PollingNode) {}
+
+  /** The position of this node. */
+  get position(): Position {
+    const { instanceNumber, paxos, seat } = this.node;
+    const voter = seat.hasVote ? seat.memory : null;
+    return { instanceNumber, voter, hasAccepted: paxos.acceptor.acceptedId !== null };
+  }
+
+  /** Begins a poll. Call `end` when you no longer need it. `answered` is called after each answer. */
+  begin(answered: () => void): Poll {
+    // The first number is random. So a late answer to the previous run of this node is not counted.
+    if (this.#lastNumber === 0) this.#lastNumber = Math.floor(this.node.env.random() * 2 ** 40);
+    const answers = new Map<string, Position>();
+    const poll: Poll = { number: ++this.#lastNumber, answers, answered };
+    this.#open.set(poll.number, poll);
+    this.#ask(poll);
+    if (this.#open.size === 1) this.#setTimer();
+    return poll;
+  }
+
+  /** Ends a poll. */
+  end(poll: Poll): void {
+    this.#open.delete(poll.number);
+  }
+
+  /** Answers a peer with the position of this node. */
+  receiveRequest(from: string, { poll }: PositionRequestMessage): void {
+    const { introductions, out, reach: { hasQuorum } } = this.node;
+    const isKnown = introductions.of(from) !== null;
+    out.send(from, { type: "position", poll, ...this.position, ...(isKnown && { hasQuorum }) });
+  }
+
+  /** Takes note of an answer. */
+  receiveAnswer(from: string, { poll, instanceNumber, voter, hasAccepted }: PositionMessage): void {
+    const open = this.#open.get(poll);
+    if (open === undefined) return;
+    open.answers.set(from, { instanceNumber, voter, hasAccepted });
+    if (instanceNumber > this.node.instanceNumber) this.node.peerIsAhead(from);
+    open.answered();
+  }
+
+  /** Repeats the questions. Called by the timer `poll`. */
+  askAgain(): void {
+    for (const poll of this.#open.values()) {
+      this.#ask(poll);
+      // This node may have a vote by now, too.
+      poll.answered();
+    }
+    if (this.#open.size > 0) this.#setTimer();
+  }
+
+  /** A node that had no vote when it answered may have one by now. */
+  #ask({ number, answers }: Poll): void {
+    const { name: self, peers, out, reach, instanceNumber } = this.node;
+    answers.set(self, this.position);
+    const open = peers.filter((name) => (answers.get(name)?.voter ?? null) === null);
+    for (const name of open) out.send(name, { type: "position_request", poll: number });
+    reach.asked(open);
+    // The last question for a snapshot, or its answer, may be lost.
+    const ahead = peers.filter((name) => !open.includes(name) && answers.get(name)!.instanceNumber > instanceNumber);
+    for (const name of ahead) this.node.peerIsAhead(name);
+  }
+
+  #setTimer(): void {
+    const { env, introductions: { roundTrips } } = this.node;
+    this.node.out.setTimer("poll", roundTrips.resendMs * (1 + env.random() / 2));
+  }
+}

@@ -1,0 +1,190 @@
+// The updates and member changes that a node wants to see chosen.
+import type { Entry, Update } from "./entry.ts";
+import { MAX_ENTRY_BYTES, MAX_SESSIONS_AT_WORK } from "./state/limits.ts";
+import type { MemberChange, Members } from "./membership/members.ts";
+import type { ClientAddress } from "./ports.ts";
+import type { UpdateResult } from "./state/sessions.ts";
+
+/** The client to answer. */
+export interface Asker {
+  /** Its address. */
+  readonly address: ClientAddress;
+  /** The ID of its request. */
+  readonly requestId: string;
+}
+
+/** An update that waits to be chosen. */
+export interface Proposal {
+  /** The update. */
+  readonly update: Update;
+  /** Its size as JSON, in bytes. */
+  readonly bytes: number;
+  /** The client that waits for the outcome. */
+  readonly asker: Asker;
+  /** When to give up, on the clock of the node, in milliseconds. */
+  readonly deadlineMs: number;
+}
+
+/** How many updates may wait on a node. */
+export const MAX_PROPOSALS: number = 2 * MAX_SESSIONS_AT_WORK;
+
+/** How many updates may wait on a node that cannot keep up. In a longer queue, each would get its turn just when its client gives up. */
+export const SHORT_QUEUE = 1024;
+
+/** A node cannot keep up if so many updates have run out of time in a longer queue. */
+const MANY_LATE = 200;
+
+/** An update overtakes others if its client gives up this much earlier, in milliseconds. Less is not worth the sorting. */
+const URGENT_MS = 100;
+
+/** So few updates that have left the queue are not worth a new one. */
+const FEW_REMOVED = 16;
+
+/** How many bytes of updates may wait on a node. */
+export const MAX_WAITING_BYTES = 32_000_000;
+
+/**
+ * The updates and changes of members that wait to be chosen.
+ *
+ * An update stays here until the chain has applied it. Several entries may contain it in the meantime, but its session ensures that it is
+ * applied only once.
+ */
+export class PendingUpdates {
+  /** The updates by the IDs of their sessions, because a session has one update at a time. */
+  #updates = new Map<string, Proposal>();
+  #changes = new Map<string, MemberChange>();
+  #bytes = 0;
+  /** How many updates have left `#updates` since it was made. */
+  #removed = 0;
+  /** The latest deadline since the updates were last put in order. */
+  #latestMs = -Infinity;
+  #isInOrder = true;
+  /** How many updates have run out of time in a long queue since none waited. */
+  #late = 0;
+
+  /** How many updates wait. */
+  get size(): number {
+    return this.#updates.size;
+  }
+
+  get #maxSize(): number {
+    return this.#late < MANY_LATE ? MAX_PROPOSALS : SHORT_QUEUE;
+  }
+
+  /** Whether half of the room is used. The rest is for the sessions that are already open. */
+  get isCrowded(): boolean {
+    return 2 * this.size >= this.#maxSize || 2 * this.#bytes >= MAX_WAITING_BYTES;
+  }
+
+  /** All waiting updates. */
+  get all(): readonly Proposal[] {
+    return [...this.#updates.values()];
+  }
+
+  /** The next deadline on the clock of the node; `null` if nothing waits. */
+  get nextDeadlineMs(): number | null {
+    let first: number | null = null;
+    for (const { deadlineMs } of this.#updates.values()) first = Math.min(first ?? deadlineMs, deadlineMs);
+    return first;
+  }
+
+  /** Adds an update, or updates the client if it has asked again. Returns `false` if there is no room. */
+  add(proposal: Proposal): boolean {
+    const { asker: { requestId }, update: { session: [, id, sequence] } } = proposal;
+    const waiting = this.#updates.get(id);
+    const bytes = this.#bytes + proposal.bytes - (waiting?.bytes ?? 0);
+    if ((waiting === undefined && this.size >= this.#maxSize) || bytes > MAX_WAITING_BYTES) return false;
+    // A late datagram does not replace a newer update, and a duplicated one does not extend the deadline.
+    const isNew = waiting === undefined ||
+      (waiting.update.session[2] <= sequence && waiting.asker.requestId !== requestId);
+    if (!isNew) return true;
+    this.#updates.set(id, proposal);
+    this.#bytes = bytes;
+    if (proposal.deadlineMs < this.#latestMs - URGENT_MS) this.#isInOrder = false;
+    this.#latestMs = Math.max(this.#latestMs, proposal.deadlineMs);
+    return true;
+  }
+
+  /** Adds a member change. It replaces an earlier one for the same name. */
+  addChange(change: MemberChange): void {
+    this.#changes.set(change.name, change);
+  }
+
+  /** Drops all member changes, because they were meant for another cluster. */
+  dropChanges(): void {
+    this.#changes.clear();
+  }
+
+  /** Returns an entry with as many updates as fit; `null` if nothing waits. */
+  nextEntry(members: Members): Entry | null {
+    for (const [name, change] of this.#changes) if (!members.allows(change)) this.#changes.delete(name);
+    const entry = this.#updates.size === 0 ? null : { updates: this.#batch() };
+    return this.#changes.size === 0 ? entry : { members: [...this.#changes.values()], ...entry };
+  }
+
+  /** If some updates must wait for a later entry, those go first whose clients give up first. */
+  #batch(): Update[] {
+    // Until the next full collection, V8 keeps everything that a Map has ever contained. A new Map has no past.
+    if (this.#removed >= Math.max(this.size / 4, FEW_REMOVED)) this.#renew(this.#updates);
+    const updates = this.#first();
+    if (this.#isInOrder || updates.length === this.size) return updates;
+    const sorted = [...this.#updates].sort((a, b) => a[1].deadlineMs - b[1].deadlineMs);
+    this.#renew(sorted);
+    this.#latestMs = sorted.at(-1)![1].deadlineMs;
+    this.#isInOrder = true;
+    return this.#first();
+  }
+
+  #renew(updates: Iterable<readonly [string, Proposal]>): void {
+    this.#updates = new Map(updates);
+    this.#removed = 0;
+  }
+
+  #remove({ update, bytes }: Proposal): void {
+    this.#updates.delete(update.session[1]);
+    this.#bytes -= bytes;
+    this.#removed++;
+    if (this.size === 0) this.#late = 0;
+  }
+
+  /**
+   * A conditional update is always the last in its entry. So no two of them share an instance, and the instance can serve as a fencing
+   * token.
+   */
+  #first(): Update[] {
+    const updates: Update[] = [];
+    let entryBytes = 0;
+    for (const { update, bytes } of this.#updates.values()) {
+      // One more for the comma.
+      entryBytes += bytes + 1;
+      if (updates.length > 0 && entryBytes > MAX_ENTRY_BYTES) break;
+      updates.push(update);
+      if (update.expect !== undefined || update.expectInstance !== undefined) break;
+    }
+    return updates;
+  }
+
+  /** Removes and returns the update with this result; `undefined` if it does not wait here. */
+  settle({ update }: UpdateResult): Proposal | undefined {
+    const [, id, sequence] = update.session;
+    const proposal = this.#updates.get(id);
+    if (proposal?.update.session[2] !== sequence) return undefined;
+    this.#remove(proposal);
+    return proposal;
+  }
+
+  /** Removes and returns all updates whose deadline has passed. */
+  expire(nowMs: number): Proposal[] {
+    const late = this.all.filter(({ deadlineMs }) => deadlineMs <= nowMs);
+    if (this.size > SHORT_QUEUE) this.#late += late.length;
+    for (const proposal of late) this.#remove(proposal);
+    return late;
+  }
+
+  /** Removes and returns all updates, so that another node can take over. */
+  handOver(): Proposal[] {
+    const all = [...this.all];
+    for (const proposal of all) this.#remove(proposal);
+    return all;
+  }
+}

@@ -1,0 +1,50 @@
+// Sizes as JSON without making the JSON. They must be exact, because they decide which sessions every node drops.
+import type { Update } from "../entry.ts";
+import { jsonBytes } from "./limits.ts";
+
+/** A character that JSON escapes, or that takes several bytes. */
+const SPECIAL = /[^ !#-[\]-~]/;
+
+/** Returns the size of a value as JSON, in bytes. It is fast for plain texts, whole numbers and lists of them. */
+export function valueBytes(value: unknown): number {
+  if (typeof value === "string" && !SPECIAL.test(value)) return value.length + 2;
+  if (typeof value === "boolean") return value ? 4 : 5;
+  if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) {
+    let digits = 1;
+    for (let limit = 10; limit <= value; limit *= 10) digits++;
+    return digits;
+  }
+  if (!Array.isArray(value) || value.length === 0) return jsonBytes([value]) - 2;
+  let bytes = 1 + value.length;
+  for (const element of value) bytes += valueBytes(element);
+  return bytes;
+}
+
+/** A list whose elements never change, with its size as JSON in bytes. */
+export interface MeasuredList {
+  readonly list: readonly unknown[];
+  readonly bytes: number;
+}
+
+/** Measures a list. It skips the elements that an earlier list has at the same place. */
+export function measureList(list: readonly unknown[], earlier: MeasuredList | null): MeasuredList {
+  if (earlier === null || earlier.list.length === 0 || list.length < earlier.list.length) {
+    return { list, bytes: jsonBytes(list) };
+  }
+  let { bytes } = earlier;
+  for (let index = 0; index < list.length; index++) {
+    if (index >= earlier.list.length) bytes += valueBytes(list[index]) + 1;
+    else if (list[index] !== earlier.list[index]) bytes += valueBytes(list[index]) - valueBytes(earlier.list[index]);
+  }
+  return { list, bytes };
+}
+
+/** Returns the size of an update as JSON, in bytes. */
+export function updateBytes(update: Update): number {
+  let bytes = 1;
+  for (const key in update) {
+    const value = update[key as keyof Update];
+    if (value !== undefined) bytes += key.length + '"":,'.length + valueBytes(value);
+  }
+  return bytes;
+}

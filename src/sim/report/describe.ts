@@ -1,0 +1,253 @@
+// Describes events, messages and nodes in words.
+import type { Entry } from "../../node/entry.ts";
+import type { LeaseView, PeerMessage, Place } from "../../node/messages.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { ClientRequest, ClientResult } from "../../node/requests.ts";
+import { wordsOf } from "../../machine/calls.ts";
+import type { NamedValue } from "../../node/state/values.ts";
+import { formatProposalId, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
+import { decodeDatagram } from "../../wire/datagram.ts";
+import type { ClientOperation } from "../checkers/history.ts";
+import type { Host } from "../world/host.ts";
+import type { Act } from "../shrink/schedule.ts";
+
+/** The longest value that is shown whole, in characters. */
+const VALUE_LENGTH = 24;
+/** The longest part of a command or state of the user's own machine, in characters. */
+const WORDS_LENGTH = 60;
+
+/** What a datagram says: `promise 2.C @0, accepted 1.A "x"`; `@0` is instance 0. */
+export function describeDatagram(text: string): string {
+  const decoded = decodeDatagram(text);
+  switch (decoded.kind) {
+    case "peer":
+      return describeMessage(decoded.message);
+    case "requests":
+      return decoded.requests.map(describeRequest).join("; ");
+    case "responses":
+      return decoded.responses.map(describeResult).join("; ");
+    case "bad":
+      return `a bad datagram: ${decoded.reason}`;
+  }
+}
+
+/** What happens: `B crashes`. */
+export function describeAct(act: Act): string {
+  switch (act.kind) {
+    case "deliver":
+      return describeDatagram(act.letter.text);
+    case "timer":
+      return `${act.node}'s timer "${act.name}" goes off`;
+    case "saved":
+      return `${act.node}'s save is durable`;
+    case "crash":
+      return `${act.node} crashes`;
+    case "restart":
+      return `${act.node} starts again`;
+    case "pause":
+      return `${act.node} is paused`;
+    case "suspend":
+      return `${act.node}'s machine is suspended`;
+    case "resume":
+      return `${act.node} goes on`;
+    case "cut":
+      return `${act.from} can no longer reach ${act.to}`;
+    case "mend":
+      return `${act.from} can reach ${act.to} again`;
+    case "hang_disk":
+      return `${act.node}'s disk hangs`;
+    case "mend_disk":
+      return `${act.node}'s disk works again`;
+    case "leave":
+      return `${act.node} is about to stop`;
+    case "rot":
+      return `one bit of ${act.node}'s state file flips`;
+    case "spoil":
+      return `one copy of ${act.node}'s newest state is damaged`;
+    case "back_up":
+      return `${act.node}'s state file is copied`;
+    case "put_back":
+      return `the older copy takes the place of ${act.node}'s state file`;
+    case "wipe":
+      return `${act.node} crashes and its disk is lost`;
+    case "skew":
+      return `${act.node}'s clock runs at ${act.rate} times the true rate`;
+    case "set_clock":
+      return `${act.node}'s wall clock is set ${act.byMs < 0 ? "back" : "forward"} by ${Math.abs(act.byMs) / 1000} s`;
+    case "install":
+      return `${act.node} starts with the ${
+        act.program === "first" ? "program of the first release" : "newest program"
+      }`;
+    case "configure":
+      return `${act.node} starts with a file that names ${act.founders.join(", ")}`;
+    case "remove":
+      return `${act.node} is asked to remove ${act.member}`;
+    case "join":
+      return `${act.node} joins with an empty disk`;
+    case "call":
+      return `client ${act.client} asks ${act.node} ${describeOperation(act.operation)}`;
+    case "retry":
+      return `client ${act.client} asks again, now ${act.node}`;
+    case "give_up":
+      return `client ${act.client} stops waiting`;
+  }
+}
+
+function describeOperation(operation: ClientOperation): string {
+  switch (operation.type) {
+    case "read":
+      return `for ${operation.key ?? "the value"}`;
+    case "write":
+      return `to ${isOwnCommand(operation.value) ? "run" : "set"} ${describeSetting(operation)}`;
+    case "compareAndSet":
+      return `to set ${describeSetting(operation)} if it is ${describeValue(operation.expected)}`;
+  }
+}
+
+/** Where a machine stands: `@0, promised 2.C, accepted 1.A "x"`. */
+export function describeHost({ node, refusal, paused, retired }: Host): string {
+  if (node === null && retired) return "has left the cluster";
+  if (node === null) return refusal === null ? "down" : `refuses to start: ${refusal}`;
+  const { instanceNumber, snapshot: { machine }, acceptor: { promisedId, acceptedId, acceptedValue } } = node.save();
+  return [
+    `@${instanceNumber}`,
+    ...(node.seat.hasVote ? [] : ["no vote"]),
+    ...(instanceNumber === 0 ? [] : [describeMachine(machine)]),
+    `promised ${formatProposalId(promisedId)}`,
+    describeAccepted(acceptedId, acceptedValue),
+    ...(paused ? ["paused"] : []),
+  ].join(", ");
+}
+
+/** Describes how an event has changed a node, such as `A accepts 1.A "x"`. */
+export function describeChange(name: string, before: NodeState, after: NodeState): string[] {
+  const changes: string[] = [];
+  const { instanceNumber, snapshot, acceptor: { promisedId, acceptedId, acceptedValue } } = after;
+  if (instanceNumber !== before.instanceNumber) {
+    const verb = instanceNumber > before.instanceNumber ? "moves" : "goes back";
+    changes.push(`${name} ${verb} to @${instanceNumber}, ${describeMachine(snapshot.machine)}`);
+  }
+  const [then, now] = [before, after].map((state) => state.snapshot.members.members.map(({ name }) => name).join(", "));
+  if (then !== now) changes.push(`members ${now}`);
+  const accepts = acceptedId !== null && !sameProposalId(acceptedId, before.acceptor.acceptedId);
+  if (accepts) changes.push(`${name} accepts ${formatProposalId(acceptedId)} ${describeEntry(acceptedValue!)}`);
+  if (!accepts && !sameProposalId(promisedId, before.acceptor.promisedId)) {
+    changes.push(`${name} promises ${formatProposalId(promisedId)}`);
+  }
+  return changes;
+}
+
+/** What an entry does: `admit B, "x"`. */
+export function describeEntry({ members = [], lease, updates = [], version, machineVersion }: Entry): string {
+  return [
+    ...members.map(({ kind, name }) => `${kind} ${name}`),
+    ...(lease ? [`lease for ${lease.node}`] : []),
+    ...updates.map(describeSetting),
+    ...(version ? [`version ${version}`] : []),
+    ...(machineVersion ? [`machine version ${machineVersion}`] : []),
+  ].join(", ");
+}
+
+function describeDecided({ instanceNumber, decidedId }: Place): string {
+  return decidedId ? `; ${formatProposalId(decidedId)} decided @${instanceNumber - 1}` : "";
+}
+
+function describeMessage(message: PeerMessage): string {
+  switch (message.type) {
+    case "prepare":
+    case "accepted":
+      return `${message.type} ${formatProposalId(message.proposalId)} @${message.instanceNumber}${
+        describeDecided(message)
+      }`;
+    case "promise":
+      return `promise ${formatProposalId(message.proposalId)} @${message.instanceNumber}, ` +
+        describeAccepted(message.acceptedId, message.acceptedValue);
+    case "nack":
+      return `nack ${formatProposalId(message.proposalId)} @${message.instanceNumber}, ` +
+        `promised ${formatProposalId(message.promisedId)}`;
+    case "accept":
+      return `accept ${formatProposalId(message.proposalId)} @${message.instanceNumber} ${
+        describeEntry(message.value)
+      }${describeDecided(message)}`;
+    case "snapshot":
+      return `snapshot of @${message.instanceNumber}, ${describeMachine(message.snapshot.machine)}` +
+        describeLease(message.lease);
+    case "sync":
+      if (message.hello !== undefined) return `hello, knows version ${message.hello.version}`;
+      return `sync, is at @${message.instanceNumber}${describeDecided(message)}`;
+    case "join":
+      return message.instead === null ? "asks for a snapshot" : "asks for a snapshot and a seat";
+    case "position_request":
+      return "asks where it is";
+    case "position": {
+      const { instanceNumber, voter, hasAccepted } = message;
+      return `is at @${instanceNumber}${voter === null ? ", no vote" : ""}, accepted ${
+        hasAccepted ? "something" : "none"
+      }`;
+    }
+  }
+}
+
+function describeLease(view: LeaseView): string {
+  if (typeof view === "object") return `, master ${view.node}`;
+  return view === "unknown" ? ", master unknown" : "";
+}
+
+function describeRequest(request: ClientRequest): string {
+  switch (request.operation) {
+    case "propose":
+      return `request to set ${describeSetting(request.update)}`;
+    case "remove":
+      return `request to remove ${request.member}`;
+    default:
+      return request.operation;
+  }
+}
+
+function describeResult(result: ClientResult): string {
+  switch (result.result) {
+    case "proposed":
+      return result.outcome.replace("_", " ") + (result.instanceNumber === null ? "" : ` @${result.instanceNumber}`);
+    case "value":
+      return `value ${describeValue(result.value)}`;
+    case "redirected":
+      return `redirected to ${result.master}`;
+    default:
+      return result.result;
+  }
+}
+
+function describeAccepted(id: ProposalId | null, entry: Entry | null): string {
+  return id === null || entry === null ? "accepted none" : `accepted ${formatProposalId(id)} ${describeEntry(entry)}`;
+}
+
+/** What a state machine holds: `value "x"`; one that is not the usual one is shown as it is. */
+function describeMachine(machine: unknown): string {
+  const values = Array.isArray(machine) ? machine as NamedValue[] : null;
+  if (values?.every((value) => Array.isArray(value) && value.length === 3)) {
+    const named = values.map(([key, value]) => `${key === "" ? "value" : `${key} =`} ${describeValue(value)}`);
+    return named.length === 0 ? "no value" : named.join(", ");
+  }
+  return `state ${excerpt(JSON.stringify(machine))}`;
+}
+
+/** The new value with its name: `owner = "x"`. */
+function describeSetting({ key, value }: { readonly key?: string; readonly value: string | null }): string {
+  if (value !== null && isOwnCommand(value)) return excerpt(wordsOf(value));
+  return `${key ? `${key} = ` : ""}${describeValue(value)}`;
+}
+
+/** Whether the value is a command of a machine that `defineMachine` has made. */
+function isOwnCommand(value: string): boolean {
+  return value.startsWith("[") && wordsOf(value) !== value;
+}
+
+function excerpt(text: string): string {
+  return text.length <= WORDS_LENGTH ? text : `${text.slice(0, WORDS_LENGTH)}...`;
+}
+
+/** A value as JSON writes it, cut off if it is long. */
+export function describeValue(value: string | null): string {
+  if (value === null) return "none";
+  return value.length <= VALUE_LENGTH ? JSON.stringify(value) : `${JSON.stringify(value.slice(0, VALUE_LENGTH))}...`;
+}

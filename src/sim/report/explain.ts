@@ -1,0 +1,190 @@
+// Explains from a trace why an instance was decided as it was.
+import type { Decision } from "../../node/decisions.ts";
+import { describeEntry, type Entry } from "../../node/entry.ts";
+import type { PeerMessage } from "../../node/messages.ts";
+import { compareProposalIds, formatProposalId, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
+import { decodeDatagram } from "../../wire/datagram.ts";
+import { name as isName, proposalId as isProposalId } from "../../wire/peer_shapes.ts";
+import { anything, listOf, orNull, record, text, typed, whole } from "../../wire/shapes.ts";
+import { TRACE_FORMAT } from "./trace.ts";
+
+/** What a trace says about an instance. */
+export type TracedDecision =
+  /** The decision, with the members of the instance. */
+  | { readonly kind: "decided"; readonly members: readonly string[]; readonly decision: Decision }
+  /** The instance is not decided, or was decided by a single member. `reached` is the highest instance in the trace. */
+  | { readonly kind: "undecided"; readonly reached: number }
+  /** The file is not a valid trace: the line, counted from 1, and the problem. */
+  | { readonly kind: "damaged"; readonly line: number; readonly reason: string };
+
+type Json = Readonly<Record<string, unknown>>;
+
+/** A proposal and its acceptors. */
+interface Ballot {
+  readonly id: ProposalId;
+  entry: Entry | null;
+  readonly acceptedBy: Set<string>;
+  /** For each acceptor that promised, what it had accepted before. */
+  readonly promises: Map<string, ProposalId | null>;
+  /** The receivers of the accept. After the first one, further promises change nothing. */
+  readonly asked: Set<string>;
+}
+
+/** The state of a node in a trace. */
+interface State {
+  readonly instance_number: number;
+  readonly members: readonly string[];
+  readonly promised_id: ProposalId | null;
+  readonly accepted_id: ProposalId | null;
+  readonly accepted_value: Entry | null;
+}
+
+const isState = record({
+  instance_number: whole(),
+  members: listOf(isName),
+  machine: anything,
+  promised_id: orNull(isProposalId),
+  accepted_id: orNull(isProposalId),
+  accepted_value: anything,
+});
+const isNode = record({ node: isName, joins: typed("boolean"), clock_rate: anything, clock_offset_ms: anything });
+const isLetter = record({ from: text(), to: text(), type: text(), text: text(), sent_at: whole() });
+
+/** Reads a trace, as written by `traceStorm`. */
+export function explainTrace(lines: Iterable<string>, instanceNumber: number): TracedDecision {
+  let reader: Reader | null = null;
+  let number = 0;
+  for (const line of lines) {
+    number++;
+    if (line === "") continue;
+    const json = parse(line);
+    if (json === null) return { kind: "damaged", line: number, reason: "it is not a JSON object" };
+    if (reader === null) {
+      const founders = foundersOf(json);
+      if (founders === null) {
+        return { kind: "damaged", line: number, reason: `it is not the head of a trace of version ${TRACE_FORMAT}` };
+      }
+      reader = new Reader(founders, instanceNumber);
+    } else {
+      const decision = reader.read(json);
+      if (decision !== null) return { kind: "decided", members: reader.members, decision };
+    }
+  }
+  return reader === null
+    ? { kind: "damaged", line: 1, reason: "the file is empty" }
+    : { kind: "undecided", reached: reader.reached };
+}
+
+class Reader {
+  reached = 0;
+  #states = new Map<string, State>();
+  #ballots = new Map<string, Ballot>();
+
+  /** The members of the instance, as far as they are known. */
+  constructor(public members: readonly string[], readonly instanceNumber: number) {}
+
+  /** Adds an event. Returns the decision if it completes a quorum. */
+  read(json: Json): Decision | null {
+    const letter = letterOf(json);
+    if (letter !== null) this.#delivered(letter.from, letter.to, letter.message);
+    for (const [node, state] of Object.entries(Object(json.nodes))) this.#changed(node, state, letter);
+    // A node that has reached the instance knows its members.
+    if (this.reached < this.instanceNumber) return null;
+    for (const ballot of this.#ballots.values()) if (this.#isQuorum(ballot.acceptedBy)) return this.#decision(ballot);
+    return null;
+  }
+
+  #isQuorum(names: ReadonlySet<string>): boolean {
+    return 2 * this.members.filter((name) => names.has(name)).length > this.members.length;
+  }
+
+  #decision({ id, entry, acceptedBy, promises }: Ballot): Decision {
+    const isKnown = this.#isQuorum(new Set(promises.keys()));
+    return {
+      instanceNumber: this.instanceNumber,
+      proposalId: id,
+      text: describeEntry(entry ?? {}),
+      acceptedBy: [...acceptedBy].sort(),
+      promises: isKnown ? [...promises].map(([acceptor, acceptedId]) => ({ acceptor, acceptedId })) : null,
+      promisedEarlier: false,
+    };
+  }
+
+  #delivered(from: string, to: string, message: PeerMessage): void {
+    if (!("proposalId" in message) || message.instanceNumber !== this.instanceNumber) return;
+    const ballot = this.#ballot(message.proposalId);
+    switch (message.type) {
+      case "promise":
+        if (to === message.proposalId.node && ballot.asked.size === 0) ballot.promises.set(from, message.acceptedId);
+        break;
+      case "accept":
+        ballot.asked.add(from).add(to);
+        ballot.entry = message.value;
+        break;
+      case "accepted":
+        ballot.acceptedBy.add(from);
+    }
+  }
+
+  /** A node sends no datagrams to itself. Its own promise and vote are visible in its state. */
+  #changed(name: string, json: unknown, letter: ReturnType<typeof letterOf>): void {
+    const before = this.#states.get(name);
+    if (isState(json) !== null) return void this.#states.delete(name);
+    const state = json as State;
+    const { instance_number, promised_id, accepted_id, accepted_value } = state;
+    this.#states.set(name, state);
+    this.reached = Math.max(this.reached, instance_number);
+    if (instance_number === this.instanceNumber) {
+      this.members = state.members;
+      if (promised_id?.node === name && !sameProposalId(promised_id, before?.promised_id ?? null)) {
+        const reported = sameProposalId(accepted_id, promised_id) ? before?.accepted_id ?? null : accepted_id;
+        const { promises } = this.#ballot(promised_id);
+        // After a restart this is an old promise.
+        if (!promises.has(name)) promises.set(name, reported);
+      }
+      if (accepted_id !== null) {
+        const ballot = this.#ballot(accepted_id);
+        ballot.entry = accepted_value;
+        ballot.acceptedBy.add(name);
+        if (accepted_id.node === name) ballot.asked.add(name);
+      }
+    }
+    // If it accepted and learned in one step, its state never showed the vote.
+    if (before?.instance_number !== this.instanceNumber || instance_number !== this.instanceNumber + 1) return;
+    if (letter?.message.type === "snapshot") return;
+    const asked = [...this.#ballots.values()].filter((ballot) =>
+      ballot.asked.has(name) && compareProposalIds(ballot.id, before.promised_id) >= 0
+    );
+    asked.sort((a, b) => compareProposalIds(b.id, a.id))[0]?.acceptedBy.add(name);
+  }
+
+  #ballot(id: ProposalId): Ballot {
+    const key = formatProposalId(id);
+    const ballot = this.#ballots.get(key) ??
+      { id, entry: null, acceptedBy: new Set(), promises: new Map(), asked: new Set() };
+    this.#ballots.set(key, ballot);
+    return ballot;
+  }
+}
+
+function letterOf({ kind, datagram }: Json) {
+  if ((kind !== "deliver" && kind !== "duplicate") || isLetter(datagram) !== null) return null;
+  const { from, to, text } = datagram as Readonly<Record<"from" | "to" | "text", string>>;
+  const decoded = decodeDatagram(text);
+  return decoded.kind === "peer" ? { from, to, message: decoded.message } : null;
+}
+
+function foundersOf({ trace, nodes }: Json): string[] | null {
+  if (trace !== TRACE_FORMAT || listOf(isNode)(nodes) !== null) return null;
+  const machines = nodes as readonly { readonly node: string; readonly joins: boolean }[];
+  return machines.filter(({ joins }) => !joins).map(({ node }) => node);
+}
+
+function parse(line: string): Json | null {
+  try {
+    const json: unknown = JSON.parse(line);
+    return typeof json === "object" && json !== null && !Array.isArray(json) ? json as Json : null;
+  } catch {
+    return null;
+  }
+}

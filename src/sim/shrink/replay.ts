@@ -1,0 +1,144 @@
+import { CALM_CLIENTS, LivenessPhase } from "../liveness.ts";
+import { judgeHistory } from "../checkers/linearizability.ts";
+import { worldOf } from "../world/cluster.ts";
+import type { Violation } from "../world/events.ts";
+import { type Act, type Letter, letterOf, type Schedule, type ScheduledEvent } from "./schedule.ts";
+import type { Datagram } from "../world/datagram.ts";
+import type { Scheduler } from "../world/scheduler.ts";
+import type { Subject } from "../subject.ts";
+import { World } from "../world/world.ts";
+
+interface Sent {
+  readonly number: number;
+  readonly letter: Letter;
+}
+
+/** Plays a schedule. Events that are not possible are skipped, because the cluster may differ from the recorded one. */
+export class Replay implements Scheduler {
+  /** The world of the replay. */
+  readonly world: World;
+  /** The datagrams that the last event has sent. */
+  sent: Letter[] = [];
+  #lanes = new Map<string, Sent[]>();
+  #current = 0;
+  #calm: LivenessPhase | null = null;
+
+  /** Starts the machines. */
+  constructor(readonly schedule: Schedule, readonly subject: Subject) {
+    this.world = new World({
+      ...worldOf(schedule, subject),
+      clients: schedule.clients + CALM_CLIENTS,
+      scheduler: this,
+      shortcuts: new Set(schedule.shortcuts),
+    });
+    this.world.start();
+  }
+
+  /** Applies an event. Returns it as it happened; `null` if it was not possible. */
+  step({ id, atMs, act }: ScheduledEvent): ScheduledEvent | null {
+    this.#current = id;
+    this.sent = [];
+    const happened = act.kind === "deliver" ? this.#deliver(act, atMs) : this.#other(act, atMs);
+    return happened === null ? null : { id, atMs: this.world.nowMs, act: happened };
+  }
+
+  /** Checks what can only be checked at the end. */
+  finish(): Violation | null {
+    const { world, schedule } = this;
+    if (world.violation === null && schedule.judge === "liveness") {
+      world.nowMs = Math.max(world.nowMs, schedule.calmFromMs);
+      this.#calm = new LivenessPhase(world, this.subject);
+      this.#calm.run();
+    }
+    if (world.violation === null && schedule.judge === "linearizability") {
+      world.blame(judgeHistory(world.history));
+    }
+    return world.violation;
+  }
+
+  /** Remembers a datagram. Only the schedule delivers it. */
+  datagram(datagram: Datagram): void {
+    if (this.#calm !== null) return this.#calm.datagram(datagram);
+    const letter = letterOf(datagram, this.#current);
+    this.sent.push(letter);
+    this.#file({ number: datagram.id, letter });
+  }
+
+  /** Timers fire only when the schedule says so. */
+  timer(node: string, name: string, dueMs: number, ticket: number): void {
+    this.#calm?.timer(node, name, dueMs, ticket);
+  }
+
+  /** Saves finish only when the schedule says so. */
+  saving(node: string): void {
+    this.#calm?.saving(node);
+  }
+
+  #file(sent: Sent): void {
+    const lane = laneOf(sent.letter);
+    const waiting = this.#lanes.get(lane);
+    if (waiting === undefined) this.#lanes.set(lane, [sent]);
+    else waiting.push(sent);
+  }
+
+  #deliver(act: Extract<Act, { kind: "deliver" }>, atMs: number): Act | null {
+    const waiting = this.#lanes.get(laneOf(act.letter)) ?? [];
+    const index = find(waiting, act.letter);
+    const sent = waiting[index];
+    if (sent === undefined) return null;
+    waiting.splice(index, 1);
+    if (act.again) this.#copy(sent, atMs);
+    this.world.step({ kind: "deliver", datagram: sent.number }, atMs);
+    return { ...act, letter: sent.letter };
+  }
+
+  /** The copy for later is in flight before this one is gone, and represents the same letter. */
+  #copy({ number, letter }: Sent, atMs: number): void {
+    const before = this.#current;
+    this.#current = letter.sentBy;
+    this.world.step({ kind: "duplicate", datagram: number }, atMs);
+    this.#current = before;
+    this.sent = [];
+  }
+
+  #other(act: Exclude<Act, { kind: "deliver" }>, atMs: number): Act | null {
+    // No timer fires early.
+    const dueMs = act.kind === "timer" ? this.world.timers(act.node).get(act.name)?.dueMs ?? 0 : 0;
+    return this.world.step(act, Math.max(atMs, dueMs)) ? act : null;
+  }
+}
+
+function laneOf({ from, to, type }: Letter): string {
+  return `${from}>${to} ${type}`;
+}
+
+/** Prefer the datagram with this text, then one from the same event, then the latest one of its type. */
+function find(waiting: readonly Sent[], { text, sentBy }: Letter): number {
+  const same = waiting.findIndex(({ letter }) => letter.text === text);
+  if (same >= 0) return same;
+  const cause = waiting.findIndex(({ letter }) => letter.sentBy === sentBy);
+  return cause >= 0 ? cause : waiting.length - 1;
+}
+
+/** The result of a replay. */
+export interface ReplayResult {
+  /** The broken rule, if any. */
+  readonly violation: Violation | null;
+  /** The schedule as it was played, up to the violation. */
+  readonly schedule: Schedule;
+  /** The number of events, including those of a calm. */
+  readonly events: number;
+}
+
+/** Plays a schedule to its end. */
+export function replay(schedule: Schedule, subject: Subject): ReplayResult {
+  const run = new Replay(schedule, subject);
+  const events: ScheduledEvent[] = [];
+  for (const event of schedule.events) {
+    if (run.world.violation !== null) break;
+    const happened = run.step(event);
+    if (happened !== null) events.push(happened);
+  }
+  const violation = run.finish();
+  return { violation, schedule: { ...schedule, events }, events: run.world.events };
+}

@@ -1,0 +1,118 @@
+// Shortens a run to the few events that break a rule. It uses delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating
+// Failure-Inducing Input", 2002), after some larger simplifications.
+import type { Violation } from "../world/events.ts";
+import { replay } from "./replay.ts";
+import type { Schedule } from "./schedule.ts";
+import { cuts, tidyings, type Variant } from "./simplify.ts";
+import type { Subject } from "../subject.ts";
+
+/** The result of shortening a run. */
+export interface Shrunk {
+  /** The schedule. Every event is necessary, unless the limit was reached. */
+  readonly schedule: Schedule;
+  /** The violation. */
+  readonly violation: Violation;
+  /** The number of replays. */
+  readonly replays: number;
+  /** Whether the limit was reached. */
+  readonly cutShort: boolean;
+}
+
+/** The default limit, in replayed events. This takes a few seconds. */
+export const MAX_REPLAYED_EVENTS = 1_500_000;
+
+/** The cost of starting a world, in events. */
+const START_COST = 20;
+
+/** In shorter schedules, try to remove any two events together. */
+const PAIRS_UP_TO = 40;
+
+/**
+ * Shortens a recorded run; returns `null` if the replay does not show the violation. The result is deterministic.
+ *
+ * `maxReplayedEvents` limits the work. When it is reached, the result so far is returned. With a `control`, which has no bug, a shorter
+ * run counts only if the control survives it.
+ */
+export function shrink(
+  recorded: Schedule,
+  subject: Subject,
+  maxReplayedEvents: number = MAX_REPLAYED_EVENTS,
+  control?: Subject,
+): Shrunk | null {
+  const shrinker = new Shrinker(subject, recorded, maxReplayedEvents, control);
+  return shrinker.run();
+}
+
+class Shrinker {
+  #replays = 0;
+  #left: number;
+  #best: Schedule;
+  #violation: Violation | null = null;
+
+  constructor(readonly subject: Subject, recorded: Schedule, maxReplayedEvents: number, readonly control?: Subject) {
+    this.#best = recorded;
+    this.#left = maxReplayedEvents;
+  }
+
+  run(): Shrunk | null {
+    if (!this.#try(this.#best)) return null;
+    for (let before = Infinity; this.#best.events.length < before && this.#left > 0;) {
+      before = this.#best.events.length;
+      for (const cut of cuts) this.#tryAll(cut);
+      this.#dropChunks();
+      if (this.#best.events.length <= PAIRS_UP_TO) this.#dropPairs();
+    }
+    for (const tidy of tidyings) this.#tryAll(tidy);
+    const [schedule, violation, replays] = [this.#best, this.#violation!, this.#replays];
+    return { schedule, violation, replays, cutShort: this.#left <= 0 };
+  }
+
+  /** Keeps the candidate if it still shows the violation. */
+  #try(candidate: Schedule): boolean {
+    if (this.#left <= 0) return false;
+    this.#replays++;
+    const { violation, schedule, events } = replay(candidate, this.subject);
+    this.#left -= events + START_COST;
+    if (violation?.kind !== candidate.judge || schedule.events.length > this.#best.events.length) return false;
+    if (this.control !== undefined && replay(schedule, this.control).violation !== null) return false;
+    this.#best = schedule;
+    this.#violation = violation;
+    return true;
+  }
+
+  /** Each candidate starts from the result of the previous ones. */
+  #tryAll(variants: (schedule: Schedule) => readonly Variant[]): void {
+    for (const variant of variants(this.#best)) {
+      if (this.#best.events.length === 0) return;
+      const candidate = variant(this.#best);
+      if (candidate !== null) this.#try(candidate);
+    }
+  }
+
+  /** First removes large chunks, then smaller ones, and finally single events. */
+  #dropChunks(): void {
+    let size = Math.ceil(this.#best.events.length / 2);
+    for (;;) {
+      const before = this.#best.events.length;
+      for (let start = 0; start < this.#best.events.length;) {
+        if (!this.#tryWithout((index) => index >= start && index < start + size)) start += size;
+      }
+      const { length } = this.#best.events;
+      if (this.#left <= 0 || length === 0 || (size === 1 && length === before)) return;
+      size = length === before ? Math.ceil(size / 2) : Math.min(size, Math.ceil(length / 2));
+    }
+  }
+
+  /** Events that belong together, such as a crash and its restart. */
+  #dropPairs(): void {
+    for (let first = 0; first < this.#best.events.length; first++) {
+      for (let second = first + 1; second < this.#best.events.length; second++) {
+        if (this.#tryWithout((index) => index === first || index === second)) second = first;
+      }
+    }
+  }
+
+  #tryWithout(dropped: (index: number) => boolean): boolean {
+    return this.#try({ ...this.#best, events: this.#best.events.filter((_, index) => !dropped(index)) });
+  }
+}

@@ -1,0 +1,115 @@
+// Simplifies the requests of clients. It only matters when a node receives them.
+import type { Act, Schedule, ScheduledEvent } from "./schedule.ts";
+import { shortcutFor } from "../world/world_options.ts";
+
+/** How many other seeds to try for a node. */
+const OTHER_CHANCES = 12;
+
+type Call = Extract<Act, { kind: "call" }>;
+
+/** The requests of a client, and when nodes received them. */
+interface Question {
+  readonly call: Call;
+  readonly heard: { readonly event: ScheduledEvent; readonly node: string }[];
+}
+
+/** Uses a new client for each request, so that none has to give up. */
+export function clientForEachCall(schedule: Schedule): Schedule | null {
+  if (!schedule.shortcuts.includes("clients")) return null;
+  const latest = new Map<number, number>();
+  let clients = 0;
+  const events = schedule.events.filter(({ act }) => act.kind !== "give_up").map((event) => {
+    const { act } = event;
+    if (act.kind === "call") latest.set(act.client, clients++);
+    if (act.kind !== "call" && act.kind !== "retry") return event;
+    return { ...event, act: { ...act, client: latest.get(act.client) ?? act.client } };
+  });
+  return { ...schedule, clients, events };
+}
+
+/**
+ * Makes requests arrive immediately. Variants: at the last arrival of each request, at the first, at each of them, or at each of them from
+ * a new client.
+ */
+export function askWhenHeard(which: "last" | "first" | "each" | "apart"): (schedule: Schedule) => Schedule | null {
+  return (schedule) => {
+    if (schedule.shortcuts.includes("clients")) return null;
+    const moved = new Map<ScheduledEvent, Act>();
+    for (const { call, heard } of questionsOf(schedule)) {
+      const kept = which === "each" || which === "apart" ? heard : heard.slice(which === "last" ? -1 : 0).slice(0, 1);
+      kept.forEach(({ event, node }, index) => moved.set(event, askedAs(call, node, index, which === "apart")));
+    }
+    const events = schedule.events.flatMap((event) => {
+      const act = moved.get(event);
+      if (act !== undefined) return [{ ...event, act }];
+      return isOfClient(event.act) ? [] : [event];
+    });
+    return clientForEachCall({ ...schedule, events, shortcuts: [...schedule.shortcuts, "clients"] });
+  };
+}
+
+/** The first arrival is a new request. Later ones are repetitions, or requests of another client. */
+function askedAs(call: Call, node: string, index: number, apart: boolean): Act {
+  if (index === 0) return { ...call, node };
+  const { client, operation } = call;
+  if (!apart) return { kind: "retry", client, node };
+  if (operation.type === "read") return { ...call, node };
+  return { ...call, node, operation: { ...operation, value: `${operation.value}.${index}` } };
+}
+
+/** Treats every repetition as a new request. */
+export function askAnew({ shortcuts, events }: Schedule): ((schedule: Schedule) => Schedule | null)[] {
+  if (!shortcuts.includes("clients")) return [];
+  return events.filter(({ act }) => act.kind === "retry").map(({ id }) => (schedule) => {
+    const retry = schedule.events.find((event) => event.id === id);
+    if (retry?.act.kind !== "retry") return null;
+    const { client, node } = retry.act;
+    const before = schedule.events.filter(({ act, id }) => "client" in act && act.client === client && id < retry.id);
+    const call = before.findLast(({ act }) => act.kind === "call")?.act;
+    if (call?.kind !== "call") return null;
+    const rest = schedule.events.filter((event) => !before.includes(event));
+    return { ...schedule, events: rest.map((event) => event === retry ? { ...retry, act: { ...call, node } } : event) };
+  });
+}
+
+/**
+ * Removes all requests, and changes the random numbers of one node instead. Names of sessions use random numbers, so requests influence
+ * later delays.
+ */
+export function nobodyAsks({ hosts, events }: Schedule): ((schedule: Schedule) => Schedule | null)[] {
+  if (!events.some(({ act }) => isOfClient(act))) return [];
+  const seeds = Array.from({ length: OTHER_CHANCES }, (_, seed) => seed);
+  return hosts.flatMap(({ name }) =>
+    seeds.map((seed) => (schedule: Schedule) => {
+      const rest = schedule.events.filter(({ act }) => !isOfClient(act));
+      if (rest.length === schedule.events.length) return null;
+      return {
+        ...schedule,
+        events: rest,
+        hosts: schedule.hosts.map((one) => one.name === name ? { ...one, seed } : one),
+      };
+    })
+  );
+}
+
+/** Returns the requests of clients. Opening a session does not count. */
+function questionsOf({ events }: Schedule): Question[] {
+  const questions: Question[] = [];
+  const open = new Map<string, Question>();
+  for (const event of events) {
+    const { act } = event;
+    if (act.kind === "call") {
+      const question = { call: act, heard: [] };
+      questions.push(question);
+      open.set(`client${act.client}`, question);
+    }
+    if (act.kind !== "deliver" || act.letter.type !== "requests") continue;
+    if (act.letter.text.includes(`"operation":"open"`)) continue;
+    open.get(act.letter.from)?.heard.push({ event, node: act.letter.to });
+  }
+  return questions;
+}
+
+function isOfClient(act: Act): boolean {
+  return act.kind === "deliver" ? shortcutFor(act.letter.type) === "clients" : "client" in act;
+}

@@ -1,0 +1,97 @@
+// The machines of a simulated cluster.
+import { ChainState } from "../../node/state/chain_state.ts";
+import { Members } from "../../node/membership/members.ts";
+import { NEWEST_VERSION } from "../../node/versions/rules.ts";
+import { Sessions } from "../../node/state/sessions.ts";
+import { Values } from "../../node/state/values.ts";
+import { ApartChecker } from "../checkers/apart.ts";
+import { stepCheckers } from "../checkers/all.ts";
+import { InvariantChecker } from "../checkers/invariant.ts";
+import { TrueChain } from "../checkers/true_chain.ts";
+import type { Program } from "./protocol_v1.ts";
+import { foundedStates } from "./bootstrap.ts";
+import { type Clock, DEFAULT_NODE } from "./host.ts";
+import type { Subject } from "../subject.ts";
+import { AIMED_SETTINGS, STORM_SETTINGS } from "../faults/fault_profile.ts";
+import type { WorldOptions } from "./world_options.ts";
+
+/** A machine of a cluster, as plain data. */
+export interface Machine {
+  /** The name of its node. */
+  readonly name: string;
+  /** Its clock. */
+  readonly clock: Clock;
+  /** The seed of its random numbers. */
+  readonly seed: number;
+  /** Whether its node joins the cluster instead of founding it. */
+  readonly joins: boolean;
+  /** Its first program. The default is the newest. */
+  readonly program?: Program;
+  /** The founders that its configuration file names first. The default is the right file, with all founders. */
+  readonly file?: readonly string[];
+}
+
+/** A cluster, as plain data. */
+export interface Cluster {
+  /** The machines. */
+  readonly hosts: readonly Machine[];
+  /** How many sessions the nodes keep. */
+  readonly maxSessions: number;
+  /** Whether the founders have already admitted each other. */
+  readonly founded: boolean;
+  /** The only version of the rules that the nodes know. By default they know all, and a founded cluster follows the newest. */
+  readonly version?: number;
+}
+
+/** Returns the options for a world with this cluster. */
+export function worldOf(
+  { hosts, maxSessions, founded, version }: Cluster,
+  subject: Subject,
+): Pick<WorldOptions, "hosts" | "hostClass" | "checkers" | "chain" | "apart" | "tolerates"> {
+  const { createMachine, hostClass, tolerates } = subject;
+  const names = hosts.filter(({ joins }) => !joins).map(({ name }) => name);
+  const founders = listOf(names);
+  const isMixed = hosts.some(({ program }) => program === "first");
+  const initial = founded ? foundedStates(names, createMachine, version ?? (isMixed ? 1 : NEWEST_VERSION)) : new Map();
+  const before = (founders: ReadonlyMap<string, string>) =>
+    new ChainState(new Members(founders), new Sessions(createMachine?.() ?? new Values(), maxSessions));
+  const state = before(founders);
+  const [first] = initial.values();
+  if (first !== undefined) state.restore(first.snapshot);
+  const chain = new TrueChain(state, founded ? 1 : 0);
+  const apart = founded || !hosts.some(({ file }) => file) ? null : new ApartChecker(
+    new Map(hosts.map(({ name, file = names }) => [name, file])),
+    (founders) => stepCheckers(new TrueChain(before(listOf(founders))), createMachine !== undefined),
+  );
+  return {
+    hosts: hosts.map(({ name, clock, seed, joins, program, file }) => ({
+      name,
+      address: name,
+      founders: file ? listOf(file) : founders,
+      join: joins,
+      settings: subject.aimed ? AIMED_SETTINGS : STORM_SETTINGS,
+      nodeClass: subject.nodeClass ?? DEFAULT_NODE,
+      clock,
+      seed,
+      maxSessions,
+      ...(program && { program }),
+      ...(version !== undefined && { newestVersion: version }),
+      recalls: subject.faults?.includes("copies") ?? false,
+      ...(createMachine && { createMachine }),
+      ...(initial.has(name) && { initial: initial.get(name) }),
+    })),
+    checkers: [
+      ...(apart === null ? stepCheckers(chain, createMachine !== undefined) : [apart]),
+      ...(subject.check ? [new InvariantChecker(subject.check)] : []),
+    ],
+    ...(apart && { apart }),
+    chain,
+    ...(hostClass && { hostClass }),
+    ...(tolerates && { tolerates }),
+  };
+}
+
+/** Returns the founders with their addresses, as a configuration names them. */
+export function listOf(names: readonly string[]): ReadonlyMap<string, string> {
+  return new Map(names.map((name) => [name, name]));
+}

@@ -1,0 +1,85 @@
+// The events of a simulated world. A run is a list of events: storms draw it, the shrinker shortens it, and a page plays it.
+import type { ClientOperation } from "../checkers/history.ts";
+import type { Program } from "./protocol_v1.ts";
+
+/** An event from outside. Everything else is done by the code under test. */
+export type WorldEvent =
+  /** A datagram arrives; it is lost if its connection is cut or its receiver is down. */
+  | { readonly kind: "deliver"; readonly datagram: number }
+  /** The network duplicates a datagram. */
+  | { readonly kind: "duplicate"; readonly datagram: number }
+  /** A datagram is lost. */
+  | { readonly kind: "drop"; readonly datagram: number }
+  /** A timer fires. */
+  | { readonly kind: "timer"; readonly node: string; readonly name: string }
+  /** The save that a node waits for becomes durable. */
+  | { readonly kind: "saved"; readonly node: string }
+  /** A node crashes and loses what is not durable. `saved` says whether the current save becomes durable; otherwise chance decides. */
+  | { readonly kind: "crash"; readonly node: string; readonly saved?: boolean }
+  /** A crashed node restarts from its disk. */
+  | { readonly kind: "restart"; readonly node: string }
+  /** A node is told that it will stop soon. */
+  | { readonly kind: "leave"; readonly node: string }
+  /** A node pauses. It keeps its memory, and incoming messages wait. */
+  | { readonly kind: "pause"; readonly node: string }
+  /** A machine is suspended. Only its wall clock goes on. */
+  | { readonly kind: "suspend"; readonly node: string }
+  /** A paused or suspended node goes on. */
+  | { readonly kind: "resume"; readonly node: string }
+  /** A connection is cut in one direction. */
+  | { readonly kind: "cut"; readonly from: string; readonly to: string }
+  /** The connection works again. */
+  | { readonly kind: "mend"; readonly from: string; readonly to: string }
+  /** The disk of a node hangs. */
+  | { readonly kind: "hang_disk"; readonly node: string }
+  /** The disk works again. */
+  | { readonly kind: "mend_disk"; readonly node: string }
+  /** A bit of a state file flips in all copies. */
+  | { readonly kind: "rot"; readonly node: string }
+  /** One copy of the newest state on a disk is damaged. The other copies are not. */
+  | { readonly kind: "spoil"; readonly node: string }
+  /** Somebody copies the state file of a node. */
+  | { readonly kind: "back_up"; readonly node: string }
+  /** The node is down, and its state file is replaced by that older copy. */
+  | { readonly kind: "put_back"; readonly node: string }
+  /** A node crashes and loses its disk. It restarts with an empty one. */
+  | { readonly kind: "wipe"; readonly node: string }
+  /** The clock of a node changes its speed. */
+  | { readonly kind: "skew"; readonly node: string; readonly rate: number }
+  /** Somebody sets the wall clock of a node forward, or back if `byMs` is negative. */
+  | { readonly kind: "set_clock"; readonly node: string; readonly byMs: number }
+  /** A node that was stopped starts with another program. */
+  | { readonly kind: "install"; readonly node: string; readonly program: Program }
+  /** A node that was stopped starts with a configuration file that names these founders. */
+  | { readonly kind: "configure"; readonly node: string; readonly founders: readonly string[] }
+  /** A node is asked to remove a member. */
+  | { readonly kind: "remove"; readonly node: string; readonly member: string }
+  /** A machine with an empty disk joins under the name of the node. */
+  | { readonly kind: "join"; readonly node: string }
+  /** An idle client sends a request to a node. */
+  | { readonly kind: "call"; readonly client: number; readonly operation: ClientOperation; readonly node: string }
+  /** A client resends its request to this node. */
+  | { readonly kind: "retry"; readonly client: number; readonly node: string }
+  /** A client gives up, and never learns the outcome. */
+  | { readonly kind: "give_up"; readonly client: number };
+
+/** A broken rule. */
+export interface Violation {
+  /** The checker that found it. */
+  readonly kind:
+    | "agreement"
+    | "validity"
+    | "promises"
+    | "proposals"
+    | "chain"
+    | "exactly-once"
+    | "mastership"
+    | "linearizability"
+    | "explanation"
+    | "liveness"
+    | "error";
+  /** A description. */
+  readonly message: string;
+  /** The rule that is broken, if it is not the usual one of this kind. */
+  readonly rule?: string;
+}

@@ -1,0 +1,274 @@
+import { PlainNode } from "../../mod.ts";
+import { type Clocks, envOf } from "../../node/clock.ts";
+import { EffectLoop } from "../../node/effect_loop.ts";
+import {
+  decodeState,
+  encodeState,
+  type NodeState,
+  type Owner,
+  STATE_FORMAT,
+  StateDamage,
+} from "../../node/node_state.ts";
+import type { Env, Input, NodeOptions, Outside, Store } from "../../node/ports.ts";
+import type { ReplicatedValue } from "../../service/replicated_value.ts";
+import { SimDisk } from "./disk.ts";
+import { type Program, understands, writtenBy } from "./protocol_v1.ts";
+import { Random } from "../../machine/random.ts";
+
+/** A class of nodes. */
+export type NodeClass = new (options: NodeOptions) => ReplicatedValue;
+
+/** How a clock differs from true time. */
+export interface Clock {
+  /** Its speed: 1 is correct. */
+  readonly rate: number;
+  /** Its first reading, in milliseconds. */
+  readonly offsetMs: number;
+}
+
+/** The options of a machine. */
+export interface HostOptions extends Omit<NodeOptions, "env" | "pid"> {
+  /** The class of its node. */
+  readonly nodeClass: NodeClass;
+  /** Its clock. */
+  readonly clock: Clock;
+  /** The seed of its random numbers. */
+  readonly seed: number;
+  /** The initial content of its disk. */
+  readonly initial?: NodeState;
+  /** The time, in milliseconds. */
+  readonly trueNow: () => number;
+  /** Its first program. The default is the newest. */
+  readonly program?: Program;
+  /** Called when a save begins. */
+  readonly saving: () => void;
+  /** Called when a state has become durable. */
+  readonly saved?: (state: NodeState) => void;
+}
+
+/** The name of the simulated cluster. */
+export const CLUSTER = "sim";
+
+/** A simulated machine with a disk, a clock and, while it is up, the real node and effect loop. */
+export class Host {
+  /** Its disk. */
+  readonly disk: SimDisk = this.createDisk();
+  /** The random numbers for the node and its faults. */
+  readonly random: Random;
+  /** The node; `null` while the machine is down. */
+  node: ReplicatedValue | null = null;
+  /** Why the node refuses to start, if it does. */
+  refusal: string | null = null;
+  /** Whether it is paused. */
+  paused = false;
+  /** Whether the node was removed. It returns only if the operator lets it join. */
+  retired = false;
+  /** Whether the node joins an existing cluster. */
+  joins: boolean;
+  /** The founders that its configuration names. */
+  founders: ReadonlyMap<string, string>;
+  /** The program that it runs. */
+  program: Program;
+  /** Performs the effects of the node. */
+  readonly outside: Outside;
+  #backlog: Input[] = [];
+  #loop: EffectLoop | null = null;
+  #starts = 0;
+  /** The reading and the time when the clock last changed its speed. */
+  #clock: Clock & { readonly sinceMs: number };
+  #wallAheadMs = 0;
+  /** When the machine was suspended; `null` if it is awake. */
+  #asleepFromMs: number | null = null;
+
+  /** `outside` performs the effects of the node. */
+  constructor(readonly options: HostOptions, outside: Outside) {
+    this.program = options.program ?? "newest";
+    this.founders = options.founders;
+    const send: Outside["send"] = (to, message) => {
+      const written = writtenBy(this.program, message);
+      if (understands(this.program, written)) outside.send(to, written);
+    };
+    this.outside = { ...outside, send };
+    this.random = new Random(options.seed, 7);
+    this.#clock = { ...options.clock, sinceMs: 0 };
+    this.joins = options.join ?? false;
+    if (options.initial !== undefined) this.disk.durable = encodeState(options.initial, this.owner);
+  }
+
+  /** Its node's name. */
+  get name(): string {
+    return this.options.name;
+  }
+
+  /** The owner of the state on its disk. */
+  get owner(): Owner {
+    return { name: this.name, cluster: CLUSTER };
+  }
+
+  /** The speed of its clock. */
+  get clockRate(): number {
+    return this.#clock.rate;
+  }
+
+  /** The reading of its monotonic clock, in milliseconds. */
+  get clockMs(): number {
+    const { offsetMs, rate, sinceMs } = this.#clock;
+    return offsetMs + rate * (this.options.trueNow() - this.#asleepMs - sinceMs);
+  }
+
+  /** The reading of its wall clock, in milliseconds. */
+  get wallMs(): number {
+    return this.clockMs + this.clockRate * this.#asleepMs + this.#wallAheadMs;
+  }
+
+  /** Whether its monotonic clock stands still. */
+  get isSuspended(): boolean {
+    return this.#asleepFromMs !== null;
+  }
+
+  /** For how long the machine has been suspended, in milliseconds; 0 if it is awake. */
+  get #asleepMs(): number {
+    return this.#asleepFromMs === null ? 0 : this.options.trueNow() - this.#asleepFromMs;
+  }
+
+  /** Changes the speed of the clock. Timers that are already set are not affected. */
+  skew(rate: number): void {
+    this.#clock = { rate, offsetMs: this.clockMs, sinceMs: this.options.trueNow() };
+  }
+
+  /** Sets the wall clock forward, or back if `byMs` is negative. The other clock is not affected. */
+  setWallClock(byMs: number): void {
+    this.#wallAheadMs += byMs;
+  }
+
+  /** Whether the node is running. It may be paused. */
+  get up(): boolean {
+    return this.node !== null;
+  }
+
+  /** Starts the node from its disk. The node stays down if it cannot use the state. */
+  start(): void {
+    let state: NodeState | null;
+    try {
+      state = this.load(this.disk.durable);
+    } catch (error) {
+      // An undamaged file must be readable, unless a newer program wrote it.
+      if (!(error instanceof StateDamage) || !(this.disk.rotten || error.kind === "newer")) throw error;
+      this.refusal = error.message;
+      return;
+    }
+    const { nodeClass } = this.options;
+    const clocks = { monotonicMs: () => this.clockMs, wallMs: () => this.wallMs };
+    const env = this.createEnv(clocks);
+    this.node = new nodeClass({
+      ...this.options,
+      ...(this.program === "first" && { newestVersion: 1 }),
+      ...{ join: this.joins, founders: this.founders, env, pid: ++this.#starts },
+    });
+    if (state === null) this.disk.durable = encodeState(this.node.save(), this.owner);
+    else {
+      this.node.restore(state);
+      this.disk.renew();
+      // The server saves before it speaks for the first time.
+      if (this.node.seat.memory !== state.memory) this.disk.durable = encodeState(this.node.save(), this.owner);
+    }
+    this.#loop = this.createLoop(this.node, this.store());
+    this.#loop.push({ kind: "start" });
+  }
+
+  /** Passes inputs to the node, or keeps them while it is paused. */
+  push(...inputs: Input[]): void {
+    const isKnown = (input: Input) => input.kind !== "message" || understands(this.program, input.message);
+    const known = this.program === "newest" ? inputs : inputs.filter(isKnown);
+    if (this.paused) this.#backlog.push(...known);
+    else this.#loop?.push(...known);
+  }
+
+  /** Pauses the node. */
+  pause(): void {
+    this.paused = true;
+  }
+
+  /** Pauses the node and its monotonic clock. */
+  suspend(): void {
+    this.paused = true;
+    this.#asleepFromMs = this.options.trueNow();
+  }
+
+  /** Returns for how long the machine was suspended, in milliseconds. Its wall clock has gone on. */
+  wake(): number {
+    const sleptMs = this.#asleepMs;
+    this.#clock = { ...this.#clock, sinceMs: this.#clock.sinceMs + sleptMs };
+    this.#wallAheadMs += this.clockRate * sleptMs;
+    this.#asleepFromMs = null;
+    return sleptMs;
+  }
+
+  /** Continues the node. All waiting inputs arrive at once. */
+  resume(): void {
+    this.paused = false;
+    const backlog = this.#backlog;
+    this.#backlog = [];
+    if (backlog.length > 0) this.#loop?.push(...backlog);
+  }
+
+  /** Crashes the machine. `saved` says whether the current save becomes durable; otherwise chance decides. */
+  crash(saved?: boolean): void {
+    this.#loop?.stop();
+    this.#loop = null;
+    this.node = null;
+    this.wake();
+    this.paused = false;
+    this.#backlog = [];
+    this.disk.crash(this.random, saved);
+  }
+
+  /** Crashes the machine and clears its disk. */
+  wipe(): void {
+    this.crash(false);
+    this.disk.durable = null;
+    this.disk.beforeRot = null;
+    this.refusal = null;
+  }
+
+  /** The disk of the machine. */
+  protected createDisk(): SimDisk {
+    return new SimDisk();
+  }
+
+  /** Returns the initial state of the node; `null` for a new one. */
+  protected load(text: string | null): NodeState | null {
+    // The real file has a checksum.
+    if (this.disk.rotten) throw new StateDamage("damaged", "its checksum is wrong");
+    if (this.program === "first" && text !== null && JSON.parse(text).format !== STATE_FORMAT) {
+      throw new StateDamage("newer", "its format is unknown");
+    }
+    return text === null ? null : decodeState(text, this.owner);
+  }
+
+  /** What the node learns of the clocks. */
+  protected createEnv(clocks: Clocks): Env {
+    return envOf(clocks, () => this.random.unit());
+  }
+
+  /** The loop that runs the node. */
+  protected createLoop(node: ReplicatedValue, store: Store): EffectLoop {
+    return new EffectLoop(node, store, this.outside);
+  }
+
+  /** Where the node saves. */
+  protected store(): Store {
+    return {
+      save: (state, done) => {
+        this.disk.save(encodeState(state, this.owner), (error) => {
+          this.options.saved?.(state);
+          done(error);
+        });
+        this.options.saving();
+      },
+    };
+  }
+}
+
+/** The default class of nodes. */
+export const DEFAULT_NODE: NodeClass = PlainNode;

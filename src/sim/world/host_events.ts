@@ -1,0 +1,74 @@
+import { decodeState } from "../../node/node_state.ts";
+import { LEAVE } from "../../strategies/lease/leadership_transfer.ts";
+import type { WorldEvent } from "./events.ts";
+import type { Host } from "./host.ts";
+
+/** Applies an event that affects only this machine. Returns `false` if it is not possible now. */
+export function happenTo(host: Host, event: WorldEvent): boolean {
+  switch (event.kind) {
+    case "restart":
+      if (host.up || host.retired || host.refusal !== null) return false;
+      host.start();
+      return true;
+    case "install":
+      if (host.up || host.retired || host.disk.rotten) return false;
+      host.program = event.program;
+      host.refusal = null;
+      host.start();
+      return true;
+    case "leave":
+      if (!host.up) return false;
+      host.push({ kind: "timer", name: LEAVE });
+      return true;
+    case "configure":
+      if (host.up || host.retired || host.refusal !== null) return false;
+      host.founders = new Map(event.founders.map((name) => [name, name]));
+      host.start();
+      return true;
+    case "wipe":
+      host.wipe();
+      return true;
+    case "join":
+      if (!host.retired) return false;
+      host.wipe();
+      host.retired = false;
+      host.joins = true;
+      host.start();
+      return true;
+    case "pause":
+      if (!host.up || host.paused) return false;
+      host.pause();
+      return true;
+    case "suspend":
+      if (!host.up || host.paused) return false;
+      host.suspend();
+      return true;
+    case "rot":
+      host.disk.rot(host.random);
+      return true;
+    case "spoil":
+      return host.disk.spoil();
+    case "back_up":
+      host.disk.backup = host.disk.rotten ? null : host.disk.durable;
+      return host.disk.backup !== null;
+    case "put_back":
+      if (host.up || host.retired || host.disk.backup === null) return false;
+      host.disk.putBack();
+      host.disk.forgetfulMemory = decodeState(host.disk.backup, host.owner).memory;
+      return true;
+    case "skew":
+      host.skew(event.rate);
+      return true;
+    case "set_clock":
+      // That would hide the suspension from both clocks, which no node can notice (L4).
+      if (host.isSuspended && event.byMs < 0) return false;
+      host.setWallClock(event.byMs);
+      return true;
+    case "saved":
+      if (host.disk.writing === null || host.disk.hung || host.paused) return false;
+      host.disk.complete();
+      return true;
+    default:
+      return false;
+  }
+}

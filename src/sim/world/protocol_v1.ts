@@ -1,0 +1,77 @@
+// What nodes of the first release understand. This format never changes: they drop a message that has any other key.
+import type { PeerMessage } from "../../node/messages.ts";
+import {
+  anything,
+  listOf,
+  oneOf,
+  orNull,
+  record,
+  type Shape,
+  text,
+  tuple,
+  typed,
+  variant,
+  whole,
+} from "../../wire/shapes.ts";
+
+/** A program that nodes can run: that of the first release, or the newest. */
+export type Program = "first" | "newest";
+
+export function understands(program: Program, message: PeerMessage): boolean {
+  return program === "newest" || peerMessage(message) === null;
+}
+
+/** Returns the message as this program sends it. Snapshots of the first release do not name the sender's memory. */
+export function writtenBy(program: Program, message: PeerMessage): PeerMessage {
+  if (program === "newest" || message.type !== "snapshot") return message;
+  const { memory: _, ...rest } = message;
+  return rest;
+}
+
+const name: Shape = text(64, 1);
+
+const proposalId: Shape = record({ number: whole(), node: name });
+
+const update: Shape = record(
+  { value: orNull(text()), session: tuple([whole(), text(16), whole()]) },
+  { key: text(200), expect: orNull(text()), expectInstance: whole() },
+);
+
+const change = variant("kind", {
+  admit: (kind) => record({ ...kind, name, address: text(300), memory: name, instead: text(100) }),
+  remove: (kind) => record({ ...kind, name, instead: text(100) }),
+});
+const holder = record({ node: name, memory: name });
+const entry = record({}, { members: listOf(change), lease: holder, updates: listOf(update) });
+
+const member: Shape = record({ name, address: text(300), memory: orNull(name), since: whole() });
+
+const snapshot = record({
+  members: record({ members: listOf(member, 64), removed: listOf(member, 64) }),
+  sessions: listOf(tuple([whole(), text(16), whole(), whole(), typed("boolean"), text()], 5)),
+  watermark: whole(-1),
+  machine: anything,
+});
+const instance = { instanceNumber: whole() };
+const proposal = { ...instance, proposalId };
+const decided = { decidedId: orNull(proposalId) };
+
+const peerMessage: Shape = variant("type", {
+  prepare: (type) => record({ ...type, ...proposal }, decided),
+  promise: (type) => record({ ...type, ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }),
+  nack: (type) => record({ ...type, ...proposal, promisedId: orNull(proposalId) }),
+  accept: (type) => record({ ...type, ...proposal, value: entry }, decided),
+  accepted: (type) => record({ ...type, ...proposal }),
+  sync: (type) => record({ ...type, ...instance }, decided),
+  snapshot: (type) => record({ ...type, ...instance, snapshot, lease: leaseView, answers: orNull(name) }),
+  join: (type) => record({ ...type, memory: name, address: text(300), instead: orNull(text(100)) }),
+  position_request: (type) => record({ ...type, poll: whole() }),
+  position: (type) =>
+    record({ ...type, ...instance, poll: whole(), voter: orNull(name), hasAccepted: typed("boolean") }),
+});
+
+const isSaid = oneOf("none", "unknown");
+
+function leaseView(json: unknown): string | null {
+  return typeof json === "string" ? isSaid(json) : holder(json);
+}

@@ -1,0 +1,313 @@
+import { decodeState, type NodeState } from "../../node/node_state.ts";
+import type { PeerMessage } from "../../node/messages.ts";
+import type { Input, Outside } from "../../node/ports.ts";
+import type { ClientRequest } from "../../node/requests.ts";
+import type { Checker } from "../checkers/checker.ts";
+import type { History } from "../checkers/history.ts";
+import { SimClient } from "./client.ts";
+import { type Content, Datagram } from "./datagram.ts";
+import type { Violation, WorldEvent } from "./events.ts";
+import { CLUSTER, Host } from "./host.ts";
+import { happenTo } from "./host_events.ts";
+import type { Timer } from "./scheduler.ts";
+import { shortcutFor, typeOf, type WorldOptions } from "./world_options.ts";
+
+/** The highest number of automatic datagrams after one event. */
+const MOST_AT_ONCE = 1000;
+
+/**
+ * A simulated cluster with its network, disks and clients. Only `step` makes something happen.
+ *
+ * The nodes are the real classes with the real effect loop. Saved states and some of the datagrams use the real formats.
+ */
+export class World {
+  /** The time, in milliseconds. */
+  nowMs = 0;
+  /** The number of events so far. */
+  events = 0;
+  /** The first violation. */
+  violation: Violation | null = null;
+  /** The machines, by name. */
+  readonly hosts: Map<string, Host> = new Map();
+  /** The clients. */
+  readonly clients: readonly SimClient[];
+  /** The datagrams in flight, by number. */
+  readonly inFlight: Map<number, Datagram> = new Map();
+  #timers = new Map<string, Map<string, Timer>>();
+  #cuts = new Set<string>();
+  #atOnce: Datagram[] = [];
+  #count = 0;
+
+  /** Creates the machines. `start` starts them. */
+  constructor(readonly options: WorldOptions) {
+    const hostClass = options.hostClass ?? Host;
+    for (const host of options.hosts) {
+      const { name } = host;
+      this.#timers.set(name, new Map());
+      const saving = () => this.#saving(name);
+      const saved = (state: NodeState) => this.#judge((checker) => checker.saved?.(name, state));
+      this.hosts.set(name, new hostClass({ ...host, trueNow: () => this.nowMs, saving, saved }, this.#outside(name)));
+    }
+    this.clients = Array.from({ length: options.clients }, (_, number) => new SimClient(number));
+  }
+
+  /** Starts all machines. */
+  start(): void {
+    this.#guard(() => {
+      for (const host of this.hosts.values()) host.start();
+      this.#deliverAtOnce();
+    });
+  }
+
+  /** Returns the requests and answers of all clients. */
+  get history(): History {
+    return this.clients.flatMap((client) => client.history);
+  }
+
+  /** Returns the pending timers of a node, by name. */
+  timers(name: string): ReadonlyMap<string, Timer> {
+    return this.#timers.get(name)!;
+  }
+
+  /** Returns whether this connection is cut. */
+  isCut(from: string, to: string): boolean {
+    return this.#cuts.size > 0 && this.#cuts.has(`${from}>${to}`);
+  }
+
+  /** Applies an event at this time. Returns `false` if it is not possible now. */
+  step(event: WorldEvent, atMs: number = this.nowMs): boolean {
+    if (this.violation !== null && !this.options.goesOn) return false;
+    this.nowMs = Math.max(this.nowMs, atMs);
+    let happened = true;
+    this.#guard(() => {
+      happened = this.#happen(event);
+      this.#deliverAtOnce();
+      this.#judge((checker) => checker.moment?.(this.hosts.values()));
+    });
+    if (happened) this.events++;
+    return happened;
+  }
+
+  /** An exception in the code under test ends the run, and is reported as a violation. */
+  #guard(run: () => void): void {
+    try {
+      run();
+    } catch (error) {
+      this.blame({ kind: "error", message: `a node has thrown: ${error instanceof Error ? error.message : error}` });
+    }
+  }
+
+  /** Records a violation. */
+  blame(violation: Violation | null): void {
+    if (violation !== null && !this.options.tolerates?.includes(violation.kind)) this.violation ??= violation;
+  }
+
+  #judge(ask: (checker: Checker) => Violation | null | void): void {
+    for (const checker of this.options.checkers) this.blame(ask(checker) ?? null);
+  }
+
+  #happen(event: WorldEvent): boolean {
+    switch (event.kind) {
+      case "deliver":
+      case "duplicate":
+      case "drop":
+        return this.#network(event.kind, event.datagram);
+      case "timer":
+        return this.#fire(event.node, event.name);
+      case "cut":
+        this.#cuts.add(`${event.from}>${event.to}`);
+        return true;
+      case "mend":
+        return this.#cuts.delete(`${event.from}>${event.to}`);
+      case "call":
+      case "retry":
+      case "give_up":
+        return this.#client(event);
+      default:
+        return this.#machine(event, this.hosts.get(event.node)!);
+    }
+  }
+
+  #machine(event: Exclude<Extract<WorldEvent, { node: string }>, { client: number }>, host: Host): boolean {
+    switch (event.kind) {
+      case "crash":
+        if (!host.up) return false;
+        this.#crash(host, event.saved);
+        return true;
+      case "wipe":
+      case "put_back":
+      case "join":
+        if (!happenTo(host, event)) return false;
+        this.#judge((checker) => checker.lost?.(host.name));
+        return true;
+      case "remove": {
+        const { member } = event;
+        const memory = host.node?.state.members.find(member)?.memory;
+        if (memory === undefined) return false;
+        const request = { operation: "remove", requestId: member, member, memory, timeoutMs: 0 } as const;
+        this.#transmit("operator", host.name, "requests", requests(request));
+        return true;
+      }
+      case "resume":
+        if (!host.paused) return false;
+        this.#delayTimers(host.name, host.wake());
+        host.resume();
+        this.#catchUp(host);
+        return true;
+      case "hang_disk":
+      case "mend_disk":
+        host.disk.hung = event.kind === "hang_disk";
+        this.#catchUp(host);
+        return true;
+      default:
+        return happenTo(host, event);
+    }
+  }
+
+  #crash(host: Host, saved: boolean | undefined): void {
+    const { durable } = host.disk;
+    host.crash(saved);
+    if (host.disk.durable === durable || host.disk.durable === null) return;
+    const state = decodeState(host.disk.durable, host.owner);
+    this.#judge((checker) => checker.survived?.(host.name, state));
+  }
+
+  #network(kind: "deliver" | "duplicate" | "drop", id: number): boolean {
+    const datagram = this.inFlight.get(id);
+    if (datagram === undefined) return false;
+    if (kind === "duplicate") {
+      this.#transmit(datagram.from, datagram.to, datagram.type, datagram.content);
+      return true;
+    }
+    this.inFlight.delete(id);
+    if (kind === "deliver" && !this.isCut(datagram.from, datagram.to)) this.#arrive(datagram);
+    return true;
+  }
+
+  #arrive(datagram: Datagram): void {
+    const { from, to } = datagram;
+    const host = this.hosts.get(to);
+    const decoded = datagram.read();
+    if (decoded.kind === "peer") host?.push({ kind: "message", from, message: decoded.message });
+    else if (decoded.kind === "requests") {
+      host?.push(...decoded.requests.map((request): Input => ({ kind: "request", from, request })));
+    } else if (decoded.kind === "responses") {
+      const client = this.clients.find(({ address }) => address === to);
+      for (const response of decoded.responses) {
+        const next = client?.receive(response, this.events) ?? null;
+        if (next !== null) this.#transmit(to, next.to, "requests", requests(next.request));
+      }
+    } else this.blame({ kind: "error", message: `${to} cannot read a datagram from ${from}: ${decoded.reason}` });
+  }
+
+  #fire(node: string, name: string): boolean {
+    const timer = this.timers(node).get(name);
+    if (timer === undefined || this.hosts.get(node)!.paused) return false;
+    this.#timers.get(node)!.delete(name);
+    timer.fire();
+    return true;
+  }
+
+  #saving(name: string): void {
+    if (this.options.shortcuts?.has("saves")) this.hosts.get(name)!.disk.complete();
+    else this.options.scheduler.saving(name);
+  }
+
+  /** Timers use the monotonic clock, which stands still while the machine is suspended. */
+  #delayTimers(node: string, sleptMs: number): void {
+    if (sleptMs === 0) return;
+    const timers = this.#timers.get(node)!;
+    for (const [name, { dueMs, fire }] of timers) {
+      const timer = { dueMs: dueMs + sleptMs, ticket: this.#count++, fire };
+      timers.set(name, timer);
+      this.options.scheduler.timer(node, name, timer.dueMs, timer.ticket);
+    }
+  }
+
+  /** Timers that expired while the machine was paused fire now. */
+  #catchUp({ name: node, disk }: Host): void {
+    if (disk.writing !== null) this.#saving(node);
+    for (const [name, { dueMs, ticket }] of this.timers(node)) {
+      if (dueMs <= this.nowMs) this.options.scheduler.timer(node, name, this.nowMs, ticket);
+    }
+  }
+
+  #client(event: Extract<WorldEvent, { client: number }>): boolean {
+    const client = this.clients[event.client]!;
+    if (event.kind === "call") {
+      if (client.busy) return false;
+      const { operation, node } = event;
+      if (operation.type !== "read") this.#judge((checker) => checker.proposed?.(operation.value));
+      this.#transmit(client.address, node, "requests", requests(client.call(operation, this.events)));
+      return true;
+    }
+    if (!client.busy) return false;
+    if (event.kind === "give_up") client.giveUp();
+    else this.#transmit(client.address, event.node, "requests", requests(client.retry()));
+    return true;
+  }
+
+  #transmit(from: string, to: string, type: string, content: Content): void {
+    const datagram = new Datagram(this.#count++, from, to, type, content);
+    if (this.options.shortcuts?.has(shortcutFor(type)!)) this.#atOnce.push(datagram);
+    else {
+      this.inFlight.set(datagram.id, datagram);
+      this.options.scheduler.datagram(datagram);
+    }
+  }
+
+  /** Automatic datagrams arrive after the event that sent them. */
+  #deliverAtOnce(): void {
+    let count = 0;
+    for (let next = this.#atOnce.shift(); next !== undefined; next = this.#atOnce.shift()) {
+      if (!this.isCut(next.from, next.to)) this.#arrive(next);
+      if (++count < MOST_AT_ONCE) continue;
+      this.#atOnce = [];
+      this.blame({ kind: "liveness", message: `${next.from} and ${next.to} ask and answer each other without end` });
+    }
+  }
+
+  #outside(node: string): Outside {
+    const sender = { cluster: CLUSTER, from: node, leaseWindowMs: 0 };
+    let last: { readonly message: PeerMessage; readonly content: Content } | null = null;
+    return {
+      send: (to, message) => {
+        // A message to all nodes is one object, so it is checked only once.
+        if (last?.message !== message) {
+          this.#judge((checker) => checker.sent?.(node, message));
+          const content: Content = { kind: "peer", ...sender, message };
+          // A machine of the user's own may return a state that still changes.
+          const isOwn = this.hosts.get(node)!.options.createMachine !== undefined;
+          last = { message, content: isOwn ? JSON.parse(JSON.stringify(content)) : content };
+        }
+        this.#transmit(node, to, typeOf(message), last.content);
+      },
+      respond: (to, response) =>
+        this.#transmit(node, to, "responses", { kind: "responses", cluster: CLUSTER, responses: [response] }),
+      setTimer: (name, delayMs, fire) => {
+        const dueMs = this.nowMs + delayMs / this.hosts.get(node)!.clockRate;
+        const timer = { dueMs, ticket: this.#count++, fire };
+        this.#timers.get(node)!.set(name, timer);
+        this.options.scheduler.timer(node, name, dueMs, timer.ticket);
+      },
+      cancelTimer: (name) => void this.#timers.get(node)!.delete(name),
+      announce: (effect) => {
+        const host = this.hosts.get(node)!;
+        const { instanceNumber, state } = host.node!;
+        const witness = { name: node, instanceNumber, snapshot: state.save() };
+        this.#judge((checker) => checker.announced?.(witness, effect));
+        if (effect.kind !== "retired") return;
+        if (effect.isReplaced) {
+          this.blame({ kind: "liveness", message: `node ${node} ends, though no other machine has its name` });
+        }
+        host.crash(true);
+        host.retired = true;
+      },
+      stopped: (error) => this.blame({ kind: "error", message: `node ${node} has stopped: ${error.message}` }),
+    };
+  }
+}
+
+function requests(request: ClientRequest): Content {
+  return { kind: "requests", cluster: CLUSTER, requests: [request] };
+}

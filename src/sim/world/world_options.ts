@@ -1,0 +1,46 @@
+import type { PeerMessage } from "../../node/messages.ts";
+import type { ApartChecker } from "../checkers/apart.ts";
+import type { Checker } from "../checkers/checker.ts";
+import type { TrueChain } from "../checkers/true_chain.ts";
+import type { Violation } from "./events.ts";
+import type { Host, HostOptions } from "./host.ts";
+import type { Scheduler } from "./scheduler.ts";
+
+/** Things that happen automatically, so that a story needs no events for them. */
+export type Shortcut = "saves" | "joins" | "clients";
+
+/** The options of a world. */
+export interface WorldOptions {
+  /** The machines. */
+  readonly hosts: readonly Omit<HostOptions, "trueNow" | "saving">[];
+  /** The class of the machines. */
+  readonly hostClass?: typeof Host;
+  /** The number of clients. */
+  readonly clients: number;
+  /** The checkers. */
+  readonly checkers: readonly Checker[];
+  /** Collects the decisions. */
+  readonly chain?: TrueChain;
+  /** Knows which clusters were founded, if the configuration files differ. */
+  readonly apart?: ApartChecker;
+  /** Violations to ignore, so that a worse one can follow. */
+  readonly tolerates?: readonly Violation["kind"][];
+  /** Whether to continue after the first violation. */
+  readonly goesOn?: boolean;
+  /** Decides when things happen. */
+  readonly scheduler: Scheduler;
+  /** Things that happen automatically. */
+  readonly shortcuts?: ReadonlySet<Shortcut>;
+}
+
+/** Returns the type of a datagram. The answer to a `join` has its own type, and so has a `sync` with which a node introduces itself. */
+export function typeOf(message: PeerMessage): string {
+  if (message.type === "sync" && message.hello !== undefined) return "hello";
+  return message.type === "snapshot" && message.answers !== null ? "welcome" : message.type;
+}
+
+/** Returns the shortcut that makes datagrams of this type automatic. */
+export function shortcutFor(type: string): Shortcut | null {
+  if (type === "requests" || type === "responses") return "clients";
+  return ["join", "welcome", "hello"].includes(type) ? "joins" : null;
+}

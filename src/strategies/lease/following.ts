@@ -1,0 +1,76 @@
+import type { PaxosMessage } from "../../paxos/messages.ts";
+import type { Chain } from "../../node/chain.ts";
+import type { Entry } from "../../node/entry.ts";
+import type { SnapshotMessage } from "../../node/messages.ts";
+import type { StatusResult } from "../../node/requests.ts";
+import type { Constructor } from "../constructor.ts";
+import { Lease } from "./lease.ts";
+
+/** What `Following` adds to a node. */
+export interface Followed {
+  /** What this node knows about the lease. */
+  readonly lease: Lease;
+}
+
+/**
+ * Lets a node that never becomes master work beside nodes that do. Without a master, any node can propose. While there is a lease, this node
+ * votes only for its holder, and sends clients there.
+ *
+ * So `--master` can be switched on and off one node at a time: a lease binds all nodes, whatever they were started with.
+ */
+export function Following<B extends Constructor<Chain>>(Base: B): B & Constructor<Followed> {
+  return class Following extends Base implements Followed {
+    readonly lease: Lease = new Lease(this.settings.leaseWindowMs);
+
+    override get leaseGuard(): Lease {
+      return this.lease;
+    }
+
+    override get otherMaster(): string | null {
+      const holder = this.lease.holder(this.env.now());
+      return holder === null || holder.node === this.name ? null : holder.node;
+    }
+
+    /** Nobody may learn a decision before the master does, because it answers reads alone. */
+    override broadcast(message: PaxosMessage<Entry>, beforeSave?: boolean): void {
+      if (message.type !== "accepted" || message.proposalId.node !== this.otherMaster) {
+        return super.broadcast(message, beforeSave);
+      }
+      this.out.send(message.proposalId.node, this.addressed(message));
+    }
+
+    override learn(entry: Entry): void {
+      if (entry.lease !== undefined) this.lease.learn(entry.lease, this.instanceNumber, this.env.now());
+      super.learn(entry);
+      if (entry.lease !== undefined) this.#follow();
+    }
+
+    override catchUp(from: string, message: SnapshotMessage): void {
+      const nowMs = this.env.now();
+      if (message.instanceNumber > this.instanceNumber) this.lease.skipped(message.lease, nowMs);
+      else if (message.instanceNumber === this.instanceNumber) this.lease.hear(message.lease, nowMs);
+      super.catchUp(from, message);
+      this.#follow();
+    }
+
+    override timerFired(name: string): void {
+      super.timerFired(name);
+      if (name === "lease") this.#follow();
+    }
+
+    override leaseStatus(): Pick<StatusResult, "master" | "leaseRemainingMs" | "leaseWaitMs" | "mode"> {
+      const { otherMaster: master } = this;
+      const leaseRemainingMs = master === null ? null : this.lease.remainingMs(this.env.now());
+      return { ...super.leaseStatus(), master, leaseRemainingMs };
+    }
+
+    /** Sends clients to the master, and goes on with what waits when its lease has ended. */
+    #follow(): void {
+      const nowMs = this.env.now();
+      const nextMs = this.lease.nextChangeMs(nowMs);
+      this.clients.redirectAll();
+      // One more millisecond, because a timer that fires early would change nothing.
+      if (nextMs !== null) this.out.setTimer("lease", nextMs - nowMs + 1);
+    }
+  };
+}

@@ -1,0 +1,214 @@
+import type { AcceptMessage } from "../../paxos/messages.ts";
+import { sameProposalId } from "../../paxos/proposal_id.ts";
+import type { Entry, Holder } from "../../node/entry.ts";
+import type { SnapshotMessage } from "../../node/messages.ts";
+import type { LeaseEvent } from "../../node/ports.ts";
+import type { Chain } from "../../node/chain.ts";
+import type { LeaseGuard } from "../../node/lease_guard.ts";
+import type { StatusResult } from "../../node/requests.ts";
+import type { Constructor } from "../constructor.ts";
+import { DistinguishedLearner } from "../distinguished_learner.ts";
+import { Lease } from "./lease.ts";
+import { SingleRoundTrip } from "../single_round_trip.ts";
+
+/** What `MasterLease` adds to a node. */
+export interface Leasing {
+  /** What this node knows about the lease. */
+  readonly lease: Lease;
+  /** Checks the lease, and acts on changes. */
+  tendLease(): void;
+}
+
+/** Candidates wait for a random time, up to this part of a lease and up to this many milliseconds. This keeps them from competing. */
+const ELECTION_SPREAD = 1 / 4;
+const MAX_ELECTION_SPREAD_MS = 100;
+/** How long a node waits after it has voted for another candidate, in milliseconds. */
+const MAX_CANDIDACY_MS = 500;
+/** It waits at least for so many round trips: two for the election, and one to hear of it. */
+const CANDIDACY_ROUND_TRIPS = 3;
+
+/**
+ * Elects one master at a time. Only the master proposes updates, in a single round trip.
+ *
+ * An instance grants the lease. While a lease is known, nodes vote only for its holder. When it has ended, any node can propose one for
+ * itself. The chain is safe even if clocks are wrong. Only reads and the question who is master need clocks that are accurate to 2.5 %.
+ */
+export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Constructor<Leasing> {
+  return class MasterLease extends DistinguishedLearner(SingleRoundTrip(Base)) implements Leasing {
+    readonly lease: Lease = new Lease(this.settings.leaseWindowMs);
+    #wasMaster = false;
+    #lastHolder: Holder | null = null;
+    #seeks = false;
+    #timerAtMs: number | null = null;
+    /** How far the latest possible time was ahead of the clock, in milliseconds. */
+    #aheadMs = 0;
+
+    override get leaseGuard(): LeaseGuard {
+      return this.lease;
+    }
+
+    get #self(): Holder {
+      return { node: this.name, memory: this.seat.memory };
+    }
+
+    /** A master that gives its seat to a new memory is the first to learn that, and stops at once. */
+    override get isMaster(): boolean {
+      this.#noticeSleep();
+      return this.seat.hasVote && this.lease.isMaster(this.env.now());
+    }
+
+    /** A clock that was set forward looks like a machine that was suspended. Both cost one lease at most. */
+    #noticeSleep(): void {
+      const nowMs = this.env.now();
+      const aheadMs = (this.env.nowAtLatest?.() ?? nowMs) - nowMs;
+      const sleptMs = aheadMs - this.#aheadMs;
+      // So much may pass between the two readings.
+      if (Math.abs(sleptMs) < 1) return;
+      this.#aheadMs = aheadMs;
+      if (sleptMs > 0) this.lease.age(sleptMs);
+    }
+
+    override get otherMaster(): string | null {
+      const holder = this.lease.holder(this.env.now());
+      return holder === null || holder.node === this.name ? null : holder.node;
+    }
+
+    // Proposing.
+
+    override offer(): void {
+      if (this.isMaster) super.offer();
+      else this.tendLease();
+    }
+
+    /** The master adds a renewal to its entries when it is due. Other nodes propose only a lease for themselves, and no updates. */
+    override nextEntry(): Entry | null {
+      const entry = super.nextEntry();
+      // A renewal in an instance of its own would make the next update wait. So an earlier update takes it along.
+      const earlyMs = entry === null ? 0 : 3 * this.introductions.roundTrips.quorumMs;
+      if (this.isMaster && !this.lease.isRenewalDue(this.env.now() + earlyMs)) return entry;
+      const { updates = [], ...rest } = entry ?? {};
+      return { ...rest, lease: this.#self, ...(this.isMaster && updates.length > 0 && { updates }) };
+    }
+
+    override acceptLeaves(message: AcceptMessage<Entry>): void {
+      super.acceptLeaves(message);
+      const isOwn = message.value.lease?.memory === this.seat.memory;
+      this.#noticeSleep();
+      if (isOwn && this.paxos.proposer.free) this.lease.originate(this.instanceNumber, this.env.now());
+    }
+
+    // Learning.
+
+    override learn(entry: Entry): void {
+      const nowMs = this.env.now();
+      const hasDriven = this.paxos.proposer.accept !== null;
+      if (entry.lease !== undefined) {
+        const change = this.lease.holder(nowMs)?.memory === entry.lease.memory ? "renewed" : "granted";
+        if (this.#hasLostElection) this.lease.withdraw();
+        this.lease.learn(entry.lease, this.instanceNumber, nowMs);
+        this.#tell(change, entry.lease.node, this.lease.remainingMs(nowMs));
+      }
+      super.learn(entry);
+      this.tendLease();
+      // A candidate that had to finish another proposal tries again at once. If it adopted an old lease for itself, it is not master, but
+      // the others vote only for it. So nobody else can resolve this.
+      const isHolder = this.lease.holder(nowMs)?.memory === this.seat.memory;
+      if ((hasDriven || isHolder) && !this.isMaster) this.decisionWanted();
+    }
+
+    /** Whether this node is a candidate, and the instance has chosen something else than its own free proposal. */
+    get #hasLostElection(): boolean {
+      const { proposer: { proposalId, free }, learner: { chosenId } } = this.paxos;
+      return proposalId !== null && !this.isMaster && !(free && sameProposalId(proposalId, chosenId));
+    }
+
+    override catchUp(from: string, message: SnapshotMessage): void {
+      const nowMs = this.env.now();
+      if (message.instanceNumber > this.instanceNumber) this.lease.skipped(message.lease, nowMs);
+      else if (message.instanceNumber === this.instanceNumber) this.lease.hear(message.lease, nowMs);
+      super.catchUp(from, message);
+      this.tendLease();
+    }
+
+    // Uncertainty about the lease.
+
+    override start(): void {
+      const nowMs = this.env.now();
+      super.start();
+      const waitMs = this.lease.waitMs(nowMs);
+      if (waitMs > 0) this.#tell("waits", null, waitMs);
+      // The chain has set the timer.
+      this.#timerAtMs = this.lease.nextChangeMs(nowMs);
+      this.tendLease();
+    }
+
+    override leaseStatus(): Pick<StatusResult, "master" | "leaseRemainingMs" | "leaseWaitMs" | "mode"> {
+      const nowMs = this.env.now();
+      const master = this.isMaster ? this.name : this.otherMaster;
+      const leaseRemainingMs = master === null ? null : this.lease.remainingMs(nowMs);
+      return { ...super.leaseStatus(), master, leaseRemainingMs, mode: "master" };
+    }
+
+    // Time.
+
+    override timerFired(name: string): void {
+      super.timerFired(name);
+      if (name === "election" && this.mayVoteFor(this.name) && !this.isMaster) {
+        this.decisionWanted();
+        this.#giveRoom();
+      }
+      if (name !== "lease") return;
+      this.#timerAtMs = null;
+      this.tendLease();
+    }
+
+    tendLease(): void {
+      const nowMs = this.env.now();
+      const { isMaster } = this;
+      if (this.#wasMaster && !isMaster) this.#tell("lost", this.name, 0);
+      this.#wasMaster = isMaster;
+      const holder = this.lease.holder(nowMs);
+      if (this.#lastHolder !== null && holder === null && this.#lastHolder.node !== this.name) {
+        this.#tell("expired", this.#lastHolder.node, 0);
+      }
+      this.#lastHolder = holder;
+      if (isMaster && this.lease.isRenewalDue(nowMs)) this.offerSoon();
+      this.clients.redirectAll();
+      this.#stand(!isMaster && this.mayVoteFor(this.name));
+      const nextMs = this.lease.nextChangeMs(nowMs);
+      if (nextMs === null || nextMs === this.#timerAtMs) return;
+      this.#timerAtMs = nextMs;
+      // One more millisecond, because a timer that fires early would change nothing.
+      this.out.setTimer("lease", nextMs - nowMs + 1);
+    }
+
+    /** Wait only if the proposal is new. A repeated one may come from a node that receives nothing. */
+    override peerDrives(isNew: boolean): void {
+      super.peerDrives(isNew);
+      if (isNew) this.#giveRoom();
+    }
+
+    /** Becomes a candidate after a random time, or stops being one. */
+    #stand(seeks: boolean): void {
+      if (seeks === this.#seeks) return;
+      this.#seeks = seeks;
+      if (!seeks) return this.out.cancelTimer("election");
+      const spreadMs = Math.min(this.lease.windowMs * ELECTION_SPREAD, MAX_ELECTION_SPREAD_MS);
+      this.out.setTimer("election", this.env.random() * spreadMs);
+    }
+
+    /** Tries again if nobody has won by then. */
+    #giveRoom(): void {
+      if (!this.#seeks) return;
+      const roomMs = Math.max(
+        Math.min(this.lease.windowMs / 2, MAX_CANDIDACY_MS),
+        CANDIDACY_ROUND_TRIPS * this.introductions.roundTrips.quorumMs,
+      );
+      this.out.setTimer("election", roomMs * (1 + this.env.random()));
+    }
+
+    #tell(change: LeaseEvent["change"], holder: string | null, forMs: number): void {
+      this.out.put({ kind: "lease", change, holder, forMs });
+    }
+  };
+}

@@ -1,0 +1,144 @@
+import { MasterNode, PlainNode } from "../../src/mod.ts";
+import type { Update } from "../../src/node/entry.ts";
+import { AT_WORK_MS, CROWDED_AT_WORK_MS } from "../../src/node/state/idle_sessions.ts";
+import { jsonBytes, MAX_SESSIONS, MAX_SESSIONS_AT_WORK, MAX_STATE_BYTES } from "../../src/node/state/limits.ts";
+import { NEWEST_VERSION, rulesOf } from "../../src/node/versions/rules.ts";
+import { Sessions, type SessionsState } from "../../src/node/state/sessions.ts";
+import { Values } from "../../src/node/state/values.ts";
+import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
+import { Random } from "../../src/machine/random.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
+
+function tally(all: readonly Answers[]): Record<string, number> {
+  const counts: Record<string, number> = {};
+  for (const answer of all.flat()) {
+    const what = answer.result === "proposed" ? answer.outcome : answer.result;
+    counts[what] = (counts[what] ?? 0) + 1;
+  }
+  return counts;
+}
+
+/** So many clients write at once, with sessions from instance 1. */
+function write(cluster: VirtualCluster, clients: number, sequence: number): Record<string, number> {
+  const [node = "A"] = cluster.masters;
+  const told = Array.from(
+    { length: clients },
+    (_, i) => cluster.propose(node, "x", { session: [1, `c${i}`, sequence] }),
+  );
+  cluster.run(1000);
+  return tally(told);
+}
+
+const sizes = ({ nodes }: VirtualCluster) => nodes.map(({ state }) => state.save().sessions.length);
+
+Deno.test("5,000 clients write each second, and all nodes drop their sessions only when they are idle", () => {
+  for (const nodeClass of [PlainNode, MasterNode]) {
+    const cluster = new VirtualCluster({ nodeClass });
+    cluster.run(3000);
+    for (const sequence of [1, 2]) assertEquals(write(cluster, 5000, sequence), { chosen: 5000 });
+    cluster.run(AT_WORK_MS - 2000);
+    write(cluster, 1, 3);
+    assertEquals(sizes(cluster), [5000, 5000, 5000]);
+    cluster.run(2000);
+    write(cluster, 1, 4);
+    assertEquals(sizes(cluster), [MAX_SESSIONS, MAX_SESSIONS, MAX_SESSIONS]);
+    for (const { state } of cluster.nodes) assertEquals(state.save(), cluster.node("A").state.save());
+  }
+});
+
+Deno.test("a session whose update waits is kept, however long ago it was used", () => {
+  const cluster = new VirtualCluster();
+  write(cluster, 2000, 1);
+  cluster.run(2 * AT_WORK_MS);
+  assertEquals(write(cluster, 2000, 2), { chosen: 2000 });
+});
+
+Deno.test("clients above the limit are refused without an instance, and find room when others are idle", () => {
+  const cluster = new VirtualCluster();
+  const open = (requestId: string) => tally([cluster.request("B", { operation: "open", requestId })]);
+  assertEquals(write(cluster, MAX_SESSIONS_AT_WORK + 50, 1), { chosen: MAX_SESSIONS_AT_WORK, not_chosen: 50 });
+  assertEquals(open("early"), { refused: 1 });
+  assertEquals(tally([cluster.propose("B", "x", { session: [1, "late", 1] })]), { not_chosen: 1 });
+  assertEquals(write(cluster, 10, 2), { chosen: 10 });
+  cluster.run(CROWDED_AT_WORK_MS);
+  assertEquals(open("later"), { opened: 1 });
+  const told = cluster.propose("B", "x");
+  cluster.run(100);
+  assertEquals(tally([told]), { chosen: 1 });
+});
+
+Deno.test("an update whose client gives up soon overtakes those that can wait", () => {
+  const cluster = new VirtualCluster({ latencyMs: 10 });
+  const large = "x".repeat(20_000);
+  const patient = Array.from({ length: 40 }, () => cluster.propose("A", large));
+  const urgent = cluster.propose("A", large, {}, 200);
+  cluster.run(2000);
+  assertEquals(tally([...patient, urgent]), { chosen: 41 });
+});
+
+Deno.test("a node that cannot keep up keeps its queue short, so that some updates are still in time", () => {
+  const cluster = new VirtualCluster({ latencyMs: 25 });
+  const offer = (ticks: number) =>
+    tally(
+      Array.from({ length: ticks }, () => {
+        cluster.run(100);
+        return Array.from({ length: 500 }, () => cluster.propose("A", "x".repeat(400), {}, 1500));
+      }).flat(),
+    );
+  offer(35);
+  assert(offer(20).chosen! > 500);
+  cluster.run(2000);
+  assertEquals(offer(4).unknown, undefined, "a burst finds room again");
+});
+
+Deno.test("a full table with the longest results fits into a line, beside all values and in base64", () => {
+  const sessions = new Sessions(Object.assign(new Values(), {
+    apply: ({ value }: Update) => ({ applied: true, ...(value && { result: value }) }),
+  }));
+  sessions.rules = rulesOf(NEWEST_VERSION);
+  for (const [value, sequence] of [["", 1], ["\u0001".repeat(1000), 2 ** 52]] as const) {
+    const ids = Array.from({ length: MAX_SESSIONS_AT_WORK }, (_, i) => `${i}`);
+    sessions.apply(ids.map((id) => ({ value, session: [0, id, sequence] })), 1);
+  }
+  assert((jsonBytes(sessions.save()) + MAX_STATE_BYTES + 60_000) * 4 / 3 < MAX_LINE_BYTES);
+});
+
+/** Sends copies of updates through a tiny table that drops sessions at any time. Returns which rules were broken, and what was seen. */
+function storms(restored: (state: SessionsState) => SessionsState): string[] {
+  const seen = new Set<string>();
+  for (let seed = 0; seed < 200; seed++) {
+    const random = new Random(seed);
+    const rules = { ...rulesOf(NEWEST_VERSION), maxSessions: 1, maxSessionsAtWork: 4, maxBytesAtWork: 130 };
+    const create = () => Object.assign(new Sessions(new Values()), { rules });
+    const steady = create();
+    let restarted = create();
+    const sent: Update[] = [];
+    const outcomes = new Map<Update, boolean>();
+    for (let instance = 0; instance < 60; instance++) {
+      const [openedAt, id] = instance > 0 && random.chance(0.5) ? random.pick(sent).session : [instance, `${instance}`];
+      sent.push({ value: "x", session: [openedAt, id, instance], ...(random.chance(0.3) && { expect: "y" }) });
+      const updates = [random.pick(sent.slice(-8)), sent.at(-1)!];
+      const idleUpTo = instance - random.pick([1, 5, 9, 99, 99, 99]);
+      for (const sessions of [steady, restarted]) sessions.forget(idleUpTo);
+      steady.apply(updates, instance);
+      for (const { update, applied, expired, isNew } of restarted.apply(updates, instance)) {
+        seen.add(expired ? "unknown" : applied ? "chosen" : "not chosen");
+        if (applied && isNew && outcomes.get(update) === true) seen.add("applied twice");
+        if (!expired && outcomes.get(update) === !applied) seen.add("outcome changed");
+        if (!expired) outcomes.set(update, applied);
+      }
+      const text = JSON.stringify(restarted.save());
+      if (text !== JSON.stringify(steady.save())) seen.add("nodes differ");
+      restarted = create();
+      restarted.restore(restored(JSON.parse(text)));
+    }
+  }
+  return [...seen].sort();
+}
+
+Deno.test("an update that found no room is never applied later, whenever sessions are dropped", () => {
+  assertEquals(storms((state) => state), ["chosen", "not chosen", "unknown"]);
+  assert(storms((state) => ({ ...state, closedUpTo: -1 })).includes("outcome changed"));
+  assert(storms((state) => ({ ...state, watermark: -1 })).includes("applied twice"));
+});

@@ -1,0 +1,86 @@
+// What nodes remember of each other, so that an older copy of a state file does no harm.
+import { MasterNode, PlainNode } from "../../../src/mod.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
+
+/** Writes values one after the other. */
+function write(cluster: VirtualCluster, ...values: string[]): void {
+  for (const value of values) {
+    const answers = cluster.propose(cluster.masters[0] ?? "A", value);
+    assert(cluster.runUntil(() => answers.length > 0));
+    assertEquals(Object(answers[0]).outcome, "chosen");
+  }
+}
+
+/** A cluster in which B starts from a copy of its state that is older than two writes. */
+function withOldCopy(options: ClusterOptions = {}, prepare: (cluster: VirtualCluster) => void = () => {}) {
+  const cluster = new VirtualCluster({ recalls: true, ...options });
+  cluster.run(5000);
+  write(cluster, "1");
+  cluster.run(100);
+  const copy = cluster.disks.get("B")!;
+  write(cluster, "2", "3");
+  cluster.run(100);
+  cluster.crash("B");
+  cluster.disks.set("B", copy);
+  prepare(cluster);
+  cluster.start("B");
+  return { cluster, memory: JSON.parse(copy).memory };
+}
+
+Deno.test("a node that starts from an older copy of its state is admitted anew, and has no vote until then (M10)", () => {
+  for (const nodeClass of [PlainNode, MasterNode]) {
+    const { cluster, memory } = withOldCopy({ nodeClass });
+    const { seat } = cluster.node("B");
+    assertEquals([seat.hasVote, seat.memory], [false, memory]);
+    assertStringIncludes(seat.troubles[0]!.text, "asks the others whether its state file is the newest");
+    assert(cluster.runUntil(() => seat.hasVote, 10_000));
+    assert(seat.memory !== memory);
+    assertStringIncludes(cluster.trace.join("\n"), "node B has started from an older copy of its state file");
+    write(cluster, "4");
+  }
+});
+
+Deno.test("the others remember it even if all of them were restarted", () => {
+  const { cluster, memory } = withOldCopy({}, (cluster) => {
+    for (const name of ["A", "C"]) cluster.crash(name);
+    for (const name of ["A", "C"]) cluster.start(name);
+  });
+  assert(cluster.runUntil(() => cluster.node("B").seat.hasVote, 10_000));
+  assert(cluster.node("B").seat.memory !== memory);
+});
+
+Deno.test("a node that starts from its newest state votes as soon as all have answered, or a majority after a second", () => {
+  const cluster = new VirtualCluster({ recalls: true });
+  cluster.run(5000);
+  write(cluster, "1");
+  const { memory } = cluster.node("B").seat;
+  const restart = (limitMs: number) => {
+    cluster.crash("B");
+    cluster.start("B");
+    const beganMs = cluster.nowMs;
+    assert(cluster.runUntil(() => cluster.node("B").seat.hasVote, limitMs));
+    assertEquals(cluster.node("B").seat.memory, memory);
+    return cluster.nowMs - beganMs;
+  };
+  assertEquals(restart(10), 2);
+  cluster.crash("C");
+  assert(restart(1200) >= 1000);
+  write(cluster, "2");
+  // Nodes of the first release never answer.
+  cluster.isLost = (_from, _to, message) => "hello" in message;
+  assert(restart(5200) >= 5000);
+  write(cluster, "3");
+});
+
+Deno.test("beside nodes of the first release, a node votes after a second if it hears them", () => {
+  const cluster = new VirtualCluster({ recalls: true, version: 1 });
+  cluster.isLost = (_from, _to, message) => "hello" in message;
+
+  for (const name of "ABC") cluster.crash(name);
+  cluster.run(10);
+  for (const name of "ABC") cluster.start(name, { recalls: name === "B" });
+  write(cluster, "1");
+  assertEquals([cluster.node("B").state.version, cluster.node("B").seat.hasVote], [1, false]);
+  assert(cluster.runUntil(() => cluster.node("B").seat.hasVote, 1100));
+});

@@ -1,0 +1,181 @@
+// How a node comes by its vote: founding, admission, and what a lost disk means.
+import type { JoinMessage } from "../../../src/node/messages.ts";
+import { PlainNode } from "../../../src/mod.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { prepare } from "../../paxos/ids.ts";
+import { answers, begin, optionsFor } from "../../support/alone.ts";
+import { VirtualCluster } from "../../support/virtual_cluster.ts";
+
+/** Proposes at the node, and waits until the value is chosen. */
+function choose(cluster: VirtualCluster, name: string, value: string): void {
+  const told = cluster.propose(name, value);
+  assert(cluster.runUntil(() => told.length > 0, 10_000), `${name} gives no answer`);
+  assertEquals(told[0]?.result === "proposed" && told[0].outcome, "chosen");
+}
+
+function isVoter(cluster: VirtualCluster, name: string): boolean {
+  return cluster.isUp(name) && cluster.node(name).seat.hasVote;
+}
+
+Deno.test("two of three founders decide, and the third comes at any time, in whatever order they start (M4)", () => {
+  for (const order of ["ABC", "ACB", "BAC", "BCA", "CAB", "CBA"]) {
+    const [first, second, third] = [...order] as [string, string, string];
+    for (const dead of [null, first, second]) {
+      const cluster = new VirtualCluster({ founded: false });
+      cluster.start(first);
+      cluster.run(3000);
+      assert(!isVoter(cluster, first), "nobody founds a cluster alone");
+      cluster.start(second);
+      choose(cluster, first, "x");
+      if (dead !== null) cluster.crash(dead);
+      cluster.start(third);
+      choose(cluster, third, "y");
+      assertEquals(cluster.node(third).state.sessions.machine.read(""), "y", `${order} without ${dead}`);
+    }
+  }
+});
+
+Deno.test("founders that are all there need not wait, and name each other's memories (M4)", () => {
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of ["A", "B", "C"]) cluster.start(name);
+  assert(cluster.runUntil(() => cluster.nodes.every(({ state }) => !state.members.isFounding), 500));
+  cluster.run(500);
+  const memories = cluster.nodes.map(({ seat }) => seat.memory);
+  for (const { state } of cluster.nodes) {
+    assertEquals(state.members.save().members.map(({ memory }) => memory), memories);
+  }
+});
+
+Deno.test("a founder waits a second for whoever does not answer, since that node may know a chain already (M4)", () => {
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of ["A", "B"]) cluster.start(name);
+  choose(cluster, "A", "x");
+  cluster.wipe("A");
+  cluster.isLost = (from) => from === "B";
+  for (const name of ["A", "C"]) cluster.start(name);
+  cluster.run(900);
+  cluster.heal();
+  choose(cluster, "C", "y");
+  assertEquals(cluster.node("C").instanceNumber, cluster.chain.size, "no instance is decided twice");
+});
+
+Deno.test("an answer to an earlier memory clears nobody (M4)", () => {
+  const node = new PlainNode(optionsFor("A"));
+  node.step({ kind: "start" });
+  const snapshot = { type: "snapshot", instanceNumber: 0, snapshot: node.state.save(), lease: "none" } as const;
+  for (const memory of ["earlier", node.seat.memory]) {
+    for (const peer of ["B", "C"]) answers(node, peer, { ...snapshot, answers: memory });
+    assertEquals(node.seat.hasVote, memory !== "earlier");
+  }
+});
+
+Deno.test("nodes that are told to join never found a cluster (M4)", () => {
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of ["A", "B", "C"]) cluster.start(name, { join: true });
+  cluster.run(5000);
+  assertEquals(cluster.chain.size, 0);
+});
+
+Deno.test("founders with different lists do not clear each other, and both say so (M9)", () => {
+  const cluster = new VirtualCluster({ nodes: ["A", "B"], founded: false });
+  cluster.start("A");
+  cluster.start("B", { founders: new Map([["A", "A"], ["B", "B"], ["C", "C"]]) });
+  cluster.run(5000);
+  assertEquals(cluster.chain.size, 0);
+  for (const { seat } of cluster.nodes) {
+    const trouble = seat.troubles.find(({ kind }) => kind === "other_configuration");
+    assertStringIncludes(trouble?.text ?? "", "found a cluster of A, B");
+  }
+});
+
+Deno.test("a node whose memory the list does not name is silent: no promise, and a position without a vote (M3)", () => {
+  const node = begin(PlainNode);
+  node.seat.memory = "another";
+  assertEquals(answers(node, "B", prepare("1.B")), ["ignores prepare: this node may not vote for its sender now"]);
+  node.step({ kind: "message", from: "B", message: { type: "position_request", poll: 7 } });
+  const [effect] = node.takeEffects();
+  assert(effect?.kind === "send" && effect.message.type === "position");
+  assertEquals(effect.message.voter, null);
+});
+
+Deno.test("a node that has lost its disk is admitted again by the usual command, and its vote counts (M5)", () => {
+  const cluster = new VirtualCluster();
+  choose(cluster, "A", "x");
+  cluster.wipe("A");
+  cluster.start("A");
+  assert(cluster.runUntil(() => isVoter(cluster, "A"), 1000));
+  cluster.crash("B");
+  choose(cluster, "A", "y");
+});
+
+Deno.test("disks may be lost one after another, each after the node before has caught up (M5)", () => {
+  const cluster = new VirtualCluster();
+  choose(cluster, "A", "x");
+  for (const name of ["A", "B", "C", "A"]) {
+    cluster.wipe(name);
+    cluster.start(name);
+    assert(cluster.runUntil(() => isVoter(cluster, name), 2000), name);
+  }
+  const read = cluster.get("B");
+  cluster.run(100);
+  assertEquals(read[0]?.result === "value" && read[0].value, "x");
+});
+
+Deno.test("a late request of a memory that is lost as well does not take the seat from its successor (M5)", () => {
+  const cluster = new VirtualCluster();
+  const joins: JoinMessage[] = [];
+  cluster.isLost = (_from, _to, message) => message.type === "join" && joins.push(message) > 0;
+  cluster.wipe("A");
+  cluster.start("A");
+  cluster.run(200);
+  cluster.wipe("A");
+  cluster.heal();
+  cluster.start("A");
+  assert(cluster.runUntil(() => isVoter(cluster, "A"), 1000));
+  const { memory } = cluster.node("A").seat;
+  for (const join of joins) cluster.send("A", "B", join);
+  choose(cluster, "B", "x");
+  assertEquals(cluster.node("B").state.members.seatOf("A"), memory);
+});
+
+Deno.test("a memory that was replaced has no say, never asks for the seat again, and ends (M3, M5)", () => {
+  const cluster = new VirtualCluster();
+  const old = cluster.disks.get("A")!;
+  cluster.wipe("A");
+  cluster.start("A");
+  assert(cluster.runUntil(() => isVoter(cluster, "A"), 1000));
+  const { memory } = cluster.node("A").seat;
+  cluster.crash("A");
+  cluster.crash("B");
+  cluster.disks.set("A", old);
+  cluster.start("A");
+  const told = [cluster.get("C"), cluster.propose("C", "x")];
+  cluster.run(1000);
+  assertEquals(told, [[], []], "C and the old memory are no majority");
+  cluster.start("B");
+  assert(cluster.runUntil(() => !cluster.isUp("A"), 5000));
+  assertStringIncludes(cluster.retired.get("A")!, "the state file of node A is an older copy");
+  cluster.start("A", { address: "elsewhere" });
+  assert(cluster.runUntil(() => !cluster.isUp("A"), 5000));
+  assertStringIncludes(cluster.retired.get("A")!, "node A runs at A since instance");
+  assertEquals(cluster.node("B").state.members.seatOf("A"), memory);
+});
+
+Deno.test("a node whose address has changed has the list say so (M2)", () => {
+  const cluster = new VirtualCluster();
+  cluster.crash("C");
+  cluster.start("C", { address: "elsewhere" });
+  assert(cluster.runUntil(() => cluster.node("A").state.members.find("C")?.address === "elsewhere", 1000));
+});
+
+Deno.test("nodes that wait for the same cluster ask each other now and then, not without end", () => {
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of ["A", "B", "C"]) cluster.start(name, { join: true });
+  let joins = 0;
+  cluster.isLost = (_from, _to, { type }) => {
+    if (type === "join") joins++;
+    return false;
+  };
+  cluster.run(10_000);
+  assert(joins < 100, `${joins} in ten seconds`);
+});

@@ -1,0 +1,41 @@
+import { VirtualCluster } from "../../support/virtual_cluster.ts";
+import { assertEquals } from "../../assert.ts";
+
+const isHello = (message: { readonly type: string }) => "hello" in message;
+
+Deno.test("nodes know what their peers are, from the start on", () => {
+  const cluster = new VirtualCluster({ settings: { leaseWindowMs: 500 } });
+  cluster.run(10);
+  const { founders, mode, leaseWindowMs, memory, asks } = cluster.node("A").introductions.of("B")!;
+  assertEquals({ founders, mode, leaseWindowMs, memory }, {
+    founders: ["A", "B", "C"],
+    mode: "plain",
+    leaseWindowMs: 500,
+    memory: cluster.node("B").seat.memory,
+  });
+  assertEquals([asks, cluster.node("B").introductions.of("nobody")], [false, null]);
+  cluster.run(60_000);
+  assertEquals(cluster.node("C").introductions.of("A")?.memory, cluster.node("A").seat.memory);
+});
+
+Deno.test("a peer that goes back to a program without hello is soon forgotten, and seldom asked", () => {
+  const cluster = new VirtualCluster();
+  cluster.run(10);
+  const asked: number[] = [];
+  cluster.isLost = (from, to, message) => {
+    if (!isHello(message) || (from !== "C" && to !== "C")) return false;
+    if (from === "A") asked.push(cluster.nowMs);
+    return true;
+  };
+  cluster.run(10_000);
+  assertEquals(cluster.node("A").introductions.of("C"), null);
+  assertEquals(cluster.node("A").introductions.of("B") === null, false);
+  asked.length = 0;
+  cluster.run(600_000);
+  assertEquals(asked.length < 16, true, `asked ${asked.length} times in ten minutes`);
+  cluster.isLost = () => false;
+  cluster.crash("C");
+  cluster.start("C");
+  cluster.run(10);
+  assertEquals(cluster.node("A").introductions.of("C") === null, false, "a new program says so at its start");
+});

@@ -1,0 +1,98 @@
+// What a node puts into an entry, and that all of it fits one datagram.
+import { ChainState } from "../../src/node/state/chain_state.ts";
+import type { Update } from "../../src/node/entry.ts";
+import { jsonBytes, MAX_COMMAND_BYTES, MAX_DATAGRAM_BYTES, tooLarge } from "../../src/node/state/limits.ts";
+import { Members, NO_SEAT } from "../../src/node/membership/members.ts";
+import type { PeerMessage } from "../../src/node/messages.ts";
+import { MAX_PROPOSALS, PendingUpdates, type Proposal } from "../../src/node/pending_updates.ts";
+import { Sessions } from "../../src/node/state/sessions.ts";
+import { Values } from "../../src/node/state/values.ts";
+import { encodePeerMessage } from "../../src/wire/datagram.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+
+/** What texts may be made of: the dearer in JSON, the less fits. */
+const CHARACTERS = ["a", '"', "\\", "\u0001", "\ud800", "\u00e9", "\u20ac", "\u{1f600}"];
+
+const MEMBERS = new Members([["A", "A"], ["B", "B"], ["C", "C"]]);
+
+function update(value: string, more: Partial<Update> = {}): Update {
+  return { value, session: [0, value.slice(0, 8), 1], ...more };
+}
+
+function waitingFor(update: Update, requestId: string): Proposal {
+  return { update, bytes: jsonBytes(update), asker: { address: "", requestId }, deadlineMs: 9 };
+}
+
+function waiting(...updates: Update[]): PendingUpdates {
+  const proposals = new PendingUpdates();
+  for (const update of updates) {
+    assert(proposals.add(waitingFor(update, "r")));
+  }
+  return proposals;
+}
+
+function valuesOf(proposals: PendingUpdates): (string | null)[] {
+  return (proposals.nextEntry(MEMBERS)?.updates ?? []).map(({ value }) => value);
+}
+
+function bytesOf(message: PeerMessage): number {
+  const sender = { cluster: "c".repeat(100), from: "n".repeat(64), leaseWindowMs: 2000 };
+  return new TextEncoder().encode(encodePeerMessage(message, sender)).length;
+}
+
+Deno.test("all that waits goes into the next entry together, and stays until the chain says what became of it", () => {
+  const proposals = waiting(update("a"), update("b"));
+  assertEquals(valuesOf(proposals), ["a", "b"]);
+  const known = { instanceNumber: 1, applied: true, expired: false, isNew: true };
+  assertEquals(proposals.settle({ ...known, update: update("a") })?.update, update("a"));
+  assertEquals(proposals.settle({ ...known, update: update("another node's") }), undefined);
+  assertEquals(valuesOf(proposals), ["b"]);
+});
+
+Deno.test("an entry has at most one conditional update, its last: so the instance that chose it is a fencing token", () => {
+  const proposals = waiting(update("a"), update("b", { expect: null }), update("c", { expectInstance: 1 }));
+  assertEquals(valuesOf(proposals), ["a", "b"]);
+});
+
+Deno.test("what may wait is bounded, but who asks again keeps its place", () => {
+  const proposals = waiting(...Array.from({ length: MAX_PROPOSALS }, (_, i) => update(`${i}`)));
+  assert(!proposals.add(waitingFor(update("one more"), "again")));
+  assert(proposals.add(waitingFor(update("7"), "again")));
+});
+
+Deno.test("an entry fits its datagram, and is not needlessly small, whatever the values are made of", () => {
+  for (const character of CHARACTERS) {
+    const updates = Array.from({ length: 1000 }, (_, i) => update(`${i} ${character.repeat(i % 97)}`));
+    const entry = waiting(...updates).nextEntry(MEMBERS)!;
+    const proposalId = { number: 2 ** 52, node: "n".repeat(64) };
+    const accepted = { acceptedId: proposalId, acceptedValue: entry };
+    const bytes = bytesOf({ type: "promise", instanceNumber: 2 ** 52, proposalId, ...accepted });
+    assert(bytes <= MAX_DATAGRAM_BYTES && bytes > MAX_DATAGRAM_BYTES / 4, `${bytes} bytes of ${character}`);
+  }
+});
+
+Deno.test("a command that is too large is refused, with its size in bytes and the limit", () => {
+  for (const character of CHARACTERS) {
+    const each = new TextEncoder().encode(JSON.stringify(character)).length - 2;
+    const most = Math.floor((MAX_COMMAND_BYTES - 2) / each);
+    assertEquals(tooLarge(jsonBytes(character.repeat(most))), null);
+    assertStringIncludes(tooLarge(jsonBytes(character.repeat(most + 1)))!, `${(most + 1) * each + 2} bytes`);
+  }
+});
+
+Deno.test("the fullest snapshot fits a datagram", () => {
+  const state = new ChainState(new Members([]), new Sessions(new Values()));
+  for (let i = 0; i < 41; i++) {
+    const seat = { name: `node-${i}`, address: `192.168.100.${i}:50000` };
+    state.apply({ members: [{ kind: "admit", ...seat, memory: "1a2b3c4d5e6", instead: NO_SEAT }] }, i);
+    if (i >= 9) state.apply({ members: [{ kind: "remove", name: seat.name, instead: "1a2b3c4d5e6" }] }, i);
+  }
+  for (let i = 0; i < 600; i++) {
+    const session = [1000 + i, `1a2b3c4d${i}`, 1] as const;
+    state.apply({ updates: [{ key: `k${i}`, value: "x".repeat(i % 100), session }] }, 1000 + i);
+  }
+  const snapshot = state.save();
+  assertEquals([snapshot.members.members.length, snapshot.members.removed.length], [9, 32]);
+  const bytes = bytesOf({ type: "snapshot", instanceNumber: 1600, snapshot, lease: "none", answers: null });
+  assert(bytes <= MAX_DATAGRAM_BYTES && bytes > 50_000, `${bytes} bytes`);
+});

@@ -1,0 +1,127 @@
+import type { Update } from "../../../src/node/entry.ts";
+import { MAX_SESSION_BYTES } from "../../../src/node/state/limits.ts";
+import { MAX_SESSIONS } from "../../../src/node/state/limits.ts";
+import { Sessions } from "../../../src/node/state/sessions.ts";
+import { Values } from "../../../src/node/state/values.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { copy } from "../../paxos/ids.ts";
+
+function update(value: string, sequence: number, openedAt = 0, id = "s"): Update {
+  return { value, session: [openedAt, id, sequence] };
+}
+
+/** Applies the update in this instance: `applied 3`, `void 3` or `expired`; the number is that of the instance that counts. */
+function apply(sessions: Sessions, instanceNumber: number, update: Update): string {
+  const result = sessions.apply([update], instanceNumber)[0]!;
+  if (result.expired) return "expired";
+  return `${result.applied ? "applied" : "void"} ${result.instanceNumber}`;
+}
+
+Deno.test("an update is applied once, however often it reaches the chain", () => {
+  const sessions = new Sessions(new Values());
+  assertEquals(apply(sessions, 1, update("x", 1)), "applied 1");
+  assertEquals(apply(sessions, 2, update("y", 1, 0, "other")), "applied 2");
+  assertEquals(apply(sessions, 3, update("x", 1)), "applied 1", "the result of the first time");
+  assertEquals(sessions.machine.read(""), "y");
+});
+
+Deno.test("a condition that failed is the update's result for ever, even if it would hold now", () => {
+  const sessions = new Sessions(new Values());
+  const conditional = { ...update("x", 1), expect: "right" };
+  assertEquals(apply(sessions, 1, conditional), "void 1");
+  apply(sessions, 2, update("right", 1, 0, "other"));
+  assertEquals(apply(sessions, 3, conditional), "void 1");
+});
+
+Deno.test("an update that comes after a later one of its session is not applied: nobody knows whether it was before", () => {
+  const sessions = new Sessions(new Values());
+  apply(sessions, 1, update("x", 5));
+  assertEquals(apply(sessions, 2, update("late", 4)), "expired");
+  assertEquals(apply(sessions, 2, update("y", 9)), "applied 2", "a sequence may have gaps");
+});
+
+Deno.test("a session that is not known is new only if it was opened after the watermark, and not in the future", () => {
+  for (const [openedAt, result] of [[3, "expired"], [4, "applied 6"], [6, "applied 6"], [7, "expired"]] as const) {
+    const sessions = new Sessions(new Values());
+    sessions.restore({ sessions: [], watermark: 3, machine: [] });
+    assertEquals(apply(sessions, 6, update("x", 1, openedAt)), result, `opened at ${openedAt}`);
+  }
+});
+
+Deno.test("the session that was idle longest is dropped, and the watermark keeps its updates from being applied again", () => {
+  const sessions = new Sessions(new Values(), 2);
+  apply(sessions, 1, update("a", 1, 0, "a"));
+  apply(sessions, 2, update("b", 1, 0, "b"));
+  apply(sessions, 3, update("a", 2, 0, "a"));
+  apply(sessions, 4, update("c", 1, 4, "c"));
+  assertEquals(sessions.save().watermark, 2);
+  assertEquals(apply(sessions, 5, update("b", 1, 0, "b")), "expired");
+  assertEquals(apply(sessions, 5, update("a", 3, 0, "a")), "applied 5");
+});
+
+Deno.test("512 sessions are kept", () => {
+  const sessions = new Sessions(new Values());
+  for (let i = 0; i < 600; i++) apply(sessions, 10_000 + i, update("x", 1, 10_000 + i, `1a2b3c4d${i}`));
+  assertEquals(sessions.save().sessions.length, 512);
+});
+
+Deno.test("the sessions fit their part of a snapshot, whatever their IDs are made of", () => {
+  for (const character of ["s", "\u0001", "\u20ac"]) {
+    const sessions = new Sessions(new Values());
+    for (let i = 0; i < MAX_SESSIONS + 100; i++) {
+      apply(sessions, 2 ** 51 + i, update("", 2 ** 52, 2 ** 51 + i, `${character.repeat(12)}${i}`));
+    }
+    const text = JSON.stringify(sessions.save().sessions);
+    assert(new TextEncoder().encode(text).length <= MAX_SESSION_BYTES, character);
+  }
+});
+
+Deno.test("an update that makes the state too large is void, and changes nothing", () => {
+  const sessions = new Sessions(new Values());
+  const large = "x".repeat(sessions.rules.maxStateBytes / 2);
+  apply(sessions, 1, { ...update(large, 1), key: "a" });
+  const before = copy(sessions.save());
+  const restored = new Sessions(new Values());
+  restored.restore(before);
+  for (const node of [sessions, restored]) {
+    const [result] = node.apply([{ ...update(large, 2), key: "b" }], 2);
+    assertEquals([result!.applied, node.save().machine], [false, before.machine]);
+    assertStringIncludes(result!.result!, "is the limit");
+  }
+  assertEquals(apply(sessions, 3, { ...update("short", 3), key: "b" }), "applied 3");
+});
+
+Deno.test("of several updates in an entry only those are void that make the state too large", () => {
+  const sessions = new Sessions(new Values());
+  const large = "x".repeat(sessions.rules.maxStateBytes / 2);
+  const updates = ["a", "b", "c"].map((key, i) => ({ ...update(i === 2 ? "short" : large, 1, 0, key), key }));
+  const results = sessions.apply([...updates, updates[1]!], 1);
+  assertEquals(results.map(({ applied, isNew }) => [applied, isNew]), [
+    [true, true],
+    [false, true],
+    [true, true],
+    [false, false],
+  ]);
+  assertEquals(["a", "b", "c"].map((key) => sessions.machine.read(key)), [large, null, "short"]);
+  assertEquals(sessions.save().sessions.map(([, id, , , applied]) => [id, applied]), [
+    ["a", true],
+    ["b", false],
+    ["c", true],
+  ]);
+});
+
+Deno.test("a session with the ID of another replaces it, and the updates of the older one are not applied again", () => {
+  const sessions = new Sessions(new Values());
+  assertEquals(apply(sessions, 3, update("x", 1, 1)), "applied 3");
+  assertEquals(apply(sessions, 4, update("y", 1, 2)), "applied 4");
+  assertEquals(apply(sessions, 5, update("x", 1, 1)), "expired");
+});
+
+Deno.test("nodes that are restored from a snapshot apply and drop the same as those that saw every instance", () => {
+  const [before, after] = [new Sessions(new Values(), 3), new Sessions(new Values(), 3)];
+  for (let i = 0; i < 5; i++) apply(before, i, update(`v${i}`, 1, i, `s${i}`));
+  after.restore(copy(before.save()));
+  for (const sessions of [before, after]) apply(sessions, 5, update("more", 2, 2, "s2"));
+  for (const sessions of [before, after]) apply(sessions, 6, update("new", 1, 6, "s6"));
+  assertEquals(after.save(), before.save());
+});

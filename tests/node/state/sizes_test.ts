@@ -1,0 +1,34 @@
+import { Random } from "../../../src/machine/random.ts";
+import { measureList, updateBytes, valueBytes } from "../../../src/node/state/sizes.ts";
+import { assertEquals } from "../../assert.ts";
+
+const bytesOf = (data: unknown) => new TextEncoder().encode(JSON.stringify(data)).length;
+
+Deno.test("computed sizes are those of the JSON, for every character and every number of digits", () => {
+  const texts = Array.from({ length: 2 ** 16 }, (_, unit) => `a${String.fromCharCode(unit)}`);
+  const numbers = Array.from({ length: 23 }, (_, power) => [10 ** power - 1, 10 ** power]).flat();
+  const others = ["", "\u{1f600}", -1, -0, 0.5, NaN, true, false, null, [], [[], undefined], { a: 1 }];
+  assertEquals([...texts, ...numbers, ...others].filter((value) => valueBytes(value) !== bytesOf(value)), []);
+  const random = new Random(1);
+  for (let i = 0; i < 1000; i++) {
+    const update = {
+      value: random.pick([null, "plain", random.pick(texts)]),
+      session: [random.pick(numbers), random.pick(texts), i] as const,
+      ...(random.chance(0.5) && { key: '"', expect: null, expectInstance: i }),
+    };
+    assertEquals(updateBytes(update), bytesOf(update));
+  }
+});
+
+Deno.test("a list that is measured step by step has the size of its JSON", () => {
+  const random = new Random(1);
+  let measured = measureList([], null);
+  for (let i = 0; i < 2000; i++) {
+    const added = random.chance(0.5) ? [[random.pick(["", "\n", "€"]), i]] : [];
+    measured = measureList(
+      measured.list.toSpliced(random.pick([0, 0, 1, 3]), random.pick([0, 1, 1]), ...added),
+      measured,
+    );
+    assertEquals(measured.bytes, bytesOf(measured.list));
+  }
+});

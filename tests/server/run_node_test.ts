@@ -1,0 +1,98 @@
+// Nodes inside a program.
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
+import { PaxosClient } from "../../src/client/client.ts";
+import { runNode } from "../../src/server/run_node.ts";
+import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import Counter from "../support/counter.ts";
+
+function cluster() {
+  const stateDir = Deno.makeTempDirSync({ prefix: "paxos-test-" });
+  const nodes = Object.fromEntries(freePorts(2).map((port, index) => ["AB"[index]!, { host: "127.0.0.1", port }]));
+  return { config: { cluster: "inside", nodes }, stateDir };
+}
+
+systemTest("each node has a state machine of its own: a class is enough, and a shared object is refused", async () => {
+  const { config, stateDir } = cluster();
+  const machine = new Counter();
+  const alone = await runNode({ name: "A", config, stateDir, machine });
+  const shared = () => runNode({ name: "B", config, stateDir, machine });
+  await assertRejects(shared, Error, "Another node of this program uses the state machine");
+  await alone.stop();
+  Deno.removeSync(stateDir, { recursive: true });
+
+  const two = cluster();
+  const running = await Promise.all(["A", "B"].map((name) => runNode({ name, ...two, machine: Counter })));
+  const client = await PaxosClient.open(two.config);
+  const told = await client.propose("5");
+  assertEquals(told.outcome === "chosen" && told.result, "5");
+  client.close();
+  await Promise.all(running.map((node) => node.stop()));
+  Deno.removeSync(two.stateDir, { recursive: true });
+});
+
+systemTest("a program learns whether its node was stopped, was removed or has failed", async () => {
+  const { config, stateDir } = cluster();
+  const [a, b] = await Promise.all(["A", "B"].map((name) => runNode({ name, config, stateDir })));
+  const removed = b!.finished;
+  using client = await PaxosClient.open(config);
+  assertEquals([(await client.propose("x", { timeoutMs: 30_000 })).outcome, b!.endReason], ["chosen", null]);
+  assertEquals((await client.remove("B", { timeoutMs: 30_000 })).outcome, "chosen");
+  assertEquals([await removed, await a!.stop(), a!.endReason], [null, null, "it was stopped"]);
+  assertStringIncludes(b!.endReason!, "removed");
+
+  const troubles: string[] = [];
+  const again = await runNode({
+    name: "A",
+    config,
+    stateDir,
+    log: (event) => event.kind === "trouble" && troubles.push(event.text),
+  });
+  Deno.removeSync(stateDir, { recursive: true });
+  const { message } = (await again.finished)!;
+  assertEquals([again.endReason, troubles.at(-1)], [message, `node A has ended: ${message}`]);
+});
+
+systemTest("runNode does not run the usual values in place of the machine that the configuration names", async () => {
+  const { config, stateDir } = cluster();
+  Deno.writeTextFileSync(`${stateDir}/paxos.json`, JSON.stringify({ ...config, node: "stock.ts" }));
+  const start = () => runNode({ name: "A", config: `${stateDir}/paxos.json`, stateDir });
+  await assertRejects(start, Error, `names the state machine ${stateDir}/stock.ts`);
+  Deno.removeSync(stateDir, { recursive: true });
+});
+
+systemTest("a node that fails says why, if the program does not listen", async () => {
+  const { config, stateDir } = cluster();
+  const { error } = console;
+  const { promise, resolve } = Promise.withResolvers<string>();
+  console.error = resolve;
+  try {
+    await runNode({ name: "A", config, stateDir });
+    Deno.removeSync(stateDir, { recursive: true });
+    assertStringIncludes(await promise, "Node A has ended: ");
+  } finally {
+    console.error = error;
+  }
+});
+
+systemTest("nodes run inside a program that was started without --unstable-net", async () => {
+  const { config, stateDir } = cluster();
+  const program = `import { PaxosClient } from "@paxos/paxos/client";
+import { runNode } from "@paxos/paxos/server";
+const config = ${JSON.stringify({ ...config, stateDir })};
+const nodes = await Promise.all(["A", "B"].map((name) => runNode({ name, config })));
+using client = await PaxosClient.open(config);
+console.log(typeof Deno.listenDatagram, (await client.propose("x", { timeoutMs: 30000 })).outcome);
+await Promise.all(nodes.map((node) => node.stop()));`;
+  Deno.writeTextFileSync(`${stateDir}/program.ts`, program);
+  const args = [
+    "run",
+    "-A",
+    "--no-config",
+    `--import-map=${import.meta.resolve("#import-map")}`,
+    `${stateDir}/program.ts`,
+  ];
+  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
+  Deno.removeSync(stateDir, { recursive: true });
+  assertEquals(new TextDecoder().decode(stdout), "undefined chosen\n", new TextDecoder().decode(stderr));
+});

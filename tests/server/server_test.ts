@@ -1,0 +1,243 @@
+// Whole nodes on real sockets and files: how they begin, end and come back.
+import type { Machine } from "../../src/storage/atomic_file.ts";
+import { ConfigurationError, NetworkError, StateError } from "../../src/platform/errors.ts";
+import { REAL_MACHINE } from "../../src/storage/state_store.ts";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
+
+systemTest(
+  "two of three founders decide at once, and what a node has learned last is there after a clean stop",
+  async () => {
+    await using servers = new Servers();
+    await Promise.all(["A", "B"].map((name) => servers.start(name)));
+    const client = await servers.client();
+    const told = await client.propose("hello", { node: "A" });
+    assert(told.outcome === "chosen");
+    const { node } = servers.running.get("A")!;
+    const { instanceNumber } = node;
+    assertEquals(await servers.stop("A"), null);
+    const again = await servers.start("A");
+    assert(again.node.instanceNumber >= instanceNumber);
+    assertEquals(again.node.state.sessions.machine.read(""), "hello");
+  },
+);
+
+systemTest(
+  "a node that has lost its state file is admitted again by the usual start, and one disk after the other may go",
+  async () => {
+    await using servers = new Servers();
+    await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
+    const client = await servers.client();
+    assertEquals((await client.propose("precious")).outcome, "chosen");
+    await servers.admitted("A", "B", "C");
+    for (const name of ["A", "B", "C"]) {
+      const { memory } = servers.running.get(name)!.node.seat;
+      await servers.stop(name);
+      Deno.removeSync(servers.stateFile(name));
+      const { node } = await servers.start(name);
+      assert(node.seat.memory !== memory);
+      await servers.until(`${name} has a vote`, () => node.seat.hasVote);
+      assertEquals(node.state.sessions.machine.read(""), "precious");
+    }
+    assertEquals((await client.propose("still here")).outcome, "chosen");
+  },
+);
+
+systemTest("a member that is removed ends by itself, and returns as a new one if it is asked to join", async () => {
+  await using servers = new Servers();
+  await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
+  await servers.admitted("A", "B", "C");
+  const client = await servers.client();
+  const { finished } = servers.running.get("C")!;
+  assertEquals((await client.remove("C")).outcome, "chosen");
+  assertEquals(await finished, null);
+  const again = await client.remove("C");
+  assertEquals(again.outcome === "not_chosen" && again.reason, "C is no member: the members are A, B");
+  assertEquals(await (await servers.start("C")).finished, null, "its state says that it was removed");
+  const { node } = await servers.start("C", { join: true });
+  await servers.until("C has a vote", () => node.seat.hasVote);
+  // A machine that the configuration never knew.
+  const { node: other } = await servers.start("D", { join: true });
+  await servers.until("D has a vote", () => other.seat.hasVote);
+  assert((await client.status("D"))?.votes, "the client finds it by the others");
+  assertEquals(client.nodes, ["A", "B", "C", "D"]);
+});
+
+systemTest("a node that starts from a file whose place another one has taken ends, and says what to do", async () => {
+  await using servers = new Servers();
+  await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
+  await servers.admitted("A", "B", "C");
+  await servers.stop("C");
+  const old = Deno.readFileSync(servers.stateFile("C"));
+  Deno.removeSync(servers.stateFile("C"));
+  const { node } = await servers.start("C");
+  await servers.until("the new C has a vote", () => node.seat.hasVote);
+  await servers.stop("C");
+  Deno.writeFileSync(servers.stateFile("C"), old);
+  const error = await (await servers.start("C")).finished;
+  assert(error instanceof ConfigurationError);
+  assertMatch(
+    error.message,
+    /^the state file of node C is an older copy: another one has had its place since instance \d+\. Move it away \(mv /,
+  );
+});
+
+systemTest("a node whose state directory vanishes, or whose file is replaced, ends and is admitted anew", async () => {
+  await using servers = new Servers();
+  await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
+  await servers.admitted("A", "B", "C");
+  const client = await servers.client();
+  const path = servers.stateFile("C");
+  const backup = Deno.readFileSync(path);
+  for (
+    const [harm, message] of [
+      [() => Deno.removeSync(path), "is gone: it was deleted, or its disk was unmounted"],
+      [() => Deno.writeFileSync(path, backup), "was changed or replaced while the node was running"],
+    ] as const
+  ) {
+    const { finished, node: { seat: { memory } } } = servers.running.get("C")!;
+    assertEquals((await client.propose("x")).outcome, "chosen");
+    harm();
+    const error = await finished;
+    assert(error instanceof StateError);
+    assertStringIncludes(error.message, message);
+    if (message.includes("replaced")) Deno.removeSync(path);
+    const { node } = await servers.start("C");
+    assert(node.seat.memory !== memory);
+    await servers.until("C has a vote", () => node.seat.hasVote);
+  }
+});
+
+/** A machine whose disk is full as soon as that is true. */
+function fillingMachine(isFull: () => boolean): Machine {
+  const failing = <T extends object>(target: T): T =>
+    new Proxy(target, {
+      get(_, name) {
+        const member = Reflect.get(target, name);
+        if (typeof member !== "function") return member;
+        return (...args: unknown[]) => {
+          if (isFull() && /^(open|write|sync)/.test(String(name))) {
+            throw Object.assign(new Error("No space left on device (os error 28)"), { code: "ENOSPC" });
+          }
+          const result = member.apply(target, args);
+          return name === "openSync" ? failing(result) : result;
+        };
+      },
+    });
+  return { ...REAL_MACHINE, files: failing(REAL_MACHINE.files) };
+}
+
+systemTest(
+  "a node whose disk is full ends with an error that says so, and tells nobody what it could not save",
+  async () => {
+    await using servers = new Servers();
+    let isFull = false;
+    const c = await servers.start("C", { machine: fillingMachine(() => isFull) });
+    await Promise.all(["A", "B"].map((name) => servers.start(name)));
+    await servers.admitted("A", "B", "C");
+    const { promisedId } = c.node.paxos.acceptor;
+    isFull = true;
+    const client = await servers.client();
+    assertEquals((await client.propose("x")).outcome, "chosen");
+    const error = await c.finished;
+    assert(error instanceof StateError);
+    assertStringIncludes(
+      error.message,
+      "ENOSPC, No space left on device. Free space on that disk, then start the node",
+    );
+    const again = await servers.start("C");
+    assertEquals(again.node.paxos.acceptor.promisedId, promisedId, "it goes on from the last save");
+  },
+);
+
+systemTest(
+  "a node that is asked to end does so, though a client waits for it",
+  async () => {
+    await using servers = new Servers();
+    await servers.start("A");
+    const client = await servers.client();
+    // One of three founders decides nothing: the question stays open, and the node ends all the same.
+    const outcome = client.propose("x", { node: "A", timeoutMs: 1000 });
+    assertEquals((await client.get({ node: "A", local: true })).outcome, "value");
+    assertEquals(await servers.stop("A"), null);
+    assertEquals((await outcome).outcome, "unknown");
+  },
+);
+
+systemTest(
+  "one address and one state serve one process, and a node that others could reach needs a secret",
+  async () => {
+    await using servers = new Servers();
+    await servers.start("A");
+    await assertRejects(() => servers.start("A"), StateError, "This node already runs: another process holds");
+    const taken = { nodes: { ...servers.nodes, B: { ...servers.nodes.A, host: "localhost" } } };
+    await assertRejects(() => servers.start("B", { config: taken }), NetworkError, "Another process listens there");
+    const exposed = { nodes: { ...servers.nodes, B: { host: "192.0.2.7", port: 9 } } };
+    const says = "Node B is at 192.0.2.7:9, which other machines can reach, and nothing proves who sends a datagram";
+    await assertRejects(() => servers.start("B", { config: exposed }), ConfigurationError, says);
+  },
+);
+
+systemTest("a master is switched on and off one node at a time, while clients write (L10)", async () => {
+  await using servers = new Servers();
+  const names = ["A", "B", "C"];
+  for (const name of names) await servers.start(name);
+  await servers.admitted(...names);
+  const client = await servers.client();
+  const masters = () => [...servers.running].filter(([, { node }]) => node.isMaster).map(([name]) => name);
+  assertEquals((await client.propose("0")).outcome, "chosen");
+  await servers.until(
+    "all follow the newest rules",
+    () => names.every((name) => servers.running.get(name)!.node.state.version > 1),
+  );
+  assertEquals(masters(), []);
+  for (const master of [true, false]) {
+    for (const name of names) {
+      await servers.stop(name);
+      const { node } = await servers.start(name, { master });
+      await servers.until(`node ${name} votes`, () => node.seat.hasVote);
+      assertEquals((await client.propose(`${name} ${master}`)).outcome, "chosen");
+      const read = await client.get();
+      assertEquals("value" in read && read.value, `${name} ${master}`);
+    }
+    if (master) await servers.until("there is a master", () => masters().length === 1);
+  }
+  assertEquals(masters(), []);
+  assertEquals(servers.events.flatMap(([, event]) => event.kind === "trouble" ? event.text : []), []);
+});
+
+systemTest("nodes whose leases differ in length do not work together, and both say so", async () => {
+  await using servers = new Servers();
+  await Promise.all(["A", "B"].map((name) => servers.start(name, { master: true })));
+  const client = await servers.client();
+  assertEquals((await client.propose("x")).outcome, "chosen");
+  const other = await servers.start("C", { master: true, config: { leaseWindowMs: 3000 } });
+  await servers.until(
+    "C says what is different",
+    () =>
+      servers.events.some(([name, event]) =>
+        name === "C" && event.kind === "trouble" && /^node [AB] has leases of 2000 ms/.test(event.text)
+      ),
+  );
+  assertEquals(other.node.seat.hasVote, false);
+  const troubles = (await client.status("A"))!.troubles.map(({ text }) => text);
+  assert(troubles.some((text) => /^node C has leases of 3000 ms, so node A drops/.test(text)), `${troubles}`);
+});
+
+systemTest("a master that is stopped hands its lease over before it ends", async () => {
+  await using servers = new Servers("stopping");
+  for (const name of ["A", "B", "C"]) await servers.start(name, { master: true });
+  await servers.admitted("A", "B", "C");
+  const masters = () => [...servers.running].filter(([, { node }]) => node.isMaster).map(([name]) => name);
+  await servers.until("there is a master", () => masters().length === 1);
+  const master = masters()[0]!;
+  await servers.until(`node ${master} knows the others`, () => {
+    const { peers, introductions } = servers.running.get(master)!.node;
+    return peers.every((name) => introductions.of(name) !== null);
+  });
+  assertEquals(await servers.stop(master), null);
+  const seen = servers.events.filter(([name]) => name === master).map(([, event]) => event);
+  const holders = seen.flatMap((event) => event.kind === "lease" && event.change === "granted" ? event.holder : []);
+  assert(holders.at(-1) !== master, `it was still master: ${holders}`);
+});

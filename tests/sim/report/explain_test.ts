@@ -1,0 +1,77 @@
+import { compareProposalIds, formatProposalId } from "../../../src/paxos/proposal_id.ts";
+import { forcingPromise } from "../../../src/cli/explain/explanation.ts";
+import type { Decision } from "../../../src/node/decisions.ts";
+import type { Entry } from "../../../src/node/entry.ts";
+import { PlainNode } from "../../../src/mod.ts";
+import { explainTrace } from "../../../src/sim/report/explain.ts";
+import { Search } from "../../../src/sim/search.ts";
+import { traceStorm } from "../../../src/sim/report/trace.ts";
+import { assert, assertEquals } from "../../assert.ts";
+
+/** The nodes' own memories of a run, by instance; what is told of a run must agree with them. */
+const remembered = new Map<number, Decision[]>();
+
+class RememberingNode extends PlainNode {
+  override learn(entry: Entry): void {
+    const { instanceNumber } = this;
+    super.learn(entry);
+    const record = this.decisions.recall(instanceNumber);
+    if (record !== null) remembered.set(instanceNumber, [...remembered.get(instanceNumber) ?? [], record]);
+  }
+}
+
+function traceOf(seed: number): string[] {
+  remembered.clear();
+  const subject = { nodeClass: RememberingNode, stormMs: 8000 };
+  const { genes } = new Search(subject).run(seed);
+  remembered.clear();
+  const lines: string[] = [];
+  traceStorm(genes, subject, { seed, bug: null }, (line) => lines.push(line));
+  return lines;
+}
+
+Deno.test("what a trace tells of each instance of a storm is what the nodes remember", () => {
+  let [compared, forced] = [0, 0];
+  for (const seed of [0, 2, 3, 7, 11]) {
+    const lines = traceOf(seed);
+    for (const [instanceNumber, records] of remembered) {
+      // An only member decides without a datagram.
+      if (records[0]!.acceptedBy.length === 1) continue;
+      const traced = explainTrace(lines, instanceNumber);
+      assert(traced.kind === "decided", `seed ${seed}, instance ${instanceNumber}: ${traced.kind}`);
+      const { decision: record, members } = traced;
+      assertEquals(record.text, records[0]!.text, `seed ${seed}, instance ${instanceNumber}`);
+      assert(2 * members.filter((name) => record.acceptedBy.includes(name)).length > members.length);
+      // The trace sees the first quorum; a node may first hear of a later proposal of the same value.
+      for (const mine of records) assert(compareProposalIds(record.proposalId, mine.proposalId) <= 0);
+      const proposer = records.find(({ promises, proposalId }) =>
+        promises !== null && formatProposalId(proposalId) === formatProposalId(record.proposalId)
+      );
+      if (proposer === undefined || record.promises === null) continue;
+      compared++;
+      const [seen, known] = [record, proposer].map(({ promises }) =>
+        formatProposalId(forcingPromise(promises!)?.acceptedId ?? null)
+      );
+      assertEquals(seen, known, `seed ${seed}, instance ${instanceNumber}`);
+      if (known !== "none") forced++;
+    }
+  }
+  assert(compared > 30, `${compared} compared`);
+  assert(forced > 0, "some values were forced");
+});
+
+Deno.test("an instance that the run did not decide is told as such, and so is a file that is no trace", () => {
+  const lines = traceOf(0);
+  const decision = explainTrace(lines, 1_000_000);
+  assert(decision.kind === "undecided" && decision.reached > 0);
+  for (
+    const [text, line, reason] of [
+      ["", 1, "the file is empty"],
+      ["nonsense", 1, "it is not a JSON object"],
+      ["{}", 1, "it is not the head of a trace of version 1"],
+      [`${lines[0]}\n[1]`, 2, "it is not a JSON object"],
+    ] as const
+  ) {
+    assertEquals(explainTrace(text.split("\n"), 0), { kind: "damaged", line, reason });
+  }
+});

@@ -1,0 +1,325 @@
+// The state file on a disk in memory that fails and dies at every call, and on a real one.
+import { crc32 } from "node:zlib";
+import type { FileSystem, Machine } from "../../src/storage/atomic_file.ts";
+import { COPIES } from "../../src/node/state_copies.ts";
+import { StateError } from "../../src/platform/errors.ts";
+import { newestText, SlotBuffer, SMALLEST_SLOT_BYTES } from "../../src/storage/state_slots.ts";
+import { REAL_MACHINE, StateStore } from "../../src/storage/state_store.ts";
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { FakeDisk } from "./fake_disk.ts";
+
+const PATH = "state/A.json";
+
+function open(files: FileSystem, os: Machine["os"] = "linux"): StateStore {
+  return StateStore.open(PATH, { files, os });
+}
+
+/** A disk on which an earlier run has saved the text. */
+function diskWith(text: string): FakeDisk {
+  const disk = new FakeDisk();
+  open(disk).save(text);
+  disk.calls.length = 0;
+  return disk;
+}
+
+Deno.test("the first save replaces the file in one step, later ones overwrite a pair of slots and copy it when there is time", () => {
+  const disk = new FakeDisk();
+  const store = open(disk);
+  assertEquals(store.load(), null);
+  disk.calls.length = 0;
+  store.save("one");
+  assertEquals(disk.calls.splice(0), [
+    "open state/A.json.tmp",
+    "write state/A.json.tmp",
+    "sync state/A.json.tmp",
+    "rename state/A.json.tmp to state/A.json",
+    "sync state",
+    "open state/A.json",
+  ]);
+  store.save("two");
+  const calls = ["write state/A.json", "write state/A.json", "sync-data state/A.json"];
+  assertEquals(disk.calls, calls);
+  store.copy();
+  store.copy();
+  assertEquals(disk.calls, [...calls, "write state/A.json"]);
+  assertEquals(open(disk.afterKill()).load(), "two");
+});
+
+Deno.test("a text that fits no slot makes a file with larger ones", () => {
+  const disk = new FakeDisk();
+  const store = open(disk);
+  const sizes = [1, 5000, 20_000, 1].map((length) => {
+    store.save("x".repeat(length));
+    assertEquals(open(disk.afterKill()).load(), "x".repeat(length));
+    return disk.text(PATH)?.length;
+  });
+  assertEquals(sizes, [16_384, 32_768, 131_072, 131_072]);
+});
+
+/** Texts that differ in every sector; some fit the slots at hand, some make a new file. */
+const text = (letter: string, length: number): string => letter.padEnd(200).repeat(100).slice(0, length - 1) + letter;
+const CROSSING = [text("a", 100), text("b", 3900), "d".repeat(90), text("e", 4200), "f"];
+/** Few enough sectors that every mixture of two slots is tried. */
+const SMALL = [text("b", 600), text("c", 700), "d".repeat(90)];
+
+interface Search {
+  readonly texts: readonly string[];
+  /** Whether this save is copied to the other slot; else the next one comes before. */
+  readonly copies?: (index: number) => boolean;
+  readonly makeDisk?: () => FakeDisk;
+  readonly os?: Machine["os"];
+  /** How many parts of the file may be damaged, one at a time, when the power fails. */
+  readonly parts?: number;
+}
+
+/** What goes wrong if the machine or the process dies at some call of a run, or after it. */
+function searchCrashes({ texts, copies = () => true, makeDisk = () => new FakeDisk(), os, parts }: Search): string[] {
+  const wrong = new Set<string>();
+  for (let failAt = 0;; failAt++) {
+    const known = new Map<number, string | null>();
+    const load = (disk: FakeDisk): string | null => {
+      const bytes = crc32(disk.bytes(PATH) ?? "");
+      if (!known.has(bytes)) known.set(bytes, loadOrRefuse(disk));
+      return known.get(bytes)!;
+    };
+    const disk = makeDisk();
+    disk.failure = "power";
+    disk.failAt = failAt;
+    let possible: (string | null)[] = [null];
+    try {
+      const store = open(disk, os);
+      for (const [index, text] of texts.entries()) {
+        possible.push(text);
+        store.save(text);
+        possible = [text];
+        if (copies(index)) store.copy();
+      }
+    } catch (error) {
+      assert(error instanceof StateError, String(error));
+    }
+    const report = (how: string, found: string | null, allowed: readonly (string | null)[]) => {
+      if (!allowed.includes(found)) {
+        wrong.add(`${how}: ${brief(found)} is loaded, not ${allowed.map(brief).join(" or ")}`);
+      }
+    };
+    for (const keepsNames of [false, true]) {
+      for (const left of disk.afterPowerFailures(keepsNames, PATH, parts)) {
+        report(`the power fails, names are ${keepsNames ? "kept" : "lost"}`, load(left), possible);
+      }
+    }
+    const left = disk.afterKill();
+    const found = loadOrRefuse(left);
+    report("killed", found, possible);
+    known.clear();
+    for (const again of left.afterPowerFailures(false, PATH)) {
+      report("killed, then the power fails", load(again), [found]);
+    }
+    if (disk.calls.length <= failAt) return [...wrong];
+  }
+}
+
+function loadOrRefuse(disk: FakeDisk): string | null {
+  try {
+    return open(disk).load();
+  } catch (error) {
+    assert(error instanceof StateError, String(error));
+    return `refused: ${error.message}`;
+  }
+}
+
+function brief(text: string | null): string {
+  return text === null || text.length < 20 || text.startsWith("refused") ? String(text) : `${text[0]} x ${text.length}`;
+}
+
+Deno.test("a crash at any call and one damaged copy leave the last saved text or the one that was being saved (S10)", () => {
+  assertEquals(searchCrashes({ texts: CROSSING }), []);
+  for (const copies of [() => false, (index: number) => index % 2 === 0]) {
+    assertEquals(searchCrashes({ texts: SMALL, copies, parts: COPIES }), []);
+  }
+  const makeDisk = () => new FakeDisk({ bytesPerWrite: 4096 });
+  assertEquals(searchCrashes({ texts: CROSSING.slice(3), makeDisk }), []);
+});
+
+Deno.test("the search sees a sync that is left out, of a new file, of a directory and of a slot", () => {
+  const found = (search: Partial<Search>) => searchCrashes({ texts: SMALL, ...search }).join("\n");
+  assertStringIncludes(found({ makeDisk: () => new FakeDisk({ filesSync: false }) }), "names are kept: refused");
+  assertStringIncludes(found({ os: "windows" }), "names are lost: null is loaded, not b x 600");
+  assertStringIncludes(
+    found({ makeDisk: () => new FakeDisk({ dataSync: false }) }),
+    "b x 600 is loaded, not c x 700",
+  );
+});
+
+Deno.test("every call of a save that fails is an error with path, reason and advice, and the old text or the new one is there", () => {
+  for (const before of [[], ["older"]]) {
+    for (let failAt = 0;; failAt++) {
+      const disk = diskWith("old");
+      const store = open(disk);
+      for (const text of before) store.save(text);
+      disk.calls.length = 0;
+      disk.failure = "ENOSPC";
+      disk.failAt = failAt;
+      let error: unknown = null;
+      try {
+        store.save("new");
+      } catch (thrown) {
+        error = thrown;
+      }
+      if (error === null) {
+        assert(failAt >= 2, "the search has failed each call");
+        break;
+      }
+      assert(error instanceof StateError);
+      assertStringIncludes(error.message, "ENOSPC, planted. Free space on that disk, then start the node again.");
+      const found = open(disk.afterKill()).load();
+      assert(found === "new" || found === (before[0] ?? "old"), `${found}`);
+      assertEquals(disk.text(`${PATH}.tmp`), null);
+    }
+  }
+});
+
+Deno.test("what a dying process has written is durable before the next one builds on it", () => {
+  const disk = new FakeDisk();
+  const store = open(disk);
+  store.save("old");
+  disk.failAt = disk.calls.length + 2;
+  assertThrows(() => store.save("new"), StateError, "Cannot sync state/A.json: EIO");
+  assertEquals(open(disk.afterPowerFailure(false)).load(), "old");
+  assertEquals(open(disk).load(), "new");
+  assertEquals(open(disk.afterPowerFailure(false)).load(), "new");
+});
+
+Deno.test("any flipped byte is healed from a copy, the same one in all slots is refused, and so is every other length", () => {
+  const disk = diskWith("precious");
+  const whole = disk.readFileSync(PATH);
+  const slotBytes = whole.length / COPIES;
+  const load = (bytes: Uint8Array) => {
+    disk.put(PATH, bytes);
+    return loadOrRefuse(disk);
+  };
+  for (let at = 0; at < whole.length; at += 7) {
+    const flipped = whole.slice();
+    flipped[at]! ^= 1 << (at % 8);
+    assertEquals(load(flipped), "precious", `byte ${at}`);
+  }
+  const all = whole.slice();
+  for (let place = 0; place < COPIES; place++) all[30 + place * slotBytes]! ^= 1;
+  assertStringIncludes(load(all)!, "The state file state/A.json is damaged: none of its copies has the right checksum");
+  assertStringIncludes(load(all)!, "the other members admit it anew. Never put an older copy in its place.");
+  for (const length of [0, 1, 4096, whole.length - 1, whole.length + 1]) {
+    const cut = new Uint8Array(length);
+    cut.set(whole.subarray(0, length));
+    assertStringIncludes(load(cut)!, `no save leaves a file of ${length} bytes`);
+  }
+});
+
+Deno.test("a disk that loses the writes of one slot does no harm, and one that loses those of a pair is noticed", () => {
+  const disk = new FakeDisk();
+  const store = open(disk);
+  for (const text of ["1", "2", "3"]) store.save(text);
+  const older = disk.readFileSync(PATH);
+  for (const text of ["4", "5", "6"]) store.save(text);
+  const slotBytes = older.length / COPIES;
+  const without = (...places: number[]) => {
+    const bytes = disk.readFileSync(PATH).slice();
+    for (const place of places) {
+      bytes.set(older.subarray(place * slotBytes, (place + 1) * slotBytes), place * slotBytes);
+    }
+    const left = new FakeDisk();
+    left.put(PATH, bytes);
+    return loadOrRefuse(left);
+  };
+  assertEquals([0, 1, 2, 3].map((place) => without(place)), ["6", "6", "6", "6"]);
+  assertStringIncludes(without(2, 3)!, "it holds the saves 4, 4, 1, 1, which do not follow each other");
+});
+
+Deno.test("files with two slots open, and whoever reads only the first slot of each half finds the newest state", () => {
+  const slot = new SlotBuffer(SMALLEST_SLOT_BYTES);
+  const twoSlots = new Uint8Array(2 * SMALLEST_SLOT_BYTES);
+  for (const save of [6, 7]) {
+    slot.fill(save, `save ${save}`);
+    twoSlots.set(slot.bytes, (save % 2) * SMALLEST_SLOT_BYTES);
+  }
+  assertEquals(Object(newestText(twoSlots)).text, "save 7");
+
+  const disk = new FakeDisk();
+  const store = open(disk);
+  for (const text of ["1", "2", "3", "4", "5"]) {
+    store.save(text);
+    const firstSlots = (except?: number) => {
+      const bytes = disk.readFileSync(PATH).slice();
+      for (const place of [1, 3, except ?? 1]) bytes.fill(0, place * bytes.length / 4, (place + 1) * bytes.length / 4);
+      return Object(newestText(bytes)).text;
+    };
+    assertEquals(firstSlots(), text);
+    store.copy();
+    assertEquals([firstSlots(0), firstSlots(2)], [text, text], "one of them is damaged");
+  }
+});
+
+systemTest(
+  "on a real disk the files are private, one process has them, and a full disk is an error that says so",
+  () => {
+    const directory = Deno.makeTempDirSync();
+    const path = `${directory}/cluster/A.json`;
+    try {
+      const store = StateStore.open(path);
+      store.save("one");
+      const error = assertThrows(() => StateStore.open(path), StateError, "another process holds");
+      assertStringIncludes(error.message, `${directory}/cluster/A.lock`);
+      StateStore.open(`${directory}/cluster/B.json`).close();
+      store.save("two");
+      store.close();
+      if (Deno.build.os !== "windows") {
+        const modes = ["", "/A.json", "/A.lock"].map((name) =>
+          Deno.statSync(`${directory}/cluster${name}`).mode! & 0o777
+        );
+        assertEquals(modes, [0o700, 0o600, 0o600]);
+      }
+      const full: FileSystem = Object.assign(Object.create(Deno), {
+        openSync: (path: string, mode?: Deno.OpenOptions) =>
+          path.endsWith(".tmp") ? Deno.openSync("/dev/full", { write: true }) : Deno.openSync(path, mode),
+      });
+      const next = StateStore.open(path, Deno.build.os === "linux" ? { files: full, os: "linux" } : REAL_MACHINE);
+      assertEquals(next.load(), "two");
+      if (Deno.build.os === "linux") {
+        assertThrows(() => next.save("three"), StateError, "ENOSPC, No space left on device. Free space on that disk");
+      }
+      next.close();
+    } finally {
+      Deno.removeSync(directory, { recursive: true });
+    }
+  },
+);
+
+systemTest("a store that is closed gives its lock back, though a process that just starts has the file open", () => {
+  const directory = Deno.makeTempDirSync();
+  const locks: Deno.FsFile[] = [];
+  const openSync = (path: string, options?: Deno.OpenOptions) => {
+    const file = Deno.openSync(path, options);
+    if (path.endsWith(".lock")) locks.push(Object.assign(file, { close() {} }));
+    return file;
+  };
+  try {
+    StateStore.open(`${directory}/A.json`, { ...REAL_MACHINE, files: { ...REAL_MACHINE.files, openSync } }).close();
+    StateStore.open(`${directory}/A.json`).close();
+    assertEquals(locks.length, 1);
+  } finally {
+    for (const file of locks) Deno.FsFile.prototype.close.call(file);
+    Deno.removeSync(directory, { recursive: true });
+  }
+});
+
+Deno.test("what root makes belongs to the owner of the directory, so that the service's own user can go on", () => {
+  const [disk, given] = [new FakeDisk(), new Map<string, number>()];
+  const owners = (path: string) => given.get(path) ?? (path === "state" ? 106 : 0);
+  const files = Object.assign(disk, { chownSync: (path: string, uid: number) => void given.set(path, uid) });
+  const { statSync } = disk;
+  files.statSync = (path: string) => {
+    statSync.call(disk, path);
+    return { uid: owners(path), gid: 0 } as unknown as void;
+  };
+  StateStore.open("state/A.json", { files, os: "linux" }).save("text");
+  assertEquals([...given], [["state/A.lock", 106], ["state/A.json.tmp", 106]]);
+});
