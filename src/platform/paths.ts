@@ -10,3 +10,4 @@ export const join: (...parts: string[]) => string = std.join;
 /** Returns the directory of a path; `.` for a file name alone. */
 export const dirname: (path: string) => string = std.dirname;
 export const isAbsolute: (path: string) => boolean = std.isAbsolute;
+export const fromFileUrl: (url: URL | string) => string = std.fromFileUrl;

@@ -29,8 +29,8 @@ Deno.test("each import map names itself, what the package exports, and the packa
       assert(name in deno.imports, name);
       const file = target.replace(`npm:deno-std@${npm.peerDependencies["deno-std"]}/`, "");
       assert(file !== target, target);
-      // Only tests use this package.
-      if (path.startsWith("src/npm/") && name === "@std/assert") continue;
+      // Only tests import these modules.
+      if (path.startsWith("src/npm/") && ["@std/assert", "@std/path"].includes(name)) continue;
       assert(named.get(name)?.endsWith(path.startsWith("src/npm/") ? `/deno-std/${file}` : target), `${path}: ${name}`);
     }
   }
