@@ -16,6 +16,9 @@ export const HEAP_FLAG = "--v8-flags=--max-semi-space-size=4,--heap-growing-perc
 
 const ROOT = new URL("../../../", import.meta.url);
 
+/** Read at startup: after an upgrade replaces the file, Deno.execPath() returns "PATH (deleted)" on Linux. */
+const EXECUTABLE = Deno.execPath();
+
 export interface SelfCommand {
   readonly command: string;
   readonly args: readonly string[];
@@ -26,7 +29,7 @@ export interface SelfCommand {
  * additional ones.
  */
 export function selfCommand(args: readonly string[], more: readonly string[] = []): SelfCommand {
-  const command = Deno.execPath();
+  const command = EXECUTABLE;
   if (Deno.build.standalone) return { command, args };
   const permissions = ["--allow-net", "--allow-read", "--allow-write", `--allow-env=${ENVIRONMENT.join(",")}`, ...more];
   const main = new URL("main.ts", ROOT).href;
@@ -61,7 +64,7 @@ function importMap(): string[] {
 /** Returns how to start the program here: `paxos` if it is installed, or `deno task paxos` in a checkout. */
 export function programName(): string {
   if (Deno.build.standalone || ROOT.protocol !== "file:" || !isHere()) return "paxos";
-  return /[/\\]_npx[/\\]/.test(Deno.execPath()) ? "npx -y deno task paxos" : "deno task paxos";
+  return /[/\\]_npx[/\\]/.test(EXECUTABLE) ? "npx -y deno task paxos" : "deno task paxos";
 }
 
 /** Returns whether the current directory is in the checkout. Tasks always run there, and may lack the permission to check. */
