@@ -1,28 +1,28 @@
-// Room for the bytes of messages. A new buffer takes longer than encoding a short message, so many messages share one. No part is used twice.
+// A slab allocator for messages: allocating a buffer costs more than encoding a short message. Slices are never reused.
 
-const SHARED_BYTES = 32_768;
+const SLAB_BYTES = 32_768;
 /** A longer message gets a buffer of its own. */
-const MAX_PART_BYTES = SHARED_BYTES / 4;
+const MAX_SLICE_BYTES = SLAB_BYTES / 4;
 
 const encoder = new TextEncoder();
-let shared = new ArrayBuffer(0);
+let slab = new ArrayBuffer(0);
 let usedBytes = 0;
 
-/** Returns room for so many bytes. */
+/** Returns `length` zeroed bytes, possibly a view of a shared buffer. */
 export function allocate(length: number): Uint8Array<ArrayBuffer> {
-  if (length > MAX_PART_BYTES) return new Uint8Array(length);
-  if (usedBytes + length > shared.byteLength) {
-    shared = new ArrayBuffer(SHARED_BYTES);
+  if (length > MAX_SLICE_BYTES) return new Uint8Array(length);
+  if (usedBytes + length > slab.byteLength) {
+    slab = new ArrayBuffer(SLAB_BYTES);
     usedBytes = 0;
   }
   usedBytes += length;
-  return new Uint8Array(shared, usedBytes - length, length);
+  return new Uint8Array(slab, usedBytes - length, length);
 }
 
 /** Returns the text in UTF-8. */
 export function encodeText(text: string): Uint8Array {
-  if (text.length > MAX_PART_BYTES) return encoder.encode(text);
+  if (text.length > MAX_SLICE_BYTES) return encoder.encode(text);
   const bytes = allocate(text.length);
-  // Only ASCII takes one byte for each unit.
+  // Only ASCII fits in one byte per UTF-16 code unit.
   return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);
 }

@@ -1,6 +1,6 @@
 // Errors that a user can fix. The command line prints only the message, and uses the exit code.
 
-/** An error of which only the message is printed. */
+/** An error that is printed without a stack trace. */
 export class ReportedError extends Error {
   /** The name of the class. */
   override readonly name: string = this.constructor.name;
@@ -16,13 +16,13 @@ export class NetworkError extends ReportedError {}
 
 /** The cluster configuration, or the environment that it comes from, cannot be used. */
 export class ConfigurationError extends ReportedError {
-  /** A problem with the configuration. */
+  /** Configuration errors exit with code 2. */
   override readonly exitCode: number = 2;
 }
 
-/** The command line cannot be understood. */
+/** The command-line arguments are invalid. */
 export class UsageError extends ReportedError {
-  /** A problem with the arguments. */
+  /** Usage errors exit with code 2. */
   override readonly exitCode: number = 2;
 }
 

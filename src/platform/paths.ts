@@ -2,10 +2,9 @@
 
 import { platform } from "./platform.ts";
 
-// The package would choose between the two itself, but it would load a module of Node that takes as long as half a command.
+// The package root also selects by OS, but it loads a Node module that adds half to a command's run time.
 const std = platform.os === "windows" ? await import("@std/path/windows") : await import("@std/path/posix");
 
-/** Joins the parts of a path. */
 export const join: (...parts: string[]) => string = std.join;
 /** Returns the directory of a path; `.` for a file name alone. */
 export const dirname: (path: string) => string = std.dirname;

@@ -3,7 +3,7 @@
 // Deno can also use the modules of Node. But a UDP round trip takes 50 us with its own socket and 150 us with `node:dgram`, and loading
 // `node:fs` doubles the start-up time of a command.
 
-/** The methods used of a socket. */
+/** The subset of Deno's UDP socket API that paxos uses. */
 export interface DatagramSocket extends Pick<Deno.DatagramConn, "addr" | "send" | "close"> {
   /** Receives a datagram into the buffer. */
   receive(buffer?: Uint8Array): Promise<[Uint8Array, Deno.Addr]>;
@@ -11,17 +11,17 @@ export interface DatagramSocket extends Pick<Deno.DatagramConn, "addr" | "send" 
 
 /** A TCP connection. */
 export interface ByteStream {
-  /** The address of the other side. */
+  /** The remote address. */
   readonly address: Deno.NetAddr;
-  /** The bytes that arrive. Each piece is valid until the next one is asked for. */
+  /** Incoming bytes. Each chunk is valid only until the next one is requested. */
   readonly input: AsyncIterable<Uint8Array>;
   /** Sends bytes. */
   write(bytes: Uint8Array): Promise<unknown>;
-  /** Ends the connection. */
+  /** Closes the connection. */
   close(): void;
 }
 
-/** The functions of a runtime. */
+/** The operations whose implementation depends on the JavaScript runtime. */
 export interface Platform {
   /** The name of the operating system, as in `Deno.build.os`. */
   readonly os: string;
@@ -32,14 +32,14 @@ export interface Platform {
   statSync(path: string): Pick<Deno.FileInfo, "mode" | "isFile" | "size">;
   /** Opens a UDP socket. */
   listen(address: Pick<Deno.NetAddr, "hostname" | "port">): DatagramSocket;
-  /** Opens a TCP connection. `signal` ends the attempt. */
+  /** Opens a TCP connection. `signal` aborts the attempt. */
   connect(address: Pick<Deno.NetAddr, "hostname" | "port">, signal?: AbortSignal): Promise<ByteStream>;
-  /** Calls `fire` after the delay. The result cancels that. */
+  /** Calls `fire` after the delay. Returns a function that cancels the timer. */
   startTimer(delayMs: number, fire: () => void): () => void;
 }
 
-/** A command that asks once starts no more timers than this. */
-const FEW_TIMERS = 50;
+/** Upper bound on the timers that a one-shot command starts. */
+const ONE_SHOT_TIMERS = 50;
 
 /** The current runtime. */
 export const platform: Platform = "Deno" in globalThis ? await denoPlatform() : await nodePlatform();
@@ -57,9 +57,9 @@ async function denoPlatform(): Promise<Platform> {
     listen: listenAsNode ?? (({ hostname, port }) => Deno.listenDatagram({ transport: "udp", hostname, port })),
     connect: async ({ hostname, port }, signal) =>
       streamOf(await Deno.connect({ hostname, port, ...(signal && { signal }) })),
-    // The first call of `setTimeout` takes 8 ms, and an answer usually less than one. But it is cheaper for a client that goes on.
+    // The first `setTimeout` call costs 8 ms, far more than a typical request, so only long-lived clients switch to it.
     startTimer(delayMs, fire) {
-      if (++timers > FEW_TIMERS) return startTimeout(Math.ceil(delayMs), fire);
+      if (++timers > ONE_SHOT_TIMERS) return startTimeout(Math.ceil(delayMs), fire);
       const signal = AbortSignal.timeout(Math.ceil(delayMs));
       signal.addEventListener("abort", fire);
       return () => signal.removeEventListener("abort", fire);
@@ -88,10 +88,10 @@ function startTimeout(delayMs: number, fire: () => void): () => void {
   return () => clearTimeout(timer);
 }
 
-/** Gives a connection of Deno the form that all runtimes share. */
+/** Adapts a Deno connection to `ByteStream`. */
 export function streamOf(connection: Deno.TcpConn): ByteStream {
   connection.setNoDelay();
-  // Without this, the system would never notice that the other machine is gone.
+  // Without keepalive, an idle connection to a dead host would stay open forever.
   connection.setKeepAlive();
   let written: Promise<void> = Promise.resolve();
   const writeAll = async (bytes: Uint8Array) => {
@@ -99,20 +99,20 @@ export function streamOf(connection: Deno.TcpConn): ByteStream {
   };
   return {
     address: connection.remoteAddr as Deno.NetAddr,
-    input: piecesOf(connection),
+    input: readChunks(connection),
     write: (bytes) => written = written.then(() => writeAll(bytes)),
     close: () => {
       try {
         connection.close();
       } catch {
-        // The other side was quicker.
+        // Already closed.
       }
     },
   };
 }
 
-/** The streams of Deno keep 64 kB for each connection, which is too much for thousands. This buffer grows only if it gets full. */
-async function* piecesOf(connection: Deno.TcpConn): AsyncGenerator<Uint8Array> {
+/** Reads into a buffer that grows on demand. Deno's streams hold 64 kB per connection, too much for thousands of them. */
+async function* readChunks(connection: Deno.TcpConn): AsyncGenerator<Uint8Array> {
   let buffer = new Uint8Array(512);
   for (let count; (count = await connection.read(buffer)) !== null;) {
     yield buffer.subarray(0, count);
@@ -144,13 +144,13 @@ function listenWith(dgram: typeof import("node:dgram")): Platform["listen"] {
   };
 }
 
-/** Gives a socket of `node:dgram` the methods of Deno's. */
+/** Adapts a `node:dgram` socket to Deno's API. */
 class NodeSocket implements DatagramSocket {
-  #arrived: [Uint8Array, Deno.NetAddr][] = [];
-  #waiting: { resolve(datagram: [Uint8Array, Deno.NetAddr]): void; reject(error: Error): void } | null = null;
-  #end: Error | null = null;
+  #queue: [Uint8Array, Deno.NetAddr][] = [];
+  #receiver: { resolve(datagram: [Uint8Array, Deno.NetAddr]): void; reject(error: Error): void } | null = null;
+  #closeReason: Error | null = null;
 
-  /** The socket is bound a moment later. Until then, `addr` is the address that was asked for. */
+  /** Binding is asynchronous. Until it completes, `addr` is the requested address. */
   constructor(readonly socket: import("node:dgram").Socket, public addr: Deno.NetAddr) {
     socket.on("listening", () => {
       const { address, port } = socket.address();
@@ -158,9 +158,9 @@ class NodeSocket implements DatagramSocket {
     });
     socket.on("message", (bytes, { address, port }) => {
       const datagram: [Uint8Array, Deno.NetAddr] = [bytes, { transport: "udp", hostname: address, port }];
-      if (this.#waiting === null) this.#arrived.push(datagram);
-      else this.#waiting.resolve(datagram);
-      this.#waiting = null;
+      if (this.#receiver === null) this.#queue.push(datagram);
+      else this.#receiver.resolve(datagram);
+      this.#receiver = null;
     });
     socket.on("error", (error) => this.#stop(error));
   }
@@ -168,27 +168,27 @@ class NodeSocket implements DatagramSocket {
   send(bytes: Uint8Array, to: Deno.Addr): Promise<number> {
     const { hostname, port } = to as Deno.NetAddr;
     return new Promise((resolve, reject) => {
-      if (this.#end !== null) return reject(this.#end);
+      if (this.#closeReason !== null) return reject(this.#closeReason);
       this.socket.send(bytes, port, hostname, (error, sent) => error ? reject(error) : resolve(sent));
     });
   }
 
   receive(): Promise<[Uint8Array, Deno.Addr]> {
-    const datagram = this.#arrived.shift();
+    const datagram = this.#queue.shift();
     if (datagram !== undefined) return Promise.resolve(datagram);
-    if (this.#end !== null) return Promise.reject(this.#end);
-    return new Promise((resolve, reject) => void (this.#waiting = { resolve, reject }));
+    if (this.#closeReason !== null) return Promise.reject(this.#closeReason);
+    return new Promise((resolve, reject) => void (this.#receiver = { resolve, reject }));
   }
 
   close(): void {
-    if (this.#end !== null) return;
+    if (this.#closeReason !== null) return;
     this.socket.close();
     this.#stop(Object.assign(new Error("the socket is closed"), { name: "BadResource" }));
   }
 
   #stop(error: Error): void {
-    this.#end ??= error;
-    this.#waiting?.reject(this.#end);
-    this.#waiting = null;
+    this.#closeReason ??= error;
+    this.#receiver?.reject(this.#closeReason);
+    this.#receiver = null;
   }
 }

@@ -22,24 +22,22 @@ interface Timer {
 /**
  * Named timers. Setting a timer again replaces it.
  *
- * A busy node sets and cancels several timers for each entry, and hardly any goes off. So they share one timer of the system, which is only
- * touched if it would be too late.
+ * A busy node sets and cancels several timers per entry and few of them fire, so they share one system timer, which is rescheduled only
+ * for an earlier deadline.
  */
 export class Timers {
   readonly #timers = new Map<string, Timer>();
-  #alarm: { readonly id: unknown; readonly dueMs: number } | null = null;
+  #systemTimer: { readonly id: unknown; readonly dueMs: number } | null = null;
 
-  /** Uses the real clock by default. */
   constructor(readonly system: SystemTimers = SYSTEM_TIMERS) {}
 
   /** Calls `fire` after the delay, unless the timer is reset or cancelled before. */
   set(name: string, delayMs: number, fire: () => void): void {
     const dueMs = this.system.now() + delayMs;
     this.#timers.set(name, { dueMs, fire });
-    this.#wakeBy(dueMs);
+    this.#schedule(dueMs);
   }
 
-  /** Cancels the timer. */
   cancel(name: string): void {
     const timer = this.#timers.get(name);
     if (timer !== undefined) timer.fire = null;
@@ -48,27 +46,27 @@ export class Timers {
   /** Cancels all timers. */
   clear(): void {
     this.#timers.clear();
-    if (this.#alarm !== null) this.system.clear(this.#alarm.id);
-    this.#alarm = null;
+    if (this.#systemTimer !== null) this.system.clear(this.#systemTimer.id);
+    this.#systemTimer = null;
   }
 
-  #wakeBy(dueMs: number): void {
-    if (this.#alarm !== null) {
-      if (this.#alarm.dueMs <= dueMs) return;
-      this.system.clear(this.#alarm.id);
+  #schedule(dueMs: number): void {
+    if (this.#systemTimer !== null) {
+      if (this.#systemTimer.dueMs <= dueMs) return;
+      this.system.clear(this.#systemTimer.id);
     }
     const delayMs = Math.max(Math.ceil(dueMs - this.system.now()), 0);
-    this.#alarm = { id: this.system.set(() => this.#wake(), delayMs), dueMs };
+    this.#systemTimer = { id: this.system.set(() => this.#fireDue(), delayMs), dueMs };
   }
 
-  #wake(): void {
-    this.#alarm = null;
+  #fireDue(): void {
+    this.#systemTimer = null;
     const nowMs = this.system.now();
     for (const [name, timer] of [...this.#timers].sort((a, b) => a[1].dueMs - b[1].dueMs)) {
       const { dueMs, fire } = timer;
       // An earlier timer may have reset or cancelled this one.
       if (fire === null || this.#timers.get(name) !== timer) continue;
-      if (dueMs > nowMs) return this.#wakeBy(dueMs);
+      if (dueMs > nowMs) return this.#schedule(dueMs);
       timer.fire = null;
       fire();
     }
