@@ -99,6 +99,8 @@ export interface ProposedResult extends Result<"proposed"> {
   readonly instanceNumber: number | null;
   /** The result from the state machine, or the reason for the outcome. */
   readonly text: string | null;
+  /** The error code of `not_chosen`. Older nodes omit it, and newer ones may add codes. */
+  readonly cause?: string;
 }
 
 /** Answers `get`. */
@@ -224,6 +226,8 @@ export interface ExplainedResult extends Result<"explained"> {
 export interface RefusedResult extends Result<"refused"> {
   /** The problem, and what to do. */
   readonly reason: string;
+  /** The error code, if the refusal has one. Older nodes omit it, and newer ones may add codes. */
+  readonly cause?: string;
 }
 
 /** Names the master, which the client should ask instead. */
