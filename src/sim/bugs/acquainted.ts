@@ -3,27 +3,27 @@ import { Bootstrap } from "../../node/membership/bootstrap.ts";
 import { Upgrade } from "../../node/versions/upgrade.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
 
-/** There is one cluster only. */
+/** Assumes that every peer belongs to this cluster. */
 export class SoleFounding extends Bootstrap {
   override includes(): boolean {
     return true;
   }
 }
 
-/** Everybody has the version of the chain. */
-class SoleVersion extends Upgrade {
+/** Assumes that every peer supports the chain's protocol version. */
+class SingleVersionUpgrade extends Upgrade {
   override knows(name: string, memory: string | null, version: number): boolean {
     return version <= this.node.state.version || super.knows(name, memory, version);
   }
 }
 
 /**
- * Admits a node without asking for its cluster and its version, which is correct if there is only one of each. Bugs that need an admission
- * at the right moment are then found sooner, and their stories are shorter.
+ * Admits nodes without checking their cluster or protocol version, which is safe when there is only one of each. Bugs
+ * that depend on the timing of an admission are then found sooner, with shorter counterexamples.
  */
-export function Acquainted<B extends Constructor<Chain>>(Base: B): B {
-  return class Acquainted extends Base {
+export function SkipAdmissionChecks<B extends Constructor<Chain>>(Base: B): B {
+  return class SkipAdmissionChecks extends Base {
     override readonly foundings: Bootstrap = new SoleFounding(this);
-    override readonly upgrade: Upgrade = new SoleVersion(this);
+    override readonly upgrade: Upgrade = new SingleVersionUpgrade(this);
   };
 }

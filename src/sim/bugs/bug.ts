@@ -10,10 +10,10 @@ import type { Violation } from "../world/events.ts";
 import type { Subject } from "../subject.ts";
 import { AIMED_STORM_MS, BRIEF_STORM_MS } from "../faults/fault_profile.ts";
 
-/** A mixin that removes a rule from any class of nodes. */
+/** A mixin that plants a bug in any node class. */
 export type Slip = <B extends Constructor<ReplicatedValue>>(Base: B) => B;
 
-/** A planted bug: one rule of the real node is switched off. The storms must find it. */
+/** A planted bug: the real node with one rule disabled. Storms must detect it. */
 export interface Bug {
   /** The name for `--bug`. */
   readonly name: string;
@@ -21,11 +21,11 @@ export interface Bug {
   readonly rule: string;
   /** The name of the rule or the section in `src/docs/internals/safety.md`. */
   readonly ruleRef: string;
-  /** A source about the rule, or about a program with this bug. */
+  /** A reference for the rule, or for a real system that had this bug. */
   readonly source: string;
   /** The cluster with the bug. */
   readonly subject: Subject;
-  /** The change of the nodes, if it does not depend on a strategy. Then `paxos check` can use it too. */
+  /** The bug as a mixin, if it is independent of the strategies. `paxos check` requires this. */
   readonly slip?: Slip;
   /** The same cluster without the bug. */
   readonly control: Subject;
@@ -33,7 +33,7 @@ export interface Bug {
   readonly kinds: readonly Violation["kind"][];
 }
 
-/** Sources for several bugs. */
+/** References shared by several bugs. */
 export const SOURCES = {
   simple: "Lamport, Paxos Made Simple, section 2.2",
   learning: "Lamport, Paxos Made Simple, section 2.3",
@@ -48,10 +48,10 @@ export const SOURCES = {
 /** A correct cluster without a master. Three nodes and short storms are enough for most bugs, and easy to read. */
 export const PLAIN: Subject = { nodes: 3, stormMs: BRIEF_STORM_MS, founded: true };
 
-/** The same cluster with changing members and lost disks. */
+/** `PLAIN` with frequent membership changes and disk losses. */
 export const RESTLESS: Subject = { ...PLAIN, restless: true };
 
-/** The same cluster, where one entry may replace a member by another. */
+/** Adds a joining node, so that one entry can replace one member with another. */
 export const REPLACING: Subject = { ...RESTLESS, joining: 1, stormMs: 1500 };
 
 /** A correct cluster with a master. */
@@ -60,22 +60,22 @@ export const WITH_MASTER: Subject = { nodeClass: MasterNode, nodes: 3, stormMs: 
 /** The changes that make up a bug. */
 export type Change = Pick<Subject, "nodeClass" | "hostClass" | "tolerates">;
 
-/** Applies the changes to a cluster. */
-export function changed(change: Change, control: Subject = PLAIN): Pick<Bug, "subject" | "control"> {
+/** Pairs a correct cluster with its buggy variant. */
+export function withChange(change: Change, control: Subject = PLAIN): Pick<Bug, "subject" | "control"> {
   return { subject: { ...control, ...change }, control };
 }
 
-/** Applies a mixin to the usual node. */
-export function slipped(slip: Slip, tolerates: Subject["tolerates"] = []): Pick<Bug, "slip" | "subject" | "control"> {
-  return { slip, ...changed({ nodeClass: slip(PlainNode), tolerates }) };
+/** Plants a bug by applying a mixin to `PlainNode`. */
+export function withMixin(slip: Slip, tolerates: Subject["tolerates"] = []): Pick<Bug, "slip" | "subject" | "control"> {
+  return { slip, ...withChange({ nodeClass: slip(PlainNode), tolerates }) };
 }
 
-/** Replaces roles of the usual node. */
-export function roles(classes: Roles, tolerates?: Subject["tolerates"]): Pick<Bug, "slip" | "subject" | "control"> {
-  return slipped(nodeWith(classes), tolerates);
+/** Plants a bug by replacing the proposer, acceptor or learner of `PlainNode`. */
+export function withRoles(classes: Roles, tolerates?: Subject["tolerates"]): Pick<Bug, "slip" | "subject" | "control"> {
+  return withMixin(nodeWith(classes), tolerates);
 }
 
-/** Classes that replace some of the roles. */
+/** Replacement classes for the Paxos roles. */
 export interface Roles {
   /** The proposer. */
   readonly proposer?: typeof Proposer<Entry>;
@@ -85,7 +85,7 @@ export interface Roles {
   readonly learner?: typeof Learner;
 }
 
-/** Replaces the roles of any class of nodes. */
+/** Returns a mixin that replaces the Paxos roles of a node class. */
 export function nodeWith({ proposer, acceptor, learner }: Roles): Slip {
   return (Base) =>
     class extends Base {

@@ -1,14 +1,14 @@
-// Planted bugs: moving along the chain, and proposing.
+// Planted bugs in proposing and in advancing to the next instance.
 import { type Decision, Decisions } from "../../node/decisions.ts";
 import type { PeerMessage, SnapshotMessage } from "../../node/messages.ts";
 import { PendingUpdates } from "../../node/pending_updates.ts";
 import { MasterNode, PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip } from "../../strategies/single_round_trip.ts";
-import { type Bug, changed, PLAIN, type Slip, slipped, SOURCES, WITH_MASTER } from "./bug.ts";
+import { type Bug, PLAIN, type Slip, SOURCES, WITH_MASTER, withChange, withMixin } from "./bug.ts";
 
 /** Accepts any snapshot, even an older one. */
-const obedient: Slip = (Base) =>
-  class ObedientNode extends Base {
+const installsOldSnapshot: Slip = (Base) =>
+  class SnapshotRollbackNode extends Base {
     override catchUp(from: string, message: SnapshotMessage): void {
       if (message.instanceNumber < this.instanceNumber) this.instanceNumber = message.instanceNumber - 1;
       super.catchUp(from, message);
@@ -16,28 +16,29 @@ const obedient: Slip = (Base) =>
   };
 
 /** Believes that the chosen proposal is the one that it has accepted itself. */
-class VainNode extends MasterNode {
+class LearnsOwnVoteNode extends MasterNode {
   override receive(from: string, message: PeerMessage): void {
     const { instanceNumber, paxos: { acceptor: { acceptedId } } } = this;
-    const isTold = "decidedId" in message && message.decidedId && message.instanceNumber === instanceNumber + 1;
-    super.receive(from, isTold && acceptedId !== null ? { ...message, decidedId: acceptedId } : message);
+    const announcesDecision = "decidedId" in message && message.decidedId &&
+      message.instanceNumber === instanceNumber + 1;
+    super.receive(from, announcesDecision && acceptedId !== null ? { ...message, decidedId: acceptedId } : message);
   }
 }
 
-/** Names all members as acceptors of a decision, because they were asked. */
-class GuessingDecisions extends Decisions {
+/** Reports every member as an acceptor of a decision, whether or not it voted. */
+class UnverifiedAcceptorDecisions extends Decisions {
   override recall(instanceNumber: number): Decision | null {
     const decision = super.recall(instanceNumber);
     return decision && { ...decision, acceptedBy: this.membersOf(instanceNumber)! };
   }
 }
 
-class GuessingNode extends PlainNode {
-  override readonly decisions: Decisions = new GuessingDecisions(this);
+class UnverifiedAcceptorsNode extends PlainNode {
+  override readonly decisions: Decisions = new UnverifiedAcceptorDecisions(this);
 }
 
-/** Adds a late update to an accept that has already left. */
-class GrowingNode extends PlainNode {
+/** Adds a late update to an accept that was already sent. */
+class MutatesAcceptNode extends PlainNode {
   override offer(): void {
     const { proposer } = this.paxos;
     const entry = this.nextEntry();
@@ -47,10 +48,10 @@ class GrowingNode extends PlainNode {
 }
 
 /** Prepares once for all later instances, without leases. */
-const OneTripNode = SingleRoundTrip(PlainNodeBase);
+const SingleRoundTripNode = SingleRoundTrip(PlainNodeBase);
 
 /** After a snapshot, assumes that its earlier prepare was successful. */
-class PresumingNode extends OneTripNode {
+class AssumesPromisesNode extends SingleRoundTripNode {
   override catchUp(from: string, message: SnapshotMessage): void {
     const { instanceNumber, paxos: { proposer: { proposalId } } } = this;
     super.catchUp(from, message);
@@ -64,7 +65,7 @@ class PresumingNode extends OneTripNode {
 }
 
 /** Proposes one update at a time, and forgets the others. */
-class BusyProposals extends PendingUpdates {
+class DropWhenBusyUpdates extends PendingUpdates {
   #lost = new Set<string>();
 
   override add(proposal: Parameters<PendingUpdates["add"]>[0]): boolean {
@@ -74,25 +75,24 @@ class BusyProposals extends PendingUpdates {
   }
 }
 
-class BusyNode extends PlainNode {
-  override readonly proposals: PendingUpdates = new BusyProposals();
+class DropWhenBusyNode extends PlainNode {
+  override readonly proposals: PendingUpdates = new DropWhenBusyUpdates();
 }
 
-/** Tries again immediately after a refusal. */
-class StubbornNode extends PlainNode {
+/** Retries immediately after a nack. */
+class NoBackoffNode extends PlainNode {
   override proposalRefused(): void {
     this.drive();
   }
 }
 
 /** Sends every message only once. */
-class ProudNode extends PlainNode {
+class NoRetransmitNode extends PlainNode {
   override timerFired(name: string): void {
     if (name !== "retransmit") super.timerFired(name);
   }
 }
 
-/** Bugs in how a node moves from one instance to the next, and brings each to an end. */
 export const CHAIN_BUGS: readonly Bug[] = [
   {
     // A proposes x, and only B accepts it. C becomes master instead of A, gets a lease chosen with A, and tells B. B learns x.
@@ -101,7 +101,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
       "a node that hears which proposal was chosen takes the value of that one, not of another that it has accepted",
     ruleRef: "S9",
     source: SOURCES.learning,
-    ...changed({ nodeClass: VainNode }, WITH_MASTER),
+    ...withChange({ nodeClass: LearnsOwnVoteNode }, WITH_MASTER),
     kinds: ["agreement"],
   },
   {
@@ -110,16 +110,16 @@ export const CHAIN_BUGS: readonly Bug[] = [
     rule: "a node names only those as acceptors of a decision whose votes it has seen",
     ruleRef: "S8",
     source: SOURCES.safety,
-    ...changed({ nodeClass: GuessingNode }),
+    ...withChange({ nodeClass: UnverifiedAcceptorsNode }),
     kinds: ["explanation"],
   },
   {
-    // A and B are at instance 100. A late snapshot of instance 65 makes B drop the instances between. A dies, and B and C decide 66 anew.
+    // A and B are at instance 100. A delayed snapshot rolls B back to 65. A crashes, and B and C decide 66 again.
     name: "snapshot-goes-back",
     rule: "a snapshot never moves its receiver back",
     ruleRef: "section 4",
     source: "https://github.com/camunda/camunda/issues/6092",
-    ...slipped(obedient, ["chain", "exactly-once"]),
+    ...withMixin(installsOldSnapshot, ["chain", "exactly-once"]),
     kinds: ["agreement"],
   },
   {
@@ -128,7 +128,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
     rule: "an accept is sent again with the same value: an ID never stands for two",
     ruleRef: "S3",
     source: SOURCES.simple,
-    ...changed({ nodeClass: GrowingNode, tolerates: ["proposals", "exactly-once"] }),
+    ...withChange({ nodeClass: MutatesAcceptNode, tolerates: ["proposals", "exactly-once"] }),
     kinds: ["agreement"],
   },
   {
@@ -138,7 +138,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
     rule: "a node that a snapshot has moved goes on under its ID only if a quorum has promised it",
     ruleRef: "S4",
     source: SOURCES.example,
-    ...changed({ nodeClass: PresumingNode }, { ...PLAIN, nodeClass: OneTripNode }),
+    ...withChange({ nodeClass: AssumesPromisesNode }, { ...PLAIN, nodeClass: SingleRoundTripNode }),
     kinds: ["agreement"],
   },
   {
@@ -146,7 +146,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
     rule: "an update that comes in while another is in flight waits for its turn",
     ruleRef: "section 4",
     source: SOURCES.example,
-    ...changed({ nodeClass: BusyNode }),
+    ...withChange({ nodeClass: DropWhenBusyNode }),
     kinds: ["liveness"],
   },
   {
@@ -155,7 +155,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
     rule: "a proposer that is refused waits for a random time before it tries a higher ID",
     ruleRef: "section 4",
     source: "Lamport, Paxos Made Simple, section 2.4",
-    ...changed({ nodeClass: StubbornNode }),
+    ...withChange({ nodeClass: NoBackoffNode }),
     kinds: ["liveness"],
   },
   {
@@ -163,7 +163,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
     rule: "a message that is not answered is sent again",
     ruleRef: "section 4",
     source: SOURCES.example,
-    ...changed({ nodeClass: ProudNode }),
+    ...withChange({ nodeClass: NoRetransmitNode }),
     kinds: ["liveness"],
   },
 ];

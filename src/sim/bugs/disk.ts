@@ -1,31 +1,31 @@
-// Planted bugs: what a machine finds on its disk after a restart.
+// Planted bugs in saving state and recovering it after a restart.
 import { decodeState, encodeState, type NodeState } from "../../node/node_state.ts";
 import type { Input, Outside, Store } from "../../node/ports.ts";
 import { compareProposalIds, sameProposalId } from "../../paxos/proposal_id.ts";
 import { SimDisk } from "../world/disk.ts";
 import { Host, type HostOptions } from "../world/host.ts";
-import { type Bug, changed, SOURCES, WITH_MASTER } from "./bug.ts";
+import { type Bug, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 
-const NOTHING = { promisedId: null, acceptedId: null, acceptedValue: null };
+const EMPTY_ACCEPTOR = { promisedId: null, acceptedId: null, acceptedValue: null };
 
 /** Forgets what its acceptor has promised and accepted. */
-class ForgetfulHost extends Host {
+class LosesAcceptorStateHost extends Host {
   protected override load(text: string | null): NodeState | null {
     const state = super.load(text);
-    return state && { ...state, acceptor: NOTHING };
+    return state && { ...state, acceptor: EMPTY_ACCEPTOR };
   }
 }
 
-/** Forgets its own promises, so it starts again with number 1. */
-class SelflessHost extends Host {
+/** Forgets promises to its own proposer, which then restarts at proposal number 1. */
+class ReusesProposalIdHost extends Host {
   protected override load(text: string | null): NodeState | null {
     const state = super.load(text);
-    return state?.acceptor.promisedId?.node === this.name ? { ...state, acceptor: NOTHING } : state;
+    return state?.acceptor.promisedId?.node === this.name ? { ...state, acceptor: EMPTY_ACCEPTOR } : state;
   }
 }
 
 /** Forgets a promise that came from an accept. */
-class LossyHost extends Host {
+class LosesImpliedPromiseHost extends Host {
   /** The state file does not allow a promise below the accepted ID. */
   protected override store(): Store {
     const store = super.store();
@@ -47,18 +47,18 @@ class LossyHost extends Host {
   }
 }
 
-/** Uses a damaged file without its damaged part. */
-class CheerfulHost extends Host {
+/** Starts from a corrupt file with an empty acceptor state. */
+class IgnoresCorruptionHost extends Host {
   protected override load(text: string | null): NodeState | null {
     const { beforeRot } = this.disk;
     if (beforeRot === null) return super.load(text);
-    this.disk.durable = encodeState({ ...decodeState(beforeRot, this.owner), acceptor: NOTHING }, this.owner);
+    this.disk.durable = encodeState({ ...decodeState(beforeRot, this.owner), acceptor: EMPTY_ACCEPTOR }, this.owner);
     this.disk.beforeRot = null;
     return super.load(this.disk.durable);
   }
 }
 
-/** Writes one copy in each save. The other one is the state before. */
+/** Writes one copy per save, so the fallback copy holds the previous state. */
 class SingleCopyHost extends Host {
   protected override createDisk(): SimDisk {
     return new SimDisk((save) => [save % 2]);
@@ -66,7 +66,7 @@ class SingleCopyHost extends Host {
 }
 
 /** Tells the node that its state is durable as soon as the save begins. */
-class HastyHost extends Host {
+class SendsBeforeSaveHost extends Host {
   protected override store(): Store {
     const store = super.store();
     return {
@@ -79,7 +79,7 @@ class HastyHost extends Host {
 }
 
 /** Saves the instance first and the value later. */
-class PiecemealHost extends Host {
+class NonAtomicSaveHost extends Host {
   protected override store(): Store {
     const store = super.store();
     let last: NodeState | null = null;
@@ -94,30 +94,29 @@ class PiecemealHost extends Host {
   }
 }
 
-/** The machines of a cluster. They share the map of founders. */
-const neighbours = new WeakMap<HostOptions["founders"], CopyingHost[]>();
+/** Keyed by the map of initial members, which all hosts of a cluster share. */
+const hostsByCluster = new WeakMap<HostOptions["founders"], ClonesPeerStateHost[]>();
 
-/** After losing its disk, uses a copy of a neighbour's state file under its own name. */
-class CopyingHost extends Host {
-  #memory: string | null = null;
+/** After losing its disk, starts from a peer's state file under its old storage ID. */
+class ClonesPeerStateHost extends Host {
+  #storageId: string | null = null;
 
-  /** A normal machine that its neighbours can find. */
   constructor(options: HostOptions, outside: Outside) {
     super(options, outside);
-    neighbours.set(options.founders, [...neighbours.get(options.founders) ?? [], this]);
+    hostsByCluster.set(options.founders, [...hostsByCluster.get(options.founders) ?? [], this]);
   }
 
   protected override load(text: string | null): NodeState | null {
     const state = super.load(text);
-    this.#memory ??= state?.memory ?? null;
-    const other = neighbours.get(this.options.founders)!.find(({ node }) => node !== null);
-    if (state !== null || this.#memory === null || !other?.disk.durable) return state;
-    return { ...decodeState(other.disk.durable, other.owner), memory: this.#memory };
+    this.#storageId ??= state?.memory ?? null;
+    const other = hostsByCluster.get(this.options.founders)!.find(({ node }) => node !== null);
+    if (state !== null || this.#storageId === null || !other?.disk.durable) return state;
+    return { ...decodeState(other.disk.durable, other.owner), memory: this.#storageId };
   }
 }
 
-/** While its disk hangs, it continues from memory with its peers. Only clients have to wait. */
-class RestlessHost extends Host {
+/** Keeps answering peers without saving while its disk hangs. Only clients are blocked. */
+class IgnoresHungDiskHost extends Host {
   override push(...inputs: Input[]): void {
     super.push(...inputs.filter(({ kind }) => !this.disk.hung || kind !== "request"));
   }
@@ -128,7 +127,6 @@ class RestlessHost extends Host {
   }
 }
 
-/** Bugs in how a state is saved and found again. */
 export const DISK_BUGS: readonly Bug[] = [
   {
     // A and B accept x. B restarts and has forgotten it. C prepares at B and C, and both report nothing.
@@ -136,7 +134,7 @@ export const DISK_BUGS: readonly Bug[] = [
     rule: "what an acceptor has promised and accepted survives a crash",
     ruleRef: "S1",
     source: "Michael, Ports, Sharma and Szekeres, Recovering Shared Objects Without Stable Storage, DISC 2017",
-    ...changed({ hostClass: ForgetfulHost, tolerates: ["promises", "chain", "exactly-once"] }),
+    ...withChange({ hostClass: LosesAcceptorStateHost, tolerates: ["promises", "chain", "exactly-once"] }),
     kinds: ["agreement"],
   },
   {
@@ -146,8 +144,8 @@ export const DISK_BUGS: readonly Bug[] = [
     rule: "a proposer promises its own ID to itself, durably, before the prepare leaves",
     ruleRef: "S3",
     source: "https://github.com/Tencent/phxpaxos/issues/145",
-    ...changed({
-      hostClass: SelflessHost,
+    ...withChange({
+      hostClass: ReusesProposalIdHost,
       tolerates: ["promises", "agreement", "chain", "exactly-once", "linearizability"],
     }),
     kinds: ["proposals"],
@@ -159,7 +157,7 @@ export const DISK_BUGS: readonly Bug[] = [
     rule: "the promise that an accept raises is durable, like any other",
     ruleRef: "S2",
     source: SOURCES.example,
-    ...changed({ hostClass: LossyHost }),
+    ...withChange({ hostClass: LosesImpliedPromiseHost }),
     kinds: ["promises", "agreement"],
   },
   {
@@ -167,7 +165,7 @@ export const DISK_BUGS: readonly Bug[] = [
     rule: "a damaged state file is never used: the node refuses to start",
     ruleRef: "S6",
     source: "Alagappan and others, Protocol-Aware Recovery for Consensus-Based Storage, FAST 2018",
-    ...changed({ hostClass: CheerfulHost, tolerates: ["promises", "chain", "exactly-once"] }),
+    ...withChange({ hostClass: IgnoresCorruptionHost, tolerates: ["promises", "chain", "exactly-once"] }),
     kinds: ["agreement"],
   },
   {
@@ -176,7 +174,7 @@ export const DISK_BUGS: readonly Bug[] = [
     rule: "each save writes two copies, so a power cut and one damaged copy lose no vote",
     ruleRef: "S10",
     source: "Alagappan and others, Protocol-Aware Recovery for Consensus-Based Storage, FAST 2018",
-    ...changed({ hostClass: SingleCopyHost, tolerates: ["promises", "chain", "exactly-once"] }),
+    ...withChange({ hostClass: SingleCopyHost, tolerates: ["promises", "chain", "exactly-once"] }),
     kinds: ["agreement"],
   },
   {
@@ -185,7 +183,7 @@ export const DISK_BUGS: readonly Bug[] = [
     rule: "nothing leaves a node before the state that it reveals is on stable storage",
     ruleRef: "S1",
     source: SOURCES.storage,
-    ...changed({ hostClass: HastyHost, tolerates: ["promises", "chain", "exactly-once"] }),
+    ...withChange({ hostClass: SendsBeforeSaveHost, tolerates: ["promises", "chain", "exactly-once"] }),
     kinds: ["agreement", "proposals"],
   },
   {
@@ -193,27 +191,27 @@ export const DISK_BUGS: readonly Bug[] = [
     rule: "the value and the instance are saved in one write",
     ruleRef: "S1",
     source: "https://github.com/etcd-io/etcd/blob/main/Documentation/postmortems/v3.5-data-inconsistency.md",
-    ...changed({ hostClass: PiecemealHost }),
+    ...withChange({ hostClass: NonAtomicSaveHost }),
     kinds: ["chain", "linearizability"],
   },
   {
-    // A and B accept x. B loses its disk, and starts from a copy of C's file, which knows of nothing. C prepares at B and C.
+    // A and B accept x. B loses its disk and starts from a copy of C's file, which lacks x. C prepares at B and C.
     name: "starts-from-copy",
     rule: "a node that has lost its disk is admitted anew, and never starts from a copy of another node's file",
     ruleRef: "M1",
     source: SOURCES.live,
-    ...changed({ hostClass: CopyingHost, tolerates: ["promises", "proposals", "chain", "exactly-once"] }),
+    ...withChange({ hostClass: ClonesPeerStateHost, tolerates: ["promises", "proposals", "chain", "exactly-once"] }),
     kinds: ["agreement"],
   },
   {
-    // The master's disk hangs, and what clients want waits for ever. But it renews its lease, so no other node may choose anything.
+    // The master's disk hangs, blocking all requests. It still renews its lease, so no other node can take over.
     name: "hung-disk-leads",
     rule: "a node whose disk hangs says nothing that it would have to save first, not even to renew its lease",
     ruleRef: "S1",
     source: "https://github.com/hashicorp/raft/issues/503",
-    ...changed({
-      hostClass: RestlessHost,
-      // A restart may break all of these rules, because the node has said what it never saved.
+    ...withChange({
+      hostClass: IgnoresHungDiskHost,
+      // The node has sent votes that it never saved, so a restart can cause any of these violations.
       tolerates: ["agreement", "promises", "proposals", "chain", "exactly-once", "mastership", "linearizability"],
     }, WITH_MASTER),
     kinds: ["liveness"],

@@ -11,7 +11,7 @@ import { READ_BUGS } from "./reads.ts";
 import { SESSION_BUGS } from "./sessions.ts";
 import { VERSION_BUGS } from "./versions.ts";
 
-/** All bugs, by name. */
+/** All planted bugs, sorted by name. */
 export const BUGS: readonly Bug[] = [
   ...QUORUM_BUGS,
   ...PROMISE_BUGS,
@@ -26,7 +26,7 @@ export const BUGS: readonly Bug[] = [
   ...VERSION_BUGS,
 ].sort((a, b) => a.name < b.name ? -1 : 1);
 
-/** The bug of that name; `undefined` if there is none. */
+/** Looks up a planted bug by its `--bug` name. */
 export function findBug(name: string): Bug | undefined {
   return BUGS.find((bug) => bug.name === name);
 }

@@ -1,4 +1,4 @@
-// Planted bugs: who is master, and for how long.
+// Planted bugs in master leases, which result in two masters at once or none at all.
 import type { Entry } from "../../node/entry.ts";
 import type { LeaseView, SnapshotMessage } from "../../node/messages.ts";
 import type { Outside } from "../../node/ports.ts";
@@ -9,56 +9,56 @@ import type { Constructor } from "../../strategies/constructor.ts";
 import { Lease } from "../../strategies/lease/lease.ts";
 import type { Leasing } from "../../strategies/lease/master_lease.ts";
 import { Host, type HostOptions } from "../world/host.ts";
-import { type Bug, changed, type Slip, SOURCES, WITH_MASTER } from "./bug.ts";
+import { type Bug, type Slip, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 
-/** Replaces the lease of any class of nodes. */
-function leases(leaseClass: typeof Lease): Pick<Bug, "slip" | "subject" | "control"> {
+/** Plants a bug by replacing the node's `Lease`. */
+function withLease(leaseClass: typeof Lease): Pick<Bug, "slip" | "subject" | "control"> {
   const slip: Slip = (Base) => {
     const LeasingBase = Base as unknown as Constructor<ReplicatedValue & Leasing>;
     return class extends LeasingBase {
       override readonly lease: Lease = new leaseClass(this.settings.leaseWindowMs);
     } as unknown as typeof Base;
   };
-  return { slip, ...changed({ nodeClass: slip(MasterNode) }, WITH_MASTER) };
+  return { slip, ...withChange({ nodeClass: slip(MasterNode) }, WITH_MASTER) };
 }
 
 /** Remains master until it learns of another one. */
-class EndlessLease extends Lease {
+class NeverExpiringLease extends Lease {
   override get masterWindowMs(): number {
     return Number.MAX_VALUE;
   }
 }
 
 /** Assumes that all clocks run at the same speed. */
-class TightLease extends Lease {
+class NoDriftMarginLease extends Lease {
   override get masterWindowMs(): number {
     return this.windowMs;
   }
 }
 
 /** Measures its own lease from when it learned it. */
-class LateLease extends Lease {
+class StartsWhenLearnedLease extends Lease {
   protected override masterSinceMs(nowMs: number): number {
     return nowMs;
   }
 }
 
 /** Forgets about leases when it restarts. */
-class NewbornLease extends Lease {
+class NoRestartWaitLease extends Lease {
   override begin(memory: string, nowMs: number, _savedWindowMs: number): void {
     super.begin(memory, nowMs, 0);
   }
 }
 
 /** Ignores leases that a snapshot may have skipped. */
-class CarefreeLease extends Lease {
+class NoSnapshotWaitLease extends Lease {
   override skipped(_view: LeaseView, nowMs: number): void {
     super.skipped("none", nowMs);
   }
 }
 
 /** Reports that there is no master when it does not know. */
-class IgnorantLease extends Lease {
+class UnknownAsNoneLease extends Lease {
   override view(nowMs: number): LeaseView {
     const view = super.view(nowMs);
     return view === "unknown" ? "none" : view;
@@ -66,30 +66,30 @@ class IgnorantLease extends Lease {
 }
 
 /** Believes a peer that calls it master. */
-class CredulousLease extends Lease {
-  #memory = "";
+class MasterFromSnapshotLease extends Lease {
+  #storageId = "";
 
   override begin(memory: string, nowMs: number, savedWindowMs: number): void {
-    this.#memory = memory;
+    this.#storageId = memory;
     super.begin(memory, nowMs, savedWindowMs);
   }
 
   override hear(view: LeaseView, nowMs: number): void {
     const waits = this.waitMs(nowMs) > 0;
     super.hear(view, nowMs);
-    if (!waits || typeof view !== "object" || view.memory !== this.#memory || this.isMaster(nowMs)) return;
+    if (!waits || typeof view !== "object" || view.memory !== this.#storageId || this.isMaster(nowMs)) return;
     this.restore({ ...this.save(), masterUntilMs: nowMs + this.masterWindowMs, renewFromMs: nowMs });
   }
 }
 
-/** Takes any lease for itself for the one that it has proposed. */
-class HopefulLease extends Lease {
+/** Mistakes any grant to this node for the one that it originated. */
+class NeverWithdrawnLease extends Lease {
   override withdraw(): void {}
 }
 
 /** Becomes master through any lease for itself that it proposes, even one that it had to adopt. */
-class AdoptingNode extends MasterNode {
-  override readonly lease: Lease = new HopefulLease(this.settings.leaseWindowMs);
+class MasterByAdoptedGrantNode extends MasterNode {
+  override readonly lease: Lease = new NeverWithdrawnLease(this.settings.leaseWindowMs);
 
   override acceptLeaves(message: AcceptMessage<Entry>): void {
     if (message.value.lease?.memory === this.seat.memory) this.lease.originate(this.instanceNumber, this.env.now());
@@ -98,7 +98,7 @@ class AdoptingNode extends MasterNode {
 }
 
 /** Treats a node that has never voted like one that has never run. */
-class HastyNode extends MasterNode {
+class NoWaitBeforeFirstVoteNode extends MasterNode {
   override start(): void {
     const { promisedId, acceptedId } = this.paxos.acceptor;
     if (promisedId === null && acceptedId === null) this.lease.savedWindowMs = 0;
@@ -107,7 +107,7 @@ class HastyNode extends MasterNode {
 }
 
 /** Believes what a snapshot says about the lease, however old it is. */
-class BackwardNode extends MasterNode {
+class StaleLeaseViewNode extends MasterNode {
   override catchUp(from: string, message: SnapshotMessage): void {
     if (message.instanceNumber < this.instanceNumber) this.lease.hear(message.lease, this.env.now());
     super.catchUp(from, message);
@@ -115,14 +115,14 @@ class BackwardNode extends MasterNode {
 }
 
 /** Votes for any candidate, although there is a master. */
-class FickleNode extends MasterNode {
+class VotesDespiteLeaseNode extends MasterNode {
   override mayVoteFor(_name: string): boolean {
     return this.seat.hasVote && this.lease.waitMs(this.env.now()) === 0;
   }
 }
 
 /** Becomes master by any lease that it learns, from that moment on. */
-class LateSuccessor extends MasterNode {
+class TransferStartsWhenLearnedNode extends MasterNode {
   override learn(entry: Entry): void {
     const isOwn = entry.lease?.memory === this.seat.memory;
     if (isOwn) this.lease.originate(this.instanceNumber, this.env.now());
@@ -130,29 +130,27 @@ class LateSuccessor extends MasterNode {
   }
 }
 
-/** The error of the clocks: a clock that would be wrong by 2.5 % is wrong by 40 % or 64 %. */
-const TIMES = 20;
+/** Amplifies clock drift: an error of 2.5 % becomes 40 % (slow) or 64 % (fast). */
+const DRIFT_EXPONENT = 20;
 
-/** A machine with a far less accurate clock. */
-class DriftingHost extends Host {
-  /** Makes a clock less accurate. */
+/** A host whose clock drifts far beyond the assumed bound. */
+class ExcessiveDriftHost extends Host {
   constructor(options: HostOptions, outside: Outside) {
     const { clock } = options;
-    // Multiplication gives the same result on all engines.
+    // Unlike `**`, repeated multiplication gives the same result on all engines.
     let rate = 1;
-    for (let i = 0; i < TIMES; i++) rate *= clock.rate;
+    for (let i = 0; i < DRIFT_EXPONENT; i++) rate *= clock.rate;
     super({ ...options, clock: { ...clock, rate } }, outside);
   }
 }
 
-/** Compares the latest possible time with the end of a lease that its clock has measured. */
-class JumpingNode extends MasterNode {
+/** Checks a lease measured on the monotonic clock against a time that includes every past wall-clock jump. */
+class MixesClocksNode extends MasterNode {
   override get isMaster(): boolean {
     return this.lease.isMaster(this.env.nowAtLatest?.() ?? this.env.now());
   }
 }
 
-/** Bugs in leases: two nodes are master at one moment, or none ever is. */
 export const LEASE_BUGS: readonly Bug[] = [
   {
     // B and C have elected A. C stands for election and B votes for it, while A is still master.
@@ -160,7 +158,7 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "while a lease is known, nodes vote for its holder alone",
     ruleRef: "L2",
     source: SOURCES.leases,
-    ...changed({ nodeClass: FickleNode }, WITH_MASTER),
+    ...withChange({ nodeClass: VotesDespiteLeaseNode }, WITH_MASTER),
     kinds: ["mastership", "linearizability"],
   },
   {
@@ -169,7 +167,7 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "a master stops being one when its time is over, whether it hears of another or not",
     ruleRef: "L4",
     source: "https://github.com/tikv/tikv/issues/964",
-    ...leases(EndlessLease),
+    ...withLease(NeverExpiringLease),
     kinds: ["mastership", "linearizability"],
   },
   {
@@ -177,27 +175,26 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "a master stops a twentieth of the window early, since clocks may each be off by up to 2.5 %",
     ruleRef: "L4",
     source: SOURCES.leases,
-    ...leases(TightLease),
+    ...withLease(NoDriftMarginLease),
     kinds: ["mastership"],
   },
   {
-    // The code is correct, but the clocks are not accurate enough. Only reads and the question who is master depend on them. The nodes
-    // still agree on the chain.
+    // The code is correct, but the clocks drift too much. This affects only reads and mastership, not agreement.
     name: "clocks-beyond-bound",
     rule: "clocks are each off by up to 2.5 %",
     ruleRef: "L4",
     source: SOURCES.leases,
-    ...changed({ hostClass: DriftingHost }, WITH_MASTER),
+    ...withChange({ hostClass: ExcessiveDriftHost }, WITH_MASTER),
     kinds: ["mastership", "linearizability"],
   },
   {
-    // B accepts A's lease, and A does not hear of it. B brings it to its end with C. A hears of the first vote late, and the windows of B
-    // and C end before A's own does.
+    // B accepts A's lease, but its vote is delayed. B completes the instance with C. A learns the lease late, so it
+    // expires at B and C before it does at A.
     name: "master-counts-from-learning",
     rule: "a master counts its time from when it first proposed the lease, not from when it learned it",
     ruleRef: "L1",
     source: SOURCES.leases,
-    ...leases(LateLease),
+    ...withLease(StartsWhenLearnedLease),
     kinds: ["mastership"],
   },
   {
@@ -206,7 +203,7 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "a node that starts again votes for nobody for a whole window, since it may have known of a lease",
     ruleRef: "L3",
     source: SOURCES.live,
-    ...leases(NewbornLease),
+    ...withLease(NoRestartWaitLease),
     kinds: ["mastership"],
   },
   {
@@ -215,7 +212,7 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "a node that a snapshot has moved votes for nobody for a whole window, unless it is told who is master",
     ruleRef: "L3",
     source: SOURCES.example,
-    ...leases(CarefreeLease),
+    ...withLease(NoSnapshotWaitLease),
     kinds: ["mastership"],
   },
   {
@@ -225,7 +222,7 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "a node that waits says that it does not know who is master, not that nobody is",
     ruleRef: "L3",
     source: SOURCES.safety,
-    ...leases(IgnorantLease),
+    ...withLease(UnknownAsNoneLease),
     kinds: ["mastership"],
   },
   {
@@ -234,17 +231,17 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "what peers say makes no node master: it must have proposed the lease since it was started",
     ruleRef: "L8",
     source: SOURCES.safety,
-    ...leases(CredulousLease),
+    ...withLease(MasterFromSnapshotLease),
     kinds: ["mastership"],
   },
   {
-    // C proposes a lease for itself, and B brings it to its end with A, which does not hear of the end. C restarts and prepares anew, A
-    // reports the lease, and C adopts it: C counts from then on. B's window ends earlier, and A elects B.
+    // C proposes a lease for itself. B gets it chosen with A, which does not learn the result. C restarts and prepares
+    // again, adopts the lease that A reports, and counts from then. B's window ends earlier, and A elects B.
     name: "adopts-own-grant",
     rule: "only a lease that a node proposes of its own free choice makes it master, not one that it adopts",
     ruleRef: "L8",
     source: SOURCES.safety,
-    ...changed({ nodeClass: AdoptingNode }, WITH_MASTER),
+    ...withChange({ nodeClass: MasterByAdoptedGrantNode }, WITH_MASTER),
     kinds: ["mastership"],
   },
   {
@@ -254,7 +251,7 @@ export const LEASE_BUGS: readonly Bug[] = [
       "a master that takes over from another one counts from the time of its ticket, not from when it learned the lease",
     ruleRef: "L11",
     source: SOURCES.leases,
-    ...changed({ nodeClass: LateSuccessor }, WITH_MASTER),
+    ...withChange({ nodeClass: TransferStartsWhenLearnedNode }, WITH_MASTER),
     kinds: ["mastership"],
   },
   {
@@ -264,26 +261,26 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "a node that starts again waits for a window, even if it has never voted",
     ruleRef: "L3",
     source: SOURCES.safety,
-    ...changed({ nodeClass: HastyNode }, WITH_MASTER),
+    ...withChange({ nodeClass: NoWaitBeforeFirstVoteNode }, WITH_MASTER),
     kinds: ["mastership"],
   },
   {
-    // B tells C that there is no master, which is late. Meanwhile A is elected, and C learns that, restarts and waits. Then the old news comes,
-    // and C no longer waits.
+    // B's snapshot, which reports no master, is delayed. A is elected; C learns that, restarts and waits. The stale
+    // snapshot then arrives and ends C's wait.
     name: "old-view",
     rule: "what a snapshot says of the lease counts only if it is no older than the node's own chain",
     ruleRef: "L3",
     source: SOURCES.safety,
-    ...changed({ nodeClass: BackwardNode }, WITH_MASTER),
+    ...withChange({ nodeClass: StaleLeaseViewNode }, WITH_MASTER),
     kinds: ["mastership"],
   },
   {
-    // Somebody sets A's wall clock forward by more than a lease. Every later lease of A seems to be over when it begins.
+    // A's wall clock jumps forward by more than a lease window. Each later lease of A appears expired from the start.
     name: "clock-jump-lasts",
     rule: "a clock that is set forward ends the lease under way, and no later one",
     ruleRef: "L4",
     source: SOURCES.safety,
-    ...changed({ nodeClass: JumpingNode }, { ...WITH_MASTER, faults: ["clocks"] }),
+    ...withChange({ nodeClass: MixesClocksNode }, { ...WITH_MASTER, faults: ["clocks"] }),
     kinds: ["liveness"],
   },
 ];

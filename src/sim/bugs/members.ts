@@ -1,4 +1,4 @@
-// Planted bugs: who may vote while members change and disks are lost.
+// Planted bugs in bootstrap, membership changes and recovery from disk loss.
 import { Bootstrap } from "../../node/membership/bootstrap.ts";
 import { OPEN_SEAT } from "../../node/membership/members.ts";
 import type { Hello, JoinMessage } from "../../node/messages.ts";
@@ -7,37 +7,37 @@ import { Voter } from "../../node/membership/voter.ts";
 import { PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip, StableProposer } from "../../strategies/single_round_trip.ts";
 import { Host } from "../world/host.ts";
-import { Acquainted } from "./acquainted.ts";
-import { type Bug, changed, PLAIN, REPLACING, RESTLESS, SOURCES } from "./bug.ts";
+import { SkipAdmissionChecks } from "./acquainted.ts";
+import { type Bug, PLAIN, REPLACING, RESTLESS, SOURCES, withChange } from "./bug.ts";
 
-/** Takes an open seat without asking. */
-class UnaskingSeat extends Voter {
+/** Votes as an initial member without confirming that the cluster is still bootstrapping. */
+class UnconfirmedBootstrapVoter extends Voter {
   override get hasVote(): boolean {
     const { name, state: { members } } = this.node;
     return super.hasVote || members.seatOf(name) === OPEN_SEAT;
   }
 }
 
-class UnaskingNode extends PlainNode {
-  override readonly seat: Voter = new UnaskingSeat(this);
+class UnconfirmedBootstrapNode extends PlainNode {
+  override readonly seat: Voter = new UnconfirmedBootstrapVoter(this);
 }
 
 /** Votes for others before it is admitted. */
-class ForwardNode extends PlainNode {
+class VotesBeforeAdmissionNode extends PlainNode {
   override mayVoteFor(name: string): boolean {
     return name !== this.name || super.mayVoteFor(name);
   }
 }
 
 /** Proposes before it is admitted. */
-class PushyNode extends PlainNode {
+class ProposesBeforeAdmissionNode extends PlainNode {
   override mayVoteFor(name: string): boolean {
     return name === this.name || super.mayVoteFor(name);
   }
 }
 
 /** Loses its disk at every crash. */
-class FragileHost extends Host {
+class LosesDiskOnCrashHost extends Host {
   override crash(saved?: boolean): void {
     super.crash(saved);
     this.disk.durable = null;
@@ -45,10 +45,10 @@ class FragileHost extends Host {
 }
 
 /** Prepares once for all later instances, without leases. */
-const OneTripNode = Acquainted(SingleRoundTrip(PlainNodeBase));
+const SingleRoundTripNode = SkipAdmissionChecks(SingleRoundTrip(PlainNodeBase));
 
 /** Continues with old promises after the members have changed. */
-class HeadlongNode extends OneTripNode {
+class KeepsOldQuorumNode extends SingleRoundTripNode {
   override advance(instanceNumber: number): void {
     const { proposer: before } = this.paxos;
     super.advance(instanceNumber);
@@ -60,18 +60,18 @@ class HeadlongNode extends OneTripNode {
 }
 
 /** Proposes to admit any node that asks, however old the request is. */
-class HospitableSeat extends Voter {
+class AdmitsStaleJoinVoter extends Voter {
   override receiveJoin(from: string, message: JoinMessage): void {
     super.receiveJoin(from, { ...message, instead: this.node.state.members.seatOf(from) });
   }
 }
 
-class HospitableNode extends PlainNode {
-  override readonly seat: Voter = new HospitableSeat(this);
+class AdmitsStaleJoinNode extends PlainNode {
+  override readonly seat: Voter = new AdmitsStaleJoinVoter(this);
 }
 
 /** Stops as soon as it learns that it was removed. */
-class HurriedSeat extends Voter {
+class RetiresEarlyVoter extends Voter {
   override review(): void {
     const { name, out, state: { members } } = this.node;
     if (!this.wasMember || members.find(name) !== undefined) return super.review();
@@ -79,12 +79,12 @@ class HurriedSeat extends Voter {
   }
 }
 
-class HurriedNode extends PlainNode {
-  override readonly seat: Voter = new HurriedSeat(this);
+class RetiresEarlyNode extends PlainNode {
+  override readonly seat: Voter = new RetiresEarlyVoter(this);
 }
 
-/** Takes every node that speaks to it for one of its own cluster, whatever it was configured to found. */
-class TrustingFoundings extends Bootstrap {
+/** Treats every sender as part of its own cluster, even one configured with different initial members. */
+class NoClusterCheckBootstrap extends Bootstrap {
   override get rivals(): readonly string[] {
     return [];
   }
@@ -96,31 +96,33 @@ class TrustingFoundings extends Bootstrap {
   }
 }
 
-class TrustingNode extends PlainNode {
-  override readonly foundings: Bootstrap = new TrustingFoundings(this);
+class NoClusterCheckNode extends PlainNode {
+  override readonly foundings: Bootstrap = new NoClusterCheckBootstrap(this);
 }
 
-/** Uses its state file, whatever the others remember. */
-class TrustfulRecollections extends RollbackDetector {
+/** Trusts its state file even when peers have seen a newer state from this node. */
+class DisabledRollbackDetector extends RollbackDetector {
   override hear(from: string, { recalls, ...hello }: Hello): void {
     super.hear(from, { ...hello, ...(recalls && { recalls: { ...recalls, progress: null } }) });
   }
 }
 
-class TrustfulNode extends PlainNode {
-  override readonly recollections: RollbackDetector = new TrustfulRecollections(this);
+class IgnoresRollbackNode extends PlainNode {
+  override readonly recollections: RollbackDetector = new DisabledRollbackDetector(this);
 }
 
-/** Bugs in how members are admitted and removed. */
 export const MEMBER_BUGS: readonly Bug[] = [
   {
-    // A and B choose x in instance 0, and C has accepted A's y there. All learn x. B loses its disk. A's late accept of y reaches B, which is a
-    // founder with an open seat again: B and C have accepted y.
+    // A and B choose x in instance 0, where C has accepted A's y. All learn x. B loses its disk and bootstraps again.
+    // A's delayed accept of y reaches B, so B and C have accepted y.
     name: "founds-unasked",
     rule: "a founder votes only after a majority has told it that its seat is still open",
     ruleRef: "M4",
     source: SOURCES.safety,
-    ...changed({ nodeClass: UnaskingNode, tolerates: ["promises", "chain"] }, { ...RESTLESS, founded: false }),
+    ...withChange({ nodeClass: UnconfirmedBootstrapNode, tolerates: ["promises", "chain"] }, {
+      ...RESTLESS,
+      founded: false,
+    }),
     kinds: ["agreement"],
   },
   {
@@ -129,7 +131,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "a node promises and accepts only in instances whose list of members names its memory",
     ruleRef: "M3",
     source: SOURCES.safety,
-    ...changed({ nodeClass: ForwardNode }, RESTLESS),
+    ...withChange({ nodeClass: VotesBeforeAdmissionNode }, RESTLESS),
     kinds: ["agreement"],
   },
   {
@@ -138,7 +140,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "a node proposes only in instances whose list of members names its memory",
     ruleRef: "M3",
     source: SOURCES.safety,
-    ...changed({ nodeClass: PushyNode }, RESTLESS),
+    ...withChange({ nodeClass: ProposesBeforeAdmissionNode }, RESTLESS),
     kinds: ["proposals", "agreement"],
   },
   {
@@ -147,7 +149,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "a majority of the members keeps its disks until those that were lost are replaced",
     ruleRef: "M4",
     source: SOURCES.safety,
-    ...changed({ hostClass: FragileHost, tolerates: ["promises", "proposals", "chain", "exactly-once"] }),
+    ...withChange({ hostClass: LosesDiskOnCrashHost, tolerates: ["promises", "proposals", "chain", "exactly-once"] }),
     kinds: ["agreement"],
   },
   {
@@ -157,25 +159,26 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "after a change of the members a proposer prepares anew: another list has other quorums",
     ruleRef: "M6",
     source: SOURCES.safety,
-    ...changed({ nodeClass: HeadlongNode }, { ...REPLACING, nodeClass: OneTripNode }),
+    ...withChange({ nodeClass: KeepsOldQuorumNode }, { ...REPLACING, nodeClass: SingleRoundTripNode }),
     kinds: ["agreement"],
   },
   {
-    // A asks for its seat and loses its disk. It asks again and is admitted. Then the first request is chosen, and a dead memory has the seat.
+    // A asks to join, loses its disk, asks again and is admitted. Then the first request is chosen, which gives A's
+    // vote to a storage ID that no longer exists.
     name: "late-request-evicts",
     rule: "a request for a seat is void unless the seat is still what the request says",
     ruleRef: "M5",
     source: SOURCES.safety,
-    ...changed({ nodeClass: HospitableNode }, RESTLESS),
+    ...withChange({ nodeClass: AdmitsStaleJoinNode }, RESTLESS),
     kinds: ["liveness"],
   },
   {
-    // A and B are to found a cluster of A, B and C, and C one of all five. C's vote for its own cluster counts in the other one.
+    // A and B bootstrap with members A, B and C; C bootstraps with all five. C's vote counts in the wrong cluster.
     name: "mixes-foundings",
     rule: "nothing counts that comes from a node of another founding",
     ruleRef: "M12",
     source: SOURCES.safety,
-    ...changed({ nodeClass: TrustingNode }, { ...PLAIN, nodes: 5, founded: false, faults: ["files"] }),
+    ...withChange({ nodeClass: NoClusterCheckNode }, { ...PLAIN, nodes: 5, founded: false, faults: ["files"] }),
     kinds: ["agreement", "chain"],
   },
   {
@@ -184,19 +187,19 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "a node that starts from a file votes only after the others have confirmed that they remember nothing newer",
     ruleRef: "M10",
     source: SOURCES.safety,
-    ...changed({ nodeClass: TrustfulNode, tolerates: ["promises", "chain", "exactly-once"] }, {
+    ...withChange({ nodeClass: IgnoresRollbackNode, tolerates: ["promises", "chain", "exactly-once"] }, {
       ...PLAIN,
       faults: ["copies"],
     }),
     kinds: ["agreement"],
   },
   {
-    // A and B choose to remove A and B, learn it and end. C still needs one of them to learn it.
+    // A and B choose their own removal, learn it and exit. C can no longer learn it from either.
     name: "removed-node-ends-at-once",
     rule: "a removed node ends only when a majority of the new members knows that it was removed",
     ruleRef: "M7",
     source: SOURCES.safety,
-    ...changed({ nodeClass: HurriedNode }, RESTLESS),
+    ...withChange({ nodeClass: RetiresEarlyNode }, RESTLESS),
     kinds: ["liveness"],
   },
 ];

@@ -1,10 +1,10 @@
-// Planted bugs: some nodes may become master, and others only follow it.
+// Planted bugs in clusters where only some nodes run with --master.
 import { FollowingNode, MasterNode, PlainNode } from "../../mod.ts";
 import type { NodeOptions } from "../../node/ports.ts";
 import type { NodeClass } from "../world/host.ts";
-import { type Bug, changed, SOURCES, WITH_MASTER } from "./bug.ts";
+import { type Bug, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 
-/** Returns a class whose nodes may become master after most of their starts, and are of the other class after the rest. */
+/** Returns a node class that is `Other` on every third start and `MasterNode` otherwise. */
 export function mixed(Other: NodeClass): NodeClass {
   return class {
     constructor(options: NodeOptions) {
@@ -14,7 +14,6 @@ export function mixed(Other: NodeClass): NodeClass {
   } as NodeClass;
 }
 
-/** Bugs in clusters whose nodes are not all started alike. */
 export const MODE_BUGS: readonly Bug[] = [
   {
     // A is master. B was started without --master, and votes for C.
@@ -22,7 +21,7 @@ export const MODE_BUGS: readonly Bug[] = [
     rule: "a lease binds all nodes, also those that never become master themselves",
     ruleRef: "L10",
     source: SOURCES.safety,
-    ...changed({ nodeClass: mixed(PlainNode) }, { ...WITH_MASTER, nodeClass: mixed(FollowingNode) }),
+    ...withChange({ nodeClass: mixed(PlainNode) }, { ...WITH_MASTER, nodeClass: mixed(FollowingNode) }),
     kinds: ["mastership", "linearizability"],
   },
 ];

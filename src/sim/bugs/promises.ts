@@ -5,46 +5,46 @@ import { PlainNode } from "../../mod.ts";
 import { Acceptor, type AcceptorState } from "../../paxos/acceptor.ts";
 import type { AcceptedMessage, AcceptMessage, NackMessage } from "../../paxos/messages.ts";
 import { compareProposalIds, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
-import { type Bug, changed, roles, type Slip, slipped, SOURCES } from "./bug.ts";
+import { type Bug, type Slip, SOURCES, withChange, withMixin, withRoles } from "./bug.ts";
 
 /** Accepts proposals in spite of its promises. */
-class FaithlessAcceptor extends Acceptor<Entry> {
+class IgnoresPromiseAcceptor extends Acceptor<Entry> {
   override receiveAccept(message: AcceptMessage<Entry>): AcceptedMessage | NackMessage {
     this.promisedId = null;
     return super.receiveAccept(message);
   }
 }
 
-interface AbsentMindedState extends AcceptorState<Entry> {
-  readonly asked?: ProposalId | null;
+interface LastPrepareState extends AcceptorState<Entry> {
+  readonly preparedId?: ProposalId | null;
 }
 
 /** Compares an accept only with the last prepare, not with later accepts. */
-class AbsentMindedAcceptor extends Acceptor<Entry> {
-  #asked: ProposalId | null | undefined;
+class NoImpliedPromiseAcceptor extends Acceptor<Entry> {
+  #preparedId: ProposalId | null | undefined;
 
   override receiveAccept(message: AcceptMessage<Entry>): AcceptedMessage | NackMessage {
     const { promisedId, acceptedId } = this;
-    if (this.#asked === undefined || !sameProposalId(promisedId, acceptedId)) this.#asked = promisedId;
-    this.promisedId = this.#asked;
+    if (this.#preparedId === undefined || !sameProposalId(promisedId, acceptedId)) this.#preparedId = promisedId;
+    this.promisedId = this.#preparedId;
     const answer = super.receiveAccept(message);
     if (answer.type === "nack") this.promisedId = promisedId;
     return answer;
   }
 
-  override save(): AbsentMindedState {
-    return { ...super.save(), ...(this.#asked !== undefined && { asked: this.#asked }) };
+  override save(): LastPrepareState {
+    return { ...super.save(), ...(this.#preparedId !== undefined && { preparedId: this.#preparedId }) };
   }
 
-  override restore(state: AbsentMindedState): void {
+  override restore(state: LastPrepareState): void {
     super.restore(state);
-    this.#asked = state.asked;
+    this.#preparedId = state.preparedId;
   }
 }
 
 /** Forgets its promises in each new instance. */
-const fickle: Slip = (Base) =>
-  class FickleNode extends Base {
+const dropsPromise: Slip = (Base) =>
+  class DropsPromiseNode extends Base {
     override advance(instanceNumber: number): void {
       super.advance(instanceNumber);
       this.paxos.acceptor.promisedId = null;
@@ -52,8 +52,8 @@ const fickle: Slip = (Base) =>
   };
 
 /** Keeps its accepted proposal in the next instance. */
-const clinging: Slip = (Base) =>
-  class ClingingNode extends Base {
+const keepsAcceptedValue: Slip = (Base) =>
+  class KeepsAcceptedValueNode extends Base {
     override advance(instanceNumber: number): void {
       const { acceptedId, acceptedValue } = this.paxos.acceptor;
       super.advance(instanceNumber);
@@ -62,8 +62,8 @@ const clinging: Slip = (Base) =>
   };
 
 /** Accepts proposals for later instances. */
-const eager: Slip = (Base) =>
-  class EagerNode extends Base {
+const acceptsFutureInstance: Slip = (Base) =>
+  class AcceptsFutureInstanceNode extends Base {
     override receive(from: string, message: PeerMessage): void {
       if (message.type !== "accept" || message.instanceNumber <= this.instanceNumber) {
         return super.receive(from, message);
@@ -74,8 +74,8 @@ const eager: Slip = (Base) =>
   };
 
 /** Promises in instances that are already decided. */
-const obliging: Slip = (Base) =>
-  class ObligingNode extends Base {
+const promisesDecidedInstance: Slip = (Base) =>
+  class PromisesDecidedInstanceNode extends Base {
     override receive(from: string, message: PeerMessage): void {
       if (message.type !== "prepare" || message.instanceNumber >= this.instanceNumber) {
         return super.receive(
@@ -90,7 +90,7 @@ const obliging: Slip = (Base) =>
 type Accept = Extract<ChainMessage, { type: "accept" }>;
 
 /** Checks an accept when it arrives, but applies it only after the next prepare, in spite of that promise. */
-class WaitingNode extends PlainNode {
+class NonAtomicAcceptNode extends PlainNode {
   #checked: Accept | null = null;
 
   override vote(from: string, message: Parameters<PlainNode["vote"]>[1]): void {
@@ -107,14 +107,13 @@ class WaitingNode extends PlainNode {
   }
 }
 
-/** Bugs in how promises are kept. */
 export const PROMISE_BUGS: readonly Bug[] = [
   {
     name: "promise-ignored",
     rule: "an acceptor accepts nothing below an ID that it has promised",
     ruleRef: "S2",
     source: SOURCES.simple,
-    ...roles({ acceptor: FaithlessAcceptor }, ["promises"]),
+    ...withRoles({ acceptor: IgnoresPromiseAcceptor }, ["promises"]),
     kinds: ["agreement"],
   },
   {
@@ -124,16 +123,16 @@ export const PROMISE_BUGS: readonly Bug[] = [
     rule: "an accept raises the promise: an acceptor that has accepted under an ID accepts nothing below it",
     ruleRef: "S2",
     source: "https://stackoverflow.com/questions/29880949",
-    ...roles({ acceptor: AbsentMindedAcceptor }),
+    ...withRoles({ acceptor: NoImpliedPromiseAcceptor }),
     kinds: ["promises", "agreement"],
   },
   {
-    // This breaks no agreement as long as every instance is prepared anew. But a master sends its accepts without a prepare.
+    // Harmless while every instance runs phase 1, but a master skips that phase.
     name: "promise-dies-with-instance",
     rule: "a promise outlives the instance in which it was given",
     ruleRef: "S4",
     source: SOURCES.example,
-    ...slipped(fickle),
+    ...withMixin(dropsPromise),
     kinds: ["promises"],
   },
   {
@@ -143,7 +142,7 @@ export const PROMISE_BUGS: readonly Bug[] = [
     rule: "what was accepted belongs to its instance, and is cleared when that is decided",
     ruleRef: "S4",
     source: SOURCES.safety,
-    ...slipped(clinging),
+    ...withMixin(keepsAcceptedValue),
     kinds: ["exactly-once", "agreement", "liveness"],
   },
   {
@@ -153,7 +152,7 @@ export const PROMISE_BUGS: readonly Bug[] = [
     rule: "an acceptor that is behind neither promises nor accepts",
     ruleRef: "S5",
     source: SOURCES.safety,
-    ...slipped(eager),
+    ...withMixin(acceptsFutureInstance),
     kinds: ["agreement"],
   },
   {
@@ -163,7 +162,7 @@ export const PROMISE_BUGS: readonly Bug[] = [
     rule: "an acceptor that has moved on answers an old instance with where the chain is, never with a promise",
     ruleRef: "S5",
     source: SOURCES.safety,
-    ...slipped(obliging),
+    ...withMixin(promisesDecidedInstance),
     kinds: ["agreement"],
   },
   {
@@ -172,7 +171,7 @@ export const PROMISE_BUGS: readonly Bug[] = [
     rule: "a step is atomic: nothing happens between the check of an accept and its effect",
     ruleRef: "S2",
     source: "https://github.com/imdea-software/swiftpaxos/issues/2",
-    ...changed({ nodeClass: WaitingNode, tolerates: ["promises"] }),
+    ...withChange({ nodeClass: NonAtomicAcceptNode, tolerates: ["promises"] }),
     kinds: ["agreement"],
   },
 ];

@@ -1,4 +1,4 @@
-// Planted bugs: counting votes.
+// Planted bugs in counting votes and selecting the value to propose.
 import type { Entry } from "../../node/entry.ts";
 import type { ChainMessage } from "../../node/messages.ts";
 import type { AcceptorState } from "../../paxos/acceptor.ts";
@@ -6,11 +6,11 @@ import { PaxosInstance } from "../../paxos/instance.ts";
 import { Learner } from "../../paxos/learner.ts";
 import type { AcceptMessage, PromiseMessage } from "../../paxos/messages.ts";
 import { Proposer } from "../../paxos/proposer.ts";
-import { type Bug, roles, type Slip, slipped, SOURCES } from "./bug.ts";
+import { type Bug, type Slip, SOURCES, withMixin, withRoles } from "./bug.ts";
 
 /** Needs one node less than a majority. */
-const frugal: Slip = (Base) =>
-  class FrugalNode extends Base {
+const minorityQuorum: Slip = (Base) =>
+  class MinorityQuorumNode extends Base {
     override createInstance(acceptor?: AcceptorState<Entry>): PaxosInstance<Entry> {
       const instance = new PaxosInstance<Entry>(this.name, super.createInstance().quorumSize - 1);
       if (acceptor !== undefined) instance.restoreAcceptor(acceptor);
@@ -19,21 +19,21 @@ const frugal: Slip = (Base) =>
   };
 
 /** Counts a duplicated promise twice. */
-class CountingProposer extends Proposer<Entry> {
+class CountsDuplicatesProposer extends Proposer<Entry> {
   override receivePromise(from: string, message: PromiseMessage<Entry>): AcceptMessage<Entry> | null {
     return super.receivePromise(`${from}, promise ${this.promises.size}`, message);
   }
 }
 
 /** Counts promises for other IDs. */
-class CarelessProposer extends Proposer<Entry> {
+class CountsStalePromisesProposer extends Proposer<Entry> {
   override receivePromise(from: string, message: PromiseMessage<Entry>): AcceptMessage<Entry> | null {
     return super.receivePromise(from, { ...message, proposalId: this.proposalId ?? message.proposalId });
   }
 }
 
 /** Adopts the first reported value instead of the highest. */
-class ImpatientProposer extends Proposer<Entry> {
+class AdoptsFirstValueProposer extends Proposer<Entry> {
   protected override safeValue(): Entry | null {
     const first = [...this.promises.values()].find(({ acceptedId }) => acceptedId !== null);
     return first === undefined ? this.proposedValue : first.acceptedValue;
@@ -41,35 +41,34 @@ class ImpatientProposer extends Proposer<Entry> {
 }
 
 /** Always proposes its own value. */
-class SelfishProposer extends Proposer<Entry> {
+class IgnoresAcceptedValueProposer extends Proposer<Entry> {
   protected override safeValue(): Entry | null {
     return this.proposedValue ?? super.safeValue();
   }
 }
 
 /** Adds up votes for different IDs. */
-class HurriedLearner extends Learner {
+class MixesProposalIdsLearner extends Learner {
   protected override countsFor(): boolean {
     return true;
   }
 }
 
 /** Counts votes from other instances. */
-const muddled: Slip = (Base) =>
-  class MuddledNode extends Base {
+const mixesInstances: Slip = (Base) =>
+  class MixesInstancesNode extends Base {
     override isCurrent(from: string, message: ChainMessage): boolean {
       return super.isCurrent(from, message) || message.type === "accepted";
     }
   };
 
-/** Bugs in how votes are counted, and in what a proposer makes of them. */
 export const QUORUM_BUGS: readonly Bug[] = [
   {
     name: "quorum-minus-one",
     rule: "a quorum is a majority, so any two quorums share a node",
     ruleRef: "M2",
     source: SOURCES.simple,
-    ...slipped(frugal),
+    ...withMixin(minorityQuorum),
     kinds: ["agreement"],
   },
   {
@@ -78,7 +77,7 @@ export const QUORUM_BUGS: readonly Bug[] = [
     rule: "each acceptor has one vote, however often its answer arrives",
     ruleRef: "S8",
     source: SOURCES.simple,
-    ...roles({ proposer: CountingProposer }),
+    ...withRoles({ proposer: CountsDuplicatesProposer }),
     kinds: ["agreement"],
   },
   {
@@ -88,7 +87,7 @@ export const QUORUM_BUGS: readonly Bug[] = [
     rule: "a promise counts for its own ID only",
     ruleRef: "S8",
     source: "https://github.com/luohaha/MyPaxos/issues/18",
-    ...roles({ proposer: CarelessProposer }),
+    ...withRoles({ proposer: CountsStalePromisesProposer }),
     kinds: ["agreement"],
   },
   {
@@ -97,7 +96,7 @@ export const QUORUM_BUGS: readonly Bug[] = [
     rule: "a proposer adopts the accepted value with the highest ID that its promises report",
     ruleRef: "P2c",
     source: SOURCES.simple,
-    ...roles({ proposer: ImpatientProposer }),
+    ...withRoles({ proposer: AdoptsFirstValueProposer }),
     kinds: ["agreement"],
   },
   {
@@ -105,7 +104,7 @@ export const QUORUM_BUGS: readonly Bug[] = [
     rule: "a proposer that hears of an accepted value proposes that value, not its own",
     ruleRef: "P2c",
     source: SOURCES.simple,
-    ...roles({ proposer: SelfishProposer }),
+    ...withRoles({ proposer: IgnoresAcceptedValueProposer }),
     kinds: ["agreement"],
   },
   {
@@ -113,7 +112,7 @@ export const QUORUM_BUGS: readonly Bug[] = [
     rule: "a learner counts the votes for each ID by itself, even if the value is the same",
     ruleRef: "S8",
     source: SOURCES.learning,
-    ...roles({ learner: HurriedLearner }),
+    ...withRoles({ learner: MixesProposalIdsLearner }),
     kinds: ["agreement"],
   },
   {
@@ -121,7 +120,7 @@ export const QUORUM_BUGS: readonly Bug[] = [
     rule: "a learner counts the votes for each instance by itself",
     ruleRef: "S8",
     source: SOURCES.chain,
-    ...slipped(muddled),
+    ...withMixin(mixesInstances),
     kinds: ["agreement"],
   },
 ];

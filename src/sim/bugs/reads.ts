@@ -1,36 +1,36 @@
-// Planted bugs: what a read must know.
+// Planted bugs that cause stale reads.
 import type { Position } from "../../node/messages.ts";
 import type { Poll } from "../../node/peers/polls.ts";
 import { Reads } from "../../service/reads.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
-import { Acquainted } from "./acquainted.ts";
-import { type Bug, changed, REPLACING, RESTLESS, SOURCES, WITH_MASTER } from "./bug.ts";
+import { SkipAdmissionChecks } from "./acquainted.ts";
+import { type Bug, REPLACING, RESTLESS, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 import { WITH_ZOMBIE } from "./zombie.ts";
 
 /** Answers immediately with its own value. */
-class StaleReads extends Reads {
+class NoQuorumReads extends Reads {
   protected override isCurrent(_poll: Poll | null): boolean {
     return true;
   }
 }
 
-class StaleNode extends PlainNode {
-  override readonly reads: Reads = new StaleReads(this);
+class NoQuorumReadNode extends PlainNode {
+  override readonly reads: Reads = new NoQuorumReads(this);
 }
 
-/** Answers reads alone as soon as a quorum has promised. */
-class EarlyReads extends Reads {
+/** Serves reads locally as soon as a quorum has promised, without a lease. */
+class LeaselessLocalReads extends Reads {
   protected override isCurrent(poll: Poll | null): boolean {
     return this.node.paxos.proposer.leading || super.isCurrent(poll);
   }
 }
 
-class EarlyNode extends MasterNode {
-  override readonly reads: Reads = new EarlyReads(this);
+class LeaselessLocalReadNode extends MasterNode {
+  override readonly reads: Reads = new LeaselessLocalReads(this);
 }
 
-/** Accepts answers from any memory of a member. */
-class TrustingReads extends Reads {
+/** Counts a member's response regardless of its storage ID. */
+class AnyStorageIdReads extends Reads {
   protected override isCurrent(poll: Poll | null): boolean {
     return super.isCurrent(
       poll && { ...poll, answers: new Map([...poll.answers].map((answer) => this.#trusted(answer))) },
@@ -47,23 +47,23 @@ class TrustingReads extends Reads {
   }
 }
 
-class TrustingNode extends PlainNode {
-  override readonly reads: Reads = new TrustingReads(this);
+class AnyStorageIdReadNode extends PlainNode {
+  override readonly reads: Reads = new AnyStorageIdReads(this);
 }
 
-/** Does not notice that a memory was replaced. */
-class NostalgicReads extends TrustingReads {
+/** Counts responses from a voter whose storage ID has been replaced. */
+class ReplacedStorageIdReads extends AnyStorageIdReads {
   protected override trusts({ voter }: Position): boolean {
     return voter !== null;
   }
 }
 
-class NostalgicNode extends PlainNode {
-  override readonly reads: Reads = new NostalgicReads(this);
+class ReplacedStorageIdReadNode extends PlainNode {
+  override readonly reads: Reads = new ReplacedStorageIdReads(this);
 }
 
 /** Counts answers from nodes that are not members. */
-class SociableReads extends Reads {
+class NonMemberQuorumReads extends Reads {
   protected override isCurrent(poll: Poll | null): boolean {
     const { instanceNumber, state: { members } } = this.node;
     const answers = [...poll?.answers.values() ?? []].filter((at) =>
@@ -73,27 +73,26 @@ class SociableReads extends Reads {
   }
 }
 
-class SociableNode extends PlainNode {
-  override readonly reads: Reads = new SociableReads(this);
+class NonMemberQuorumReadNode extends PlainNode {
+  override readonly reads: Reads = new NonMemberQuorumReads(this);
 }
 
-/** Bugs after which a read returns an old value. */
 export const READ_BUGS: readonly Bug[] = [
   {
     name: "read-asks-nobody",
     rule: "without a lease a read asks a quorum where the chain is",
     ruleRef: "M8",
     source: SOURCES.safety,
-    ...changed({ nodeClass: StaleNode }),
+    ...withChange({ nodeClass: NoQuorumReadNode }),
     kinds: ["linearizability"],
   },
   {
-    // The master A gets x chosen with B, which has not heard of it. A dies. B leads, and answers a read before it has brought x to its end.
+    // Master A gets x chosen with B and crashes before B learns it. B leads, and serves a read before completing x.
     name: "leader-reads-early",
     rule: "a node reads alone only while it holds a lease: promises of a quorum do not tell it all that is chosen",
     ruleRef: "L6",
     source: "https://github.com/adjoint-io/raft/issues/41",
-    ...changed({ nodeClass: EarlyNode }, WITH_MASTER),
+    ...withChange({ nodeClass: LeaselessLocalReadNode }, WITH_MASTER),
     kinds: ["linearizability"],
   },
   {
@@ -102,16 +101,20 @@ export const READ_BUGS: readonly Bug[] = [
     rule: "an answer to a read counts only if it comes from the memory that the list of members names",
     ruleRef: "M3",
     source: SOURCES.safety,
-    ...changed({ nodeClass: TrustingNode }, RESTLESS),
+    ...withChange({ nodeClass: AnyStorageIdReadNode }, RESTLESS),
     kinds: ["linearizability"],
   },
   {
-    // A's machine is replaced, but still runs. The new one and B choose x. C reads, and the old one answers that it has accepted nothing.
+    // A's host is replaced but keeps running. The new host and B choose x. C reads, and the old host reports that it
+    // has accepted nothing.
     name: "read-counts-old-memory",
     rule: "a memory that was replaced answers no reads for its replacement, though it may not know yet",
     ruleRef: "M3",
     source: SOURCES.safety,
-    ...changed({ nodeClass: Acquainted(NostalgicNode) }, { ...WITH_ZOMBIE, nodeClass: Acquainted(PlainNode) }),
+    ...withChange({ nodeClass: SkipAdmissionChecks(ReplacedStorageIdReadNode) }, {
+      ...WITH_ZOMBIE,
+      nodeClass: SkipAdmissionChecks(PlainNode),
+    }),
     kinds: ["linearizability"],
   },
   {
@@ -121,7 +124,7 @@ export const READ_BUGS: readonly Bug[] = [
     rule: "a read counts the answers of the members that decide the reader's instance, and no others",
     ruleRef: "M8",
     source: SOURCES.safety,
-    ...changed({ nodeClass: SociableNode }, REPLACING),
+    ...withChange({ nodeClass: NonMemberQuorumReadNode }, REPLACING),
     kinds: ["linearizability"],
   },
 ];

@@ -1,4 +1,4 @@
-// Planted bugs: what clients are told, and how often updates are applied.
+// Planted bugs in deduplicating updates and reporting their outcomes.
 import { ChainState } from "../../node/state/chain_state.ts";
 import type { Update } from "../../node/entry.ts";
 import { Members } from "../../node/membership/members.ts";
@@ -13,30 +13,30 @@ import { Clients } from "../../service/clients.ts";
 import { respond } from "../../service/replies.ts";
 import { Writes } from "../../service/writes.ts";
 import type { NodeClass } from "../world/host.ts";
-import { type Bug, changed, SOURCES } from "./bug.ts";
+import { type Bug, SOURCES, withChange } from "./bug.ts";
 
 /** Applies an update again if it arrives again. */
-class CarelessSessions extends Sessions {
+class NoDeduplicationSessions extends Sessions {
   override resultOf(_update: Update, _instanceNumber: number): UpdateResult | null {
     return null;
   }
 }
 
-/** Has no watermark. */
-class DrySessions extends Sessions {
+/** Never raises the watermark, so an evicted session looks new. */
+class NoWatermarkSessions extends Sessions {
   protected override raise(watermark: number, _dropped: SessionState): number {
     return watermark;
   }
 }
 
-/** Checks every condition against the value without a name. */
-class MixedValues extends Values {
+/** Checks every condition against the default key. */
+class WrongKeyConditionValues extends Values {
   protected override refusal({ key: _, ...command }: Command): string | null {
     return super.refusal(command);
   }
 }
 
-/** Replaces the table of sessions, or the values. */
+/** Returns a node class with a different session table or state machine. */
 function nodeWithSessions(sessionsClass: typeof Sessions, valuesClass: typeof Values = Values): NodeClass {
   return class extends PlainNode {
     override readonly state: ChainState = new ChainState(
@@ -47,21 +47,21 @@ function nodeWithSessions(sessionsClass: typeof Sessions, valuesClass: typeof Va
 }
 
 /** Takes the value from a snapshot, but not the sessions. */
-class ContentNode extends PlainNode {
+class DropsSnapshotSessionsNode extends PlainNode {
   override catchUp(from: string, message: SnapshotMessage): void {
     super.catchUp(from, { ...message, snapshot: { ...message.snapshot, sessions: [], watermark: -1 } });
   }
 }
 
 /** Reports an expired session as "not applied". */
-class ForgetfulWrites extends Writes {
+class ExpiredAsNotChosenWrites extends Writes {
   protected override outcomeOf(result: UpdateResult): ProposedResult {
     return super.outcomeOf({ ...result, expired: false });
   }
 }
 
-/** Checks a condition against the node's current value. */
-class HastyWrites extends Writes {
+/** Checks a condition against the local value before proposing. */
+class EarlyConditionWrites extends Writes {
   override propose(asker: Asker, request: ProposeRequest): void {
     const { expect, key = "" } = request.update;
     if (expect === undefined || expect === this.node.state.sessions.machine.read(key)) {
@@ -76,8 +76,8 @@ class HastyWrites extends Writes {
   }
 }
 
-/** Says "not chosen" when it does not know. */
-class ConfidentWrites extends Writes {
+/** Reports "not chosen" on a timeout, when the outcome is unknown. */
+class TimeoutAsNotChosenWrites extends Writes {
   protected override outcomeOfLate(): ProposedResult {
     return { ...super.outcomeOfLate(), outcome: "not_chosen" };
   }
@@ -90,7 +90,6 @@ function nodeWithWrites(writesClass: typeof Writes): NodeClass {
   };
 }
 
-/** Bugs that clients notice. */
 export const SESSION_BUGS: readonly Bug[] = [
   {
     // A decides the client's write in instance 5 and dies before it answers. The client asks B again, and instance 6 has the same write.
@@ -98,16 +97,16 @@ export const SESSION_BUGS: readonly Bug[] = [
     rule: "an update is applied once, however many entries carry it",
     ruleRef: "section 6",
     source: "https://github.com/etcd-io/etcd/issues/18424",
-    ...changed({ nodeClass: nodeWithSessions(CarelessSessions), tolerates: ["chain"] }),
+    ...withChange({ nodeClass: nodeWithSessions(NoDeduplicationSessions), tolerates: ["chain"] }),
     kinds: ["exactly-once", "linearizability"],
   },
   {
-    // A client's write is applied in instance 5. Its session is dropped, since others are used. The client, who has heard nothing, asks again.
+    // A write is applied in instance 5, but the response is lost. Its session is evicted, and the client retries.
     name: "session-table-forgets",
     rule: "a session that was dropped from the table is expired, never new: the watermark tells them apart",
     ruleRef: "section 6",
     source: "Ongaro, Consensus: Bridging Theory and Practice, section 6.3",
-    ...changed({ nodeClass: nodeWithSessions(DrySessions), tolerates: ["chain"] }),
+    ...withChange({ nodeClass: nodeWithSessions(NoWatermarkSessions), tolerates: ["chain"] }),
     kinds: ["exactly-once", "linearizability"],
   },
   {
@@ -115,7 +114,7 @@ export const SESSION_BUGS: readonly Bug[] = [
     rule: "a snapshot carries the sessions with the value",
     ruleRef: "section 6",
     source: "Ongaro, Consensus: Bridging Theory and Practice, section 6.3",
-    ...changed({ nodeClass: ContentNode, tolerates: ["chain"] }),
+    ...withChange({ nodeClass: DropsSnapshotSessionsNode, tolerates: ["chain"] }),
     kinds: ["exactly-once", "linearizability"],
   },
   {
@@ -124,25 +123,25 @@ export const SESSION_BUGS: readonly Bug[] = [
     rule: 'an expired session is answered "unknown": nobody can tell any more whether its update was applied',
     ruleRef: "section 6",
     source: SOURCES.safety,
-    ...changed({ nodeClass: nodeWithWrites(ForgetfulWrites) }),
+    ...withChange({ nodeClass: nodeWithWrites(ExpiredAsNotChosenWrites) }),
     kinds: ["linearizability"],
   },
   {
-    // A node checks it against its own old value and says "not chosen". Another copy of the update, at another node, is applied.
+    // A node checks the condition against a stale value and reports "not chosen". A retry at another node is applied.
     name: "condition-checked-early",
     rule: "a condition is judged when the entry is applied, never earlier",
     ruleRef: "section 6",
     source: SOURCES.safety,
-    ...changed({ nodeClass: nodeWithWrites(HastyWrites) }),
+    ...withChange({ nodeClass: nodeWithWrites(EarlyConditionWrites) }),
     kinds: ["linearizability"],
   },
   {
-    // The value without a name is x, and a has none. A client sets a if it has no value, and is refused.
+    // The default key holds x, and key a is unset. A write to a that expects no value is wrongly rejected.
     name: "condition-on-another-key",
     rule: "a condition is judged by the value that the update names",
     ruleRef: "section 6",
     source: SOURCES.safety,
-    ...changed({ nodeClass: nodeWithSessions(Sessions, MixedValues), tolerates: ["chain"] }),
+    ...withChange({ nodeClass: nodeWithSessions(Sessions, WrongKeyConditionValues), tolerates: ["chain"] }),
     kinds: ["linearizability"],
   },
   {
@@ -152,7 +151,7 @@ export const SESSION_BUGS: readonly Bug[] = [
     ruleRef: "section 6",
     source: "https://github.com/scylladb/scylladb/issues/6299",
     // Nodes try for 5 s, which is longer than a usual storm.
-    ...changed({ nodeClass: nodeWithWrites(ConfidentWrites) }, { nodes: 3 }),
+    ...withChange({ nodeClass: nodeWithWrites(TimeoutAsNotChosenWrites) }, { nodes: 3 }),
     kinds: ["linearizability"],
   },
 ];

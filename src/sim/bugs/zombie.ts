@@ -1,4 +1,4 @@
-// A cluster in which a replaced machine keeps running.
+// A cluster in which a replaced host keeps running.
 import { EffectLoop } from "../../node/effect_loop.ts";
 import { decodeState } from "../../node/node_state.ts";
 import type { Input } from "../../node/ports.ts";
@@ -6,9 +6,9 @@ import { Host } from "../world/host.ts";
 import type { Subject } from "../subject.ts";
 import { RESTLESS } from "./bug.ts";
 
-/** Two machines with one name. The old machine was replaced, but still receives and answers messages. It gets no snapshots. */
-class HauntedHost extends Host {
-  #old: EffectLoop | null = null;
+/** After a wipe, the old node keeps answering messages beside its replacement. It receives no snapshots. */
+class ZombieHost extends Host {
+  #zombie: EffectLoop | null = null;
 
   override wipe(): void {
     const text = this.disk.rotten ? null : this.disk.durable;
@@ -18,23 +18,23 @@ class HauntedHost extends Host {
     const env = { now: () => this.clockMs, random: () => this.random.unit() };
     const node = new nodeClass({ ...this.options, env });
     node.restore(decodeState(text, this.owner));
-    const old: EffectLoop = new EffectLoop(node, { save: (_state, done) => done(null) }, {
+    const zombie: EffectLoop = new EffectLoop(node, { save: (_state, done) => done(null) }, {
       send: (to, message) => outside.send(to, message),
       respond: () => {},
       setTimer: () => {},
       cancelTimer: () => {},
-      announce: ({ kind }) => kind === "retired" && old.stop(),
+      announce: ({ kind }) => kind === "retired" && zombie.stop(),
       stopped: () => {},
     });
-    this.#old = old;
-    old.push({ kind: "start" });
+    this.#zombie = zombie;
+    zombie.push({ kind: "start" });
   }
 
   override push(...inputs: Input[]): void {
     super.push(...inputs);
-    this.#old?.push(...inputs.filter((input) => input.kind === "message" && input.message.type !== "snapshot"));
+    this.#zombie?.push(...inputs.filter((input) => input.kind === "message" && input.message.type !== "snapshot"));
   }
 }
 
-/** The checkers see only one node, which seems to break promises and go back. */
-export const WITH_ZOMBIE: Subject = { ...RESTLESS, hostClass: HauntedHost, tolerates: ["promises", "chain"] };
+/** The checkers see a zombie and its replacement as one node, which appears to break promises and roll back. */
+export const WITH_ZOMBIE: Subject = { ...RESTLESS, hostClass: ZombieHost, tolerates: ["promises", "chain"] };
