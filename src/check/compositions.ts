@@ -1,4 +1,4 @@
-// The classes that the models run. They are those of the server, but the search replaces clocks and random numbers.
+// The node classes that the models run: the server's own, with the search in control of time and randomness.
 import type { Entry } from "../node/entry.ts";
 import type { NodeOptions } from "../node/ports.ts";
 import { ReplicatedValue } from "../service/replicated_value.ts";
@@ -8,9 +8,9 @@ import { Resolution, type Resolving } from "../strategies/resolution.ts";
 import { SingleRoundTrip } from "../strategies/single_round_trip.ts";
 import type { Plan } from "./model.ts";
 import { WINDOW_MS } from "./names.ts";
-import { Searched } from "./searched.ts";
+import { SearchDriven } from "./search_driven.ts";
 
-/** One decision. A node that learns it stays in the instance, so that the search sees everything that the roles can still do. */
+/** Single-decree Paxos. The node stays in the instance after learning, so the search covers late messages too. */
 class OneDecision extends Resolution(ReplicatedValue) {
   // No call of super here, because it would begin the next instance.
   override learn(entry: Entry): void {
@@ -19,8 +19,8 @@ class OneDecision extends Resolution(ReplicatedValue) {
   }
 }
 
-/** Only the search ends these leases. */
-class PatientMaster extends MasterNode {
+/** A master whose lease is so long that only the search's clock ticks can expire it. */
+class LongLeaseMaster extends MasterNode {
   constructor(options: NodeOptions) {
     super({ ...options, settings: { ...options.settings, leaseWindowMs: WINDOW_MS } });
   }
@@ -28,18 +28,18 @@ class PatientMaster extends MasterNode {
 
 type NodeBase = Constructor<ReplicatedValue & Resolving>;
 
-/** A bug that is not a mixin has its own class, which the model uses for its nodes. */
+/** Applies a planted bug, which is either a mixin over `Base` or a complete replacement class. */
 const compose = (Base: NodeBase): Plan["compose"] => (plan, bug) =>
-  Searched(bug?.slip?.(Base) ?? bug?.subject.nodeClass as NodeBase | undefined ?? Base, plan);
+  SearchDriven(bug?.slip?.(Base) ?? bug?.subject.nodeClass as NodeBase | undefined ?? Base, plan);
 
-/** The roles of one instance. */
+/** A single Paxos instance. */
 export const oneDecision: Plan["compose"] = compose(OneDecision);
 
 /** The chain, with nodes that catch up from each other. */
 export const chain: Plan["compose"] = compose(PlainNode);
 
-/** The chain, with proposers that prepare once for many instances. */
+/** The chain, with proposers that skip phase 1 after their first instance. */
 export const roundTrip: Plan["compose"] = compose(SingleRoundTrip(PlainNode));
 
 /** The chain with leases. */
-export const leasing: Plan["compose"] = compose(PatientMaster);
+export const leasing: Plan["compose"] = compose(LongLeaseMaster);

@@ -1,19 +1,19 @@
-// What a machine has revealed so far. The properties depend only on this.
+// A host's observable history. Invariants are checked against these facts only, so verdicts can be cached.
 import type { PeerMessage } from "../node/messages.ts";
 import type { NodeState } from "../node/node_state.ts";
 import { formatProposalId, type ProposalId } from "../paxos/proposal_id.ts";
 import type { Violation } from "../sim/world/events.ts";
-import type { MachineState } from "./machine_state.ts";
+import type { HostState } from "./host_state.ts";
 
 /** A proposal in an instance. */
 export interface Attempt {
   readonly instanceNumber: number;
-  /** The proposal ID, in words. */
+  /** The formatted proposal ID. */
   readonly id: string;
   readonly proposer: string;
 }
 
-/** A sent accept. */
+/** A proposal with its value, taken from an accept message. */
 export interface Proposal extends Attempt {
   /** The proposed entry, as JSON. */
   readonly entry: string;
@@ -25,60 +25,59 @@ export interface Ballot extends Proposal {
   readonly acceptors: readonly string[];
 }
 
-/** The history of a machine. */
-export interface Past {
+/** The part of a host's history that its sent messages do not show. */
+export interface HostHistory {
   readonly crashes: number;
   /** The number of lost disks. */
   readonly losses: number;
-  /** Its votes for its own proposals, which it need not send. */
+  /** The node's votes for its own proposals, which it may save without sending. */
   readonly ownVotes: readonly Attempt[];
 }
 
-/** What a machine has revealed. */
-export interface Facts extends Past {
-  /** Its node. */
+/** Everything the invariants need to know about one host. */
+export interface Facts extends HostHistory {
   readonly name: string;
-  /** Its current instance. */
   readonly instanceNumber: number;
-  /** The result of the chain before it, according to the node, as JSON. */
+  /** The node's chain state before its current instance, as JSON. */
   readonly snapshot: string;
-  /** The highest instance that its messages mention, except for accepts; 0 after a lost disk. */
-  readonly said: number;
-  /** Whether its seat is open, as far as it knows. */
-  readonly hasOpenSeat: boolean;
-  /** Whether it believes that it is master. */
+  /** The highest instance in any sent message other than an accept; 0 after a disk loss. */
+  readonly highestSentInstance: number;
+  /** Whether the node's own member list has no storage ID for it yet. */
+  readonly isUnregistered: boolean;
+  /** Whether the node believes that it is master. */
   readonly isMaster: boolean;
   readonly prepared: readonly Attempt[];
   readonly accepts: readonly Proposal[];
   readonly votes: readonly Attempt[];
 }
 
-/** The result for one combination of revealed facts. */
+/** The result of checking the invariants against the facts of all hosts. */
 export interface Verdict {
   /** All accepted proposals. */
   readonly ballots: readonly Ballot[];
   /** The proposals accepted by a majority, by instance. */
   readonly decisions: ReadonlyMap<number, Ballot>;
-  /** The violation; `null` if there is none. */
   readonly violation: Violation | null;
 }
 
-/** Returns what a machine in this state has revealed by these messages. */
+/** Derives a host's facts from its state and all messages it has sent. */
 export function factsOf(
   name: string,
-  { node: { instanceNumber, snapshot }, lease }: MachineState,
+  { node: { instanceNumber, snapshot }, lease }: HostState,
   messages: readonly PeerMessage[],
-  past: Past,
+  history: HostHistory,
 ): Facts {
-  // An accept may leave before the save. It only shows that the earlier instances are decided.
-  const said = messages.map((one) => "instanceNumber" in one && one.type !== "accept" ? one.instanceNumber : 0);
+  // An accept may be sent before the save, so a crash may legitimately return the node to an earlier instance.
+  const highestSentInstance = messages.map((one) =>
+    "instanceNumber" in one && one.type !== "accept" ? one.instanceNumber : 0
+  );
   return {
     name,
     instanceNumber,
     snapshot: JSON.stringify(snapshot),
-    said: past.losses > 0 ? 0 : Math.max(0, ...said),
-    hasOpenSeat: snapshot.members.members.some((member) => member.name === name && member.memory === null),
-    ...past,
+    highestSentInstance: history.losses > 0 ? 0 : Math.max(0, ...highestSentInstance),
+    isUnregistered: snapshot.members.members.some((member) => member.name === name && member.memory === null),
+    ...history,
     isMaster: lease !== null && lease.masterUntilMs > 0,
     prepared: unique(messages.filter(({ type }) => type === "prepare").map(attemptOf)),
     accepts: unique(
@@ -87,16 +86,15 @@ export function factsOf(
         entry: JSON.stringify(one.value),
       })),
     ),
-    votes: unique([...messages.filter(({ type }) => type === "accepted").map(attemptOf), ...past.ownVotes]),
+    votes: unique([...messages.filter(({ type }) => type === "accepted").map(attemptOf), ...history.ownVotes]),
   };
 }
 
-/** Returns whether both belong to the same proposal. */
-export function isSame(a: Attempt, b: Attempt): boolean {
+export function isSameProposal(a: Attempt, b: Attempt): boolean {
   return a.instanceNumber === b.instanceNumber && a.id === b.id;
 }
 
-/** Adds the vote on the disk to earlier ones, if it is for a proposal of the node itself. Leaves out what it has sent. */
+/** Returns the node's unsent votes for its own proposals: the `earlier` ones plus the one on its disk. */
 export function ownVotes(
   name: string,
   disk: string,
@@ -107,7 +105,7 @@ export function ownVotes(
   const saved = { instanceNumber, id: formatProposalId(acceptedId), proposer: name };
   const votes = acceptedId?.node === name ? unique([...earlier, saved]) : earlier;
   const sent = messages.filter(({ type }) => type === "accepted").map(attemptOf);
-  return votes.filter((vote) => !sent.some((one) => isSame(one, vote)));
+  return votes.filter((vote) => !sent.some((one) => isSameProposal(one, vote)));
 }
 
 function attemptOf(message: PeerMessage): Attempt {
@@ -115,7 +113,7 @@ function attemptOf(message: PeerMessage): Attempt {
   return { instanceNumber, id: formatProposalId(proposalId), proposer: proposalId.node };
 }
 
-/** A message to all nodes is the same for each of them. */
+/** Sorts and deduplicates, since a broadcast appears once per recipient. */
 function unique<T>(list: readonly T[]): T[] {
   const texts = new Map(list.map((one) => [JSON.stringify(one), one]));
   return [...texts.keys()].sort().map((text) => texts.get(text)!);

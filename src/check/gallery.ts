@@ -3,44 +3,41 @@ import type { Plan } from "./model.ts";
 import { PLANS } from "./models.ts";
 
 /** The model in which a bug is found. */
-export interface Place {
-  /** The bug's name. */
+export interface GalleryEntry {
   readonly bug: string;
-  /** The name of the plan. */
   readonly plan: string;
   readonly nodes: number;
 }
 
-const place = (bug: string, plan: string, nodes = 3): Place => ({ bug, plan, nodes });
+const entry = (bug: string, plan: string, nodes = 3): GalleryEntry => ({ bug, plan, nodes });
 
-/** All bugs that can be found, by name. */
-export const GALLERY: readonly Place[] = [
-  place("accept-keeps-promise", "decision"),
-  place("accept-promise-not-saved", "restart"),
-  place("accepted-survives-instance", "chain-retry"),
-  place("answers-older", "chain"),
-  place("catchup-forgets-lease", "lease-skipped"),
+export const GALLERY: readonly GalleryEntry[] = [
+  entry("accept-keeps-promise", "decision"),
+  entry("accept-promise-not-saved", "restart"),
+  entry("accepted-survives-instance", "chain-retry"),
+  entry("answers-older", "chain"),
+  entry("catchup-forgets-lease", "lease-skipped"),
   // With three nodes, two promises are a quorum, so no promise would have to be counted twice.
-  place("duplicate-counts-twice", "decision-unheard", 5),
-  place("first-accepted-wins", "retry"),
-  place("forget-disk", "restart"),
-  place("founds-unasked", "founding"),
-  place("learner-mixes-ids", "decision"),
-  place("learner-mixes-instances", "chain"),
-  place("late-request-evicts", "late-request"),
-  place("lease-outlives-master", "lease-handover"),
-  place("master-counts-from-learning", "lease-takeover"),
-  place("own-value-wins", "decision"),
-  place("prepare-outlives-members", "replacement"),
-  place("promise-dies-with-instance", "chain"),
-  place("proposes-before-admission", "readmission"),
-  place("quorum-minus-one", "decision"),
-  place("restart-forgets-lease", "lease-handover-restart"),
-  place("reuse-proposal-id", "restart"),
-  place("speak-before-save", "restart"),
-  place("stale-promise-counts", "retry"),
-  place("value-and-index-apart", "chain-restart"),
-  place("votes-before-admission", "readmission"),
+  entry("duplicate-counts-twice", "decision-unheard", 5),
+  entry("first-accepted-wins", "retry"),
+  entry("forget-disk", "restart"),
+  entry("founds-unasked", "founding"),
+  entry("learner-mixes-ids", "decision"),
+  entry("learner-mixes-instances", "chain"),
+  entry("late-request-evicts", "late-request"),
+  entry("lease-outlives-master", "lease-handover"),
+  entry("master-counts-from-learning", "lease-takeover"),
+  entry("own-value-wins", "decision"),
+  entry("prepare-outlives-members", "replacement"),
+  entry("promise-dies-with-instance", "chain"),
+  entry("proposes-before-admission", "readmission"),
+  entry("quorum-minus-one", "decision"),
+  entry("restart-forgets-lease", "lease-handover-restart"),
+  entry("reuse-proposal-id", "restart"),
+  entry("speak-before-save", "restart"),
+  entry("stale-promise-counts", "retry"),
+  entry("value-and-index-apart", "chain-restart"),
+  entry("votes-before-admission", "readmission"),
 ];
 
 export function planOf(name: string): Plan | undefined {

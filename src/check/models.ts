@@ -4,96 +4,100 @@ import type { Bounds, Plan } from "./model.ts";
 import * as sometimes from "./sometimes.ts";
 
 /** Two proposers that each prepare once, one instance, and no faults. */
-const LEAST: Bounds = { numbers: { A: 1, B: 1 }, reach: {}, instances: 1, crashes: 0, losses: {}, ticks: 0 };
-/** One of the two tries again. */
-const RETRY = { ...LEAST, numbers: { A: 2, B: 1 } };
-const TWO = { ...LEAST, instances: 2 };
+const MINIMAL: Bounds = { numbers: { A: 1, B: 1 }, reach: {}, instances: 1, crashes: 0, losses: {}, ticks: 0 };
+/** Proposer A may retry once with a higher number. */
+const RETRY = { ...MINIMAL, numbers: { A: 2, B: 1 } };
+const TWO_INSTANCES = { ...MINIMAL, instances: 2 };
 
 const DECISION = { compose: oneDecision, sometimes: sometimes.DECISION } as const;
 const CRASHES = { compose: oneDecision, sometimes: sometimes.CRASHES } as const;
 const ROUND_TRIP = { compose: roundTrip, sometimes: sometimes.ROUND_TRIP } as const;
 const HANDOVER = { compose: leasing, sometimes: sometimes.HANDOVER } as const;
 
-/** A and B vote only for themselves, so every quorum contains C, which tells B what it has missed. */
-const THROUGH_C = { ...TWO, reach: { prepare: ["C"], accept: ["C"], sync: ["C"], snapshot: ["B"] }, ticks: 1 };
+/** A and B never vote for each other, so every quorum contains C, and B catches up from C. */
+const THROUGH_C = {
+  ...TWO_INSTANCES,
+  reach: { prepare: ["C"], accept: ["C"], sync: ["C"], snapshot: ["B"] },
+  ticks: 1,
+};
 
 /** The default set. */
 export const STANDARD: readonly Plan[] = [
   {
     name: "decision",
     summary: "one decision: two proposers, three acceptors, three learners",
-    bounds: LEAST,
+    bounds: MINIMAL,
     ...DECISION,
   },
   {
     name: "retry",
-    summary: "one decision; a proposer tries again",
+    summary: "one decision; one proposer retries",
     bounds: { ...RETRY, reach: { accepted: [] } },
     ...DECISION,
   },
   {
     name: "restart",
     summary: "one decision; crashes between and within steps",
-    bounds: { ...LEAST, reach: { accepted: ["C"] }, crashes: 2 },
+    bounds: { ...MINIMAL, reach: { accepted: ["C"] }, crashes: 2 },
     ...CRASHES,
   },
   {
     name: "chain",
-    summary: "two instances; nodes learn them, or skip them by a snapshot",
-    bounds: TWO,
+    summary: "two instances; nodes learn them or catch up from a snapshot",
+    bounds: TWO_INSTANCES,
     compose: chain,
     sometimes: sometimes.CHAIN,
   },
   {
     name: "chain-restart",
     summary: "two instances and a crash",
-    bounds: { ...TWO, reach: { accepted: ["C"], sync: ["C"] }, crashes: 1 },
+    bounds: { ...TWO_INSTANCES, reach: { accepted: ["C"], sync: ["C"] }, crashes: 1 },
     compose: chain,
     sometimes: sometimes.CHAIN_CRASH,
   },
   {
     name: "round-trip",
     summary: "two instances; proposers prepare once for both",
-    bounds: { ...TWO, reach: { accepted: ["A"], sync: ["A"] } },
+    bounds: { ...TWO_INSTANCES, reach: { accepted: ["A"], sync: ["A"] } },
     ...ROUND_TRIP,
   },
   {
     name: "lease-restart",
-    summary: "a lease, a crash, and who must wait",
-    bounds: { ...LEAST, reach: { accepted: ["A"], sync: ["C"], snapshot: ["B"] }, crashes: 1, ticks: 2 },
+    summary: "one lease and a crash; nodes must wait for the lease to expire",
+    bounds: { ...MINIMAL, reach: { accepted: ["A"], sync: ["C"], snapshot: ["B"] }, crashes: 1, ticks: 2 },
     compose: leasing,
     sometimes: sometimes.LEASE,
   },
   {
     name: "lease-handover",
-    summary: "two instances; a master and the next one, which hear of each other only through C",
+    summary: "two instances; two successive masters whose quorums overlap only in C",
     bounds: THROUGH_C,
     ...HANDOVER,
   },
   {
     name: "founding",
-    summary: "the first instance; founders take open seats, and one loses its disk when the others know all",
-    founding: true,
+    summary: "bootstrap; an initial member loses its disk after the others have learned the first instance",
+    bootstraps: true,
     bounds: {
-      ...LEAST,
+      ...MINIMAL,
       reach: { prepare: ["A", "C"], accept: ["A", "B"], accepted: ["A"], sync: [], join: ["B", "C"] },
       losses: { B: 1 },
     },
     compose: chain,
-    sometimes: sometimes.FOUNDING,
+    sometimes: sometimes.BOOTSTRAP,
   },
   {
     name: "readmission",
-    summary: "two instances; a node loses its disk, is silent, and is admitted again",
-    bounds: { ...TWO, reach: { accepted: ["A"], sync: [] }, losses: { B: 1 } },
+    summary: "two instances; a node loses its disk, stops voting, and is readmitted",
+    bounds: { ...TWO_INSTANCES, reach: { accepted: ["A"], sync: [] }, losses: { B: 1 } },
     compose: chain,
     sometimes: sometimes.READMISSION,
   },
   {
     name: "late-request",
-    summary: "two instances; a node loses two disks, and both ask for its seat",
+    summary: "two instances; a node loses its disk twice, and its two join requests race",
     bounds: {
-      ...TWO,
+      ...TWO_INSTANCES,
       numbers: { A: 2 },
       reach: { prepare: ["C"], accept: ["C"], accepted: ["A", "C"], sync: [], snapshot: ["B"], join: ["A"] },
       losses: { B: 2 },
@@ -103,11 +107,11 @@ export const STANDARD: readonly Plan[] = [
   },
   {
     name: "replacement",
-    summary: "two instances; D takes the place of C, and proposers that were promised by C must prepare anew",
-    newcomers: ["D"],
+    summary: "two instances; D replaces C, and proposers with a promise from C must prepare again",
+    joiners: ["D"],
     removes: "C",
     bounds: {
-      ...TWO,
+      ...TWO_INSTANCES,
       reach: {
         prepare: ["A", "C", "D"],
         accept: ["A", "C", "D"],
@@ -124,35 +128,35 @@ export const STANDARD: readonly Plan[] = [
   },
 ];
 
-/** The set for a whole night. */
+/** The models of `--large`, meant to run overnight. */
 export const LARGE: readonly Plan[] = [
   {
     name: "decision-unheard",
-    summary: "as decision, but nobody hears votes: small enough for five nodes",
-    bounds: { ...LEAST, reach: { accepted: [] } },
+    summary: "like decision, but no votes are delivered: small enough for five nodes",
+    bounds: { ...MINIMAL, reach: { accepted: [] } },
     ...DECISION,
   },
   {
     name: "retry-votes",
-    summary: "as retry, and one node hears votes",
+    summary: "like retry, but one node receives votes",
     bounds: { ...RETRY, reach: { accepted: ["C"] } },
     ...DECISION,
   },
   {
     name: "duel",
-    summary: "one decision; two proposers both try again",
-    bounds: { ...LEAST, numbers: { A: 2, B: 2 }, reach: { accepted: [] } },
+    summary: "one decision; both proposers retry",
+    bounds: { ...MINIMAL, numbers: { A: 2, B: 2 }, reach: { accepted: [] } },
     ...DECISION,
   },
   {
     name: "retry-restart",
-    summary: "as retry, with two crashes",
+    summary: "like retry, with two crashes",
     bounds: { ...RETRY, reach: { accepted: [] }, crashes: 2 },
     ...CRASHES,
   },
   {
     name: "chain-retry",
-    summary: "two instances; a proposer tries again",
+    summary: "two instances; one proposer retries",
     bounds: { ...RETRY, instances: 2 },
     compose: chain,
     sometimes: sometimes.CHAIN,
@@ -160,39 +164,39 @@ export const LARGE: readonly Plan[] = [
   {
     name: "chain-three",
     summary: "three instances",
-    bounds: { ...LEAST, instances: 3 },
+    bounds: { ...MINIMAL, instances: 3 },
     compose: chain,
     sometimes: sometimes.CHAIN.slice(0, 2),
   },
   {
     name: "round-trip-votes",
-    summary: "as round-trip, and two nodes hear votes",
-    bounds: { ...TWO, reach: { accepted: ["A", "C"], sync: [], snapshot: ["B"] } },
+    summary: "like round-trip, but two nodes receive votes",
+    bounds: { ...TWO_INSTANCES, reach: { accepted: ["A", "C"], sync: [], snapshot: ["B"] } },
     ...ROUND_TRIP,
   },
   {
     name: "lease-handover-half",
-    summary: "as lease-handover, with moments at which half a lease is over",
+    summary: "like lease-handover, with time advancing in half leases",
     bounds: { ...THROUGH_C, ticks: 2 },
     ...HANDOVER,
   },
   {
     name: "lease-handover-restart",
-    summary: "as lease-handover, with a crash",
+    summary: "like lease-handover, with a crash",
     bounds: { ...THROUGH_C, crashes: 1 },
     ...HANDOVER,
   },
   {
     name: "lease-takeover",
-    summary: "as lease-handover, and the next master first brings the lease of the other to its end",
+    summary: "like lease-handover, but the next master first completes its predecessor's lease proposal",
     bounds: { ...THROUGH_C, numbers: { A: 1, B: 2 } },
     ...HANDOVER,
   },
   {
     name: "lease-skipped",
-    summary: "a master, and two nodes that skip the instance of its lease by a snapshot",
+    summary: "a master, and two nodes whose snapshot skips the instance that granted its lease",
     bounds: {
-      ...TWO,
+      ...TWO_INSTANCES,
       reach: { prepare: ["C"], accept: ["C"], accepted: ["A", "B"], sync: ["A"], snapshot: ["B", "C"] },
       ticks: 1,
     },

@@ -1,44 +1,39 @@
-// Everything that can happen, by number. The search compares only numbers.
+// Assigns an integer ID to every possible move, so that the search compares only integers.
 import type { PeerMessage } from "../node/messages.ts";
 import { CLUSTER } from "../sim/world/host.ts";
 import { decodeDatagram, encodePeerMessage } from "../wire/datagram.ts";
-import { memoryOf, WINDOW_MS } from "./names.ts";
-import { TIMERS } from "./searched.ts";
-import type { Happening, Sent } from "./machine.ts";
+import { storageIdOf, WINDOW_MS } from "./names.ts";
+import { TIMERS } from "./search_driven.ts";
+import type { HostInput, Sent } from "./host_runner.ts";
 import type { Model } from "./model.ts";
 
 /** A sent datagram. It can arrive at any time, any number of times, or never. */
 export interface Envelope {
-  /** The sender. */
   readonly from: string;
-  /** The receiver. */
   readonly to: string;
   readonly text: string;
-  /** What it means. */
   readonly message: PeerMessage;
 }
 
-/** An input of one machine. */
+/** One input to one host: an edge in the state graph. */
 export type Move =
   | { readonly kind: "deliver"; readonly node: string; readonly envelope: Envelope }
   | { readonly kind: "timer"; readonly node: string; readonly name: string }
   | { readonly kind: "restart"; readonly node: string }
-  /** The machine loses its disk and restarts with an empty one. */
+  /** The host restarts with an empty disk whose storage ID is `memory`. */
   | { readonly kind: "wipe"; readonly node: string; readonly memory: string }
-  /** One tick of all clocks. `node` is the machine that the search is processing. */
+  /** One host's share of a tick. The search advances all clocks together. */
   | { readonly kind: "tick"; readonly node: string; readonly forMs: number };
 
-/** A move with its ending. */
+/** A move on a path, possibly interrupted by a crash. */
 export interface Step {
-  /** What happened. */
   readonly move: Move;
-  /** How many saves had finished when the machine crashed; `null` if it did not crash. */
+  /** How many saves had finished when the host crashed; `null` if it did not crash. */
   readonly crashedAfterSaves: number | null;
 }
 
-/** All moves found so far. */
 export class Moves {
-  /** By number. */
+  /** Moves discovered so far, indexed by ID. */
   readonly all: Move[] = [];
   #envelopes = new Map<string, number>();
 
@@ -46,7 +41,7 @@ export class Moves {
     readonly restart: number;
     readonly tick: number;
     readonly timers: Int32Array;
-    /** One move for each disk that it may lose. */
+    /** One move for each disk that the node may lose. */
     readonly wipes: readonly number[];
   }[];
 
@@ -59,12 +54,12 @@ export class Moves {
       timers: Int32Array.from(node in numbers ? TIMERS : [], (name) => this.#add({ kind: "timer", node, name })),
       wipes: Array.from(
         { length: losses[node] ?? 0 },
-        (_, count) => this.#add({ kind: "wipe", node, memory: memoryOf(node, count + 1) }),
+        (_, count) => this.#add({ kind: "wipe", node, memory: storageIdOf(node, count + 1) }),
       ),
     }));
   }
 
-  /** Returns the move in which the message arrives. */
+  /** Returns the ID of the move that delivers the message. */
   deliver(from: string, { to, message }: Sent): number {
     const text = encodePeerMessage(message, { cluster: CLUSTER, from, leaseWindowMs: 0 });
     const key = `${to} ${text}`;
@@ -81,12 +76,11 @@ export class Moves {
   /** Returns the datagram that arrives in this move. */
   envelope(number: number): Envelope {
     const move = this.all[number];
-    if (move?.kind !== "deliver") throw new Error(`move ${number} is no delivery`);
+    if (move?.kind !== "deliver") throw new Error(`move ${number} is not a delivery`);
     return move.envelope;
   }
 
-  /** Returns the input of the machine. */
-  happening(number: number): Happening {
+  input(number: number): HostInput {
     const move = this.all[number]!;
     return move.kind === "deliver"
       ? { kind: "message", from: move.envelope.from, message: move.envelope.message }

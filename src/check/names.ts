@@ -1,17 +1,17 @@
-// What the nodes and the values of the models are called, and how long their leases last.
+// Deterministic storage IDs, values and lease length for the models.
 
-/** The memory of a node after this many lost disks. The first memory of A is `a0`. */
-export function memoryOf(node: string, losses: number): string {
+/** A node's storage ID after this many disk losses. Node A starts with `a0`. */
+export function storageIdOf(node: string, losses: number): string {
   return `${node.toLowerCase()}${losses}`;
 }
 
-export function nodeOf(memory: string): string {
-  return memory.charAt(0).toUpperCase();
+export function nodeOf(storageId: string): string {
+  return storageId.charAt(0).toUpperCase();
 }
 
-/** The value that a node with this memory proposes in an instance, such as `a0@1`. */
-export function valueOf(memory: string, instanceNumber: number): string {
-  return `${memory}@${instanceNumber}`;
+/** The value that the node with this storage ID proposes in an instance, such as `a0@1`. */
+export function valueOf(storageId: string, instanceNumber: number): string {
+  return `${storageId}@${instanceNumber}`;
 }
 
 /** The length of a lease, in milliseconds. It is far longer than any path, so only ticks can end it. */

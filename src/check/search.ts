@@ -1,22 +1,21 @@
 import type { Violation } from "../sim/world/events.ts";
 import type { Verdict } from "./facts.ts";
-import { Judge } from "./judge.ts";
-import { Locals, type Note } from "./locals.ts";
+import { InvariantChecker } from "./invariant_checker.ts";
+import { LocalStates, type TransitionDetails } from "./local_states.ts";
 import type { Model } from "./model.ts";
 import type { Step } from "./moves.ts";
-import { judgeLearned, unlessTolerated } from "./rules.ts";
+import { checkLearned, unlessTolerated } from "./invariants.ts";
 import { Rows, Tuples } from "./tuples.ts";
 
 /** A violation with a shortest path. */
-export interface Broken {
-  /** The rule. */
+export interface Counterexample {
   readonly violation: Violation;
-  /** The path from the start. Its last step breaks the rule. */
+  /** The steps from the initial state. The last one causes the violation. */
   readonly path: readonly Step[];
 }
 
 export interface Progress {
-  /** The number of different states found. */
+  /** The number of unique states found. */
   readonly states: number;
   /** The number of states with all moves tried. */
   readonly expanded: number;
@@ -25,22 +24,21 @@ export interface Progress {
 }
 
 /**
- * Searches all states of a cluster breadth-first, so the first violation has a shortest path.
+ * Searches all states of a cluster breadth-first, so the first violation found has a shortest path.
  *
- * A state is a tuple with one number per machine. Each number stands for the memory, the disk and all sent messages of the machine. Any
- * sent message can arrive at any time, in any order, any number of times, or never. So the network needs no moves of its own.
+ * A state is a tuple of one local state ID per host, covering its memory, disk and sent messages. Any sent message can
+ * arrive at any time, repeatedly or never, so loss, duplication and reordering need no moves of their own.
  */
 export class Search {
-  /** The states of the machines. */
-  readonly locals: Locals;
-  /** The violation. It ends the search. */
-  broken: Broken | null = null;
-  /** The expected events that have happened. */
+  readonly locals: LocalStates;
+  /** The first violation found, which ends the search. */
+  counterexample: Counterexample | null = null;
+  /** Names of the reachability conditions satisfied so far. */
   readonly seen: Set<string> = new Set();
   #states: Tuples;
   #parents = new Rows(1);
   #facts: Tuples;
-  #judge: Judge;
+  #checker: InvariantChecker;
   #verdicts: Verdict[] = [];
   #next = 0;
   #depth = 0;
@@ -49,15 +47,14 @@ export class Search {
   #to: Uint32Array;
   #fact: Uint32Array;
 
-  /** Starts when all nodes have started. */
   constructor(readonly model: Model) {
     const width = model.nodes.length;
-    this.locals = new Locals(model);
+    this.locals = new LocalStates(model);
     this.#states = new Tuples(width);
     this.#facts = new Tuples(width);
     [this.#from, this.#to, this.#fact] = [new Uint32Array(width), new Uint32Array(width), new Uint32Array(width)];
     this.#to.set(this.locals.start());
-    this.#judge = new Judge(model, this.locals.all[this.#to[0]!]!.state.node);
+    this.#checker = new InvariantChecker(model, this.locals.all[this.#to[0]!]!.state.node);
     this.#states.intern(this.#to);
     this.#parents.append([0]);
     this.#verdict();
@@ -69,18 +66,20 @@ export class Search {
 
   /** Whether every state and every move was tried. */
   get isComplete(): boolean {
-    return this.broken === null && this.#next === this.#states.size;
+    return this.counterexample === null && this.#next === this.#states.size;
   }
 
-  /** The memory for the states, in bytes. */
+  /** Memory used to store the states. */
   get bytes(): number {
     return this.#states.bytes + this.#parents.bytes + this.#facts.bytes;
   }
 
   /** Processes up to this many states. Returns whether there are more. */
   expand(count: number): boolean {
-    for (let i = 0; i < count && this.broken === null && this.#next < this.#states.size; i++) this.#expandNext();
-    return this.broken === null && this.#next < this.#states.size;
+    for (let i = 0; i < count && this.counterexample === null && this.#next < this.#states.size; i++) {
+      this.#expandNext();
+    }
+    return this.counterexample === null && this.#next < this.#states.size;
   }
 
   #expandNext(): void {
@@ -88,22 +87,22 @@ export class Search {
       this.#depth++;
       this.#layerEnd = this.#states.size;
     }
-    const place = this.#next++;
-    this.#states.read(place, this.#from);
+    const stateId = this.#next++;
+    this.#states.read(stateId, this.#from);
     this.#to.set(this.#from);
     const mayCrash = this.#crashes() < this.model.bounds.crashes;
-    for (let node = 0; node < this.#from.length; node++) this.#moveNode(place, node, mayCrash);
-    if (this.model.bounds.ticks > 0) this.#tick(place);
+    for (let node = 0; node < this.#from.length; node++) this.#moveNode(stateId, node, mayCrash);
+    if (this.model.bounds.ticks > 0) this.#tick(stateId);
   }
 
-  /** A tick moves all clocks. */
-  #tick(place: number): void {
+  /** Advances all clocks together. */
+  #tick(stateId: number): void {
     for (let node = 0; node < this.#from.length; node++) this.#to[node] = this.#ticked(this.#from[node]!, node);
     this.#states.intern(this.#to);
     if (!this.#states.added) return;
-    this.#parents.append([place]);
+    this.#parents.append([stateId]);
     const { violation } = this.#verdict();
-    if (violation !== null) this.#break(violation, place, this.#tickStep());
+    if (violation !== null) this.#recordViolation(violation, stateId, this.#tickStep());
   }
 
   #ticked(local: number, node: number): number {
@@ -120,87 +119,93 @@ export class Search {
     return crashes;
   }
 
-  /** Founders that find their seats open must remain a minority, so not every disk may be lost. */
-  #mayLose(node: number): boolean {
+  /** Bootstrap assumes that, after a disk loss, only a minority of nodes believe they have no storage ID recorded. */
+  #mayLoseDisk(node: number): boolean {
     const { nodes } = this.model;
-    const open = nodes.filter((_, other) => other === node || this.locals.all[this.#from[other]!]!.facts.hasOpenSeat);
+    const open = nodes.filter((_, other) =>
+      other === node || this.locals.all[this.#from[other]!]!.facts.isUnregistered
+    );
     return 2 * open.length < nodes.length;
   }
 
-  #moveNode(place: number, node: number, mayCrash: boolean): void {
+  #moveNode(stateId: number, node: number, mayCrash: boolean): void {
     const { all } = this.locals;
     const local = this.#from[node]!;
     const { timers, restart, wipes } = this.locals.moves.ofNodes[node]!;
     const loss = wipes[all[local]!.facts.losses];
-    if (loss !== undefined && this.#mayLose(node)) this.#try(place, node, local, loss, mayCrash);
-    for (let i = 0; i < timers.length; i++) this.#try(place, node, local, timers[i]!, mayCrash);
-    if (mayCrash) this.#try(place, node, local, restart, mayCrash);
+    if (loss !== undefined && this.#mayLoseDisk(node)) this.#try(stateId, node, local, loss, mayCrash);
+    for (let i = 0; i < timers.length; i++) this.#try(stateId, node, local, timers[i]!, mayCrash);
+    if (mayCrash) this.#try(stateId, node, local, restart, mayCrash);
     for (let sender = 0; sender < this.#from.length; sender++) {
       const envelopes = all[this.#from[sender]!]!.outgoing[node]!;
-      for (let i = 0; i < envelopes.length; i++) this.#try(place, node, local, envelopes[i]!, mayCrash);
+      for (let i = 0; i < envelopes.length; i++) this.#try(stateId, node, local, envelopes[i]!, mayCrash);
     }
   }
 
-  #try(place: number, node: number, local: number, move: number, mayCrash: boolean): void {
+  #try(stateId: number, node: number, local: number, move: number, mayCrash: boolean): void {
     const after = this.locals.after(local, move);
-    if (after === local + 1 || this.broken !== null) return;
+    if (after === local + 1 || this.counterexample !== null) return;
     const next = Math.abs(after) - 1;
-    if (next !== local) this.#visit(place, node, next, move, null);
-    if (after < 0) this.#consider(place, node, next, move, mayCrash);
+    if (next !== local) this.#visit(stateId, node, next, move, null);
+    if (after < 0) this.#checkDetails(stateId, node, next, move, mayCrash);
     this.#to[node] = local;
   }
 
-  #visit(place: number, node: number, next: number, move: number, crashedAfterSaves: number | null): void {
+  #visit(stateId: number, node: number, next: number, move: number, crashedAfterSaves: number | null): void {
     this.#to[node] = next;
     this.#states.intern(this.#to);
     if (!this.#states.added) return;
-    this.#parents.append([place]);
+    this.#parents.append([stateId]);
     const { all } = this.locals;
     if (all[this.#from[node]!]!.factsNumber === all[next]!.factsNumber) return;
     const { violation } = this.#verdict();
-    if (violation !== null) this.#break(violation, place, { move: this.locals.moves.all[move]!, crashedAfterSaves });
+    if (violation !== null) {
+      this.#recordViolation(violation, stateId, { move: this.locals.moves.all[move]!, crashedAfterSaves });
+    }
   }
 
-  /** A move with additional information. */
-  #consider(place: number, node: number, next: number, move: number, mayCrash: boolean): void {
-    const { learned, violation, crashed } = this.locals.noteOn(this.#from[node]!, move);
+  /** Checks what the node learned in a transition, and visits the states where a crash interrupts it. */
+  #checkDetails(stateId: number, node: number, next: number, move: number, mayCrash: boolean): void {
+    const { learned, violation, crashed } = this.locals.details(this.#from[node]!, move);
     this.#to[node] = next;
-    const wrong = violation ?? this.#wronglyLearned(this.model.nodes[node]!, learned);
-    if (wrong !== null) this.#break(wrong, place, { move: this.locals.moves.all[move]!, crashedAfterSaves: null });
-    for (const [saves, next] of crashed) if (mayCrash) this.#visit(place, node, next, move, saves);
+    const wrong = violation ?? this.#checkLearned(this.model.nodes[node]!, learned);
+    if (wrong !== null) {
+      this.#recordViolation(wrong, stateId, { move: this.locals.moves.all[move]!, crashedAfterSaves: null });
+    }
+    for (const [saves, next] of crashed) if (mayCrash) this.#visit(stateId, node, next, move, saves);
   }
 
-  #wronglyLearned(name: string, learned: Note["learned"]): Violation | null {
+  #checkLearned(name: string, learned: TransitionDetails["learned"]): Violation | null {
     if (learned.length === 0) return null;
     const { decisions } = this.#verdict();
-    const wrong = learned.map((one) => judgeLearned(name, one, decisions)).find((one) => one !== null) ?? null;
+    const wrong = learned.map((one) => checkLearned(name, one, decisions)).find((one) => one !== null) ?? null;
     return unlessTolerated(wrong, this.model.bug);
   }
 
-  /** Judges the current state. The result is stored for each combination of revealed facts. */
+  /** Checks the invariants of the state in `#to`. Verdicts are cached per combination of facts. */
   #verdict(): Verdict {
     const { all } = this.locals;
     for (let node = 0; node < this.#to.length; node++) this.#fact[node] = all[this.#to[node]!]!.factsNumber;
     const number = this.#facts.intern(this.#fact);
     if (!this.#facts.added) return this.#verdicts[number]!;
     const facts = Array.from(this.#to, (local) => all[local]!.facts);
-    const verdict = this.#judge.judge(facts);
+    const verdict = this.#checker.check(facts);
     for (const { name, holds } of this.model.sometimes) {
       if (!this.seen.has(name) && holds(facts, verdict)) this.seen.add(name);
     }
     return this.#verdicts[number] = verdict;
   }
 
-  #break(violation: Violation, place: number, last: Step): void {
-    this.broken ??= { violation, path: [...this.#pathTo(place), last] };
+  #recordViolation(violation: Violation, stateId: number, last: Step): void {
+    this.counterexample ??= { violation, path: [...this.#pathTo(stateId), last] };
   }
 
-  /** Only the previous state is stored. The move is found by trying all again. */
-  #pathTo(place: number): Step[] {
-    const places: number[] = [];
-    for (let at = place; at !== 0; at = this.#parents.at(at, 0)) places.unshift(at);
+  /** Rebuilds a path. To save memory only parent states are stored, so each move is found again by trial. */
+  #pathTo(stateId: number): Step[] {
+    const stateIds: number[] = [];
+    for (let at = stateId; at !== 0; at = this.#parents.at(at, 0)) stateIds.unshift(at);
     const [from, to] = [new Uint32Array(this.#from.length), new Uint32Array(this.#from.length)];
-    return places.map((at) => {
+    return stateIds.map((at) => {
       this.#states.read(this.#parents.at(at, 0), from);
       this.#states.read(at, to);
       if (this.model.bounds.ticks > 0 && from.every((local, node) => this.#ticked(local, node) === to[node])) {
@@ -219,7 +224,7 @@ export class Search {
     for (const move of [...timers, restart, ...wipes, ...delivered]) {
       const after = this.locals.after(local, move);
       if (Math.abs(after) - 1 === next) return { move: moves.all[move]!, crashedAfterSaves: null };
-      const crash = after < 0 ? this.locals.noteOn(local, move).crashed.find(([, to]) => to === next) : undefined;
+      const crash = after < 0 ? this.locals.details(local, move).crashed.find(([, to]) => to === next) : undefined;
       if (crash !== undefined) return { move: moves.all[move]!, crashedAfterSaves: crash[0] };
     }
     throw new Error(`no move leads from state ${local} of node ${node} to ${next}`);

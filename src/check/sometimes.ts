@@ -1,9 +1,9 @@
-// Events that must be possible in a model. Otherwise it would prove nothing.
+// Reachability conditions. A model that never satisfies one of its conditions would pass vacuously.
 import type { Member } from "../node/membership/members.ts";
 import type { Entry } from "../node/entry.ts";
 import type { Facts } from "./facts.ts";
 import type { Sometimes } from "./model.ts";
-import { memoryOf, nodeOf } from "./names.ts";
+import { nodeOf, storageIdOf } from "./names.ts";
 
 /** Returns the node that proposed the entry. */
 function ownerOf(entry: string): string {
@@ -11,8 +11,8 @@ function ownerOf(entry: string): string {
   return updates?.[0] ? nodeOf(updates[0].session[1]) : lease?.node ?? "";
 }
 
-/** Returns whether the list of a node contains this memory. */
-function knows({ snapshot }: Facts, memory: string): boolean {
+/** Returns whether the node's member list contains this storage ID. */
+function listsStorageId({ snapshot }: Facts, memory: string): boolean {
   return JSON.parse(snapshot).members.members.some((member: Member) => member.memory === memory);
 }
 
@@ -55,7 +55,7 @@ const finished: Sometimes = {
   holds: (nodes) => nodes.every(({ instanceNumber }) => instanceNumber === 3),
 };
 
-const continued: Sometimes = {
+const skippedPrepare: Sometimes = {
   name: "an instance is decided under an ID that was prepared for an earlier one",
   holds: (nodes, { decisions }) =>
     decisions.values().some(({ instanceNumber, id }) =>
@@ -63,12 +63,12 @@ const continued: Sometimes = {
     ),
 };
 
-const mastered: Sometimes = {
+const masterElected: Sometimes = {
   name: "a node is master",
   holds: (nodes) => nodes.some(({ isMaster }) => isMaster),
 };
 
-const succeeded: Sometimes = {
+const masterChanged: Sometimes = {
   name: "a node is master after another one",
   holds: (nodes, { decisions }) =>
     nodes.some(({ name, isMaster }) => isMaster && decisions.values().some(({ entry }) => ownerOf(entry) !== name)),
@@ -86,17 +86,17 @@ const lost: Sometimes = {
 
 const readmitted: Sometimes = {
   name: "a node that has lost its disk is admitted, and its new value is chosen",
-  holds: (_, { decisions }) => decisions.values().some(({ entry }) => entry.includes(`"${memoryOf("B", 1)}@`)),
+  holds: (_, { decisions }) => decisions.values().some(({ entry }) => entry.includes(`"${storageIdOf("B", 1)}@`)),
 };
 
 const admitted: Sometimes = {
   name: "the first of two new disks gets the seat",
-  holds: (nodes) => nodes.some((facts) => knows(facts, memoryOf("B", 1))),
+  holds: (nodes) => nodes.some((facts) => listsStorageId(facts, storageIdOf("B", 1))),
 };
 
 const admittedLast: Sometimes = {
   name: "the second of two new disks gets the seat",
-  holds: (nodes) => nodes.some((facts) => knows(facts, memoryOf("B", 2))),
+  holds: (nodes) => nodes.some((facts) => listsStorageId(facts, storageIdOf("B", 2))),
 };
 
 const replaced: Sometimes = {
@@ -104,25 +104,14 @@ const replaced: Sometimes = {
   holds: (_, { decisions }) => decisions.values().some(({ acceptors }) => acceptors.includes("D")),
 };
 
-/** One decision. */
 export const DECISION: readonly Sometimes[] = [chosen, adopted, takeover, contested];
-/** One decision, and crashes. */
 export const CRASHES: readonly Sometimes[] = [chosen, adopted, takeover, restarted];
-/** Two instances. */
 export const CHAIN: readonly Sometimes[] = [chosen, takeover, finished];
-/** Two instances, and a crash. */
 export const CHAIN_CRASH: readonly Sometimes[] = [...CHAIN, restarted];
-/** Two instances, with a proposer that skips the prepare. */
-export const ROUND_TRIP: readonly Sometimes[] = [chosen, adopted, continued, finished];
-/** A lease. */
-export const LEASE: readonly Sometimes[] = [chosen, mastered];
-/** One master after another. */
-export const HANDOVER: readonly Sometimes[] = [...LEASE, succeeded, added];
-/** Founders, and a lost disk. */
-export const FOUNDING: readonly Sometimes[] = [chosen, adopted, lost];
-/** A lost disk. */
+export const ROUND_TRIP: readonly Sometimes[] = [chosen, adopted, skippedPrepare, finished];
+export const LEASE: readonly Sometimes[] = [chosen, masterElected];
+export const HANDOVER: readonly Sometimes[] = [...LEASE, masterChanged, added];
+export const BOOTSTRAP: readonly Sometimes[] = [chosen, adopted, lost];
 export const READMISSION: readonly Sometimes[] = [chosen, readmitted];
-/** Two lost disks of one node. */
 export const LATE_REQUEST: readonly Sometimes[] = [chosen, admitted, admittedLast];
-/** A node that replaces another one. */
 export const REPLACEMENT: readonly Sometimes[] = [chosen, replaced];

@@ -1,8 +1,8 @@
-/** How many rows one piece of the store holds. */
+/** Rows are allocated in chunks, so growing never copies them. */
 const CHUNK_BITS = 16;
 const CHUNK = 1 << CHUNK_BITS;
 
-/** Rows of 32-bit integers, with 4 bytes per number. Rows are only added. */
+/** An append-only table of unsigned 32-bit integers. */
 export class Rows {
   /** The number of rows. */
   size = 0;
@@ -11,43 +11,40 @@ export class Rows {
   /** `width` is the number of columns. */
   constructor(readonly width: number) {}
 
-  /** The memory, in bytes. */
   get bytes(): number {
     return this.#chunks.length * CHUNK * this.width * 4;
   }
 
   /** Adds a row and returns its index. */
   append(row: ArrayLike<number>): number {
-    const place = this.size++;
-    if ((place & (CHUNK - 1)) === 0) this.#chunks.push(new Uint32Array(CHUNK * this.width));
-    this.#chunks[place >>> CHUNK_BITS]!.set(row, (place & (CHUNK - 1)) * this.width);
-    return place;
+    const index = this.size++;
+    if ((index & (CHUNK - 1)) === 0) this.#chunks.push(new Uint32Array(CHUNK * this.width));
+    this.#chunks[index >>> CHUNK_BITS]!.set(row, (index & (CHUNK - 1)) * this.width);
+    return index;
   }
 
-  /** Returns the number in this row and column. */
-  at(place: number, column: number): number {
-    return this.#chunks[place >>> CHUNK_BITS]![(place & (CHUNK - 1)) * this.width + column]!;
+  at(index: number, column: number): number {
+    return this.#chunks[index >>> CHUNK_BITS]![(index & (CHUNK - 1)) * this.width + column]!;
   }
 
   /** Copies a row into `into`. */
-  read(place: number, into: Uint32Array): void {
-    const chunk = this.#chunks[place >>> CHUNK_BITS]!;
-    const from = (place & (CHUNK - 1)) * this.width;
+  read(index: number, into: Uint32Array): void {
+    const chunk = this.#chunks[index >>> CHUNK_BITS]!;
+    const from = (index & (CHUNK - 1)) * this.width;
     for (let column = 0; column < this.width; column++) into[column] = chunk[from + column]!;
   }
 
-  /** Returns whether this row has these numbers. */
-  equals(place: number, row: Uint32Array): boolean {
-    const chunk = this.#chunks[place >>> CHUNK_BITS]!;
-    const from = (place & (CHUNK - 1)) * this.width;
+  equals(index: number, row: Uint32Array): boolean {
+    const chunk = this.#chunks[index >>> CHUNK_BITS]!;
+    const from = (index & (CHUNK - 1)) * this.width;
     for (let column = 0; column < this.width; column++) if (chunk[from + column] !== row[column]) return false;
     return true;
   }
 }
 
 /**
- * A set of rows with an index. Rows are compared completely, so two different ones are never mixed up. The index needs another 6 to 12
- * bytes per row.
+ * A hash set of rows with linear probing. It compares whole rows, so a hash collision cannot hide a state. The table
+ * costs 6 to 12 bytes per row.
  */
 export class Tuples {
   /** Whether the last `intern` added a row. */
@@ -64,7 +61,6 @@ export class Tuples {
     return this.#rows.size;
   }
 
-  /** The memory, in bytes. */
   get bytes(): number {
     return this.#rows.bytes + this.#slots.byteLength;
   }
@@ -82,25 +78,25 @@ export class Tuples {
     }
     this.#slots[slot] = this.size + 1;
     this.added = true;
-    const place = this.#rows.append(tuple);
+    const index = this.#rows.append(tuple);
     if (this.size * 3 > this.#slots.length * 2) this.#grow();
-    return place;
+    return index;
   }
 
   /** Copies a tuple into `into`. */
-  read(place: number, into: Uint32Array): void {
-    this.#rows.read(place, into);
+  read(index: number, into: Uint32Array): void {
+    this.#rows.read(index, into);
   }
 
   #grow(): void {
     this.#slots = new Uint32Array(this.#slots.length * 2);
     const mask = this.#slots.length - 1;
     const tuple = new Uint32Array(this.#rows.width);
-    for (let place = 0; place < this.size; place++) {
-      this.read(place, tuple);
+    for (let index = 0; index < this.size; index++) {
+      this.read(index, tuple);
       let slot = hash(tuple) & mask;
       while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
-      this.#slots[slot] = place + 1;
+      this.#slots[slot] = index + 1;
     }
   }
 }

@@ -4,10 +4,10 @@ import { Search } from "../../src/check/search.ts";
 import { PlainNode } from "../../src/mod.ts";
 import type { Slip } from "../../src/sim/bugs/bug.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { searchAll, within } from "./models.ts";
+import { boundedModel, searchAll } from "./models.ts";
 import { countStates } from "./naive.ts";
 
-const TINY: readonly Parameters<typeof within>[] = [
+const TINY: readonly Parameters<typeof boundedModel>[] = [
   ["decision", { numbers: { A: 1 }, reach: { accepted: ["A"] } }],
   ["decision", { numbers: { A: 1, B: 1 }, reach: { accepted: ["A"] } }, 2],
   ["chain", { numbers: { A: 1 }, reach: { accepted: ["A"] }, instances: 1 }, 2],
@@ -18,14 +18,14 @@ const TINY: readonly Parameters<typeof within>[] = [
 for (const tiny of TINY) {
   const [plan, { numbers, crashes = 0 }, nodes = 3] = tiny;
   const title = `${plan}, ${nodes} nodes, ${Object.keys(numbers!).join(" and ")} proposing, ${crashes} crashes`;
-  Deno.test(`a search that plays every path anew meets the same number of states: ${title}`, () => {
-    const { states } = searchAll(within(...tiny)).progress;
-    assert(states > 10, "something happens");
-    assertEquals(states, countStates(within(...tiny)));
+  Deno.test(`the cached search visits as many states as a full replay: ${title}`, () => {
+    const { states } = searchAll(boundedModel(...tiny)).progress;
+    assert(states > 10, "the model is trivially small");
+    assertEquals(states, countStates(boundedModel(...tiny)));
   });
 }
 
-Deno.test("one decision of two proposers and three acceptors has 30,311 states, each time", () => {
+Deno.test("the decision model has exactly 30,311 states on every run", () => {
   const decision = modelOf(STANDARD[0]!);
   for (const search of [searchAll(decision), searchAll(decision)]) {
     assertEquals(search.progress, { states: 30_311, expanded: 30_311, depth: 19 });
@@ -34,32 +34,32 @@ Deno.test("one decision of two proposers and three acceptors has 30,311 states, 
   }
 });
 
-Deno.test("a search that stops early knows that it is not complete, and goes on where it was", () => {
-  const search = new Search(within("decision", {}));
+Deno.test("a paused search reports that it is incomplete and can resume", () => {
+  const search = new Search(boundedModel("decision", {}));
   assert(search.expand(1000));
   assertEquals([search.progress.expanded, search.isComplete], [1000, false]);
   while (search.expand(777));
   assertEquals([search.progress.states, search.isComplete], [30_311, true]);
 });
 
-Deno.test("a wider bound is never a smaller space", () => {
-  const states = (crashes: number) => searchAll(within("restart", { crashes })).progress.states;
+Deno.test("allowing more crashes enlarges the state space", () => {
+  const states = (crashes: number) => searchAll(boundedModel("restart", { crashes })).progress.states;
   const [none, one, two] = [states(0), states(1), states(2)];
   assert(none < one && one < two, `${none}, ${one}, ${two}`);
 });
 
-Deno.test("a founder loses its disk only when all others know that their seats are theirs", () => {
-  const model = within("founding", {});
+Deno.test("the bootstrap model loses a disk only after all other members know that they are admitted", () => {
+  const model = boundedModel("founding", {});
   const early: Sometimes = {
     name: "too early",
     holds: (nodes) =>
-      nodes.some(({ losses }) => losses > 0) && nodes.some((one) => one.losses === 0 && one.hasOpenSeat),
+      nodes.some(({ losses }) => losses > 0) && nodes.some((one) => one.losses === 0 && one.isUnregistered),
   };
   const lost: Sometimes = { name: "lost", holds: (nodes) => nodes.some(({ losses }) => losses > 0) };
   assertEquals([...searchAll({ ...model, sometimes: [early, lost] }).seen], ["lost"]);
 });
 
-Deno.test("a node that throws is a violation, told with the moves that lead there", () => {
+Deno.test("the search reports a node's exception as a violation, with the path to it", () => {
   const breaking: Slip = (Base) =>
     class extends Base {
       override vote(): void {
@@ -76,25 +76,25 @@ Deno.test("a node that throws is a violation, told with the moves that lead ther
     control: { nodeClass: PlainNode },
     kinds: ["error" as const],
   };
-  const { broken } = searchAll(within("decision", {}, 3, bug));
-  assertEquals(broken?.violation.kind, "error");
-  assertStringIncludes(broken!.violation.message, "planted");
-  assertEquals(broken!.path.map(({ move }) => move.kind), ["timer"]);
+  const { counterexample } = searchAll(boundedModel("decision", {}, 3, bug));
+  assertEquals(counterexample?.violation.kind, "error");
+  assertStringIncludes(counterexample!.violation.message, "planted");
+  assertEquals(counterexample!.path.map(({ move }) => move.kind), ["timer"]);
 });
 
-Deno.test("a model in which nothing can happen says so", () => {
-  const search = searchAll(within("decision", { numbers: {} }));
+Deno.test("a model without proposers has one state and satisfies no reachability condition", () => {
+  const search = searchAll(boundedModel("decision", { numbers: {} }));
   assertEquals([search.progress.states, search.isComplete, search.seen.size], [1, true, 0]);
 });
 
-Deno.test("models have names of their own, a summary, and something that must be able to happen", () => {
+Deno.test("every model has a unique name, a summary and a reachability condition", () => {
   const names = PLANS.map(({ name }) => name);
   assertEquals(names, [...new Set(names)]);
   for (const { summary, sometimes } of PLANS) assert(summary !== "" && sometimes.length > 0);
 });
 
-Deno.test("the nodes of a model do not introduce themselves, which would multiply the states", () => {
-  const search = new Search(within("chain", {}));
+Deno.test("nodes in a model send no heartbeats", () => {
+  const search = new Search(boundedModel("chain", {}));
   search.expand(1000);
   const messages = search.locals.moves.all.flatMap((move) => move.kind === "deliver" ? [move.envelope.message] : []);
   assert(messages.some(({ type }) => type === "sync"));

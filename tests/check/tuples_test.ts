@@ -2,28 +2,28 @@ import { Rows, Tuples } from "../../src/check/tuples.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
 
-Deno.test("a set of tuples is one set, whatever the order and however often it grows", () => {
+Deno.test("Tuples deduplicates rows and keeps their indexes as it grows", () => {
   const random = new Random(7);
-  const places = new Map<string, number>();
+  const indexes = new Map<string, number>();
   const tuples = new Tuples(3);
   for (let i = 0; i < 200_000; i++) {
-    // Few different numbers, so that many tuples come twice and many differ in one place only.
+    // A small range produces many duplicates and many tuples that differ in only one column.
     const tuple = Uint32Array.from({ length: 3 }, () => random.below(60));
-    const known = places.get(tuple.join());
-    assertEquals(tuples.intern(tuple), known ?? places.size);
+    const known = indexes.get(tuple.join());
+    assertEquals(tuples.intern(tuple), known ?? indexes.size);
     assertEquals(tuples.added, known === undefined);
-    places.set(tuple.join(), known ?? places.size);
+    indexes.set(tuple.join(), known ?? indexes.size);
   }
-  assertEquals(tuples.size, places.size);
+  assertEquals(tuples.size, indexes.size);
   assert(tuples.size > 100_000);
   const read = new Uint32Array(3);
-  for (const [text, place] of places) {
-    tuples.read(place, read);
+  for (const [text, index] of indexes) {
+    tuples.read(index, read);
     assertEquals(read.join(), text);
   }
 });
 
-Deno.test("rows keep numbers up to 2^32 - 1, over the end of a piece", () => {
+Deno.test("Rows stores values up to 2^32 - 1 across a chunk boundary", () => {
   const rows = new Rows(2);
   for (let i = 0; i < 70_000; i++) assertEquals(rows.append([i, 2 ** 32 - 1 - i]), i);
   assertEquals([rows.size, rows.at(65_536, 0), rows.at(65_535, 1)], [70_000, 65_536, 2 ** 32 - 1 - 65_535]);

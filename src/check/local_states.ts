@@ -1,45 +1,42 @@
 import type { PeerMessage } from "../node/messages.ts";
 import type { Violation } from "../sim/world/events.ts";
-import { type Facts, factsOf, ownVotes, type Past } from "./facts.ts";
-import { Machine, type Outcome } from "./machine.ts";
-import type { MachineState } from "./machine_state.ts";
+import { type Facts, factsOf, type HostHistory, ownVotes } from "./facts.ts";
+import { HostRunner, type Outcome } from "./host_runner.ts";
+import type { HostState } from "./host_state.ts";
 import type { Model } from "./model.ts";
 import { Moves } from "./moves.ts";
-import { brokenPromise, unlessTolerated } from "./rules.ts";
+import { checkPromises, unlessTolerated } from "./invariants.ts";
 
-/** Additional information about a move. */
-export interface Note {
+/** What a transition produces besides its next state. Most transitions have none of this. */
+export interface TransitionDetails {
   /** The decisions that the node learned. */
   readonly learned: Outcome["learned"];
-  /** The rule that the move breaks, if any. */
   readonly violation: Violation | null;
   /** The states after a crash during the move and a restart, by the number of finished saves. */
   readonly crashed: readonly (readonly [saves: number, local: number])[];
 }
 
-/** The state of one machine, together with all messages it has ever sent. */
-export interface Local {
+/** The local state of one host, including every message it has sent. */
+export interface LocalState {
   readonly node: number;
-  readonly state: MachineState;
-  /** Its sent datagrams, as the moves in which they arrive, in order. */
+  readonly state: HostState;
+  /** The sorted IDs of the moves that deliver this host's messages. */
   readonly sent: readonly number[];
-  /** What it has revealed. */
   readonly facts: Facts;
   readonly factsNumber: number;
-  /** The moves in which its datagrams arrive, by receiver. */
+  /** The moves in `sent` that the model's bounds allow, indexed by recipient. */
   readonly outgoing: readonly Int32Array[];
 }
 
-const NOTHING: Past = { crashes: 0, losses: 0, ownVotes: [] };
+const NO_HISTORY: HostHistory = { crashes: 0, losses: 0, ownVotes: [] };
 
-/** The highest number of moves, so that a state and a move fit into one number. */
-const MOST_MOVES = 4096;
+/** Limit on distinct moves, so that a state ID and a move ID pack into one map key. */
+const MAX_MOVES = 4096;
 
-/** Numbers texts. */
-class Numbers {
+/** Assigns consecutive IDs to distinct strings. */
+class Interner {
   #numbers = new Map<string, number>();
 
-  /** Returns the number of the text. A new text gets the next number. */
   of(text: string): number {
     const number = this.#numbers.get(text) ?? this.#numbers.size;
     this.#numbers.set(text, number);
@@ -48,75 +45,74 @@ class Numbers {
 }
 
 /**
- * The states of single machines and the moves between them, by number. The real classes run once for each state and move. The search over
- * the cluster then only looks up the results.
+ * A memoized transition table for single hosts. The real node runs once per local state and move; the cluster-wide
+ * search only looks up the results.
  */
-export class Locals {
-  /** All states found so far. */
-  readonly all: Local[] = [];
-  /** All moves found so far. */
+export class LocalStates {
+  /** Local states discovered so far, indexed by ID. */
+  readonly all: LocalState[] = [];
   readonly moves: Moves;
-  #notes = new Map<number, Note>();
-  /** The results of moves, by state and move. */
+  #details = new Map<number, TransitionDetails>();
+  /** Cached results of `after`, indexed by state and move; 0 means not computed yet. */
   #rows: Int32Array[] = [];
-  #machines: readonly Machine[];
-  #locals = new Numbers();
-  #states = new Numbers();
-  #facts = new Numbers();
-  #stateNumbers = new WeakMap<MachineState, number>();
+  #hosts: readonly HostRunner[];
+  #locals = new Interner();
+  #states = new Interner();
+  #facts = new Interner();
+  #stateNumbers = new WeakMap<HostState, number>();
   #outcomes = new Map<string, Outcome>();
 
-  /** Contains nothing before `start`. */
   constructor(readonly model: Model) {
     this.moves = new Moves(model);
-    this.#machines = model.nodes.map((name) => new Machine(name, model));
+    this.#hosts = model.nodes.map((name) => new HostRunner(name, model));
   }
 
-  /** Returns the state of each machine after its start. */
+  /** Returns the ID of each host's initial state. */
   start(): number[] {
-    return this.#machines.map((machine, node) => this.#local(node, machine.first, [], NOTHING).number);
+    return this.#hosts.map((host, node) => this.#intern(node, host.first, [], NO_HISTORY).number);
   }
 
-  /** Returns the number of the next state plus 1. It is negative if `noteOn` has more information. */
+  /** Returns the next state's ID plus 1, negated if the transition has `details`. */
   after(local: number, move: number): number {
     const row = this.#rows[local]!;
     const known = move < row.length ? row[move]! : 0;
     return known !== 0 ? known : this.#explore(local, move);
   }
 
-  /** Returns the additional information about the move. */
-  noteOn(local: number, move: number): Note {
-    return this.#notes.get(local * MOST_MOVES + move)!;
+  details(local: number, move: number): TransitionDetails {
+    return this.#details.get(local * MAX_MOVES + move)!;
   }
 
   #explore(local: number, move: number): number {
-    if (move >= MOST_MOVES) throw new RangeError(`more than ${MOST_MOVES} different moves: bound the model more`);
+    if (move >= MAX_MOVES) {
+      throw new RangeError(`the model has more than ${MAX_MOVES} distinct moves: tighten its bounds`);
+    }
     const { node, sent, facts: { crashes, losses, ownVotes } } = this.all[local]!;
     const { kind } = this.moves.all[move]!;
     const outcome = this.#run(local, move, null);
-    const past = {
+    const history = {
       crashes: crashes + (kind === "restart" ? 1 : 0),
       losses: losses + (kind === "wipe" ? 1 : 0),
       ownVotes,
     };
-    const { number, violation } = this.#local(node, outcome, sent, past);
+    const { number, violation } = this.#intern(node, outcome, sent, history);
     const crashed = kind === "restart" || kind === "wipe" ? [] : this.#crash(local, move, outcome.saves);
     const { learned } = outcome;
-    const hasNote = learned.length > 0 || violation !== null || crashed.length > 0;
-    if (hasNote) this.#notes.set(local * MOST_MOVES + move, { learned, violation, crashed });
-    return this.#put(local, move, hasNote ? -(number + 1) : number + 1);
+    const hasDetails = learned.length > 0 || violation !== null || crashed.length > 0;
+    if (hasDetails) this.#details.set(local * MAX_MOVES + move, { learned, violation, crashed });
+    return this.#put(local, move, hasDetails ? -(number + 1) : number + 1);
   }
 
   /** Returns the states after a crash during the move and a restart, by the number of finished saves. */
-  #crash(local: number, move: number, saves: number): Note["crashed"] {
+  #crash(local: number, move: number, saves: number): TransitionDetails["crashed"] {
     const { node, sent, facts: { crashes, losses, ownVotes } } = this.all[local]!;
     if (crashes >= this.model.bounds.crashes) return [];
     const before = Math.abs(this.after(local, this.moves.ofNodes[node]!.restart)) - 1;
-    const past = { crashes: crashes + 1, losses, ownVotes };
+    const history = { crashes: crashes + 1, losses, ownVotes };
     return Array.from(
       { length: saves },
-      (_, saves) => [saves, this.#local(node, this.#run(local, move, saves), sent, past).number] as const,
-      // If nothing was sent or saved, the crash could also have happened before.
+      (_, saves) => [saves, this.#intern(node, this.#run(local, move, saves), sent, history).number] as const,
+      // A crash before anything was sent or saved is equivalent to a crash before the move.
     ).filter(([, next]) => next !== before);
   }
 
@@ -130,19 +126,19 @@ export class Locals {
     return row[move] = value;
   }
 
-  /** What a machine sent earlier does not influence its behaviour. */
+  /** Runs the real node. The cache key omits sent messages, because they cannot affect the sender's behaviour. */
   #run(local: number, move: number, saves: number | null): Outcome {
     const { node, state } = this.all[local]!;
     const key = `${this.#stateNumber(node, state)} ${move} ${saves}`;
     let outcome = this.#outcomes.get(key);
     if (outcome === undefined) {
-      outcome = this.#machines[node]!.run(state, this.moves.happening(move), saves);
+      outcome = this.#hosts[node]!.run(state, this.moves.input(move), saves);
       this.#outcomes.set(key, outcome);
     }
     return outcome;
   }
 
-  #stateNumber(node: number, state: MachineState): number {
+  #stateNumber(node: number, state: HostState): number {
     let number = this.#stateNumbers.get(state);
     if (number === undefined) {
       number = this.#states.of(`${node} ${JSON.stringify(state)}`);
@@ -151,31 +147,31 @@ export class Locals {
     return number;
   }
 
-  #local(
+  #intern(
     node: number,
     { state, sent, error }: Outcome,
     before: readonly number[],
-    earlier: Past,
+    earlier: HostHistory,
   ): { readonly number: number; readonly violation: Violation | null } {
     const name = this.model.nodes[node]!;
     const now = sent.map((one) => this.moves.deliver(name, one));
     const all = [...new Set([...before, ...now])].sort((a, b) => a - b);
-    const past = { ...earlier, ownVotes: ownVotes(name, state.disk, earlier.ownVotes, this.#messages(all)) };
-    const number = this.#locals.of(`${this.#stateNumber(node, state)} ${JSON.stringify(past)} ${all}`);
+    const history = { ...earlier, ownVotes: ownVotes(name, state.disk, earlier.ownVotes, this.#messages(all)) };
+    const number = this.#locals.of(`${this.#stateNumber(node, state)} ${JSON.stringify(history)} ${all}`);
     if (number === this.all.length) {
-      this.all.push(this.#describe(node, state, all, past));
+      this.all.push(this.#describe(node, state, all, history));
       this.#rows.push(new Int32Array(0));
     }
     const violation: Violation | null = error === null
-      // The promises on a lost disk bind nobody.
-      ? brokenPromise(name, past.losses === 0 ? this.#messages(before) : [], this.#messages(now))
+      // A node that lost its disk is a new acceptor, so its earlier promises do not apply.
+      ? checkPromises(name, history.losses === 0 ? this.#messages(before) : [], this.#messages(now))
       : { kind: "error", message: `node ${name} has thrown: ${error}` };
     return { number, violation: unlessTolerated(violation, this.model.bug) };
   }
 
-  #describe(node: number, state: MachineState, sent: readonly number[], past: Past): Local {
+  #describe(node: number, state: HostState, sent: readonly number[], history: HostHistory): LocalState {
     const { nodes, bounds: { reach } } = this.model;
-    const facts = factsOf(nodes[node]!, state, this.#messages(sent), past);
+    const facts = factsOf(nodes[node]!, state, this.#messages(sent), history);
     const factsNumber = this.#facts.of(JSON.stringify(facts));
     const reaches = (move: number, name: string): boolean => {
       const { to, message } = this.moves.envelope(move);

@@ -1,4 +1,4 @@
-// The rules for every state. Each function returns the violation.
+// The invariants. Each check returns a violation, or `null` if its invariant holds.
 import type { Snapshot } from "../node/state/chain_state.ts";
 import { describeEntry, type Entry } from "../node/entry.ts";
 import type { Member } from "../node/membership/members.ts";
@@ -6,17 +6,17 @@ import type { PeerMessage } from "../node/messages.ts";
 import { compareProposalIds, formatProposalId, type ProposalId } from "../paxos/proposal_id.ts";
 import type { Bug } from "../sim/bugs/bug.ts";
 import type { Violation } from "../sim/world/events.ts";
-import { type Ballot, type Facts, isSame } from "./facts.ts";
+import { type Ballot, type Facts, isSameProposal } from "./facts.ts";
 import type { Bounds } from "./model.ts";
 import { valueOf } from "./names.ts";
 
-/** Returns the violation, unless a planted bug is known for a worse one, which the search should find. */
+/** With a planted bug, ignores violations of other kinds, so that the search continues to the expected one. */
 export function unlessTolerated(violation: Violation | null, bug: Bug | null): Violation | null {
   return violation !== null && bug !== null && !bug.kinds.includes(violation.kind) ? null : violation;
 }
 
 /** Agreement: no instance ever decides two values. */
-export function twoValues([first, ...others]: readonly Ballot[]): Violation | null {
+export function checkAgreement([first, ...others]: readonly Ballot[]): Violation | null {
   const other = others.find(({ entry }) => entry !== first!.entry);
   if (other === undefined) return null;
   const message = `instance ${first!.instanceNumber} is decided twice: ${describe(first!)}, and ${describe(other)}`;
@@ -24,19 +24,19 @@ export function twoValues([first, ...others]: readonly Ballot[]): Violation | nu
 }
 
 /** Exactly once: no update is chosen by two instances. Each value is proposed for one instance only. */
-export function chosenTwice(
+export function checkExactlyOnce(
   { instanceNumber, entry }: Ballot,
   decisions: ReadonlyMap<number, Ballot>,
 ): Violation | null {
   const { updates }: Entry = JSON.parse(entry);
   const before = decisions.values().find((one) => one.entry === entry && one.instanceNumber !== instanceNumber);
   if (updates === undefined || before === undefined) return null;
-  const message = `instances ${before.instanceNumber} and ${instanceNumber} have both chosen ${say(entry)}`;
+  const message = `instances ${before.instanceNumber} and ${instanceNumber} have both chosen ${formatEntry(entry)}`;
   return { kind: "exactly-once", message };
 }
 
-/** A seat never goes back to a lost disk, because nobody could vote there. The memories of a node are numbered. */
-export function deadMember(before: readonly Member[], after: readonly Member[]): Violation | null {
+/** A member never reverts to the storage ID of a lost disk, which could not vote. IDs in models sort by age. */
+export function checkStorageIds(before: readonly Member[], after: readonly Member[]): Violation | null {
   const isDead = ({ name, memory }: Member) =>
     before.some((one) => one.name === name && one.memory !== null && memory !== null && one.memory > memory);
   const dead = after.find(isDead);
@@ -45,59 +45,63 @@ export function deadMember(before: readonly Member[], after: readonly Member[]):
 }
 
 /** Validity: only a value that was proposed for an instance is chosen there. */
-export function strangeValue({ instanceNumber, entry }: Ballot, { numbers }: Bounds): Violation | null {
+export function checkValidity({ instanceNumber, entry }: Ballot, { numbers }: Bounds): Violation | null {
   const { lease, updates }: Entry = JSON.parse(entry);
-  const isWanted = updates === undefined
+  const wasProposed = updates === undefined
     ? lease !== undefined && lease.node in numbers
     : updates.every(({ value, session: [, memory] }) => value === valueOf(memory, instanceNumber));
-  if (isWanted) return null;
+  if (wasProposed) return null;
   return {
     kind: "validity",
-    message: `instance ${instanceNumber} chose ${say(entry)}, which nobody has wanted for it`,
+    message: `instance ${instanceNumber} chose ${formatEntry(entry)}, which nobody has wanted for it`,
   };
 }
 
-/** A proposal has one value everywhere. */
-export function twoProposals(nodes: readonly Facts[]): Violation | null {
+/** A proposal ID is never used for two values in one instance. */
+export function checkUniqueProposals(nodes: readonly Facts[]): Violation | null {
   const accepts = nodes.flatMap(({ accepts }) => accepts);
   for (const [index, { instanceNumber, id, entry }] of accepts.entries()) {
-    const other = accepts.slice(0, index).find((one) => isSame(one, accepts[index]!) && one.entry !== entry);
+    const other = accepts.slice(0, index).find((one) => isSameProposal(one, accepts[index]!) && one.entry !== entry);
     if (other === undefined) continue;
-    const message = `proposal ${id} of instance ${instanceNumber} stands for two values, ${say(other.entry)} and ${
-      say(entry)
-    }`;
+    const message = `proposal ${id} of instance ${instanceNumber} stands for two values, ${
+      formatEntry(other.entry)
+    } and ${formatEntry(entry)}`;
     return { kind: "proposals", message };
   }
   return null;
 }
 
-/** The chain: the state of a node follows from the decisions, and no node goes back. */
-export function offChain(facts: Facts, chain: ReadonlyMap<number, string>): Violation | null {
-  const { name, instanceNumber, snapshot, said, crashes } = facts;
-  const broken = (message: string): Violation => ({ kind: "chain", message: `node ${name} ${message}` });
-  if (instanceNumber < said) return broken(`has spoken of instance ${said} and is at ${instanceNumber}`);
+/** A node's state equals the result of the chosen entries, and its instance number never decreases. */
+export function checkChain(facts: Facts, chain: ReadonlyMap<number, string>): Violation | null {
+  const { name, instanceNumber, snapshot, highestSentInstance, crashes } = facts;
+  const violation = (message: string): Violation => ({ kind: "chain", message: `node ${name} ${message}` });
+  if (instanceNumber < highestSentInstance) {
+    return violation(`has spoken of instance ${highestSentInstance} and is at ${instanceNumber}`);
+  }
   const expected = chain.get(instanceNumber);
   // A node with an empty disk starts before the chain.
   if (instanceNumber < Math.min(...chain.keys())) return null;
-  // It may have voted, saved the decision, and crashed before it could tell anybody.
+  // The node may have cast the deciding vote, saved the decision, and crashed before sending the vote.
   if (expected === undefined) {
-    return crashes > 0 ? null : broken(`is at instance ${instanceNumber}, beyond what is decided`);
+    return crashes > 0 ? null : violation(`is at instance ${instanceNumber}, beyond what is decided`);
   }
   if (snapshot === expected) return null;
-  const [has, amounts] = [snapshot, expected].map((text) => JSON.stringify((JSON.parse(text) as Snapshot).machine));
-  const what = has === amounts ? "other members or results of commands" : has;
-  return broken(`has ${what} before instance ${instanceNumber}, but the chain amounts to ${amounts}`);
+  const [actualState, expectedState] = [snapshot, expected].map((text) =>
+    JSON.stringify((JSON.parse(text) as Snapshot).machine)
+  );
+  const what = actualState === expectedState ? "other members or results of commands" : actualState;
+  return violation(`has ${what} before instance ${instanceNumber}, but the chain amounts to ${expectedState}`);
 }
 
 /** There is only one master at a time. */
-export function twoMasters(nodes: readonly Facts[]): Violation | null {
+export function checkSingleMaster(nodes: readonly Facts[]): Violation | null {
   const [first, second] = nodes.filter(({ isMaster }) => isMaster);
   if (first === undefined || second === undefined) return null;
   return { kind: "mastership", message: `nodes ${first.name} and ${second.name} are master at one moment` };
 }
 
 /** A node only learns what is decided. */
-export function judgeLearned(
+export function checkLearned(
   name: string,
   { instanceNumber, entry }: { readonly instanceNumber: number; readonly entry: Entry },
   decisions: ReadonlyMap<number, Ballot>,
@@ -108,19 +112,19 @@ export function judgeLearned(
   const truth = decision === undefined ? "nothing is decided there" : describe(decision);
   return {
     kind: "agreement",
-    message: `node ${name} says that instance ${instanceNumber} chose ${say(text)}, but ${truth}`,
+    message: `node ${name} says that instance ${instanceNumber} chose ${formatEntry(text)}, but ${truth}`,
   };
 }
 
 function describe({ acceptors, entry, id }: Ballot): string {
-  return `${acceptors.join(", ")} accepted ${say(entry)} under ${id}`;
+  return `${acceptors.join(", ")} accepted ${formatEntry(entry)} under ${id}`;
 }
 
-function say(entry: string): string {
+function formatEntry(entry: string): string {
   return JSON.stringify(describeEntry(JSON.parse(entry)));
 }
 /** An acceptor never breaks a promise, across crashes and instances. */
-export function brokenPromise(
+export function checkPromises(
   name: string,
   before: readonly PeerMessage[],
   now: readonly PeerMessage[],
@@ -141,7 +145,7 @@ export function brokenPromise(
   return null;
 }
 
-/** Returns the highest ID that these messages answer as an acceptor; `null` if there is none. */
+/** Returns the highest proposal ID that these messages promise or accept; `null` if there is none. */
 function highestAnswered(messages: readonly PeerMessage[]): ProposalId | null {
   let highest: ProposalId | null = null;
   for (const message of messages) {

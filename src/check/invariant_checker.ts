@@ -1,67 +1,73 @@
-// Judges each state of the cluster by what all machines have revealed.
 import { ChainState, type Snapshot } from "../node/state/chain_state.ts";
 import { type Member, Members } from "../node/membership/members.ts";
 import type { NodeState } from "../node/node_state.ts";
 import { Sessions } from "../node/state/sessions.ts";
 import { Values } from "../node/state/values.ts";
 import type { Violation } from "../sim/world/events.ts";
-import { type Ballot, type Facts, isSame, type Verdict } from "./facts.ts";
+import { type Ballot, type Facts, isSameProposal, type Verdict } from "./facts.ts";
 import type { Model } from "./model.ts";
 import {
-  chosenTwice,
-  deadMember,
-  offChain,
-  strangeValue,
-  twoMasters,
-  twoProposals,
-  twoValues,
+  checkAgreement,
+  checkChain,
+  checkExactlyOnce,
+  checkSingleMaster,
+  checkStorageIds,
+  checkUniqueProposals,
+  checkValidity,
   unlessTolerated,
-} from "./rules.ts";
+} from "./invariants.ts";
 
-/** Judges the visible behaviour. */
-export class Judge {
+/** Checks the safety invariants of a cluster state, given the facts of every host. */
+export class InvariantChecker {
   #state = new ChainState(new Members([]), new Sessions(new Values()));
-  /** The result of the chain after an instance, by the state before it and its entry. */
+  /** Caches the chain state after an instance, keyed by the previous state and the chosen entry. */
   #after = new Map<string, string>();
-  #lists = new Map<string, readonly Member[]>();
+  #membersBySnapshot = new Map<string, readonly Member[]>();
 
-  /** `start` is the state of a founder. */
+  /** `start` is the starting state of an initial member. */
   constructor(readonly model: Model, readonly start: Pick<NodeState, "instanceNumber" | "snapshot">) {}
 
-  /** Judges the facts that all machines have revealed. */
-  judge(nodes: readonly Facts[]): Verdict {
+  check(nodes: readonly Facts[]): Verdict {
     const ballots = ballotsOf(nodes);
     const decisions = new Map<number, Ballot>();
     const { instanceNumber: first, snapshot } = this.start;
     const chain = new Map([[first, JSON.stringify(snapshot)]]);
-    const complaints: (Violation | null)[] = [];
+    const violations: (Violation | null)[] = [];
     for (let instance = first; instance < first + this.model.bounds.instances; instance++) {
-      const before = chain.get(instance) ?? survivor(nodes, instance)?.snapshot;
+      const before = chain.get(instance) ?? crashedLearner(nodes, instance)?.snapshot;
       if (before === undefined) continue;
       const chosen = ballots.filter((ballot) => ballot.instanceNumber === instance && this.#isChosen(ballot, before));
       const [decision] = chosen;
       if (decision === undefined) continue;
       decisions.set(instance, decision);
       chain.set(instance + 1, this.#apply(before, decision));
-      complaints.push(twoValues(chosen), chosenTwice(decision, decisions), strangeValue(decision, this.model.bounds));
-      complaints.push(deadMember(this.#members(before), this.#members(chain.get(instance + 1)!)));
+      violations.push(
+        checkAgreement(chosen),
+        checkExactlyOnce(decision, decisions),
+        checkValidity(decision, this.model.bounds),
+      );
+      violations.push(checkStorageIds(this.#members(before), this.#members(chain.get(instance + 1)!)));
     }
-    complaints.push(twoProposals(nodes), ...nodes.map((facts) => offChain(facts, chain)), twoMasters(nodes));
-    const violation = complaints.find((one) => unlessTolerated(one, this.model.bug) !== null) ?? null;
+    violations.push(
+      checkUniqueProposals(nodes),
+      ...nodes.map((facts) => checkChain(facts, chain)),
+      checkSingleMaster(nodes),
+    );
+    const violation = violations.find((one) => unlessTolerated(one, this.model.bug) !== null) ?? null;
     return { ballots, decisions, violation };
   }
 
-  /** Returns whether a majority of the members has accepted the proposal. `before` is the state before its instance. */
+  /** Returns whether a majority of the members in the snapshot `before` accepted the proposal. */
   #isChosen({ acceptors }: Ballot, before: string): boolean {
     const members = this.#members(before);
     return 2 * members.filter(({ name }) => acceptors.includes(name)).length > members.length;
   }
 
   #members(snapshot: string): readonly Member[] {
-    let members = this.#lists.get(snapshot);
+    let members = this.#membersBySnapshot.get(snapshot);
     if (members === undefined) {
       members = (JSON.parse(snapshot) as Snapshot).members.members;
-      this.#lists.set(snapshot, members);
+      this.#membersBySnapshot.set(snapshot, members);
     }
     return members;
   }
@@ -78,8 +84,8 @@ export class Judge {
   }
 }
 
-/** The node learned the last instance with its own vote, and crashed before anybody heard of that vote. */
-function survivor(nodes: readonly Facts[], instance: number): Facts | undefined {
+/** Finds a node that may have decided the previous instance with its own vote, then crashed before sending it. */
+function crashedLearner(nodes: readonly Facts[], instance: number): Facts | undefined {
   return nodes.find(({ instanceNumber, crashes }) => instanceNumber === instance && crashes > 0);
 }
 
@@ -87,7 +93,9 @@ function survivor(nodes: readonly Facts[], instance: number): Facts | undefined 
 function ballotsOf(nodes: readonly Facts[]): Ballot[] {
   const ballots = new Map<string, Ballot>();
   for (const accept of nodes.flatMap(({ accepts }) => accepts)) {
-    const acceptors = nodes.filter(({ votes }) => votes.some((vote) => isSame(vote, accept))).map(({ name }) => name);
+    const acceptors = nodes.filter(({ votes }) => votes.some((vote) => isSameProposal(vote, accept))).map(({ name }) =>
+      name
+    );
     const key = `${accept.instanceNumber} ${accept.id}`;
     if (acceptors.length > 0 && !ballots.has(key)) ballots.set(key, { ...accept, acceptors });
   }

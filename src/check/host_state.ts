@@ -1,4 +1,4 @@
-// The state of a machine as plain data. Irrelevant details are left out, so that equivalent states are equal.
+// A host's state as plain data, normalized so that equivalent states compare equal.
 import type { LeaseState } from "../strategies/lease/lease.ts";
 import type { Leasing } from "../strategies/lease/master_lease.ts";
 import { ChainState } from "../node/state/chain_state.ts";
@@ -12,19 +12,18 @@ import type { InstanceState, PaxosInstance } from "../paxos/instance.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import { WINDOW_MS } from "./names.ts";
 
-/** The state of a machine, in memory and on disk. */
-export interface MachineState {
+export interface HostState {
   /** The state that the node would save. */
   readonly node: NodeState;
-  /** The roles of its current instance. */
+  /** The proposer, acceptor and learner of the current instance. */
   readonly paxos: InstanceState<Entry>;
-  /** The member changes that it wants. */
+  /** Membership changes waiting to be proposed. */
   readonly changes: readonly MemberChange[];
-  /** Whether it has taken an open seat. With up to three founders, one answer is enough for that. */
+  /** Whether the node may vote as an initial member. With up to three of those, one peer's reply decides this. */
   readonly isCleared: boolean;
   /** The proposal that decided the previous instance, if the node knows it. */
   readonly decidedId: ProposalId | null;
-  /** What it knows about the lease, with times relative to now, in milliseconds; `null` without leases. */
+  /** Lease state with times relative to now; `null` in models without leases. */
   readonly lease: LeaseState | null;
   /** The content of the disk. */
   readonly disk: string;
@@ -37,17 +36,17 @@ export function emptyState(founders: ReadonlyMap<string, string>, memory: string
   return { memory, wasMember: false, instanceNumber: 0, snapshot, acceptor, leaseWindowMs: 0 };
 }
 
-export function stateOf(node: ReplicatedValue, disk: string, nowMs: number): MachineState {
+export function stateOf(node: ReplicatedValue, disk: string, nowMs: number): HostState {
   const { name, seat, state: { members } } = node;
   const lease = isMasterNode(node) ? node.lease : null;
   return {
     node: node.save(),
-    paxos: rolesOf(node.paxos, node.state.members.names),
+    paxos: normalizeRoles(node.paxos, node.state.members.names),
     changes: node.proposals.nextEntry(node.state.members)?.members?.toSorted((a, b) => a.name < b.name ? -1 : 1) ?? [],
-    // It does not matter once the seat is taken.
+    // Irrelevant once the member list records the node's storage ID.
     isCleared: members.seatOf(name) === OPEN_SEAT && seat.isCleared,
     decidedId: node.decidedId,
-    lease: lease && inShort(movedBy(lease.save(), -nowMs), node.instanceNumber),
+    lease: lease && normalizeLease(shiftTimes(lease.save(), -nowMs), node.instanceNumber),
     disk,
   };
 }
@@ -55,7 +54,7 @@ export function stateOf(node: ReplicatedValue, disk: string, nowMs: number): Mac
 /** Puts a started node into this state. */
 export function resume(
   node: ReplicatedValue,
-  { node: state, paxos, changes, isCleared, decidedId, lease }: MachineState,
+  { node: state, paxos, changes, isCleared, decidedId, lease }: HostState,
   nowMs: number,
 ): void {
   const saved = node.state.save();
@@ -68,26 +67,26 @@ export function resume(
   for (const change of changes) node.proposals.addChange(change);
   node.seat.isCleared = isCleared;
   node.decidedId = decidedId;
-  if (isMasterNode(node)) node.lease.restore(movedBy(lease!, nowMs));
+  if (isMasterNode(node)) node.lease.restore(shiftTimes(lease!, nowMs));
 }
 
 /** Returns the state after this much time without inputs. */
-export function later(state: MachineState, ms: number): MachineState {
+export function advanceTime(state: HostState, ms: number): HostState {
   const { lease, node: { instanceNumber } } = state;
-  return { ...state, lease: lease && inShort(movedBy(lease, -ms), instanceNumber) };
+  return { ...state, lease: lease && normalizeLease(shiftTimes(lease, -ms), instanceNumber) };
 }
 
 /**
- * After the accept, the wish and the promises no longer matter. Only a proposer that continues in the next instance needs to know whether
- * they were a quorum. After the decision, votes no longer matter.
+ * Normalizes the Paxos roles. Once the accept is sent, the proposed value is irrelevant, and of the promises only
+ * whether they formed a quorum matters. Once a value is chosen, the votes are irrelevant.
  */
-function rolesOf(
+function normalizeRoles(
   { proposer, acceptor, learner }: PaxosInstance<Entry>,
   names: readonly string[],
 ): InstanceState<Entry> {
   const { promises, accept, proposalId, ...rest } = proposer.save();
   const blank = { type: "promise", proposalId: proposalId!, acceptedId: null, acceptedValue: null } as const;
-  const spent = names.slice(0, proposer.leading ? proposer.quorumSize : 0).map((name) => [name, blank] as const);
+  const placeholders = names.slice(0, proposer.leading ? proposer.quorumSize : 0).map((name) => [name, blank] as const);
   const { chosenId, votes } = learner.save();
   return {
     proposer: {
@@ -95,14 +94,14 @@ function rolesOf(
       ...(accept !== null && { proposedValue: null }),
       accept,
       proposalId,
-      promises: accept === null ? inOrder(promises) : spent,
+      promises: accept === null ? sortedByName(promises) : placeholders,
     },
     acceptor: acceptor.save(),
-    learner: { chosenId, votes: chosenId === null ? inOrder(votes) : [] },
+    learner: { chosenId, votes: chosenId === null ? sortedByName(votes) : [] },
   };
 }
 
-function inOrder<T>(byName: readonly (readonly [name: string, T])[]): (readonly [name: string, T])[] {
+function sortedByName<T>(byName: readonly (readonly [name: string, T])[]): (readonly [name: string, T])[] {
   return byName.toSorted(([a], [b]) => a < b ? -1 : 1);
 }
 
@@ -110,19 +109,18 @@ function isMasterNode(node: ReplicatedValue): node is ReplicatedValue & Leasing 
   return "lease" in node;
 }
 
-/** Shifts all times. */
-function movedBy({ known, origin, ...moments }: LeaseState, byMs: number): LeaseState {
+function shiftTimes({ known, origin, ...deadlines }: LeaseState, byMs: number): LeaseState {
   return {
     known: known && { ...known, untilMs: known.untilMs + byMs },
     origin: origin && { ...origin, atMs: origin.atMs + byMs },
-    waitUntilMs: moments.waitUntilMs + byMs,
-    masterUntilMs: moments.masterUntilMs + byMs,
-    renewFromMs: moments.renewFromMs + byMs,
+    waitUntilMs: deadlines.waitUntilMs + byMs,
+    masterUntilMs: deadlines.masterUntilMs + byMs,
+    renewFromMs: deadlines.renewFromMs + byMs,
   };
 }
 
-/** It does not matter how long ago a moment was. */
-function inShort(state: LeaseState, instanceNumber: number): LeaseState {
+/** Collapses expired deadlines to one value, since it does not matter when they expired. */
+function normalizeLease(state: LeaseState, instanceNumber: number): LeaseState {
   const { known, origin } = state;
   const ahead = (ms: number): number => ms > 0 ? ms : -Infinity;
   return {

@@ -1,4 +1,3 @@
-// A node that proposes when the search decides.
 import type { Entry } from "../node/entry.ts";
 import type { Bootstrap } from "../node/membership/bootstrap.ts";
 import { Heartbeats } from "../node/peers/heartbeats.ts";
@@ -12,16 +11,16 @@ import type { Resolving } from "../strategies/resolution.ts";
 import type { Plan } from "./model.ts";
 import { valueOf } from "./names.ts";
 
-/** The timers with which the search makes a node propose, or tell the others what was decided. They can fire at any time, repeatedly. */
+/** Timers that the search may fire at any time to make a node prepare, skip phase 1, or announce a decision. */
 export const TIMERS: readonly string[] = ["drive", "go on", "tell"];
 
-/** A node wants a different value in each instance. An operator may also want to remove a member. */
-class Wishes extends PendingUpdates {
+/** Supplies a distinct value for each instance, plus the plan's member removal if it has one. */
+class GeneratedUpdates extends PendingUpdates {
   constructor(readonly node: ReplicatedValue, readonly plan: Plan) {
     super();
   }
 
-  /** Only proposers need this. */
+  /** Ignored on nodes that never propose, where it would only add states. */
   override addChange(change: MemberChange): void {
     if (this.node.name in this.plan.bounds.numbers) super.addChange(change);
   }
@@ -34,28 +33,28 @@ class Wishes extends PendingUpdates {
   }
 }
 
-/** Nodes do not introduce themselves. That says nothing about the chain, and would only multiply the states. */
-class Silence extends Heartbeats {
+/** Heartbeats do not affect the chain and would multiply the states. */
+class NoHeartbeats extends Heartbeats {
   override greet(): void {}
   override receive(): void {}
 }
 
-/** Nodes do not judge by time whether a majority answers. The search decides who proposes. */
-class Trust extends QuorumCheck {
+/** Disables the time-based quorum check, because the search decides who proposes. */
+class AssumedQuorum extends QuorumCheck {
   override get hasQuorum(): boolean {
     return true;
   }
 }
 
 /** Lets the search decide when a node proposes. This covers every order in which clients and timers could trigger it. */
-export function Searched<B extends Constructor<ReplicatedValue & Resolving>>(Base: B, plan: Plan): B {
-  const { founding = false, bounds: { numbers, instances } } = plan;
-  const end = founding ? instances : 1 + instances;
+export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>(Base: B, plan: Plan): B {
+  const { bootstraps = false, bounds: { numbers, instances } } = plan;
+  const end = bootstraps ? instances : 1 + instances;
 
-  return class Searched extends Base {
-    override readonly proposals: PendingUpdates = new Wishes(this, plan);
-    override readonly introductions: Heartbeats = new Silence(this);
-    override readonly reach: QuorumCheck = new Trust(this);
+  return class SearchDriven extends Base {
+    override readonly proposals: PendingUpdates = new GeneratedUpdates(this, plan);
+    override readonly introductions: Heartbeats = new NoHeartbeats(this);
+    override readonly reach: QuorumCheck = new AssumedQuorum(this);
     override readonly foundings: Bootstrap = new SoleFounding(this);
 
     override start(): void {
@@ -71,7 +70,7 @@ export function Searched<B extends Constructor<ReplicatedValue & Resolving>>(Bas
       const { instanceNumber, paxos: { proposer } } = this;
       const isAtEnd = instanceNumber >= end;
       if (name === "drive" && !isAtEnd && proposer.highestNumber < numbers[this.name]!) this.drive();
-      // With promises from an earlier instance.
+      // Skip phase 1, reusing the promises from an earlier instance.
       if (name === "go on" && !isAtEnd && proposer.leading) super.offer();
       super.timerFired(name);
       if (TIMERS.includes(name)) this.#arm(name);

@@ -5,57 +5,50 @@ import type { Effect, Input, Outside, Store } from "../node/ports.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { worldOf } from "../sim/world/cluster.ts";
 import { Host, type HostOptions } from "../sim/world/host.ts";
-import { emptyState, later, type MachineState, resume, stateOf } from "./machine_state.ts";
+import { advanceTime, emptyState, type HostState, resume, stateOf } from "./host_state.ts";
 import type { Model } from "./model.ts";
-import { memoryOf } from "./names.ts";
+import { storageIdOf } from "./names.ts";
 
-/** A sent message. */
 export interface Sent {
-  /** The receiver. */
   readonly to: string;
-  /** Its text. */
   readonly message: PeerMessage;
 }
 
-/** The result of an input. */
+/** The result of applying one input to a host. */
 export interface Outcome {
   /** The new state, or the old one if the node has thrown. */
-  readonly state: MachineState;
-  /** The sent messages. */
+  readonly state: HostState;
   readonly sent: readonly Sent[];
-  /** The learned decisions. */
   readonly learned: readonly Extract<Effect, { kind: "chosen" }>[];
   /** The number of saves that began. */
   readonly saves: number;
-  /** The exception, if there was one. */
+  /** The message of the exception that the node threw, if any. */
   readonly error: string | null;
 }
 
-/** An input of a machine. */
-export type Happening =
+export type HostInput =
   | Extract<Input, { kind: "message" | "timer" }>
-  /** It crashes, and restarts from its disk. */
+  /** The host crashes and restarts from its disk. */
   | { readonly kind: "restart" }
-  /** It loses its disk, and restarts with an empty one that has this name. */
+  /** The host restarts with an empty disk whose storage ID is `memory`. */
   | { readonly kind: "wipe"; readonly memory: string }
-  /** Time passes, in milliseconds. */
   | { readonly kind: "tick"; readonly forMs: number };
 
-/** Longer than any delay in a strategy, in milliseconds. So no node ever waits. */
+/** Virtual time between inputs. It exceeds every strategy's delay, so no node is ever backing off. */
 const STEP_MS = 1000;
 
 /**
- * One machine of the simulator, with the real node and the real effect loop. It can be put into any earlier state.
+ * Runs a simulated host, with the real node and effect loop, from any recorded state.
  *
- * Whatever a state omits must not influence the machine. This holds for delays, because more time passes between two inputs, and for
- * timers, because the search decides when they fire.
+ * Nothing that `HostState` omits may affect behaviour. Delays cannot, because they elapse between inputs, and timers
+ * cannot, because the search decides when they fire.
  */
-export class Machine {
+export class HostRunner {
   #host: Host;
   #hostClass: typeof Host;
   #options: HostOptions;
   #nowMs = 0;
-  #silent = false;
+  #isResuming = false;
   #savesLeft = Infinity;
   #saves = 0;
   #sent: Sent[] = [];
@@ -63,15 +56,14 @@ export class Machine {
   /** The result of the first start. */
   readonly first: Outcome;
 
-  /** Starts the machine. `name` is a node of the model. */
   constructor(name: string, { cluster, subject }: Model) {
     const { hosts, hostClass = Host } = worldOf(cluster, subject);
     const options = hosts.find((host) => host.name === name)!;
-    const initial = options.initial ?? emptyState(options.founders, memoryOf(name, 0));
-    const isResuming = () => this.#silent;
+    const initial = options.initial ?? emptyState(options.founders, storageIdOf(name, 0));
+    const isResuming = () => this.#isResuming;
     this.#hostClass = class extends hostClass {
       protected override createLoop(node: ReplicatedValue, store: Store): EffectLoop {
-        // The machine assumes that it has saved what is on its disk.
+        // Prime the store, so that it treats the restored state as already saved.
         if (isResuming()) store.save(node.save(), () => {});
         return super.createLoop(node, store);
       }
@@ -82,21 +74,18 @@ export class Machine {
     this.first = this.#end();
   }
 
-  /**
-   * Applies an input to a state. With `saves`, the machine crashes when this many saves have finished and another one has begun, and then
-   * restarts.
-   */
-  run(from: MachineState, happening: Happening, saves: number | null = null): Outcome {
-    if (happening.kind === "tick") {
+  /** Applies an input to a state. If `saves` is set, the host crashes and restarts after that many saves finish. */
+  run(from: HostState, input: HostInput, saves: number | null = null): Outcome {
+    if (input.kind === "tick") {
       this.#begin();
-      return this.#outcome(later(from, happening.forMs));
+      return this.#outcome(advanceTime(from, input.forMs));
     }
     this.#resume(from);
     this.#savesLeft = saves ?? Infinity;
     try {
-      if (happening.kind === "restart") this.#restart();
-      else if (happening.kind === "wipe") this.#wipe(happening.memory);
-      else this.#host.push(happening);
+      if (input.kind === "restart") this.#restart();
+      else if (input.kind === "wipe") this.#wipe(input.memory);
+      else this.#host.push(input);
       if (saves !== null) this.#restart();
       return this.#end();
     } catch (error) {
@@ -104,7 +93,6 @@ export class Machine {
     }
   }
 
-  /** The node after the last input. */
   get #node(): ReplicatedValue {
     const { node, name, refusal } = this.#host;
     if (node === null) throw new Error(`node ${name} refuses to start: ${refusal}`);
@@ -124,8 +112,8 @@ export class Machine {
   }
 
   /** Restores the state, and discards the effects of starting. */
-  #resume(from: MachineState): void {
-    this.#silent = true;
+  #resume(from: HostState): void {
+    this.#isResuming = true;
     this.#savesLeft = Infinity;
     this.#host = this.#newHost();
     this.#host.disk.durable = from.disk;
@@ -135,10 +123,10 @@ export class Machine {
     resume(this.#node, from, this.#nowMs);
     // These effects were already handled.
     this.#node.takeEffects();
-    this.#silent = false;
+    this.#isResuming = false;
   }
 
-  /** Each run uses a new machine, and so the same random numbers. */
+  /** Each run gets a fresh host, so it draws the same random numbers. */
   #newHost(): Host {
     return new this.#hostClass(this.#options, this.#outside());
   }
@@ -154,7 +142,7 @@ export class Machine {
     return this.#outcome(stateOf(this.#node, this.#host.disk.durable!, this.#nowMs));
   }
 
-  #outcome(state: MachineState): Outcome {
+  #outcome(state: HostState): Outcome {
     return { state, sent: this.#sent, learned: this.#learned, saves: this.#saves, error: null };
   }
 
@@ -166,14 +154,14 @@ export class Machine {
   #outside(): Outside {
     return {
       send: (to, message) => {
-        // What nodes say about themselves matters only to a chain whose version changes.
-        if (!this.#silent && !("hello" in message)) this.#sent.push({ to, message });
+        // Heartbeats only matter for protocol upgrades, which the models do not cover.
+        if (!this.#isResuming && !("hello" in message)) this.#sent.push({ to, message });
       },
       respond: () => {},
       setTimer: () => {},
       cancelTimer: () => {},
       announce: (effect) => {
-        if (effect.kind === "chosen" && !this.#silent) this.#learned.push(effect);
+        if (effect.kind === "chosen" && !this.#isResuming) this.#learned.push(effect);
       },
       stopped: (error) => {
         throw error;
