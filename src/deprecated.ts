@@ -1,31 +1,46 @@
 // Former names of public types. Released programs import them, so they stay.
-/** @deprecated Use `Voter`. */
-export type { Voter as Seat } from "./node/membership/voter.ts";
-/** @deprecated Use `VoterNode`. */
-export type { VoterNode as SeatedNode } from "./node/membership/voter.ts";
-/** @deprecated Use `Bootstrap`. */
-export type { Bootstrap as Foundings } from "./node/membership/bootstrap.ts";
-/** @deprecated Use `BootstrapNode`. */
-export type { BootstrapNode as FoundedNode } from "./node/membership/bootstrap.ts";
-/** @deprecated Use `RollbackDetector`. */
-export type { RollbackDetector as Recollections } from "./node/membership/rollback_detector.ts";
-/** @deprecated Use `RollbackDetectorNode`. */
-export type { RollbackDetectorNode as RecallingNode } from "./node/membership/rollback_detector.ts";
-/** @deprecated Use `PeerProgress`. */
-export type { PeerProgress as Recollection } from "./node/messages.ts";
-/** @deprecated Use `Heartbeats`. */
-export type { Heartbeats as Introductions } from "./node/peers/heartbeats.ts";
-/** @deprecated Use `HeartbeatNode`. */
-export type { HeartbeatNode as IntroducingNode } from "./node/peers/heartbeats.ts";
-/** @deprecated Use `QuorumCheck`. */
-export type { QuorumCheck as Reach } from "./node/peers/quorum_check.ts";
-/** @deprecated Use `QuorumCheckNode`. */
-export type { QuorumCheckNode as ReachingNode } from "./node/peers/quorum_check.ts";
-/** @deprecated Use `PendingUpdates`. */
-export type { PendingUpdates as Proposals } from "./node/pending_updates.ts";
-/** @deprecated Use `Diagnostic`. */
-export type { Diagnostic as Trouble } from "./node/diagnostic.ts";
-/** @deprecated Use `DiagnosticKind`. */
-export type { DiagnosticKind as TroubleKind } from "./node/diagnostic.ts";
-/** @deprecated Use `StaleKeyClient`. */
-export type { StaleKeyClient as Straggler } from "./node/requests.ts";
+import type { Voter, VoterNode } from "./node/membership/voter.ts";
+import type { Bootstrap, BootstrapNode } from "./node/membership/bootstrap.ts";
+import type { RollbackDetector, RollbackDetectorNode } from "./node/membership/rollback_detector.ts";
+import type { PeerProgress } from "./node/messages.ts";
+import type { HeartbeatNode, Heartbeats } from "./node/peers/heartbeats.ts";
+import type { QuorumCheck, QuorumCheckNode } from "./node/peers/quorum_check.ts";
+import type { PendingUpdates } from "./node/pending_updates.ts";
+import type { Diagnostic, DiagnosticKind } from "./node/diagnostic.ts";
+import type { StaleKeyClient } from "./node/requests.ts";
+import type { Hooks } from "./node/hooks.ts";
+
+export type {
+  /** @deprecated Use `Bootstrap`. */
+  Bootstrap as Foundings,
+  /** @deprecated Use `BootstrapNode`. */
+  BootstrapNode as FoundedNode,
+  /** @deprecated Use `Diagnostic`. */
+  Diagnostic as Trouble,
+  /** @deprecated Use `DiagnosticKind`. */
+  DiagnosticKind as TroubleKind,
+  /** @deprecated Use `HeartbeatNode`. */
+  HeartbeatNode as IntroducingNode,
+  /** @deprecated Use `Heartbeats`. */
+  Heartbeats as Introductions,
+  /** @deprecated Use `Hooks`. */
+  Hooks as Moments,
+  /** @deprecated Use `PeerProgress`. */
+  PeerProgress as Recollection,
+  /** @deprecated Use `PendingUpdates`. */
+  PendingUpdates as Proposals,
+  /** @deprecated Use `QuorumCheck`. */
+  QuorumCheck as Reach,
+  /** @deprecated Use `QuorumCheckNode`. */
+  QuorumCheckNode as ReachingNode,
+  /** @deprecated Use `RollbackDetector`. */
+  RollbackDetector as Recollections,
+  /** @deprecated Use `RollbackDetectorNode`. */
+  RollbackDetectorNode as RecallingNode,
+  /** @deprecated Use `StaleKeyClient`. */
+  StaleKeyClient as Straggler,
+  /** @deprecated Use `Voter`. */
+  Voter as Seat,
+  /** @deprecated Use `VoterNode`. */
+  VoterNode as SeatedNode,
+};

@@ -30,7 +30,7 @@
  * }
  * for (const loop of loops.values()) loop.push({ kind: "start" });
  *
- * // The session makes the request safe to send again, to any node: see the client for all of it.
+ * // The session ID makes the request safe to retry at any node. `PaxosClient` manages sessions for you.
  * const update = { value: "hello", session: [0, "example", 1] } as const;
  * const request = { operation: "propose", requestId: "1", update, timeoutMs: 5000 } as const;
  * loops.get("A")?.push({ kind: "request", from: "client", request });
@@ -56,7 +56,7 @@
  * export default class MyNode extends MasterLease(Resolution(Announcing(Synchronization(ReplicatedValue)))) {}
  * ```
  *
- * By default nodes replicate a few named values. You can use another state machine, such as this extension. Here node A may become master,
+ * By default nodes replicate a small key-value store. You can use another state machine, such as this extension. Here node A may become master,
  * and node B only follows:
  *
  * ```ts
@@ -114,54 +114,168 @@ export { describeEntry } from "./node/entry.ts";
 export { DEFAULT_SETTINGS } from "./node/ports.ts";
 export { Values } from "./node/state/values.ts";
 
-/** @deprecated Use `Hooks`. */
-export type { Hooks as Moments } from "./node/hooks.ts";
-
-// All types that the classes above use.
+// The types that the classes above use. Every name here is permanent: see tests/promises/public_api.json.
+// The deprecated names are internal functions and constants, of which releases exported only the type.
 export type * from "./paxos/core.ts";
-export type * from "./node/chain.ts";
-export type * from "./node/state/chain_state.ts";
-export type * from "./node/state/cluster_time.ts";
+export type { Chain } from "./node/chain.ts";
+export type { ChainState, Snapshot } from "./node/state/chain_state.ts";
+export type { ClusterTime, TimedNode } from "./node/state/cluster_time.ts";
 export type { IdleSessions, ProposingNode } from "./node/state/idle_sessions.ts";
-export type * from "./node/decisions.ts";
-export type * from "./node/effect_loop.ts";
-export type * from "./node/entry.ts";
-export type * from "./node/membership/bootstrap.ts";
-export type * from "./node/hooks.ts";
-export type * from "./node/peers/heartbeats.ts";
-export type * from "./node/lease_guard.ts";
-export type * from "./node/versions/machine_versions.ts";
-export type * from "./node/membership/members.ts";
-export type * from "./node/messages.ts";
-export type * from "./node/node_state.ts";
-export type * from "./node/node_view.ts";
-export type * from "./node/outbox.ts";
-export type * from "./node/peers/polls.ts";
-export type * from "./node/ports.ts";
-export type * from "./node/pending_updates.ts";
-export type * from "./node/peers/quorum_check.ts";
+export type {
+  DecidingNode,
+  Decision,
+  Decisions,
+  /** @deprecated */ MAX_DECISIONS,
+  PromiseRecord,
+} from "./node/decisions.ts";
+export type { Steppable } from "./node/effect_loop.ts";
+export type { Entry, Holder, SessionTag, Update } from "./node/entry.ts";
+export type { Bootstrap, BootstrapNode } from "./node/membership/bootstrap.ts";
+export type { Hooks } from "./node/hooks.ts";
+export type { HeartbeatNode, Heartbeats } from "./node/peers/heartbeats.ts";
+export type { LeaseGuard } from "./node/lease_guard.ts";
+export type { MachineNode, MachineVersions } from "./node/versions/machine_versions.ts";
+export type {
+  Member,
+  MemberChange,
+  MemberList,
+  Members,
+  /** @deprecated */ NO_SEAT,
+  /** @deprecated */ OPEN_SEAT,
+} from "./node/membership/members.ts";
+export type {
+  Applicant,
+  ChainMessage,
+  Hello,
+  JoinMessage,
+  LeaseView,
+  PeerMessage,
+  PeerProgress,
+  Place,
+  Position,
+  PositionMessage,
+  PositionRequestMessage,
+  Progress,
+  SnapshotMessage,
+  StateChecksum,
+  SyncMessage,
+  Typed,
+} from "./node/messages.ts";
+export type {
+  /** @deprecated */ decodeState,
+  /** @deprecated */ encodeState,
+  NodeState,
+  Owner,
+  /** @deprecated */ sameState,
+  /** @deprecated */ STATE_FORMAT,
+  StateDamage,
+} from "./node/node_state.ts";
+export type { NodeView } from "./node/node_view.ts";
+export type { Outbox } from "./node/outbox.ts";
+export type { Poll, PollingNode, Polls } from "./node/peers/polls.ts";
+export type {
+  Announcement,
+  ClientAddress,
+  Effect,
+  Env,
+  Input,
+  LeaseEvent,
+  NodeOptions,
+  Outside,
+  Settings,
+  Store,
+} from "./node/ports.ts";
+export type {
+  Asker,
+  /** @deprecated */ MAX_PROPOSALS,
+  /** @deprecated */ MAX_WAITING_BYTES,
+  PendingUpdates,
+  Proposal,
+  /** @deprecated */ SHORT_QUEUE,
+} from "./node/pending_updates.ts";
+export type { QuorumCheck, QuorumCheckNode } from "./node/peers/quorum_check.ts";
 export type { RoundTrips } from "./node/peers/round_trips.ts";
 
-export type * from "./node/membership/rollback_detector.ts";
-export type * from "./node/requests.ts";
-export type * from "./node/versions/rules.ts";
-export type * from "./node/membership/voter.ts";
-export type * from "./node/service.ts";
-export type * from "./node/state/sessions.ts";
-export type * from "./node/state/state_machine.ts";
-export type * from "./node/diagnostic.ts";
-export type * from "./node/peers/state_checksums.ts";
-export type * from "./node/versions/upgrade.ts";
-export type * from "./node/state/values.ts";
-export type * from "./service/chain_view.ts";
-export type * from "./service/clients.ts";
-export type * from "./service/health.ts";
-export type * from "./service/reads.ts";
-export type * from "./service/watchers.ts";
-export type * from "./service/writes.ts";
-export type * from "./strategies/constructor.ts";
-export type * from "./strategies/lease/following.ts";
-export type * from "./strategies/lease/lease.ts";
-export type * from "./strategies/lease/master_lease.ts";
-export type * from "./strategies/resolution.ts";
+export type {
+  /** @deprecated */ isBehind,
+  RollbackDetector,
+  RollbackDetectorNode,
+} from "./node/membership/rollback_detector.ts";
+export type {
+  ClientRequest,
+  ClientResponse,
+  ClientResult,
+  ExplainedResult,
+  ExplainRequest,
+  GetRequest,
+  /** @deprecated */ OPEN_ID,
+  OpenedResult,
+  OpenRequest,
+  PeerReport,
+  ProposedResult,
+  ProposeRequest,
+  RedirectedResult,
+  RefusedResult,
+  RemoveRequest,
+  Request,
+  Result,
+  SecretsReport,
+  StaleKeyClient,
+  StatusRequest,
+  StatusResult,
+  UpdatesResult,
+  ValueResult,
+  VersionReport,
+  WatchRequest,
+} from "./node/requests.ts";
+export type { /** @deprecated */ NEWEST_VERSION, Rules, /** @deprecated */ rulesOf } from "./node/versions/rules.ts";
+export type { Voter, VoterNode } from "./node/membership/voter.ts";
+export type { /** @deprecated */ NO_SERVICE, Service } from "./node/service.ts";
+export type {
+  /** @deprecated */ MAX_SESSIONS,
+  /** @deprecated */ NO_ROOM,
+  Sessions,
+  SessionsState,
+  SessionState,
+  UpdateResult,
+} from "./node/state/sessions.ts";
+export type {
+  Applied,
+  Command,
+  CommandPlace,
+  /** @deprecated */ isOther,
+  MachineIdentity,
+  /** @deprecated */ NAMELESS_MACHINE,
+  PLACE,
+  PlacedMachine,
+  RunningMachine,
+  StateMachine,
+  /** @deprecated */ USUAL_MACHINE,
+  VersionedMachine,
+  VERSIONS,
+} from "./node/state/state_machine.ts";
+export type { Diagnostic, DiagnosticKind } from "./node/diagnostic.ts";
+export type {
+  /** @deprecated */ CHECKSUM_INSTANCES,
+  ComparingNode,
+  StateChecksums,
+} from "./node/peers/state_checksums.ts";
+export type { Upgrade, UpgradingNode } from "./node/versions/upgrade.ts";
+export type { /** @deprecated */ ALL_VALUES, NamedValue } from "./node/state/values.ts";
+export type { ChainView } from "./service/chain_view.ts";
+export type { Clients, ServingNode } from "./service/clients.ts";
+export type { Health, /** @deprecated */ REACH_MS } from "./service/health.ts";
+export type { /** @deprecated */ MAX_POLLS, /** @deprecated */ MAX_READS, Reads } from "./service/reads.ts";
+export type {
+  /** @deprecated */ MAX_RECENT,
+  /** @deprecated */ MAX_RECENT_UNITS,
+  /** @deprecated */ MAX_WATCHERS,
+  Watchers,
+} from "./service/watchers.ts";
+export type { Writes } from "./service/writes.ts";
+export type { Constructor } from "./strategies/constructor.ts";
+export type { Followed, Following } from "./strategies/lease/following.ts";
+export type { Lease, /** @deprecated */ LEASE_MARGIN, LeaseState } from "./strategies/lease/lease.ts";
+export type { Leasing } from "./strategies/lease/master_lease.ts";
+export type { Resolving } from "./strategies/resolution.ts";
 export type * from "./deprecated.ts";

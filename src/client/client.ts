@@ -38,7 +38,7 @@ import { WatchRefusedError } from "./outcomes.ts";
 import { MAX_OUTSTANDING, SessionPool } from "./sessions.ts";
 import { askInTurn, type Found, type Judgement } from "./turns.ts";
 
-export type * from "./composed.ts";
+export type { CommandOutcome, ComposedCalls, MachineClient, MachineType, QueryOutcome } from "./composed.ts";
 export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from "./deprecated.ts";
 export type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
 export type { ExplainedResult, GetOutcome, NodeAddress, ProposeOutcome, RefusalCause, StatusResult, WatchEvent };

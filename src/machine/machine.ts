@@ -33,7 +33,17 @@ import type { Answer, Arguments, Commands, Definition, Machine, MachineClass, Na
 import { FunctionMachine, type Functions } from "./functions.ts";
 import { type Edition, Versions } from "./versions.ts";
 
-export type * from "./definition.ts";
+export type {
+  Answer,
+  Arguments,
+  Commands,
+  Definition,
+  Machine,
+  MachineClass,
+  Moment,
+  Names,
+  Queries,
+} from "./definition.ts";
 export type { Edition } from "./versions.ts";
 export type { Applied, Command, StateMachine } from "../node/state/state_machine.ts";
 

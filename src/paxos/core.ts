@@ -64,8 +64,22 @@
  *
  * @module
  */
-export * from "./proposal_id.ts";
-export type * from "./messages.ts";
+export {
+  compareProposalIds,
+  formatProposalId,
+  MAX_PROPOSAL_NUMBER,
+  type ProposalId,
+  sameProposalId,
+} from "./proposal_id.ts";
+export type {
+  AcceptedMessage,
+  AcceptMessage,
+  NackMessage,
+  PaxosMessage,
+  PrepareMessage,
+  PromiseMessage,
+  ProposalMessage,
+} from "./messages.ts";
 export { Acceptor, type AcceptorState } from "./acceptor.ts";
 export { Proposer, type ProposerState } from "./proposer.ts";
 export { Learner, type LearnerState } from "./learner.ts";

@@ -33,7 +33,7 @@ import { platform } from "../platform/platform.ts";
 import { Server } from "./server.ts";
 
 export type * from "../mod.ts";
-export type * from "./log.ts";
+export type { Message, NodeEvent, NodeLog } from "./log.ts";
 export type { NodeAddress } from "../net/addresses.ts";
 
 /** The description of a cluster. It has the same keys as `paxos.json`. */

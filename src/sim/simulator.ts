@@ -90,28 +90,61 @@
  * @module
  */
 export { Search } from "./search.ts";
-export type * from "./storm.ts";
-export type * from "./subject.ts";
+export type { Genes, /** @deprecated */ runStorm, Storm, StormResult, Subject } from "./storm.ts";
 export type { ExtraFault } from "./faults/extra_faults.ts";
 export type { Program } from "./world/protocol_v1.ts";
 export type { Clocks } from "../node/clock.ts";
-export type * from "./world/world.ts";
-export type * from "./world/world_options.ts";
-export type * from "./checkers/true_chain.ts";
-export type * from "./world/events.ts";
-export type * from "./world/cluster.ts";
-export type * from "./world/host.ts";
-export type * from "./world/client.ts";
-export type * from "./world/datagram.ts";
-export type * from "./world/disk.ts";
-export type * from "../machine/random.ts";
-export type * from "./world/scheduler.ts";
-export type * from "./checkers/apart.ts";
-export type * from "./checkers/checker.ts";
-export type * from "./checkers/history.ts";
+export type { World } from "./world/world.ts";
+export type {
+  Shortcut,
+  /** @deprecated */ shortcutFor,
+  /** @deprecated */ typeOf,
+  WorldOptions,
+} from "./world/world_options.ts";
+export type { Decision, /** @deprecated */ textOf, TrueChain } from "./checkers/true_chain.ts";
+export type { Violation, WorldEvent } from "./world/events.ts";
+export type { Cluster, /** @deprecated */ listOf, Machine, /** @deprecated */ worldOf } from "./world/cluster.ts";
+export type {
+  Clock,
+  /** @deprecated */ CLUSTER,
+  /** @deprecated */ DEFAULT_NODE,
+  Host,
+  HostOptions,
+  NodeClass,
+} from "./world/host.ts";
+export type { /** @deprecated */ NODE_TIMEOUT_MS, SimClient } from "./world/client.ts";
+export type { Content, Datagram } from "./world/datagram.ts";
+export type { SimDisk, Writing } from "./world/disk.ts";
+export type { Random } from "../machine/random.ts";
+export type { Scheduler, Timer } from "./world/scheduler.ts";
+export type { ApartChecker } from "./checkers/apart.ts";
+export type { Checker, Running, Witness } from "./checkers/checker.ts";
+export type {
+  ChosenOutcome,
+  ClientOperation,
+  CompareAndSetOperation,
+  /** @deprecated */ describeOperation,
+  History,
+  KeyedOperation,
+  NotChosenOutcome,
+  OperationOutcome,
+  ReadOperation,
+  ReadOutcome,
+  RecordedOperation,
+  RegisterValue,
+  UnknownOutcome,
+  WriteOperation,
+} from "./checkers/history.ts";
 export { record } from "./shrink/schedule.ts";
-export type * from "./shrink/schedule.ts";
-export type * from "./shrink/replay.ts";
+export type {
+  Act,
+  Letter,
+  LetterBook,
+  /** @deprecated */ letterOf,
+  Schedule,
+  ScheduledEvent,
+} from "./shrink/schedule.ts";
+export type { Replay, /** @deprecated */ replay, ReplayResult } from "./shrink/replay.ts";
 export { shrink, type Shrunk } from "./shrink/shrink.ts";
 export { type Plot, tellStory } from "./report/story.ts";
 export type { Style } from "./report/diagram.ts";

@@ -1,14 +1,12 @@
-// Talks to node A from outside, to record a release and to repeat that with the program of today.
+// Sends datagrams and HTTP requests to node A, both to record a release and to replay the recording.
 
 /** A datagram from a client, or from node B, and what node A answers. */
 export interface Datagram {
-  /** The text that was sent. */
   readonly sent: string;
-  /** The text that came back. */
   readonly answer: string;
 }
 
-/** A request over HTTP, and the response. */
+/** An HTTP request and its response. */
 export interface Exchange {
   readonly method: string;
   readonly path: string;
@@ -17,21 +15,21 @@ export interface Exchange {
   readonly status: number;
   readonly type: string | null;
   readonly hasTag: boolean;
-  /** The text of the response; the first part of it if it never ends. */
+  /** The response body, or the first event of a stream. */
   readonly answer: string;
 }
 
-/** A command line, without `--config`, and what came of it. */
+/** A command line, without `--config`, with its exit code and output. */
 export interface CommandLine {
   readonly args: readonly string[];
   readonly code: number;
   readonly printed: string;
 }
 
-/** The run that the recorded commands write and read. */
+/** The trace file that the recorded commands write and read. */
 export const TRACE = "trace.jsonl";
 
-/** The answers to what a node says to another one. */
+/** The valid response types for each type of peer message. */
 const ANSWERS: Readonly<Record<string, readonly string[]>> = {
   join: ["snapshot"],
   sync: ["snapshot"],
@@ -40,14 +38,14 @@ const ANSWERS: Readonly<Record<string, readonly string[]>> = {
   accept: ["accepted", "nack", "snapshot"],
 };
 
-/** A socket that sends a datagram until the answer to it comes. */
-export class Talker implements Disposable {
+/** A UDP socket that retransmits a datagram until it is answered. */
+export class UdpProbe implements Disposable {
   readonly #socket: Deno.DatagramConn;
   readonly #to: Deno.NetAddr;
   #arrived: (text: string) => void = () => {};
   #snapshot: Record<string, unknown> | null = null;
 
-  /** `port` is its own, and 0 any free one. Node A is at the port `to`. */
+  /** Sends to the loopback port `to` from `port`, by default a free one. */
   constructor(to: number, port = 0) {
     this.#socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port });
     this.#to = { transport: "udp", hostname: "127.0.0.1", port: to };
@@ -78,7 +76,7 @@ export class Talker implements Disposable {
     }
   }
 
-  /** Every node tells the others what it knows, so node B returns what it has heard from node A. */
+  /** Plays node B: answers a join request with the last snapshot received from node A. */
   #answerAsNode(
     { message, ...sender }: { readonly message?: { readonly type: string; readonly memory?: string } },
   ): void {

@@ -1,9 +1,10 @@
-// What a release exports, as programs that stop compiling as soon as something is missing.
+// Turns a release's exports into programs that fail to compile if a name or member is removed.
 
 interface Member {
   readonly name: string;
   readonly accessibility?: string;
   readonly isStatic?: boolean;
+  readonly computed?: boolean;
 }
 
 interface Declaration {
@@ -20,7 +21,7 @@ interface Documentation {
 }
 
 /** Returns a program that names each export of the checkout, and each public member of its classes and interfaces. */
-export async function namesOf(checkout: string): Promise<string> {
+export async function exportChecksOf(checkout: string): Promise<string> {
   const lines = ["type Has<T, _K extends keyof T> = T;", ""];
   for (const [entry, path] of await entriesOf(checkout)) {
     const { nodes } = await documentationOf(checkout, path);
@@ -31,8 +32,8 @@ export async function namesOf(checkout: string): Promise<string> {
     for (const { name, declarations } of symbols) {
       for (const { kind, def } of declarations) {
         const type = `${alias}.${name}${parametersOf(def?.typeParams)}`;
-        const members = [...def?.properties ?? [], ...def?.methods ?? []].filter(({ accessibility }) =>
-          accessibility === undefined || accessibility === "public"
+        const members = [...def?.properties ?? [], ...def?.methods ?? []].filter(({ accessibility, computed }) =>
+          !computed && (accessibility ?? "public") === "public"
         );
         const [own, fixed] = [false, true].map((isStatic) =>
           [...new Set(members.filter((member) => (member.isStatic ?? false) === isStatic).map(({ name }) => name))]
@@ -47,6 +48,16 @@ export async function namesOf(checkout: string): Promise<string> {
     lines.push(...[...checks].sort().map((check) => `  ${check},`), "];", "");
   }
   return lines.join("\n");
+}
+
+/** Returns the sorted export names of each entry point. */
+export async function exportNamesOf(checkout: string): Promise<Record<string, string[]>> {
+  const names: Record<string, string[]> = {};
+  for (const [entry, path] of await entriesOf(checkout)) {
+    const { nodes } = await documentationOf(checkout, path);
+    names[entry] = [...new Set(Object.values(nodes).flatMap(({ symbols }) => symbols.map(({ name }) => name)))].sort();
+  }
+  return names;
 }
 
 /** Returns the examples of the exported modules, by file name. */
@@ -65,7 +76,7 @@ export async function programsOf(checkout: string): Promise<[file: string, text:
 }
 
 /** Checks the types of the programs and runs them, with the exports of the checkout. */
-export async function tryPrograms(checkout: string, folder: URL): Promise<void> {
+export async function verifyPrograms(checkout: string, folder: URL): Promise<void> {
   const { imports } = JSON.parse(await Deno.readTextFile(`${checkout}/src/npm_import_map.json`));
   for (const [entry, path] of await entriesOf(checkout)) imports[entry] = `file://${checkout}/${path}`;
   const map = await Deno.makeTempFile({ suffix: ".json" });
@@ -86,10 +97,10 @@ async function documentationOf(checkout: string, path: string): Promise<Document
   return JSON.parse(await deno(["doc", "--json", "--import-map=src/npm_import_map.json", path], checkout));
 }
 
-/** Returns what Deno prints. Throws if it fails. */
-async function deno(args: string[], cwd: string | URL): Promise<string> {
+/** Runs Deno and returns its output. Throws if it fails. */
+export async function deno(args: string[], cwd: string | URL): Promise<string> {
   const { success, stdout } = await new Deno.Command(Deno.execPath(), { args, cwd, stderr: "inherit" }).output();
-  if (!success) throw new Error(`this fails in ${cwd}: deno ${args.join(" ")}`);
+  if (!success) throw new Error(`deno ${args.join(" ")} failed in ${cwd}`);
   return new TextDecoder().decode(stdout);
 }
 

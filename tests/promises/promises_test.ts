@@ -1,4 +1,5 @@
-// What was written for a release works with this version. Each folder beside this file is a release: see `record.ts`.
+// Programs and files of past releases work with this version. Each folder here is a recording: see `record.ts`.
+import { fromFileUrl } from "@std/path";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { EventFeed } from "../../src/http/event_feed.ts";
 import { HttpService } from "../../src/http/http_service.ts";
@@ -7,12 +8,12 @@ import { assertEquals } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
 import { hasPermissions, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
-import { type CommandLine, type Datagram, type Exchange, request, Talker, TRACE } from "./conversation.ts";
-import { corrected, misfit, withoutNumbers } from "./fits.ts";
+import { type CommandLine, type Datagram, type Exchange, request, TRACE, UdpProbe } from "./conversation.ts";
+import { corrected, jsonDifference, withoutNumbers } from "./differences.ts";
 
 const here = new URL("./", import.meta.url);
-const RELEASES = hasPermissions ? namesIn("").filter((name) => !name.endsWith(".ts")) : [];
-/** Nodes found their cluster without waiting for B, which never runs. */
+const RELEASES = hasPermissions ? namesIn("").filter((name) => !/\.(ts|json)$/.test(name)) : [];
+/** Bootstrap without waiting for node B, which is not running. */
 const QUICK = { config: { foundingMs: 50 } };
 
 function read<T>(release: string, file: string): T {
@@ -31,7 +32,7 @@ function copy(from: URL, to: string): void {
   }
 }
 
-/** Returns the value that nodes A and C have after a start on stored files, and that B has, which starts on an empty disk. */
+/** Starts A and C on recorded state files and B on an empty disk, and returns the value that each one reads. */
 async function valueFrom(release: string, folder: string, master: boolean): Promise<(string | null)[]> {
   await using servers = new Servers("recorded");
   copy(new URL(`${release}/${folder}/`, here), servers.directory);
@@ -46,7 +47,7 @@ async function valueFrom(release: string, folder: string, master: boolean): Prom
 
 for (const release of RELEASES) {
   systemTest(
-    `the files that ${release} stored open with their value, and a node without one is admitted`,
+    `state files of ${release} keep their value, and a node with an empty disk can join`,
     async () => {
       const { value } = read<{ value: string }>(release, "value.json");
       assertEquals(await valueFrom(release, "state", false), [value, value, value]);
@@ -54,7 +55,7 @@ for (const release of RELEASES) {
   );
 
   systemTest(`the configuration of ${release} loads`, () => {
-    const { nodes, settings } = loadConfiguration({ configFile: new URL(`${release}/paxos.json`, here).pathname });
+    const { nodes, settings } = loadConfiguration({ configFile: fromFileUrl(new URL(`${release}/paxos.json`, here)) });
     assertEquals([[...nodes.keys()], settings.leaseWindowMs], [["A", "B", "C"], 1000]);
   });
 
@@ -62,7 +63,7 @@ for (const release of RELEASES) {
     const { log } = console;
     console.log = () => {};
     try {
-      // One after the other: some compute for so long that the nodes of others would lose their leases.
+      // Sequential, because some programs block the event loop long enough for the leases of others to expire.
       for (const name of namesIn(`${release}/programs/`)) await import(`./${release}/programs/${name}`);
     } finally {
       console.log = log;
@@ -70,8 +71,29 @@ for (const release of RELEASES) {
   });
 }
 
+for (const release of RELEASES.filter((release) => namesIn(`${release}/`).includes("backup.json"))) {
+  for (const source of ["state files", "backup"]) {
+    systemTest(`every key is read back from the ${source} of a three-node ${release} cluster`, async () => {
+      await using servers = new Servers("recorded");
+      if (source === "state files") copy(new URL(`${release}/full/`, here), servers.directory);
+      await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
+      if (source === "backup") {
+        const config = `${servers.directory}/paxos.json`;
+        Deno.writeTextFileSync(config, JSON.stringify({ cluster: "recorded", nodes: servers.nodes }));
+        const backup = fromFileUrl(new URL(`${release}/backup.json`, here));
+        assertEquals((await paxos(["restore", backup, "--config", config])).code, 0);
+      }
+      const client = await servers.client();
+      for (const [key, value] of Object.entries(read<Record<string, string>>(release, "values.json"))) {
+        const result = await client.get(key === "" ? {} : { key });
+        assertEquals(result.outcome === "value" ? result.value : result, value, key);
+      }
+    });
+  }
+}
+
 systemTest(
-  "a value that a client of 8854041 was told survives, though no node had learned it when all were killed",
+  "a write acknowledged by 8854041 survives although all nodes were killed before learning it",
   async () => {
     const told = String(read("8854041", "killed/told.json"));
     const values = await Promise.all([false, true].map((master) => valueFrom("8854041", "killed", master)));
@@ -80,58 +102,63 @@ systemTest(
 );
 
 for (const release of RELEASES) {
-  systemTest(`commands, datagrams and HTTP requests of ${release} get the answers that they got then`, async () => {
-    await using servers = new Servers("recorded");
-    await Promise.all(["A", "C"].map((name) => servers.start(name, QUICK)));
-    const a = servers.running.get("A")!;
-    await servers.until("A and C found the cluster", () => a.node.seat.hasVote);
-    const { nodes } = servers;
-    const configFile = `${servers.directory}/paxos.json`;
-    const text = JSON.stringify({ cluster: "recorded", nodes });
-    Deno.writeTextFileSync(configFile, text);
-    const wrong: string[] = [];
-    for (const { args, code, printed } of read<CommandLine[]>(release, "commands.json")) {
-      const trace = args[0] === "explain"
-        ? new URL(`${release}/${TRACE}`, here).pathname
-        : `${servers.directory}/trace`;
-      const given = args.map((arg) => arg === TRACE ? trace : arg);
-      const now = await paxos(given, new FakeTerminal(undefined, { PAXOS_CONFIG: configFile }));
-      const trouble = now.code === code ? misprint(printed, now.printed.join("\n")) : `code ${now.code}, not ${code}`;
-      if (trouble !== null) wrong.push(`paxos ${args.join(" ")}: ${trouble}`);
-    }
-    assertEquals(wrong, []);
-    // No version answers the datagrams of the first one.
-    if (!namesIn(`${release}/`).includes("datagrams.json")) return;
+  systemTest(
+    `commands, datagrams and HTTP requests of ${release} get responses compatible with the recorded ones`,
+    async () => {
+      await using servers = new Servers("recorded");
+      await Promise.all(["A", "C"].map((name) => servers.start(name, QUICK)));
+      const a = servers.running.get("A")!;
+      await servers.until("A and C bootstrap the cluster", () => a.node.seat.hasVote);
+      const { nodes } = servers;
+      const configFile = `${servers.directory}/paxos.json`;
+      const text = JSON.stringify({ cluster: "recorded", nodes });
+      Deno.writeTextFileSync(configFile, text);
+      const wrong: string[] = [];
+      for (const { args, code, printed } of read<CommandLine[]>(release, "commands.json")) {
+        const trace = args[0] === "explain"
+          ? fromFileUrl(new URL(`${release}/${TRACE}`, here))
+          : `${servers.directory}/trace`;
+        const given = args.map((arg) => arg === TRACE ? trace : arg);
+        const now = await paxos(given, new FakeTerminal(undefined, { PAXOS_CONFIG: configFile }));
+        const difference = now.code === code
+          ? outputDifference(printed, now.printed.join("\n"))
+          : `code ${now.code}, not ${code}`;
+        if (difference !== null) wrong.push(`paxos ${args.join(" ")}: ${difference}`);
+      }
+      assertEquals(wrong, []);
+      // 8854041 predates the stable wire format, so it has no recorded datagrams.
+      if (!namesIn(`${release}/`).includes("datagrams.json")) return;
 
-    const datagrams = read<Datagram[]>(release, "datagrams.json");
-    const ask = async (talker: Talker, { sent, answer }: Datagram) => {
-      // An instance that is decided gets no votes.
-      const here = sent.replace(/(?<="(?:prepare|accept)","instanceNumber":)\d+/, String(a.node.instanceNumber));
-      const trouble = misfit(JSON.parse(answer), JSON.parse(await talker.ask(here)), true);
-      if (trouble !== null) wrong.push(`${sent}: ${trouble}`);
-    };
-    const isPeer = ({ sent }: Datagram) => sent.includes('"from":"B"');
-    {
-      using client = new Talker(nodes.A!.port);
-      for (const datagram of datagrams.filter((datagram) => !isPeer(datagram))) await ask(client, datagram);
-    }
-    const service = await HttpService.start({
-      ...{ address: { host: "127.0.0.1", port: 0 }, name: "A", configuration: parseConfiguration(text, configFile) },
-      ...{ observed: a, feed: new EventFeed("A"), mayWrite: true },
-    });
-    for (const recorded of read<Exchange[]>(release, "http.json")) {
-      if (CORRECTED.has(recorded.path)) continue;
-      const trouble = misanswer(recorded, await request(service.url, recorded));
-      if (trouble !== null) wrong.push(`${recorded.method} ${recorded.path}: ${trouble}`);
-    }
-    await service.close();
-    using peer = new Talker(nodes.A!.port, nodes.B!.port);
-    for (const datagram of datagrams.filter(isPeer)) await ask(peer, datagram);
-    assertEquals(wrong, []);
-  });
+      const datagrams = read<Datagram[]>(release, "datagrams.json");
+      const ask = async (probe: UdpProbe, { sent, answer }: Datagram) => {
+        // Acceptors vote only in their current instance, whose number varies between runs.
+        const here = sent.replace(/(?<="(?:prepare|accept)","instanceNumber":)\d+/, String(a.node.instanceNumber));
+        const difference = jsonDifference(JSON.parse(answer), JSON.parse(await probe.ask(here)), true);
+        if (difference !== null) wrong.push(`${sent}: ${difference}`);
+      };
+      const isPeer = ({ sent }: Datagram) => sent.includes('"from":"B"');
+      {
+        using client = new UdpProbe(nodes.A!.port);
+        for (const datagram of datagrams.filter((datagram) => !isPeer(datagram))) await ask(client, datagram);
+      }
+      const service = await HttpService.start({
+        ...{ address: { host: "127.0.0.1", port: 0 }, name: "A", configuration: parseConfiguration(text, configFile) },
+        ...{ observed: a, feed: new EventFeed("A"), mayWrite: true },
+      });
+      for (const recorded of read<Exchange[]>(release, "http.json")) {
+        if (CORRECTED.has(recorded.path)) continue;
+        const difference = httpDifference(recorded, await request(service.url, recorded));
+        if (difference !== null) wrong.push(`${recorded.method} ${recorded.path}: ${difference}`);
+      }
+      await service.close();
+      using peer = new UdpProbe(nodes.A!.port, nodes.B!.port);
+      for (const datagram of datagrams.filter(isPeer)) await ask(peer, datagram);
+      assertEquals(wrong, []);
+    },
+  );
 }
 
-systemTest("every option of a release is still there", async () => {
+systemTest("every command-line option of past releases still exists", async () => {
   for (const release of RELEASES.filter((release) => namesIn(`${release}/`).includes("options.json"))) {
     for (const [name, recorded] of Object.entries(read<Record<string, string[]>>(release, "options.json"))) {
       const options = Object.keys((await COMMANDS.load(name))?.options ?? {});
@@ -141,25 +168,25 @@ systemTest("every option of a release is still there", async () => {
   }
 });
 
-/** `promtool check metrics` refused what came without an `Accept` header. tests/http/metrics_test.ts checks both formats. */
+/** ed101d4 served metrics that `promtool` rejects. tests/http/metrics_test.ts checks the corrected formats. */
 const CORRECTED: ReadonlySet<string> = new Set(["/metrics"]);
 
-/** Compares what a command printed: JSON by its keys, a value by its text, and sentences not at all. */
-function misprint(recorded: string, now: string): string | null {
-  if (/^[[{]/.test(recorded)) return misfit(JSON.parse(recorded), JSON.parse(now));
+/** Compares command output: JSON by its keys and values by their text. Explanatory sentences may change. */
+function outputDifference(recorded: string, now: string): string | null {
+  if (/^[[{]/.test(recorded)) return jsonDifference(JSON.parse(recorded), JSON.parse(now));
   const [was, is] = [recorded, now].map((text) => withoutNumbers(text.trimEnd().split(": ")[0]!));
   return was === is || was!.startsWith("NODE") ? null : `printed ${is}, not ${was}`;
 }
 
-function misanswer(recorded: Exchange, now: Exchange): string | null {
+function httpDifference(recorded: Exchange, now: Exchange): string | null {
   const { status, type, hasTag, answer, path } = recorded;
-  // A machine with too much to do is not healthy.
+  // An overloaded test host correctly reports itself as unhealthy.
   if (path === "/healthz" && now.status === 503) return null;
   if (status !== now.status || type !== now.type || hasTag !== now.hasTag) {
     return `was ${[status, type, hasTag]}, and is ${[now.status, now.type, now.hasTag]}`;
   }
-  if (type === "application/json") return misfit(JSON.parse(corrected(answer)), JSON.parse(now.answer));
-  if (path === "/events") return misfit(JSON.parse(answer.slice(6)), JSON.parse(now.answer.slice(6)));
+  if (type === "application/json") return jsonDifference(JSON.parse(corrected(answer)), JSON.parse(now.answer));
+  if (path === "/events") return jsonDifference(JSON.parse(answer.slice(6)), JSON.parse(now.answer.slice(6)));
   if (path === "/metrics") {
     const names = (text: string) => [...text.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name);
     const missing = names(answer).filter((name) => !names(now.answer).includes(name));

@@ -1,16 +1,16 @@
-// `deno task record`: runs a release, and writes down what the later ones have to understand, into a folder of its own.
+// `deno task record`: runs a release and records its API, responses and files in a new folder, for compatibility tests.
 //
 //   deno task record NAME              this checkout
-//   deno task record NAME CHECKOUT     another one
-import { type CommandLine, type Datagram, type Exchange, request, Talker, TRACE } from "./conversation.ts";
-import { namesOf, programsOf, tryPrograms } from "./exports.ts";
+//   deno task record NAME CHECKOUT     another checkout
+import { type CommandLine, type Datagram, type Exchange, request, TRACE, UdpProbe } from "./conversation.ts";
+import { exportChecksOf, programsOf, verifyPrograms } from "./exports.ts";
 
 /** The ports of the configuration: nodes A, B and C, and the HTTP service of A. */
 const PORTS = [21_234, 21_235, 21_236];
 const HTTP_PORT = 21_237;
 const CLUSTER = "recorded";
 
-/** B never runs: the recorder speaks for it. */
+/** The recorder plays node B itself, to record peer messages. */
 const RUNNING = ["A", "C"];
 
 const COMMANDS: readonly (readonly string[])[] = [
@@ -44,7 +44,7 @@ const COMMANDS: readonly (readonly string[])[] = [
 
 const WITH_OPTIONS = [
   ...["serve", "propose", "get", "watch", "elect", "status", "doctor", "explain", "remove", "init"],
-  ...["demo", "lab", "sim", "check", "bench"],
+  ...["demo", "lab", "sim", "check", "bench", "backup", "restore", "secret"],
 ];
 
 const session = (number: number) => [0, "recorded", number];
@@ -70,7 +70,7 @@ const CLIENT: readonly (readonly object[])[] = [
   [{ operation: "unknown" }],
 ];
 
-const STRANGER = ["other", [{ operation: "open" }]] as const;
+const WRONG_CLUSTER = ["other", [{ operation: "open" }]] as const;
 
 const proposalId = { number: 1000, node: "B" };
 /** `here` is the current instance of A. */
@@ -122,21 +122,49 @@ const http: Exchange[] = [];
 for (const each of HTTP) http.push(await request(`http://127.0.0.1:${HTTP_PORT}`, each));
 await write("http.json", http);
 await write("datagrams.json", [...datagrams, ...await recordPeer()]);
-await write("value.json", JSON.parse(await printedBy("get", "--json")));
+await write("value.json", JSON.parse(await outputOf("get", "--json")));
 
-// One node ends in order, and the other one is killed.
+// Record the files of both a clean shutdown and a crash.
 for (const [index, signal] of (["SIGTERM", "SIGKILL"] as const).entries()) {
   running[index]!.kill(signal);
   await running[index]!.status;
   await Deno.remove(new URL(`state/${CLUSTER}/${RUNNING[index]}.lock`, folder));
 }
 
+await recordFullCluster();
 await write("options.json", await recordOptions());
-await Deno.writeTextFile(new URL("exports.ts", folder), await namesOf(checkout));
+await Deno.writeTextFile(new URL("exports.ts", folder), await exportChecksOf(checkout));
 for (const [file, text] of await programsOf(checkout)) {
   await Deno.writeTextFile(new URL(`programs/${file}`, folder), text);
 }
-await tryPrograms(checkout, folder);
+await verifyPrograms(checkout, folder);
+
+/** A cluster writes its newest state format only after every member has announced support, so this runs all three. */
+async function recordFullCluster(): Promise<void> {
+  const servers = Object.keys(nodes).map((node) => paxos("serve", node, "--quiet", "--state-dir", "full").spawn());
+  try {
+    const values = { "primary": "db-1 ü €", "flags/dark": "on", "empty": "", "lines": "a\r\nb\n" };
+    await succeed("propose", "A", "unnamed");
+    for (const [key, value] of Object.entries(values)) await succeed("propose", "B", value, "--key", key);
+    // Protocol version 1 refuses a value of this size, so the write also proves that the cluster has upgraded.
+    await succeed("propose", "C", "x".repeat(31_000), "--key", "large");
+    await succeed("propose", "C", "--delete", "--key", "large");
+    await succeed("backup", "backup.json");
+    await write("values.json", { "": "unnamed", ...values });
+  } finally {
+    for (const [index, server] of servers.entries()) server.kill(index === 0 ? "SIGTERM" : "SIGKILL");
+    await Promise.all(servers.map(({ status }) => status));
+  }
+  for (const node of Object.keys(nodes)) await Deno.remove(new URL(`full/${CLUSTER}/${node}.lock`, folder));
+}
+
+/** Retries a command while the cluster is starting. */
+async function succeed(...args: readonly string[]): Promise<void> {
+  const deadlineMs = performance.now() + 30_000;
+  while (!(await paxos(...args).output()).success) {
+    if (performance.now() > deadlineMs) throw new Error(`paxos ${args[0]} kept failing for 30 s`);
+  }
+}
 
 async function recordCommands(): Promise<CommandLine[]> {
   const commands = [];
@@ -148,9 +176,9 @@ async function recordCommands(): Promise<CommandLine[]> {
 }
 
 async function recordClient(): Promise<Datagram[]> {
-  using client = new Talker(PORTS[0]!);
+  using client = new UdpProbe(PORTS[0]!);
   const datagrams: Datagram[] = [];
-  for (const [cluster, requests] of [...CLIENT.map((requests) => [CLUSTER, requests] as const), STRANGER]) {
+  for (const [cluster, requests] of [...CLIENT.map((requests) => [CLUSTER, requests] as const), WRONG_CLUSTER]) {
     const numbered = requests.map((request, i) => ({ ...request, requestId: `r${datagrams.length}.${i}` }));
     const sent = JSON.stringify({ cluster, requests: numbered });
     datagrams.push({ sent, answer: await client.ask(sent) });
@@ -159,8 +187,8 @@ async function recordClient(): Promise<Datagram[]> {
 }
 
 async function recordPeer(): Promise<Datagram[]> {
-  using peer = new Talker(PORTS[0]!, PORTS[1]);
-  const [status] = JSON.parse(await printedBy("status", "A", "--json"));
+  using peer = new UdpProbe(PORTS[0]!, PORTS[1]);
+  const [status] = JSON.parse(await outputOf("status", "A", "--json"));
   const datagrams: Datagram[] = [];
   for (const message of PEER(status.node_instance_number)) {
     const sent = JSON.stringify({ cluster: CLUSTER, from: "B", leaseWindowMs: 0, message });
@@ -173,7 +201,7 @@ async function recordPeer(): Promise<Datagram[]> {
 async function recordOptions(): Promise<Record<string, string[]>> {
   const options: Record<string, string[]> = {};
   for (const command of WITH_OPTIONS) {
-    const lines = (await printedBy("help", command)).matchAll(/^ {2}--(\S+)( \S+)? {2,}/gm);
+    const lines = (await outputOf("help", command)).matchAll(/^ {2}--(\S+)( \S+)? {2,}/gm);
     options[command] = [...lines].map(([, option, value]) => value === undefined ? option! : `${option} VALUE`);
   }
   return options;
@@ -191,11 +219,11 @@ function paxos(...args: readonly string[]): Deno.Command {
   });
 }
 
-async function printedBy(...args: readonly string[]): Promise<string> {
+async function outputOf(...args: readonly string[]): Promise<string> {
   return new TextDecoder().decode((await paxos(...args).output()).stdout);
 }
 
 async function write(file: string, content: unknown): Promise<void> {
-  // A release is recorded once.
+  // `createNew` protects an existing recording.
   await Deno.writeTextFile(new URL(file, folder), JSON.stringify(content, null, 1) + "\n", { createNew: true });
 }

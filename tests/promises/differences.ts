@@ -1,14 +1,14 @@
-/** The keys whose texts mean something to programs, apart from the numbers in them. */
+/** JSON keys whose string values programs depend on. */
 const VERBATIM = [
   ...["result", "outcome", "type", "read", "mode", "kind", "event", "value", "requestId", "cluster"],
 ];
 
 /**
- * Returns how the JSON of today differs from the recorded one, so that a program could notice; `null` if it does not. Other numbers and
- * sentences are no difference. Neither are more keys, unless the reader is `strict`, like the nodes and clients of `ed101d4`.
+ * Describes the first incompatible difference from the recorded JSON, or returns `null`. Numbers and free text may differ.
+ * Extra keys are allowed unless the reader is `strict`, like the nodes and clients of `ed101d4`.
  */
-export function misfit(recorded: unknown, today: unknown, strict = false, path = ""): string | null {
-  // What was missing once may be there in another run.
+export function jsonDifference(recorded: unknown, today: unknown, strict = false, path = ""): string | null {
+  // A field that was null when recorded may have a value in another run.
   if (recorded === null) return null;
   if (kindOf(recorded) !== kindOf(today)) {
     return `${path} was ${JSON.stringify(recorded)}, and is ${JSON.stringify(today)}`;
@@ -21,10 +21,10 @@ export function misfit(recorded: unknown, today: unknown, strict = false, path =
   }
   const fields = new Map(Object.entries(today as object));
   for (const [key, value] of Object.entries(recorded)) {
-    // Some lists are longer in some runs.
+    // List lengths depend on timing.
     if (Array.isArray(today) && today.length > 0 && !fields.has(key)) continue;
-    const trouble = misfit(value, fields.get(key), strict, `${path}.${key}`);
-    if (trouble !== null) return trouble;
+    const difference = jsonDifference(value, fields.get(key), strict, `${path}.${key}`);
+    if (difference !== null) return difference;
   }
   const more = [...fields.keys()].filter((key) => !(key in recorded));
   return strict && !Array.isArray(today) && more.length > 0 ? `${path} has more keys: ${more.join(", ")}` : null;
@@ -34,14 +34,14 @@ function kindOf(json: unknown): string {
   return json === null ? "null" : Array.isArray(json) ? "list" : typeof json;
 }
 
-/** Returns what must be the same in each run and version. Instances and times differ. */
+/** Masks numbers, because instance numbers and times vary between runs. */
 export function withoutNumbers(text: string): string {
   return corrected(text).replace(/\d+/g, "0");
 }
 
 /**
- * Removes what later versions have corrected: `elect` left the name of a holder whose command had ended. It also adds to what it writes about
- * a job, which contenders of `ed101d4` take for a part of the name.
+ * Masks two corrections to `elect` since `ed101d4`: it deletes the holder's name when the command ends, and it appends
+ * fields to job records, which old candidates read as part of the name.
  */
 export function corrected(text: string): string {
   return text.replace(/,"lead":"host-1"|\nlead host-1/g, "").replace(/(over \d+ host-1)[^"\n]*/g, "$1");

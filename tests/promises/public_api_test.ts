@@ -1,0 +1,27 @@
+// Every export is permanent, so the API must neither shrink nor grow by accident.
+import { fromFileUrl } from "@std/path";
+import { assert, assertEquals } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { deno, exportNamesOf } from "./exports.ts";
+import listed from "./public_api.json" with { type: "json" };
+
+const root = fromFileUrl(new URL("../../", import.meta.url));
+
+systemTest("the entry points export exactly the names in public_api.json", async () => {
+  const actual = await exportNamesOf(root);
+  // The server's entry point repeats the types of the root, which the list names only once.
+  const server = "@paxos/paxos/server";
+  actual[server] = actual[server]!.filter((name) => !actual["@paxos/paxos"]!.includes(name));
+  const [now, before] = [actual, listed].map((api) =>
+    new Set(Object.entries(api).flatMap(([entry, names]) => names.map((name) => `${entry}: ${name}`)))
+  );
+  assertEquals([...before!.difference(now!)], [], "keep a renamed export as an alias in src/deprecated.ts");
+  assertEquals([...now!.difference(before!)], [], "if users need these exports, add them to public_api.json");
+});
+
+systemTest("the recorded exports and programs of past releases still compile", async () => {
+  const releases = [...Deno.readDirSync(new URL("./", import.meta.url))].filter(({ isDirectory }) => isDirectory);
+  assert(releases.length >= 3);
+  const folders = releases.map(({ name }) => `tests/promises/${name}`);
+  await deno(["check", "--quiet", "--import-map=src/npm_import_map.json", ...folders], root);
+});
