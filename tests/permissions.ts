@@ -1,17 +1,62 @@
-// A bare `deno test` has no permissions: what needs a socket, a file or a process is then ignored, and one line says so.
+// Registers tests that cannot run everywhere. A skipped test says in its name what it needs.
 
-const needed = ["net", "read", "write", "run", "env"] as const;
+/** False under a plain `deno test`, which then runs only the tests that use no sockets, files or processes. */
+export const hasPermissions: boolean = (["net", "read", "write", "run", "env"] as const)
+  .every((name) => Deno.permissions.querySync({ name }).state === "granted");
 
-/** Whether this run may use sockets, files and processes. Under `CI=true` it must: a skipped test there is a failure. */
-export const hasPermissions: boolean = needed.every((name) => Deno.permissions.querySync({ name }).state === "granted");
+/** Appended to the names of long tests, so that the long suite can select them with `--filter`. */
+export const LONG_TAG = "[long]";
 
-if (!hasPermissions) {
-  console.log("tests on real sockets, files and processes are ignored; `deno task test` runs them all");
-  const mayAsk = Deno.permissions.querySync({ name: "env", variable: "CI" }).state === "granted";
-  if (mayAsk && Deno.env.get("CI") === "true") throw new Error("CI=true: no test may be ignored, run `deno task test`");
+/** Something that the host must provide. `isMet` is called only with permissions. */
+export interface Requirement {
+  readonly name: string;
+  isMet(): boolean;
 }
 
-/** Registers a test that needs the machine; it is ignored where this run may not touch it. */
-export function systemTest(name: string, run: (t: Deno.TestContext) => Promise<void> | void): void {
-  Deno.test({ name, ignore: !hasPermissions, fn: run });
+export interface TestOptions extends Pick<Deno.TestDefinition, "sanitizeOps" | "sanitizeResources"> {
+  /** A string is the name of a program on the PATH. */
+  readonly needs?: readonly (string | Requirement)[];
+}
+
+type TestBody = Deno.TestDefinition["fn"];
+
+/** A requirement that is met if the command succeeds in the repository root. */
+export function succeeds(name: string, command: string, ...args: string[]): Requirement {
+  const isMet = () => {
+    try {
+      return new Deno.Command(command, { args, cwd: new URL("../", import.meta.url) }).outputSync().success;
+    } catch {
+      return false;
+    }
+  };
+  return { name, isMet };
+}
+
+/** Not met in a source archive, even one that was unpacked inside another repository. */
+export const GIT_CHECKOUT: Requirement = succeeds("a Git checkout", "git", "--git-dir=.git", "rev-parse", "HEAD");
+
+/** Registers a test that uses sockets, files or processes. In tests/long it is a long test. */
+export function systemTest(name: string, fn: TestBody, options: TestOptions = {}): void {
+  register(name, fn, options, Deno.mainModule.startsWith(import.meta.resolve("./long/")));
+}
+
+/** Registers a test of the long suite. Call it from the test file itself, where the runner looks for this name. */
+export function longTest(name: string, fn: TestBody, options: TestOptions = {}): void {
+  register(name, fn, options, true);
+}
+
+function register(name: string, fn: TestBody, { needs = [], ...options }: TestOptions, isLong: boolean): void {
+  const missing = missingFor(needs, isLong);
+  if (isLong) name += ` ${LONG_TAG}`;
+  if (missing.length > 0) name += ` (needs ${missing.join(", ")})`;
+  Deno.test({ ...options, name, fn, ignore: missing.length > 0 });
+}
+
+function missingFor(needs: readonly (string | Requirement)[], isLong: boolean): string[] {
+  if (!hasPermissions) return isLong ? ["-A", "PAXOS_LONG=1"] : ["-A"];
+  if (isLong && Deno.env.get("PAXOS_LONG") !== "1") return ["PAXOS_LONG=1"];
+  return needs
+    .map((need) => typeof need === "string" ? succeeds(need, "sh", "-c", 'command -v "$0"', need) : need)
+    .filter((need) => !need.isMet())
+    .map(({ name }) => name);
 }

@@ -1,39 +1,56 @@
-// `deno task test` and `deno task test-long`: runs the tests, then names each failed one again, with the command that runs it alone.
+// The runner behind `deno task test` and `deno task test-long`:
 //
-// Each file gets its own process. While a thread starts a program, the child holds all sockets and locks of its parent. A test in another
-// thread would then find a port in use that it has just closed.
+//   run.ts [--long] [PATH...]
+//
+// Each file gets its own process. With threads, a child that one test is spawning would briefly hold the sockets and
+// locks of all the others, and a port that a test has just closed would still be in use.
+import { quoted } from "../src/cli/shared/self.ts";
+import { LONG_TAG } from "./permissions.ts";
 import type { Failure } from "./support/failures.ts";
 import { runTests, type TestReport } from "./support/test_process.ts";
 
 const IMPORT_MAP = "--import-map=src/npm_import_map.json";
-const LONG = "tests/long";
+/** How the user starts Deno. Under npx there may be no `deno` on their PATH. */
+const DENO = Deno.env.get("npm_command") === "exec" ? `npx -y deno@${Deno.version.deno}` : "deno";
 
-const isLong = Deno.args[0] === "long";
-const files = testsIn("tests").filter((file) => file.startsWith(`${LONG}/`) === isLong).sort();
-// Download the packages once, and not in several processes at a time.
+const isLong = Deno.args[0] === "--long";
+const paths = Deno.args.slice(Number(isLong)).map((path) => path.replace(/^\.\/|\/$/g, ""));
+const files = testsIn("tests").sort()
+  .filter((file) => paths.length === 0 || paths.some((path) => `${file}/`.startsWith(`${path}/`)))
+  .filter((file) => isLong ? hasLongTests(file) : !isInLongFolder(file));
+if (files.length === 0) {
+  console.error(`error: no ${isLong ? "long" : "short"} tests in ${paths.join(", ")}. Give a path such as tests/node.`);
+  Deno.exit(2);
+}
+Deno.env.set("PAXOS_LONG", isLong ? "1" : "0");
+
+// Download the packages once, instead of in several processes at the same time.
 await new Deno.Command(Deno.execPath(), {
   args: ["cache", "--quiet", "--no-config", IMPORT_MAP, "main.ts", "tests/assert.ts"],
 }).spawn().status;
 
-const waiting = files.map((file) => () => runTests([file], ["-A", "--no-check", IMPORT_MAP]));
-if (!isLong) waiting.unshift(() => runTests(sources(), ["-A", "--doc", IMPORT_MAP]));
 const reports: TestReport[] = [];
-// Many short tests wait for processes, and long ones compute.
-await Promise.all(Array.from({ length: (isLong ? 1 : 2) * navigator.hardwareConcurrency }, async () => {
-  for (let run = waiting.shift(); run !== undefined; run = waiting.shift()) reports.push(await run());
+const queue = files.values();
+// Many tests wait for timers and child processes, so one job per core would leave the cores idle.
+await Promise.all(Array.from({ length: Math.ceil((isLong ? 1.5 : 2) * navigator.hardwareConcurrency) }, async () => {
+  for (const file of queue) {
+    const filter = isLong && !isInLongFolder(file) ? [`--filter=${LONG_TAG}`] : [];
+    reports.push(await runTests([file], ["-A", "--no-check", IMPORT_MAP, ...filter]));
+  }
 }));
 
 for (const { failed, errors } of reports) if (failed > 0) console.log(`\n${errors}`);
-const sum = (what: "passed" | "failed" | "ignored") => reports.reduce((sum, report) => sum + report[what], 0);
-const sums = `${sum("passed")} passed | ${sum("failed")} failed | ${sum("ignored")} ignored`;
-console.log(`\n${sum("failed") === 0 ? "ok" : "FAILED"} | ${sums} (${Math.round(performance.now() / 1000)}s)`);
-const failures = reports.flatMap(({ failures }) => failures);
-if (failures.length > 0) console.log("\nFailed, each with the command that runs it alone:");
-for (const failure of failures) console.log(`\n${failure.test ?? failure.file}\n  ${commandFor(failure)}`);
-if (!isLong) {
-  const left = [...Deno.readDirSync(LONG)].map(({ name }) => name.replace("_test.ts", "").replaceAll("_", " ")).sort();
-  console.log(`\nLeft out, for they take minutes: ${left.join(", ")}. To run them: ${deno()} task test-long`);
+for (const failure of reports.flatMap(({ failures }) => failures)) {
+  console.log(`\nFailed: ${failure.test ?? failure.file}\n  ${commandFor(failure)}`);
 }
+console.log();
+for (const [need, { length }] of Map.groupBy(reports.flatMap(({ needs }) => needs), (need) => need)) {
+  if (need !== "PAXOS_LONG=1") console.log(`Skipped for lack of ${need}: ${length} ${length === 1 ? "test" : "tests"}`);
+}
+if (!isLong) console.log(`Skipped the long tests. To run them: ${DENO} task test-long`);
+const sum = (what: "passed" | "failed" | "ignored") => reports.reduce((sum, report) => sum + report[what], 0);
+const summary = `${sum("passed")} passed | ${sum("failed")} failed | ${sum("ignored")} ignored`;
+console.log(`\n${sum("failed") === 0 ? "ok" : "FAILED"} | ${summary} (${Math.round(performance.now() / 1000)}s)`);
 Deno.exit(sum("failed") === 0 ? 0 : 1);
 
 function testsIn(folder: string): string[] {
@@ -42,20 +59,16 @@ function testsIn(folder: string): string[] {
   );
 }
 
-/** Whatever may have examples. The programs of the documents run with the long tests, and the rest of their code is excerpts. */
-function sources(): string[] {
-  return [...Deno.readDirSync("src")].filter(({ name, isDirectory }) =>
-    isDirectory ? name !== "docs" : name.endsWith(".ts")
-  )
-    .map(({ name }) => `src/${name}`);
+function isInLongFolder(file: string): boolean {
+  return file.startsWith("tests/long/");
 }
 
-function commandFor({ file, test, isExample }: Failure): string {
-  const which = isExample ? "--doc " : test === null ? "" : `--filter '${test.replaceAll("'", `'\\''`)}' `;
-  return `${deno()} test -A ${IMPORT_MAP} ${which}${file}`;
+function hasLongTests(file: string): boolean {
+  return isInLongFolder(file) || /\blongTest\b/.test(Deno.readTextFileSync(file));
 }
 
-/** As the reader has started it: perhaps there is no Deno on the machine but the one that npx has brought. */
-function deno(): string {
-  return Deno.env.get("npm_command") === "exec" ? "npx -y deno" : "deno";
+/** Returns the command that reruns one failed test. */
+function commandFor({ file, test }: Failure): string {
+  const filter = test === null ? "" : `--filter ${quoted(test)} `;
+  return `${isLong ? "PAXOS_LONG=1 " : ""}${DENO} test -A ${IMPORT_MAP} ${filter}${file}`;
 }

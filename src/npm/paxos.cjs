@@ -1,14 +1,14 @@
 #!/usr/bin/env node
-// `paxos`, as npm installs it. Runs main.ts with the copy of Deno that npm has installed, and with the flags in its first line.
+// The npm launcher. Runs main.ts with the Deno that npm installed, using the flags from its shebang line.
 "use strict";
 const fs = require("node:fs");
 const { dirname, join, relative, resolve } = require("node:path");
 
 const root = join(__dirname, "../..");
 const { engines } = require(join(root, "package.json"));
-const leastNode = engines.node.replace(">=", "");
-if (Number.parseInt(process.versions.node) < Number.parseInt(leastNode)) {
-  fail(`paxos needs Node.js ${leastNode} or later, and this is ${process.versions.node}. Install a later one.`);
+const minimumNode = engines.node.replace(">=", "");
+if (Number.parseInt(process.versions.node) < Number.parseInt(minimumNode)) {
+  fail(`paxos needs Node.js ${minimumNode} or later, and this is ${process.versions.node}. Install a later one.`);
 }
 
 const deno = findDeno();
@@ -17,7 +17,7 @@ const [, flags] = /^#!.* deno (run .*)$/m.exec(fs.readFileSync(join(root, "main.
 const map = fs.existsSync(join(root, "node_modules/deno-std")) ? "global_import_map.json" : "local_import_map.json";
 const start = [...flags.split(" "), "--no-config", `--import-map=${join(__dirname, map)}`, join(root, "main.ts")];
 
-if (process.platform !== "win32") shorten(process.argv[1]);
+if (process.platform !== "win32") bypassNode(process.argv[1]);
 run([...start, ...process.argv.slice(2)]);
 
 function fail(message) {
@@ -35,10 +35,10 @@ function findDeno() {
 }
 
 /**
- * Starting Node.js takes longer than starting paxos. So the first start lets npm's link lead to a shell script, which starts Deno itself. Only
- * the owner of the link can do this.
+ * Node.js takes longer to start than paxos, so the first run points npm's symlink to a shell script that executes Deno
+ * directly. This needs write access to the installation.
  */
-function shorten(link) {
+function bypassNode(link) {
   const script = join(__dirname, "paxos.sh");
   const words = [deno, ...start].map((word) => `'${word.replaceAll("'", `'\\''`)}'`);
   try {
@@ -55,12 +55,12 @@ function shorten(link) {
 }
 
 function run(args) {
-  // This process becomes Deno, if it can: Node.js 20 and Windows cannot do that.
+  // Node.js 20 and Windows have no execve.
   if (process.execve !== undefined && process.platform !== "win32") process.execve(deno, [deno, ...args], process.env);
   const child = require("node:child_process").spawn(deno, args, { stdio: "inherit" });
   child.on("error", ({ message }) => fail(`cannot start Deno: ${message}`));
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {
-    // Ctrl+C in a terminal reaches the child as well, and twice would be once too often.
+    // A terminal sends Ctrl+C to the child too, and a second SIGINT would force it to exit.
     process.on(signal, () => signal === "SIGINT" && process.stdin.isTTY || child.kill(signal));
   }
   child.on("exit", (code, signal) => process.exit(code ?? 128 + require("node:os").constants.signals[signal]));

@@ -1,17 +1,18 @@
-// The commands of the documents that take too long for every run.
+// Runs the command blocks that the documents mark as long.
 import { assert } from "../assert.ts";
+import { hasPermissions, systemTest } from "../permissions.ts";
 import { DocSession } from "../support/doc_session.ts";
 import { stepsOf } from "../support/doc_steps.ts";
 import { documents } from "../support/documents.ts";
 
-const pages = documents().map(({ path, text }) => ({
+const pages = (hasPermissions ? documents() : []).map(({ path, text }) => ({
   path,
   steps: stepsOf({ path, text }).filter((step) => "isLong" in step && step.isLong),
 })).filter(({ steps }) => steps.length > 0);
-assert(pages.length > 0, "some pages have such commands");
+assert(!hasPermissions || pages.length > 0, "no document has a long block");
 
 for (const { path, steps } of pages) {
-  Deno.test(`every long command of ${path} does what it says`, async () => {
+  systemTest(`the long commands in ${path} behave as documented`, async () => {
     await using session = new DocSession();
     for (const step of steps) await session.run(step);
   });

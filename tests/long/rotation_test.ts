@@ -1,4 +1,4 @@
-// The secret of real processes changes again and again, one machine after the other, while clients write, read, watch and hold a lease.
+// Rotates the secret of real processes host by host, while clients write, read, watch and hold a lease.
 import { fingerprintsOf, secretsAfter } from "../../src/cli/secret/steps.ts";
 import { writeSecrets } from "../../src/cli/secret/writing.ts";
 import { PaxosClient } from "../../src/client/client.ts";
@@ -11,7 +11,7 @@ import { PaxosProcess } from "../support/paxos_process.ts";
 import { SteadyLoad } from "../torture/steady_load.ts";
 
 const ROTATIONS = 100;
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 const CLIENTS = ["one", "two"];
 
 systemTest(
@@ -23,14 +23,13 @@ systemTest(
       settings: (name, directory) => ({ secretFile: `${directory}/${name}.secret` }),
     });
     const { names, nodes, client: operator } = cluster;
-    const machines = [...names, ...CLIENTS];
-    const fileOf = (machine: string) => `${cluster.directory}/${machine}.secret`;
+    const hosts = [...names, ...CLIENTS];
+    const fileOf = (host: string) => `${cluster.directory}/${host}.secret`;
     let secrets = readSecrets(cluster.secretFile!);
-    for (const machine of [...machines, "forgotten"]) writeSecrets(fileOf(machine), secrets);
+    for (const host of [...hosts, "forgotten"]) writeSecrets(fileOf(host), secrets);
     await cluster.start();
     await cluster.founded();
-    const open = (machine: string) =>
-      PaxosClient.open({ cluster: cluster.cluster, nodes, secretFile: fileOf(machine) });
+    const open = (host: string) => PaxosClient.open({ cluster: cluster.cluster, nodes, secretFile: fileOf(host) });
     const clients = await Promise.all(CLIENTS.map(open));
     const forgotten = await open("forgotten");
     using undo = new DisposableStack();
@@ -52,8 +51,8 @@ systemTest(
     const written: string[] = [];
     const write = async () => {
       written.push(`step-${written.length}`);
-      const told = await operator.propose(written.at(-1)!, { key: "steps", timeoutMs: PATIENCE_MS });
-      assertEquals(told.outcome, "chosen");
+      const result = await operator.propose(written.at(-1)!, { key: "steps", timeoutMs: TIMEOUT_MS });
+      assertEquals(result.outcome, "chosen");
     };
     await Promise.all([watch.process.line(/step-0/), elect.process.line(/^serving/), write()]);
 
@@ -65,18 +64,18 @@ systemTest(
           secrets = secretsAfter(step, secrets);
           const fingerprints = fingerprintsOf(secrets).join();
           writeSecrets(cluster.secretFile!, secrets);
-          for (const turn of machines.keys()) {
-            const machine = machines[(rotation + turn) % machines.length]!;
-            writeSecrets(fileOf(machine), secrets);
-            if (names.includes(machine)) {
+          for (const turn of hosts.keys()) {
+            const host = hosts[(rotation + turn) % hosts.length]!;
+            writeSecrets(fileOf(host), secrets);
+            if (names.includes(host)) {
               await cluster.until(
-                machine,
+                host,
                 step,
                 (status) => status.secrets?.fingerprints.join() === fingerprints,
-                PATIENCE_MS,
+                TIMEOUT_MS,
               );
             }
-            // At least one write of each step meets machines with different files.
+            // Write at least once per step while the hosts have different secret files.
             if (turn === 2) {
               await write();
             }
@@ -93,14 +92,14 @@ systemTest(
       [],
     );
     assert(history.length > ROTATIONS, `${history.length} operations`);
-    const judged = checkLinearizability(history, 1_000_000);
-    assertEquals(judged.verdict, "LINEARIZABLE", explainLinearizability(judged));
+    const report = checkLinearizability(history, 1_000_000);
+    assertEquals(report.verdict, "LINEARIZABLE", explainLinearizability(report));
     assertEquals(watch.lines.flatMap((line) => /step-\d+/.exec(line) ?? []), written);
-    const renewals = operator.watch({ key: "lease", signal: AbortSignal.timeout(PATIENCE_MS) });
+    const renewals = operator.watch({ key: "lease", signal: AbortSignal.timeout(TIMEOUT_MS) });
     const { value: renewal } = await renewals.next();
     assertEquals(renewal?.kind === "update" && renewal.value, "holder", "the lease is renewed under the last secret");
     assertEquals(elect.lines.filter((line) => line.startsWith("serving")).length, 1, elect.process.tail);
-    assertEquals(await forgotten.status("A", { timeoutMs: 200 }), null, "the first secret opens nothing any more");
+    assertEquals(await forgotten.status("A", { timeoutMs: 200 }), null, "the original secret is rejected");
     await cluster.kill(["elect"], "SIGTERM");
     console.log(`${history.length} operations; the longest time without a write: ${Math.round(load.longestGapMs)} ms`);
   },

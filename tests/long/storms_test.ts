@@ -1,9 +1,10 @@
-// A thousand storms of each kind, none of which breaks a rule of the real node.
+// Runs 1,000 storms against the real node in each configuration.
 import { MasterNode } from "../../src/mod.ts";
 import { REPLACING, RESTLESS, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
 import { WITH_ZOMBIE } from "../../src/sim/bugs/zombie.ts";
 import type { Subject } from "../../src/sim/subject.ts";
 import { MASTER_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
+import { longTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
 import { rage } from "../sim/storms.ts";
 
@@ -11,13 +12,13 @@ const SUBJECTS: Readonly<Record<string, Subject>> = {
   "plain nodes": {},
   "nodes with a master": { nodeClass: MasterNode, stormMs: MASTER_STORM_MS },
   "nodes with a master, aimed at leases": WITH_MASTER,
-  "members that come and go": RESTLESS,
-  "members that come and go, and a master": { ...RESTLESS, nodeClass: MasterNode },
+  "membership changes": RESTLESS,
+  "membership changes with a master": { ...RESTLESS, nodeClass: MasterNode },
   "members that replace each other": REPLACING,
-  "a cluster that is founded meanwhile": { ...RESTLESS, founded: false },
-  "machines that were replaced and go on running": WITH_ZOMBIE,
-  "a state machine of your own": { createMachine: () => new Counter() },
-  "a state machine of your own, and a master": {
+  "membership changes during bootstrap": { ...RESTLESS, founded: false },
+  "replaced hosts that keep running": WITH_ZOMBIE,
+  "a custom state machine": { createMachine: () => new Counter() },
+  "a custom state machine with a master": {
     createMachine: () => new Counter(),
     nodeClass: MasterNode,
     stormMs: MASTER_STORM_MS,
@@ -25,5 +26,5 @@ const SUBJECTS: Readonly<Record<string, Subject>> = {
 };
 
 for (const [name, subject] of Object.entries(SUBJECTS)) {
-  Deno.test(`1,000 storms break no rule: ${name}`, () => void rage(subject, 1000));
+  longTest(`1,000 storms find no violation: ${name}`, () => void rage(subject, 1000));
 }

@@ -1,29 +1,30 @@
+import { fromFileUrl } from "@std/path";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { torture, type TortureOptions } from "../torture/torture.ts";
 
 const SHORT: TortureOptions = { seconds: 8, roundMs: 4000, seed: 1, nodes: 3, master: false };
 
-/** Until it is found, for a minute at most. */
+/** Tortures a faulty node until a violation is found, for at most a minute. */
 async function findIn(file: string): Promise<string> {
-  const nodeFile = new URL(`../torture/${file}`, import.meta.url).pathname;
+  const nodeFile = fromFileUrl(new URL(`../torture/${file}`, import.meta.url));
   const { violations } = await torture({ ...SHORT, seconds: 60, nodeFile });
   const text = violations.join("\n");
   for (const [file] of text.matchAll(/\S+\.jsonl/g)) Deno.removeSync(file);
   return text;
 }
 
-systemTest("some seconds of torture break no rule, and something has happened in them", async () => {
+systemTest("a short torture run injects faults, completes operations and finds no violation", async () => {
   const { violations, operations, instances, faults } = await torture(SHORT);
   assertEquals(violations, []);
   assert(instances > 10 && faults.kills > 0 && faults.weather > 0, JSON.stringify({ instances, faults }));
   assert(operations["read ok"]! > 0 && operations["write chosen"]! > 0, JSON.stringify(operations));
 });
 
-systemTest("torture sees reads that ask nobody", async () => {
+systemTest("torture detects stale local reads", async () => {
   assertMatch(await findIn("stale_node.ts"), /not linearizable/);
 });
 
-systemTest("torture sees nodes that decide alone", async () => {
+systemTest("torture detects nodes that choose without a quorum", async () => {
   assertMatch(await findIn("lone_node.ts"), /instance \d+ chose .* at node ., and .* at node ./);
 });

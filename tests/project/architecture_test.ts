@@ -1,4 +1,4 @@
-// What the page on the architecture says of the source.
+// Checks architecture.md against the source.
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { read, sectionOf } from "../support/documents.ts";
@@ -8,17 +8,17 @@ import { layerOf } from "./layers.ts";
 
 const page = () => read("src/docs/internals/architecture.md");
 
-systemTest("a proposal passes the methods that the page lists, in this order", async () => {
+systemTest("a proposal calls the methods that architecture.md lists, in that order", async () => {
   const section = sectionOf(page(), "One proposal, from the socket to the disk and back");
   const listed = [...section.matchAll(/\[`(\w+)\.(\w+)`\]\(\.\.\/\.\.\/([\w./]+)\)/g)];
   assert(listed.length > 15, `${listed.length} methods`);
-  const passed: string[] = [];
+  const calls: string[] = [];
   for (const [, className, method, file] of listed) {
     const { [className!]: { prototype } } = await import(`../../src/${file}`);
     const original = prototype[method!];
-    if (original.name === "noted") continue;
-    prototype[method!] = function noted(...args: unknown[]): unknown {
-      passed.push(`${className}.${method}`);
+    if (original.name === "traced") continue;
+    prototype[method!] = function traced(...args: unknown[]): unknown {
+      calls.push(`${className}.${method}`);
       return original.apply(this, args);
     };
   }
@@ -26,24 +26,24 @@ systemTest("a proposal passes the methods that the page lists, in this order", a
   await Promise.all(["A", "B", "C"].map((name) => servers.start(name, { master: true })));
   await servers.until("there is a master", () => [...servers.running.values()].some(({ node }) => node.isMaster));
   const client = await servers.client();
-  passed.splice(0, passed.length, "Messenger.run");
+  calls.splice(0, calls.length, "Messenger.run");
   assertEquals((await client.propose("x")).outcome, "chosen");
   let at = -1;
   for (const [, className, method] of listed) {
-    at = passed.indexOf(`${className}.${method}`, at + 1);
-    assert(at >= 0, `${className}.${method} is not called there: ${passed.join(", ")}`);
+    at = calls.indexOf(`${className}.${method}`, at + 1);
+    assert(at >= 0, `${className}.${method} is not called there: ${calls.join(", ")}`);
   }
 });
 
-systemTest("the reading order has every room of the source, each after those from which it imports", () => {
+systemTest("the reading order lists every layer after the layers that it imports", () => {
   const rows = sectionOf(page(), "Read the source in this order").split("\n").filter((line) => /^\| +\d+ /.test(line));
-  const rooms = rows.map((row) => /\]\(\.\.\/\.\.\/([\w.]+)\)/.exec(row)![1]!);
+  const layers = rows.map((row) => /\]\(\.\.\/\.\.\/([\w.]+)\)/.exec(row)![1]!);
   const source = [...Deno.readDirSync(new URL("../../src/", import.meta.url))];
   const folders = source.filter(({ isDirectory }) => isDirectory).map(({ name }) => name);
-  assertEquals([...rooms, "docs"].sort(), [...folders, "mod.ts"].sort());
-  for (const [index, room] of rooms.entries()) {
-    const above = new Set([...rooms.slice(0, index + 1), "version.ts", "deprecated.ts"]);
-    for (const path of filesOf(`src/${room}`)) {
+  assertEquals([...layers, "docs"].sort(), [...folders, "mod.ts"].sort());
+  for (const [index, layer] of layers.entries()) {
+    const above = new Set([...layers.slice(0, index + 1), "version.ts", "deprecated.ts"]);
+    for (const path of filesOf(`src/${layer}`)) {
       for (const { text } of importsOf(tokensOf(read(path).text)).filter(({ text }) => text.startsWith("."))) {
         const imported = layerOf(new URL(text, `file:///${path}`).pathname.slice(1));
         assert(above.has(imported), `${path} imports ${text}`);

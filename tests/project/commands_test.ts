@@ -1,8 +1,8 @@
-// A reader who follows a document types its commands in this order, and sees what it shows.
+// Runs the commands in each document and compares their output with what the document shows.
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { hasPermissions, systemTest } from "../permissions.ts";
 import { DocSession, writeImportMap } from "../support/doc_session.ts";
-import { hasLines, promisedBy, type Step, stepsOf } from "../support/doc_steps.ts";
+import { expectedOutput, hasLines, type Step, stepsOf } from "../support/doc_steps.ts";
 import { documents } from "../support/documents.ts";
 
 async function follow(steps: readonly Step[]): Promise<void> {
@@ -13,10 +13,10 @@ async function follow(steps: readonly Step[]): Promise<void> {
 for (const document of hasPermissions ? documents() : []) {
   const steps = stepsOf(document).filter((step) => !("isLong" in step && step.isLong));
   if (!steps.some(({ kind }) => kind === "commands")) continue;
-  systemTest(`every command of ${document.path} does what it says, one after the other`, () => follow(steps));
+  systemTest(`the commands in ${document.path} behave as documented`, () => follow(steps));
 }
 
-systemTest("every program that a document shows has the right types", async () => {
+systemTest("every program in the documents type-checks", async () => {
   const folder = await Deno.makeTempDir({ prefix: "paxos-programs-" });
   try {
     const programs = documents().flatMap(stepsOf).filter(({ kind }) => kind === "program") as { text: string }[];
@@ -37,26 +37,26 @@ systemTest("every program that a document shows has the right types", async () =
   }
 });
 
-systemTest("a command that ends otherwise than the document says, or prints something else, is noticed", async () => {
+systemTest("a document session fails on an unexpected exit code or output", async () => {
   const document = (text: string) => stepsOf({ path: "x.md", text });
   await follow(document("```sh\necho one; echo two # two\n```\n\n```text\n...\ntwo\n```\n"));
   for (
-    const [text, says] of [
-      ["```sh\nfalse\n```\n", "ends with exit code 1, not 0"],
-      ["<!-- test: exit 1 -->\n\n```sh\ntrue\n```\n", "ends with exit code 0, not 1"],
+    const [text, message] of [
+      ["```sh\nfalse\n```\n", "exited with code 1, expected 0"],
+      ["<!-- test: exit 1 -->\n\n```sh\ntrue\n```\n", "exited with code 0, expected 1"],
       ["```sh\necho one\n```\n\n```text\ntwo\n```\n", "the document shows:\ntwo"],
       ["```sh\necho one # two\n```\n", "the document shows:\ntwo"],
       ["```sh\npaxos serve D\n```\n", "There is no node"],
-      ["```sh\npaxos frobnicate\n```\n", "ends with exit code 2, not 0"],
-      ['```ts\nimport "no-such-thing";\n```\n', "ends with exit code 1, not 0"],
+      ["```sh\npaxos frobnicate\n```\n", "exited with code 2, expected 0"],
+      ['```ts\nimport "no-such-thing";\n```\n', "exited with code 1, expected 0"],
     ] as const
   ) {
     const error = await follow(document(text)).then(() => null, (error: Error) => error);
-    assert(error?.message.includes(says), `${text}: ${error?.message}`);
+    assert(error?.message.includes(message), `${text}: ${error?.message}`);
   }
 });
 
-Deno.test("what is printed must have the lines of the document in their order; dots and numbers stand for others", () => {
+Deno.test("hasLines matches lines in order, with ellipses and numbers as wildcards", () => {
   const printed = ["chosen 3 x", "A  3  x", "B  3  x", "healthy"];
   assert(hasLines(printed, ["chosen 3 x", "healthy"]));
   assert(hasLines(printed, ["chosen ... x", "...", "B ... x"]));
@@ -64,12 +64,12 @@ Deno.test("what is printed must have the lines of the document in their order; d
   assert(hasLines(["in 3.5 s, by 7.A"], ["in 12 s, by 12.A"]));
   const wrong = [["healthy", "chosen 3 x"], ["chosen 3"], ["A ... x", "A ... x"], ["chosen x x"]];
   for (const lines of wrong) assertEquals(hasLines(printed, lines), false, lines.join("; "));
-  assertEquals(hasLines(["db-1"], ["db-2"]), false, "a name with a number in it is no number");
-  assertEquals(promisedBy("paxos get C   # hello"), ["hello"]);
-  assertEquals(promisedBy("paxos get C"), []);
+  assertEquals(hasLines(["db-1"], ["db-2"]), false, "digits inside a name are not a wildcard");
+  assertEquals(expectedOutput("paxos get C   # hello"), ["hello"]);
+  assertEquals(expectedOutput("paxos get C"), []);
 });
 
-Deno.test("the steps of a document are its blocks and comments, in their order", () => {
+Deno.test("stepsOf parses code blocks and directives in order", () => {
   const text =
     "<!-- test: exit 1 -->\n\n```sh\na \\\n  b\n\n# why\nc # d\n```\n\n```text\nout\n```\n\n<!-- test: kill B -->\n\n<!-- test: serve B -->\n\n" +
     "<!-- test: skip no terminal -->\n\n```sh\nd\n```\n\n```text\nd\n```\n\n```ts\nconst e = 1;\n```\n\n" +
@@ -85,6 +85,10 @@ Deno.test("the steps of a document are its blocks and comments, in their order",
     { kind: "program", text: 'import "g";\n', interrupt: false },
   ] as Step[]);
   for (const unknown of ["dance", "skip", "kill"]) {
-    assertThrows(() => stepsOf({ path: "x.md", text: `<!-- test: ${unknown} -->` }), Error, "there is no <!-- test: ");
+    assertThrows(
+      () => stepsOf({ path: "x.md", text: `<!-- test: ${unknown} -->` }),
+      Error,
+      "unknown directive <!-- test: ",
+    );
   }
 });

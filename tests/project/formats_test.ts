@@ -1,4 +1,4 @@
-// The page on formats, held against real nodes: every example on it is sent as it stands there, and every answer has to come.
+// Sends the example datagrams of formats.md to a real node, and expects the documented replies.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
@@ -7,20 +7,19 @@ import { MessageSecurity } from "../../src/security/message_security.ts";
 import { Server } from "../../src/server/server.ts";
 import { statePath, StateStore } from "../../src/storage/state_store.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { succeeds, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { blocksOf, read } from "../support/documents.ts";
 
 const PAGE = "src/docs/reference/formats.md";
 
-/** One line of a conversation. */
+/** One datagram of an example exchange. */
 interface Line {
   readonly from: string;
   readonly to: string;
   readonly text: string;
 }
 
-/** The conversations of the page. */
 function conversations(): Line[][] {
   return blocksOf(read(PAGE), "text").map((block) =>
     [...block.matchAll(/^(\w+) → (\w+): (\{.*\})$/gm)].map(([, from, to, text]) => ({
@@ -31,18 +30,18 @@ function conversations(): Line[][] {
   ).filter((lines) => lines.length > 0);
 }
 
-/** What no page can know: the process, its version, and how long something took. */
+/** Blanks the fields that vary between runs: process ID, version and durations. */
 const comparable = (text: string): string =>
   text.replace(/"(pid|uptimeMs|heardMs|stampMs)":[\d.]+/g, '"$1":0').replace(/"program":"[^"]*"/, '"program":""');
 
-/** What a peer says when A asks whether its state file is the newest: it remembers nothing else. */
+/** Builds the peer's reply to A's rollback check, reporting no newer state. */
 function confirm(from: string, question: string): string {
   const { cluster, leaseWindowMs, message: { instanceNumber, hello: { memory } } } = JSON.parse(question);
   const hello = { version: 1, memory: `${from.toLowerCase()}1`, asks: false, recalls: { memory, progress: null } };
   return JSON.stringify({ cluster, from, leaseWindowMs, message: { type: "sync", instanceNumber, hello } });
 }
 
-/** Node A, which begins with the state on the page; the client and the other nodes are the test's. */
+/** Runs node A from the documented state file. The test plays the client and both peers. */
 class Conversation implements AsyncDisposable {
   readonly #directory = Deno.makeTempDirSync();
   readonly #ports = freePorts(3);
@@ -50,27 +49,27 @@ class Conversation implements AsyncDisposable {
     name,
     openSocket({ hostname: "127.0.0.1", port: index === 0 ? 0 : this.#ports[index]! }),
   ]));
-  readonly #heard: Line[] = [];
-  #heardMore = Promise.withResolvers<void>();
+  readonly #received: Line[] = [];
+  #nextDatagram = Promise.withResolvers<void>();
   #server: Server | null = null;
 
-  /** `replies` are what B says as soon as A has said something, by what A says. */
+  /** `replies` maps a datagram from A to B's immediate reply. */
   constructor(readonly replies: ReadonlyMap<string, Line>) {}
 
   async start(master: boolean): Promise<void> {
     for (const [name, socket] of this.#sockets) {
       receiveAll(socket, (bytes) => {
-        const text = comparable(this.#asOnPage(new TextDecoder().decode(bytes)));
-        if (/"hello".*"asks":true/.test(text)) this.say({ from: name, to: "A", text: confirm(name, text) });
+        const text = comparable(this.#withDocumentedPorts(new TextDecoder().decode(bytes)));
+        if (/"hello".*"asks":true/.test(text)) this.send({ from: name, to: "A", text: confirm(name, text) });
         const reply = this.replies.get(text);
-        if (reply !== undefined && this.#heard.every((line) => line.text !== text)) this.say(reply);
-        this.#heard.push({ from: "A", to: name, text });
-        this.#heardMore.resolve();
+        if (reply !== undefined && this.#received.every((line) => line.text !== text)) this.send(reply);
+        this.#received.push({ from: "A", to: name, text });
+        this.#nextDatagram.resolve();
       });
     }
     const [state] = blocksOf(read(PAGE), "json").map((block) => JSON.stringify(JSON.parse(block)));
     const store = StateStore.open(statePath(this.#directory, "example", "A"));
-    store.save(this.#asHere(state!));
+    store.save(this.#withTestPorts(state!));
     store.close();
     const nodes = Object.fromEntries(this.#ports.map((port, index) => ["ABC"[index], { host: "127.0.0.1", port }]));
     this.#server = await Server.start({
@@ -80,26 +79,29 @@ class Conversation implements AsyncDisposable {
       composition: await loadComposition(undefined, master),
       log: { showsMessages: false, sent: () => {}, received: () => {}, event: () => {} },
     });
-    // The others confirm its state first.
+    // A votes only after its peers have answered the rollback check.
     while (!this.#server.node.seat.hasVote) await new Promise((resolve) => setTimeout(resolve, 1));
   }
 
-  async say({ from, text }: Line): Promise<void> {
+  async send({ from, text }: Line): Promise<void> {
     const to: Deno.NetAddr = { transport: "udp", hostname: "127.0.0.1", port: this.#ports[0]! };
-    await this.#sockets.get(from)!.send(new TextEncoder().encode(this.#asHere(text)), to);
+    await this.#sockets.get(from)!.send(new TextEncoder().encode(this.#withTestPorts(text)), to);
   }
 
-  /** Waits until A has said this, for 5 s at most. */
+  /** Waits up to 5 s for A to send this datagram. */
   async expect({ to, text }: Line): Promise<void> {
-    const late = setTimeout(
-      () => this.#heardMore.reject(new Error(`A has not said ${text}, but ${JSON.stringify(this.#heard)}`)),
+    const timeout = setTimeout(
+      () =>
+        this.#nextDatagram.reject(
+          new Error(`expected A to send ${text}, but it sent ${JSON.stringify(this.#received)}`),
+        ),
       5000,
     );
-    while (!this.#heard.some((line) => line.to === to && line.text === comparable(text))) {
-      this.#heardMore = Promise.withResolvers();
-      await this.#heardMore.promise;
+    while (!this.#received.some((line) => line.to === to && line.text === comparable(text))) {
+      this.#nextDatagram = Promise.withResolvers();
+      await this.#nextDatagram.promise;
     }
-    clearTimeout(late);
+    clearTimeout(timeout);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -109,15 +111,15 @@ class Conversation implements AsyncDisposable {
     Deno.removeSync(this.#directory, { recursive: true });
   }
 
-  /** The page has fixed ports, and a test free ones. */
-  #asHere(text: string): string {
+  /** Replaces the documented ports with this test's free ports. */
+  #withTestPorts(text: string): string {
     return this.#ports.reduce(
       (text, port, index) => text.replaceAll(`127.0.0.1:${1234 + index}`, `127.0.0.1:${port}`),
       text,
     );
   }
 
-  #asOnPage(text: string): string {
+  #withDocumentedPorts(text: string): string {
     return this.#ports.reduce(
       (text, port, index) => text.replaceAll(`127.0.0.1:${port}`, `127.0.0.1:${1234 + index}`),
       text,
@@ -138,15 +140,15 @@ async function play(blocks: readonly (readonly Line[])[], master: boolean): Prom
   const isReply = (line: Line) => [...replies.values()].includes(line);
   for (const line of blocks.flat()) {
     if (line.from === "A") await conversation.expect(line);
-    else if (!isReply(line)) await conversation.say(line);
+    else if (!isReply(line)) await conversation.send(line);
   }
 }
 
 systemTest(
-  "a real node takes every example of the page as it stands there, and answers as the page says",
+  "a real node answers every example datagram as formats.md shows",
   async () => {
     const { random } = Math;
-    // What nodes draw by chance stands on the page too.
+    // The examples contain randomly generated IDs.
     Math.random = () => 0.7;
     try {
       const all = conversations();
@@ -192,60 +194,49 @@ systemTest(
 
 const SECRET = "0123456789abcdef0123456789abcdef";
 
-systemTest("the signed example has the tag that the page describes", async () => {
+systemTest("signing the example message yields the tag in formats.md", async () => {
   const [line, payload] = /^sealed @me \w+ (.*)$/m.exec(read(PAGE).text)!;
-  const seal = await MessageSecurity.create("@me", new TextEncoder().encode(SECRET));
-  const signed = seal.seal("A", new TextEncoder().encode(payload), seal.signedManner)!;
+  const security = await MessageSecurity.create("@me", new TextEncoder().encode(SECRET));
+  const signed = security.seal("A", new TextEncoder().encode(payload), security.signedManner)!;
   assertEquals(new TextDecoder().decode(signed), line);
 });
 
-systemTest("the sealed examples open, and Python seals and opens the same, as the page says", async () => {
-  const { text: page } = read(PAGE);
-  assert(page.includes(`the secret \`${SECRET}\``));
-  const [, message, ...sealed] = /^message +(.*)\n(chacha .*)\n(aesgcm .*)$/m.exec(page)!;
-  const a = await MessageSecurity.create("A", new TextEncoder().encode(SECRET));
-  const opened = sealed.map((line) => a.open(Uint8Array.fromHex(line.split(/ +/)[1]!)));
-  for (const one of opened) assert(!("refused" in one) && new TextDecoder().decode(one.payload) === message);
+systemTest(
+  "the encrypted examples decrypt, and the documented Python code interoperates with MessageSecurity",
+  async () => {
+    const { text: page } = read(PAGE);
+    assert(page.includes(`the secret \`${SECRET}\``));
+    const [, message, ...sealed] = /^message +(.*)\n(chacha .*)\n(aesgcm .*)$/m.exec(page)!;
+    const a = await MessageSecurity.create("A", new TextEncoder().encode(SECRET));
+    const opened = sealed.map((line) => a.open(Uint8Array.fromHex(line.split(/ +/)[1]!)));
+    for (const one of opened) assert(!("refused" in one) && new TextDecoder().decode(one.payload) === message);
 
-  const answer = a.seal("@me", new TextEncoder().encode("from A"))!;
-  const program = blocksOf(read(PAGE), "python").find((block) => block.includes("def unseal"))!;
-  const calls = `
+    const answer = a.seal("@me", new TextEncoder().encode("from A"))!;
+    const program = blocksOf(read(PAGE), "python").find((block) => block.includes("def unseal"))!;
+    const calls = `
 secret, message = b"${SECRET}", b'${message}'
 sealed = seal(secret, b"@me", b"A", bytes(range(16)), 0, message)
 print(sealed.hex(), unseal(secret, b"A", sealed) == message, unseal(secret, b"@me", bytes.fromhex("${answer.toHex()}")))
 `;
-  let said: string;
-  try {
-    const args = ["-c", program + calls];
-    const { stdout, stderr } = await new Deno.Command("python3", { args }).output();
-    said = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound && Deno.env.get("CI") !== "true") return;
-    throw error;
-  }
-  // Some machines have Python without this package. CI installs it.
-  if (said.includes("No module named 'cryptography'") && Deno.env.get("CI") !== "true") return;
-  assertEquals(said, `${sealed[0]!.split(/ +/)[1]} True b'from A'\n`);
-});
+    const { stdout } = await new Deno.Command("python3", { args: ["-c", program + calls], stderr: "inherit" }).output();
+    assertEquals(new TextDecoder().decode(stdout), `${sealed[0]!.split(/ +/)[1]} True b'from A'\n`);
+  },
+  { needs: [succeeds("python3-cryptography", "python3", "-c", "import cryptography")] },
+);
 
 systemTest(
-  "the Python program of the page has 25 lines at most; it reads, writes under a condition and watches",
+  "the documented Python client reads, writes conditionally and watches, in at most 25 lines",
   async () => {
     const [short, program] = blocksOf(read(PAGE), "python");
     const lines = program!.trimEnd().split("\n").length;
     assert(lines <= 25, `${lines} lines`);
     await using servers = new Servers("local");
     const [a] = await Promise.all(["A", "B"].map((name) => servers.start(name)));
-    await servers.until("the cluster is founded", () => a!.node.seat.hasVote);
+    await servers.until("the cluster is bootstrapped", () => a!.node.seat.hasVote);
     const here = (source: string) => source.replace("1234", String(servers.nodes.A!.port));
     const source = here(program!);
-    let child: Deno.ChildProcess;
-    try {
-      child = new Deno.Command("python3", { args: ["-u", "-c", source], stdout: "piped", stderr: "inherit" }).spawn();
-    } catch (error) {
-      if (error instanceof Deno.errors.NotFound) return;
-      throw error;
-    }
+    const child = new Deno.Command("python3", { args: ["-u", "-c", source], stdout: "piped", stderr: "inherit" })
+      .spawn();
     const reader = child.stdout.pipeThrough(new TextDecoderStream()).getReader();
     let value = "";
     // Python writes a line in pieces.
@@ -261,4 +252,5 @@ systemTest(
     const { stdout } = await new Deno.Command("python3", { args: ["-c", here(short!)], stderr: "inherit" }).output();
     assertEquals(new TextDecoder().decode(stdout), "from Python\n");
   },
+  { needs: ["python3"] },
 );

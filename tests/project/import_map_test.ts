@@ -10,14 +10,14 @@ import { systemTest } from "../permissions.ts";
 
 const root = new URL("../../", import.meta.url);
 
-/** The import maps: of a checkout, of a program that npm has installed for everybody, and for one project. */
+/** The import maps for a checkout, a global npm installation and a local one. */
 const MAPS = {
   "src/npm_import_map.json": map,
   "src/npm/global_import_map.json": globalMap,
   "src/npm/local_import_map.json": localMap,
 };
 
-Deno.test("each import map names itself, what the package exports, and the packages of deno.json", () => {
+Deno.test("each import map resolves itself, the package's exports and the imports of deno.json", () => {
   for (const [path, { imports }] of Object.entries(MAPS)) {
     const at = new URL(path, root);
     const named = new Map(Object.entries(imports).map(([name, target]) => [name, new URL(target, at).href]));
@@ -42,7 +42,7 @@ systemTest("npm installs this version, with the Deno that the tests use", () => 
   assertEquals(npm.peerDependencies.deno, tested);
 });
 
-Deno.test("every task that loads modules goes by the import map", () => {
+Deno.test("every task that loads modules uses the npm import map", () => {
   for (const [name, task] of Object.entries(deno.tasks)) {
     for (const command of task.split("&&")) {
       const loads = /^\s*deno (run|test|check|doc|compile) /.test(command) && !command.includes("src/purity.json");
@@ -51,11 +51,11 @@ Deno.test("every task that loads modules goes by the import map", () => {
   }
 });
 
-Deno.test("nodes run with a small young heap, however they are started", () => {
+Deno.test("tasks and child processes start nodes with the heap flag", () => {
   for (const task of [deno.tasks.paxos, deno.tasks.serve]) assert(task.includes(` ${HEAP_FLAG} `), task);
   assert(selfCommand(["serve", "A"]).args.includes(HEAP_FLAG));
 });
 
-Deno.test("the program knows its version", () => {
+Deno.test("VERSION equals the version in deno.json", () => {
   assertEquals(VERSION, deno.version);
 });

@@ -1,7 +1,7 @@
-// The rules of the source tree, as functions from files to complaints.
+// Structural rules for the source tree: layering, purity and import cycles.
 import { importsOf, type Token, tokensOf } from "../support/source.ts";
 
-/** Files by their path from the root of the project. */
+/** File contents by path from the repository root. */
 export type Files = ReadonlyMap<string, string>;
 
 const CONSENSUS = ["paxos", "node", "service", "strategies", "mod.ts", "wire"];
@@ -33,11 +33,11 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "version.ts": [],
   cli: [...CONSENSUS, ...SYSTEM, "storage", "server", "client", "http", "sim", "machine", "check", "lab", "version.ts"],
   "main.ts": ["cli"],
-  // What makes the executables; no part of them.
+  // Build scripts, which are not shipped.
   release: ["cli", "lab", "version.ts"],
 };
 
-/** The layers that know nothing of a runtime: no files, no clock, no chance, no waiting. */
+/** The deterministic layers: no I/O, clock, randomness or await. */
 export const PURE: readonly string[] = [
   "paxos",
   "node",
@@ -50,7 +50,7 @@ export const PURE: readonly string[] = [
   "check",
 ];
 
-/** The packages that the program uses, each in the one file that wraps it: they have no types under the tasks' import map. */
+/** Each package is imported by one typed wrapper, because the npm copy of the standard library has no types. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   "src/cli/shared/arguments.ts": ["@std/cli/parse-args"],
   "src/config/json_document.ts": ["@std/jsonc/parse"],
@@ -58,61 +58,61 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** A longer file may have more than one job. */
-const MANY_LINES = 300;
+const LONG_FILE_LINES = 300;
 
-/** In `src/service` these two alone know the whole chain. The others see what `chain_view.ts` shows them. */
-const CHAIN_KNOWERS: readonly string[] = ["src/service/chain_view.ts", "src/service/replicated_value.ts"];
-/** The core of the algorithm is what a stranger reads first: so many lines it may have, without comments and empty ones. */
-const MOST_CORE_LINES = 250;
+/** The only files in `src/service` that may import Chain. The others use ChainView. */
+const CHAIN_IMPORTERS: readonly string[] = ["src/service/chain_view.ts", "src/service/replicated_value.ts"];
+/** Keeps src/paxos short enough to read first. Comments and blank lines do not count. */
+const MAX_CORE_LINES = 250;
 
 /** `src/paxos/learner.ts` is in layer `paxos`, `src/mod.ts` in `mod.ts`. */
 export function layerOf(path: string): string {
   return path.replace(/^src\//, "").split("/")[0]!;
 }
 
-/** All that is wrong with the files, as `path:line: what`. */
-export function complaints(files: Files): string[] {
+/** Returns every rule violation, as `path:line: message`. */
+export function violations(files: Files): string[] {
   const found: string[] = [];
-  const places: string[] = [];
+  const anyUses: string[] = [];
   for (const [path, source] of files) {
     const tokens = tokensOf(source);
-    const tell = (line: number, what: string): number => found.push(`${path}:${line}: ${what}`);
-    if (!(layerOf(path) in LAYERS)) tell(1, `no layer is called ${layerOf(path)}: give it its place`);
+    const report = (line: number, what: string): number => found.push(`${path}:${line}: ${what}`);
+    if (!(layerOf(path) in LAYERS)) report(1, `unknown layer ${layerOf(path)}: add it to LAYERS`);
     for (const { text, line } of importsOf(tokens)) {
-      const trouble = importTrouble(path, text);
-      if (trouble !== null) tell(line, trouble);
+      const violation = checkImport(path, text);
+      if (violation !== null) report(line, violation);
     }
     for (const [i, token] of tokens.entries()) {
-      const trouble = wordTrouble(path, token, tokens[i - 1], tokens[i - 2]);
-      if (trouble !== null) tell(token.line, trouble);
-      if (token.text === "any" && tokens[i - 1]?.text !== ".") places.push(`${path}:${token.line}`);
+      const violation = checkToken(path, token, tokens[i - 1], tokens[i - 2]);
+      if (violation !== null) report(token.line, violation);
+      if (token.text === "any" && tokens[i - 1]?.text !== ".") anyUses.push(`${path}:${token.line}`);
     }
   }
-  found.push(...circles(files));
+  found.push(...cycles(files));
   const core = [...files].filter(([path]) => layerOf(path) === "paxos");
   const coreLines = core.reduce((sum, [, source]) => sum + new Set(tokensOf(source).map(({ line }) => line)).size, 0);
-  if (coreLines > MOST_CORE_LINES) {
-    found.push(`src/paxos: it has ${coreLines} lines of code, and ${MOST_CORE_LINES} is the most`);
+  if (coreLines > MAX_CORE_LINES) {
+    found.push(`src/paxos: it has ${coreLines} lines of code; the limit is ${MAX_CORE_LINES}`);
   }
-  if (places.length > 1) {
-    found.push(...places.map((place) => `${place}: one of ${places.length} any, and one is the most`));
+  if (anyUses.length > 1) {
+    found.push(...anyUses.map((place) => `${place}: one of ${anyUses.length} uses of any; only one is allowed`));
   }
   return found;
 }
 
-/** What to look at, though nothing is wrong: long files, as `path: what`. */
+/** Returns a warning for each long file. */
 export function warnings(files: Files): string[] {
   return [...files].flatMap(([path, source]) => {
     const lines = source.trimEnd().split("\n").length;
-    return lines > MANY_LINES ? [`${path}: it has ${lines} lines: does it have one job?`] : [];
+    return lines > LONG_FILE_LINES ? [`${path}: it has ${lines} lines: does it have one job?`] : [];
   });
 }
 
-/** The files that reach themselves through their imports, each with the way. Imports of types count: who reads one file reads them all. */
-function circles(files: Files): string[] {
+/** Reports the import cycle of each file that is in one. Type imports count, since a reader must follow them too. */
+function cycles(files: Files): string[] {
   const imports = new Map([...files].map(([path, source]) => [path, targetsOf(path, source)]));
   return [...files.keys()].flatMap((start) => {
-    /** From which file each one was reached. */
+    /** Predecessors in the breadth-first search. */
     const reachedFrom = new Map<string, string>();
     const queue = [start];
     for (const path of queue) {
@@ -123,9 +123,9 @@ function circles(files: Files): string[] {
       }
     }
     if (!reachedFrom.has(start)) return [];
-    const way = [start];
-    do way.unshift(reachedFrom.get(way[0]!)!); while (way[0] !== start);
-    return [`${start}:1: it imports itself: ${way.join(" > ")}`];
+    const cycle = [start];
+    do cycle.unshift(reachedFrom.get(cycle[0]!)!); while (cycle[0] !== start);
+    return [`${start}:1: import cycle: ${cycle.join(" > ")}`];
   });
 }
 
@@ -134,7 +134,7 @@ function targetsOf(path: string, source: string): string[] {
   return specifiers.map((specifier) => new URL(specifier, `file:///${path}`).pathname.slice(1));
 }
 
-function importTrouble(path: string, specifier: string): string | null {
+function checkImport(path: string, specifier: string): string | null {
   if (specifier.startsWith("node:")) {
     return [...SYSTEM, "storage", "server", "cli"].includes(layerOf(path))
       ? null
@@ -145,14 +145,14 @@ function importTrouble(path: string, specifier: string): string | null {
   }
   const target = new URL(specifier, `file:///${path}`).pathname.slice(1);
   const [from, to] = [layerOf(path), layerOf(target)];
-  if (from === "service" && target === "src/node/chain.ts" && !CHAIN_KNOWERS.includes(path)) {
+  if (from === "service" && target === "src/node/chain.ts" && !CHAIN_IMPORTERS.includes(path)) {
     return "it imports the whole chain: use ChainView";
   }
   if (from === to || LAYERS[from]?.includes(to)) return null;
   return `${from} must not import ${to} (${specifier})`;
 }
 
-function wordTrouble(path: string, { text }: Token, before?: Token, beforeThat?: Token): string | null {
+function checkToken(path: string, { text }: Token, before?: Token, beforeThat?: Token): string | null {
   const layer = layerOf(path);
   if (PURE.includes(layer)) {
     if (["async", "await", "Date"].includes(text)) return `${text} in a pure layer`;
@@ -167,5 +167,5 @@ function wordTrouble(path: string, { text }: Token, before?: Token, beforeThat?:
     }
   }
   const isBugSwitch = /bug/i.test(text) && /^[\w$#]+$/.test(text) && !["sim", "check", "lab", "cli"].includes(layer);
-  return isBugSwitch ? `${text}: planted bugs are subclasses in src/sim/bugs, and nothing here knows of them` : null;
+  return isBugSwitch ? `${text}: planted bugs belong in src/sim/bugs, as subclasses` : null;
 }

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { importsOf, tokensOf } from "../support/source.ts";
-import { complaints, type Files, layerOf, PURE, warnings } from "./layers.ts";
+import { type Files, layerOf, PURE, violations, warnings } from "./layers.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 
@@ -20,17 +20,17 @@ function planted(path: string, source: string): Files {
 }
 
 systemTest(
-  "every import points to a layer above, no file imports itself, pure layers are pure, one any, no bug switch",
+  "the source tree obeys the layering, purity and import cycle rules",
   () => {
     const files = sourceFiles();
     assert(files.size > 50, `${files.size} files`);
     files.set("main.ts", Deno.readTextFileSync(new URL("main.ts", ROOT)));
-    assertEquals(complaints(files), []);
+    assertEquals(violations(files), []);
     for (const warning of warnings(files)) console.warn(`warning: ${warning}`);
   },
 );
 
-Deno.test("the check sees files that import themselves through others, types counted, and tells the way", () => {
+Deno.test("the layer check reports import cycles, including type-only ones", () => {
   const files = new Map([
     ["src/node/a.ts", 'import type { B } from "./b.ts";'],
     ["src/node/b.ts", 'import { x } from "./outside.ts"; export type * from "./c.ts";'],
@@ -40,15 +40,15 @@ Deno.test("the check sees files that import themselves through others, types cou
     ["src/node/itself.ts", 'import "./itself.ts";'],
     ["src/node/above.ts", 'import "./a.ts";'],
   ]);
-  assertEquals(complaints(files), [
-    "src/node/a.ts:1: it imports itself: src/node/a.ts > src/node/b.ts > src/node/c.ts > src/node/a.ts",
-    "src/node/b.ts:1: it imports itself: src/node/b.ts > src/node/c.ts > src/node/a.ts > src/node/b.ts",
-    "src/node/c.ts:1: it imports itself: src/node/c.ts > src/node/a.ts > src/node/b.ts > src/node/c.ts",
-    "src/node/itself.ts:1: it imports itself: src/node/itself.ts > src/node/itself.ts",
+  assertEquals(violations(files), [
+    "src/node/a.ts:1: import cycle: src/node/a.ts > src/node/b.ts > src/node/c.ts > src/node/a.ts",
+    "src/node/b.ts:1: import cycle: src/node/b.ts > src/node/c.ts > src/node/a.ts > src/node/b.ts",
+    "src/node/c.ts:1: import cycle: src/node/c.ts > src/node/a.ts > src/node/b.ts > src/node/c.ts",
+    "src/node/itself.ts:1: import cycle: src/node/itself.ts > src/node/itself.ts",
   ]);
 });
 
-Deno.test("the check sees an import that points to a layer below or beside", () => {
+Deno.test("the layer check rejects imports from forbidden layers", () => {
   const wrong: [string, string, string][] = [
     ["src/paxos/a.ts", 'import { x } from "../node/b.ts";', "paxos must not import node"],
     ["src/paxos/a.ts", '\nexport * from "../wire/b.ts";', "paxos must not import wire"],
@@ -68,16 +68,16 @@ Deno.test("the check sees an import that points to a layer below or beside", () 
     ["main.ts", 'import { x } from "./src/server/b.ts";', "main.ts must not import server"],
     ["src/server/a.ts", 'import * as std from "@std/path/posix";', "it imports @std/path/posix"],
     ["src/sim/a.ts", 'import dns from "node:dns";', "it imports node:dns"],
-    ["src/new/a.ts", "", "no layer is called new"],
+    ["src/new/a.ts", "", "unknown layer new"],
   ];
   for (const [path, source, what] of wrong) {
-    const found = complaints(planted(path, source)).filter((complaint) => complaint.includes(what));
+    const found = violations(planted(path, source)).filter((violation) => violation.includes(what));
     assertEquals(found.length, 1, `${path}: ${source}`);
     assert(found[0]!.startsWith(`${path}:${source.split("\n").length}: `));
   }
 });
 
-Deno.test("the check lets imports pass that point to a layer above", () => {
+Deno.test("the layer check accepts imports from allowed layers", () => {
   const right: [string, string][] = [
     ["src/paxos/a.ts", 'import { x } from "./b.ts";'],
     ["src/strategies/a.ts", 'import { x } from "../node/b.ts";'],
@@ -85,10 +85,10 @@ Deno.test("the check lets imports pass that point to a layer above", () => {
     ["src/cli/a.ts", 'import { x } from "../server/b.ts";'],
     ["main.ts", 'import { x } from "./src/cli/b.ts";'],
   ];
-  for (const [path, source] of right) assertEquals(complaints(planted(path, source)), []);
+  for (const [path, source] of right) assertEquals(violations(planted(path, source)), []);
 });
 
-Deno.test("the check sees chance, clocks and waiting in pure layers, by file and line, and nowhere else", () => {
+Deno.test("the layer check rejects randomness, clocks and await only in pure layers", () => {
   const words = [
     "Math.random()",
     "Math\n  .random()",
@@ -100,27 +100,27 @@ Deno.test("the check sees chance, clocks and waiting in pure layers, by file and
   ];
   for (const word of words) {
     for (const path of ["src/paxos/a.ts", "src/mod.ts", "src/wire/b.ts", "src/sim/bugs/c.ts", "src/check/d.ts"]) {
-      const [complaint] = complaints(planted(path, `// first line\nconst x = \`\${${word}}\`;`));
-      assert(complaint?.startsWith(`${path}:${word.includes("\n") ? 3 : 2}: `), `${word} in ${path}: ${complaint}`);
+      const [violation] = violations(planted(path, `// first line\nconst x = \`\${${word}}\`;`));
+      assert(violation?.startsWith(`${path}:${word.includes("\n") ? 3 : 2}: `), `${word} in ${path}: ${violation}`);
     }
-    assertEquals(complaints(planted("src/server/a.ts", `const x = ${word};`)), []);
+    assertEquals(violations(planted("src/server/a.ts", `const x = ${word};`)), []);
   }
 });
 
-Deno.test("the check keeps the lab in the browser, and what it shows apart from the page", () => {
+Deno.test("the layer check rejects Deno in the lab, and the DOM in the lab's model", () => {
   for (const source of ["Deno.args;", "const x = Deno;"]) {
     for (const path of ["src/lab/page/a.ts", "src/lab/model/a.ts"]) {
-      assertEquals(complaints(planted(path, source)).length, 1, `${source} in ${path}`);
+      assertEquals(violations(planted(path, source)).length, 1, `${source} in ${path}`);
     }
   }
   for (const word of ["Math.random()", "Date.now()", "document.title", "window.x"]) {
-    assertEquals(complaints(planted("src/lab/model/a.ts", `${word};`)).length, 1, word);
-    assertEquals(complaints(planted("src/lab/page/a.ts", `${word};`)), [], word);
+    assertEquals(violations(planted("src/lab/model/a.ts", `${word};`)).length, 1, word);
+    assertEquals(violations(planted("src/lab/page/a.ts", `${word};`)), [], word);
   }
-  assertEquals(complaints(planted("src/lab/model/a.ts", 'import { x } from "../../server/b.ts";')).length, 1);
+  assertEquals(violations(planted("src/lab/model/a.ts", 'import { x } from "../../server/b.ts";')).length, 1);
 });
 
-Deno.test("the check reads neither comments nor texts nor regular expressions", () => {
+Deno.test("the layer check ignores comments, strings and regular expressions", () => {
   const source = [
     "// await Date",
     "/* async */",
@@ -130,40 +130,40 @@ Deno.test("the check reads neither comments nor texts nor regular expressions", 
     'const e = "\\"" + "any" + \'\\\'\' + `\\`any`;',
     "const f = `${{ b: `${a} await` }.b} Date`;",
   ].join("\n");
-  assertEquals(complaints(planted("src/paxos/a.ts", source)), []);
-  const [complaint] = complaints(planted("src/paxos/a.ts", `${source}\nconst g = new Date();`));
-  assertEquals(complaint, "src/paxos/a.ts:8: Date in a pure layer", "and it is not lost after them");
+  assertEquals(violations(planted("src/paxos/a.ts", source)), []);
+  const [violation] = violations(planted("src/paxos/a.ts", `${source}\nconst g = new Date();`));
+  assertEquals(violation, "src/paxos/a.ts:8: Date in a pure layer", "the code after them is still checked");
 });
 
-Deno.test("the check sees a switch for planted bugs below the simulator", () => {
+Deno.test("the layer check rejects bug switches in production code", () => {
   for (const source of ["if (bug) x();", "if (this.options.bugName) x();", "const BUGS = 1;"]) {
-    assertEquals(complaints(planted("src/node/a.ts", source)).length, 1, source);
-    assertEquals(complaints(planted("src/sim/a.ts", source)), [], source);
+    assertEquals(violations(planted("src/node/a.ts", source)).length, 1, source);
+    assertEquals(violations(planted("src/sim/a.ts", source)), [], source);
   }
 });
 
-Deno.test("the check sees a second any and a core that has grown too long, and warns of long files", () => {
+Deno.test("the layer check rejects a second any and an oversized core, and warns about long files", () => {
   const one = "type A = new (...args: any[]) => unknown;";
-  assertEquals(complaints(planted("src/strategies/a.ts", one)), []);
+  assertEquals(violations(planted("src/strategies/a.ts", one)), []);
   assertEquals(
-    complaints(new Map([["src/strategies/a.ts", one], ["src/cli/b.ts", "const x: any = Promise.any([]);"]])).length,
+    violations(new Map([["src/strategies/a.ts", one], ["src/cli/b.ts", "const x: any = Promise.any([]);"]])).length,
     2,
   );
-  assertEquals(complaints(planted("src/cli/a.ts", "x;\n".repeat(301))), []);
+  assertEquals(violations(planted("src/cli/a.ts", "x;\n".repeat(301))), []);
   assertEquals(warnings(planted("src/cli/a.ts", "x;\n".repeat(300))), []);
   assertEquals(warnings(planted("src/cli/a.ts", "x;\n".repeat(301))).length, 1);
-  assertEquals(complaints(planted("src/paxos/a.ts", "// x\n\nx;\n".repeat(90))), []);
-  assertEquals(complaints(planted("src/paxos/a.ts", "x;\n".repeat(251))).length, 1);
+  assertEquals(violations(planted("src/paxos/a.ts", "// x\n\nx;\n".repeat(90))), []);
+  assertEquals(violations(planted("src/paxos/a.ts", "x;\n".repeat(251))).length, 1);
 });
 
-Deno.test("tokens keep their lines, and imports are found in all their forms", () => {
+Deno.test("importsOf finds every form of import, with its line number", () => {
   const source =
     'import {\n  a,\n} from "./a.ts";\nexport * from "./b.ts";\nimport "./c.ts";\nconst d = import("./d.ts");\nf("./e.ts");';
   const imports = importsOf(tokensOf(source)).map(({ text, line }) => `${line} ${text}`);
   assertEquals(imports, ["3 ./a.ts", "4 ./b.ts", "5 ./c.ts", "6 ./d.ts"]);
 });
 
-/** What the compiler says to these files when there is no runtime. */
+/** Type-checks files without Deno or DOM types. */
 async function checkPure(...paths: string[]): Promise<{ success: boolean; text: string }> {
   const command = new Deno.Command(Deno.execPath(), {
     args: ["check", "--quiet", "--config", "src/purity.json", ...paths],
@@ -181,7 +181,7 @@ systemTest("the pure layers compile without the types of any runtime", async () 
   assertEquals(await checkPure(...paths), { success: true, text: "" });
 });
 
-systemTest("a compiler without the types of a runtime refuses a file that uses one", async () => {
+systemTest("the purity configuration rejects runtime globals", async () => {
   const folder = await Deno.makeTempDir();
   try {
     const words = [

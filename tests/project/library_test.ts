@@ -1,7 +1,7 @@
-// What others import: documented, with examples that run, and without packages of others.
+// Checks the library's entry points: documentation, examples and dependencies.
 import deno from "../../deno.json" with { type: "json" };
 import { assert, assertEquals } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
 
 const root = new URL("../../", import.meta.url);
@@ -16,14 +16,14 @@ async function run(...args: string[]): Promise<{ success: boolean; stdout: strin
   return { success, stdout: new TextDecoder().decode(stdout), stderr: new TextDecoder().decode(stderr) };
 }
 
-/** A symbol as `deno doc --json` tells it. */
+/** A symbol in the output of `deno doc --json`. */
 interface Symbol {
   readonly name: string;
   readonly declarations: readonly { readonly kind: string }[];
 }
 
 systemTest(
-  "the library is the node, its core, the client, machines, the simulator, the server and the command",
+  "deno.json exports exactly the seven entry points",
   () => {
     assertEquals(ENTRIES.map(([name]) => name), [
       "@paxos/paxos",
@@ -37,7 +37,7 @@ systemTest(
   },
 );
 
-systemTest("all that an entry shows is documented, and every type that it names can be imported from it", async () => {
+systemTest("every entry point passes deno doc --lint", async () => {
   const { success, stderr } = await run(
     "doc",
     "--lint",
@@ -48,7 +48,7 @@ systemTest("all that an entry shows is documented, and every type that it names 
 });
 
 systemTest(
-  "every class, function and constant of the library is used in an example of its entry, which `deno test --doc` runs",
+  "every exported class, function and constant appears in an example of its entry point",
   async () => {
     for (const [name, path] of ENTRIES) {
       const { stdout } = await run("doc", "--json", "--import-map=src/npm_import_map.json", path);
@@ -60,14 +60,21 @@ systemTest(
       const names = [...new Set(values.map((symbol) => symbol.name))].filter((value) => own.has(value));
       assertEquals(names.length, own.size, `${name} exports ${[...own].filter((value) => !names.includes(value))}`);
       const imported = new Set(importedFrom(name, read(path).text));
-      // The base of a composition has a name so that its type has one.
+      // Base classes are exported only to give a composition an explicit type.
       const unused = names.filter((value) => !imported.has(value) && !value.endsWith("Base"));
       assertEquals(unused, [], `${name} has no example of these`);
     }
   },
 );
 
-/** The values that a module exports, from its text; types apart. */
+longTest("the examples in documentation comments type-check and run", async () => {
+  // commands_test.ts runs the programs in src/docs, whose other code blocks are excerpts.
+  const flags = ["-A", "--doc", "--ignore=src/docs,**/*.md", "--import-map=src/npm_import_map.json"];
+  const { success, stdout, stderr } = await run("test", ...flags, "src");
+  assert(success, stdout + stderr);
+});
+
+/** Returns the names of a module's value exports. */
 function exportedValues(source: string): string[] {
   const code = source.replace(/\/\*[^]*?\*\//g, "");
   const declared = [...code.matchAll(/^export (?:const|function|class) (\w+)/gm)].map(([, name]) => name!);
@@ -75,7 +82,7 @@ function exportedValues(source: string): string[] {
   return [...declared, ...listed.map((name) => name.trim()).filter((name) => name !== "" && !name.startsWith("type "))];
 }
 
-/** What the examples of a module import from this entry. */
+/** Returns the names that a module's examples import from this entry point. */
 function importedFrom(entry: string, source: string): string[] {
   const text = source.replace(/^ \* ?/gm, "");
   return [...text.matchAll(/^import \{([^}]*)\} from "([^"]*)";$/gm)]
@@ -83,7 +90,7 @@ function importedFrom(entry: string, source: string): string[] {
     .flatMap(([, list]) => list!.split(",").map((name) => name.trim()));
 }
 
-systemTest("what is exported imports no package but the standard library", async () => {
+systemTest("the entry points depend only on the standard library", async () => {
   for (const [name, path] of ENTRIES) {
     const { stdout } = await run("info", "--json", "--import-map=src/npm_import_map.json", path);
     const { modules }: { modules: { specifier: string }[] } = JSON.parse(stdout);
@@ -97,7 +104,7 @@ systemTest("what is exported imports no package but the standard library", async
 });
 
 systemTest(
-  "the changelog has the form of Keep a Changelog, and a section for the version or for what is not released",
+  "the changelog follows the Keep a Changelog format",
   () => {
     const { text } = read("CHANGELOG.md");
     const headings = [...text.matchAll(/^## (.*)$/gm)].map(([, heading]) => heading!);

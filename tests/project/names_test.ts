@@ -1,4 +1,4 @@
-// No document names a command, an option, a task or an exit that there is not.
+// Checks that the commands, options and tasks in the documents exist.
 import deno from "../../deno.json" with { type: "json" };
 import type { Command } from "../../src/cli/shared/command.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
@@ -6,17 +6,17 @@ import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { documents } from "../support/documents.ts";
 
-/** Pieces of a document that are to be typed: the lines of its shell blocks, and what stands between backquotes. */
-function typed(text: string): string[] {
+/** Returns the lines of a document's shell blocks, and its inline code. */
+function snippets(text: string): string[] {
   const blocks = [...text.matchAll(/^```(?:sh|ini|text)\n([\s\S]*?)^```/gm)].flatMap(([, code]) => code!.split("\n"));
   const inline = [...text.replace(/^```[\s\S]*?^```/gm, "").matchAll(/`([^`]+)`/g)].map(([, code]) => code!);
   return [...blocks, ...inline];
 }
 
-/** A command line of ours in a piece of text, without what follows a comment or `--`; `null` if there is none. */
-function commandLine(piece: string): readonly string[] | null {
+/** Extracts the arguments of a `paxos` command, up to a comment or `--`; `null` if there is no such command. */
+function commandLine(snippet: string): readonly string[] | null {
   const found = /(?:^|[/"( ])(?:deno task(?: --quiet)? )?paxos ((?:--)?[a-z][\w-]*)(.*)$/.exec(
-    piece.replace(/(^|\s)#.*$/, ""),
+    snippet.replace(/(^|\s)#.*$/, ""),
   );
   return found === null ? null : [found[1]!, ...found[2]!.split(" -- ")[0]!.split(/[ )"]+/)];
 }
@@ -25,18 +25,18 @@ function hasOption({ options = {} }: Command, option: string): boolean {
   return option === "--help" || Object.keys(options).some((known) => `--${known.split(" ")[0]}` === option);
 }
 
-/** What may stand behind the name of the program without being a command: it is spoken of, or a file is. */
-const NO_COMMANDS = ["agent", "node", "paxos"];
+/** Words that follow "paxos" in the documents without being subcommands. */
+const NOT_COMMANDS = ["agent", "node", "paxos"];
 
 systemTest("every command and every option that a document names exists", async () => {
   const wrong: string[] = [];
   let seen = 0;
   for (const { path, text } of documents()) {
-    for (const piece of typed(text)) {
-      const words = commandLine(piece);
+    for (const snippet of snippets(text)) {
+      const words = commandLine(snippet);
       if (words === null) continue;
       const [name, ...rest] = words;
-      if (name === undefined || NO_COMMANDS.includes(name) || ["--version", "--help"].includes(name)) continue;
+      if (name === undefined || NOT_COMMANDS.includes(name) || ["--version", "--help"].includes(name)) continue;
       const command = await COMMANDS.load(name);
       if (command === null) {
         wrong.push(`${path}: paxos ${name}`);

@@ -1,4 +1,4 @@
-// What the README and the documents beside the code quote, name and link must be there.
+// Checks the quotations, figures, paths and links in the README and src/docs.
 import addresses from "./addresses.json" with { type: "json" };
 import { PaxosClient } from "../../src/client/client.ts";
 import { runPrompt } from "../../src/cli/demo/prompt.ts";
@@ -21,14 +21,14 @@ systemTest("the README fits on a few screens, and has both commands to begin wit
   for (const command of ["npx -y deno task demo", "npx -y deno task test"]) assertStringIncludes(firstScreens, command);
 });
 
-systemTest("the README shows what the demo answers to the lines that it has you type", async () => {
+systemTest("the demo prints the transcript in the README", async () => {
   const [shown] = blocksOf(read("README.md"), "console");
   const typed = [...shown!.matchAll(/^> (.*)$/gm)].map(([, line]) => line!);
   assert(typed.length >= 4, shown);
   const printed: string[] = [];
   await using cluster = new LocalCluster({ count: 3 });
   const client = await PaxosClient.open(cluster);
-  // The reader sees what is typed, too.
+  // Echo the input, as a terminal would.
   const lines = async function* () {
     for (const line of typed) {
       printed.push(`> ${line}`);
@@ -43,7 +43,7 @@ systemTest("the README shows what the demo answers to the lines that it has you 
   assert(hasLines(printed, shown!.trimEnd().split("\n")), printed.join("\n"));
 });
 
-systemTest("the figures of the README are those of the program", () => {
+systemTest("the README's counts of storms, planted bugs and models match the source", () => {
   const text = read("README.md").text.replace(/\s+/g, " ");
   const tasks = read("deno.json").text;
   const storms = [...tasks.matchAll(/--seeds (\d+)/g)].reduce((sum, [, count]) => sum + Number(count), 0);
@@ -55,14 +55,14 @@ systemTest("the figures of the README are those of the program", () => {
   );
 });
 
-systemTest("the headline figures of the README are those of the benchmarks", () => {
+systemTest("the README's speed figures match benchmarks.md", () => {
   const speed = /^- \*\*Speed:\*\*[^\[]*/m.exec(read("README.md").text)![0];
   const figures = speed.match(/\d+[.,]\d+/g)!;
   assertEquals(figures.length, 4);
   for (const figure of figures) assertStringIncludes(read("src/docs/reference/benchmarks.md").text, `| ${figure} `);
 });
 
-systemTest("every excerpt in a document stands so in the file that it names", () => {
+systemTest("every code excerpt in a document matches its source file", () => {
   const excerpts = documents().flatMap((document) => blocksOf(document, "ts")).map((code) =>
     /^\/\/ from (\S+)\n/.exec(code)
   );
@@ -74,7 +74,7 @@ systemTest("every excerpt in a document stands so in the file that it names", ()
   }
 });
 
-systemTest("commands that a document leaves to another test are in that test", () => {
+systemTest("commands that a document delegates to a test file appear in that file", () => {
   const left = documents().flatMap(({ text }) => [
     ...text.matchAll(/<!-- test: skip (\S+) runs these lines -->\s+```sh\n([\s\S]*?)```/g),
   ]);
@@ -84,7 +84,7 @@ systemTest("commands that a document leaves to another test are in that test", (
   }
 });
 
-systemTest("the page for contributors names every program that the tests need", () => {
+systemTest("contributing.md lists the packages that CI installs", () => {
   const needed = [...read(".ci/run").text.matchAll(/needed\+=\(([\w-]+)\)/g)].map(([, name]) => name!);
   assert(needed.length > 5, `${needed}`);
   assertStringIncludes(read("src/docs/internals/contributing.md").text, `apt-get install ${needed.join(" ")}\n`);
@@ -98,7 +98,7 @@ systemTest("every path that a document names exists", () => {
   assertEquals(named.filter(({ target }) => !exists(target)), []);
 });
 
-systemTest("every link of a document leads to a file, and to a heading of it where it names one", () => {
+systemTest("every relative link in the documents resolves to a file and anchor", () => {
   const links = documents().flatMap(linksOf);
   assert(links.length > 100);
   const broken = links.filter(({ target, anchor }) =>
@@ -107,27 +107,27 @@ systemTest("every link of a document leads to a file, and to a heading of it whe
   assertEquals(broken, []);
 });
 
-/** A page that only says where its content has gone. */
-const pointsOn = ({ text }: Document) => text.split(/\s+/).length < 20;
+/** Whether the page only links to its new location. */
+const isRedirect = ({ text }: Document) => text.split(/\s+/).length < 20;
 
-systemTest("every address that somebody may have linked to leads to its heading, or to a page that points on", () => {
+systemTest("every published documentation URL still resolves to an anchor or a redirect page", () => {
   const lost = Object.entries(addresses).flatMap(([path, anchors]) => {
     const document = read(path);
     const known = anchorsOf(document);
-    return pointsOn(document) ? [] : anchors.filter((anchor) => !known.includes(anchor)).map((a) => `${path}#${a}`);
+    return isRedirect(document) ? [] : anchors.filter((anchor) => !known.includes(anchor)).map((a) => `${path}#${a}`);
   });
   assertEquals(lost, []);
 });
 
-systemTest("every document beside the code is to be found from the README", () => {
+systemTest("the README links to every document", () => {
   const [readme, ...all] = documents();
-  const beside = all.filter((document) => !pointsOn(document));
+  const pages = all.filter((document) => !isRedirect(document));
   const linked = new Set(linksOf(readme!).map(({ target }) => target));
-  assert(beside.length > 10);
-  assertEquals(beside.map(({ path }) => path).filter((path) => !linked.has(path)), []);
+  assert(pages.length > 10);
+  assertEquals(pages.map(({ path }) => path).filter((path) => !linked.has(path)), []);
 });
 
-systemTest("every picture is in a document", () => {
+systemTest("every picture is used by a document", () => {
   const shown = new Set(documents().flatMap(linksOf).map(({ target }) => target));
   const pictures = [...Deno.readDirSync(new URL("src/docs/pictures/", root))].map(({ name }) => name);
   assertEquals(pictures.filter((name) => !shown.has(`src/docs/pictures/${name}`)), []);

@@ -1,4 +1,4 @@
-// The page on formats names every field that a program can find in our JSON, and no other.
+// Checks that the reference pages list exactly the JSON fields, routes, variables and exit codes of the program.
 import { reportToJson } from "../../src/cli/bench/report.ts";
 import { ELECT_EXIT } from "../../src/cli/elect/contender.ts";
 import { EXIT } from "../../src/cli/shared/command.ts";
@@ -26,14 +26,14 @@ function fieldsOf(name: string): string[] {
   return [...new Set(namesIn(row.at(-1)!))].sort();
 }
 
-/** All names of fields in here. */
+/** Returns all object keys in a JSON value, recursively. */
 function keysOf(json: unknown): string[] {
   if (typeof json !== "object" || json === null) return [];
   if (Array.isArray(json)) return [...new Set(json.flatMap(keysOf))].sort();
   return [...new Set(Object.entries(json).flatMap(([key, value]) => [key, ...keysOf(value)]))].sort();
 }
 
-systemTest("the page on formats has the fields of every command that prints JSON", async () => {
+systemTest("formats.md lists the fields of every command's JSON output", async () => {
   await using servers = new Servers();
   await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
   await servers.admitted("A", "B", "C");
@@ -41,7 +41,7 @@ systemTest("the page on formats has the fields of every command that prints JSON
   Deno.writeTextFileSync(config, JSON.stringify({ cluster: servers.cluster, nodes: servers.nodes }));
   const json = async (...args: string[]): Promise<unknown> => {
     const terminal = new FakeTerminal();
-    // `watch` ends when nobody reads on.
+    // Simulate a closed pipe, so that `watch` exits.
     terminal.print = (line) => terminal.printed.push(line) === 0;
     await paxos([...args, "--json"], terminal);
     assert(terminal.printed.length > 0, `${args.join(" ")}: ${terminal.noted.join("; ")}`);
@@ -56,12 +56,12 @@ systemTest("the page on formats has the fields of every command that prints JSON
   assertEquals(healthy, { healthy: true, findings: [] });
   const stragglers = [{ host: "", fingerprint: "", signs: true, heardMs: 1 }];
   const secrets = { fingerprints: [], allowsSigned: true, stragglers };
-  const sealing = statusToJson("A", { ...(await (await servers.client()).status("A"))!, secrets }, null);
+  const withSecrets = statusToJson("A", { ...(await (await servers.client()).status("A"))!, secrets }, null);
   const printed: Record<string, unknown> = {
     propose: { ...proposed, ...outcomeToJson("x", outcome) },
     get: await ask("get"),
     watch: [await ask("watch", "--from", `${proposed.instance_number}`), { gap_from: 0, gap_to: 1 }],
-    status: [await ask("status"), sealing, {
+    status: [await ask("status"), withSecrets, {
       troubles: [{ kind: "slow_disk", about: "A", text: "" } satisfies Diagnostic],
     }],
     explain: explained,
@@ -86,10 +86,10 @@ systemTest("the page on formats has the fields of every command that prints JSON
   assertEquals(namesIn(sentence).sort(), keysOf(JSON.parse(Deno.readTextFileSync(file))));
   const explainedFields = new Set(rows().flatMap(([field]) => namesIn(field!)));
   const fields = new Set(Object.values(printed).flatMap(keysOf));
-  assertEquals([...fields].filter((field) => !explainedFields.has(field)), [], "fields without a meaning");
+  assertEquals([...fields].filter((field) => !explainedFields.has(field)), [], "undocumented fields");
 });
 
-systemTest("the page on formats has the fields of every event", () => {
+systemTest("formats.md lists the fields of every event", () => {
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   const state = { instanceNumber: 1, snapshot: { machine: null }, acceptor };
   const events: { [K in NodeEvent["kind"]]: Extract<NodeEvent, { kind: K }> } = {
@@ -105,13 +105,13 @@ systemTest("the page on formats has the fields of every event", () => {
   };
   for (const [kind, event] of Object.entries(events)) {
     const fields = Object.keys(eventFields(event));
-    // Only those who listen get the state, with what surrounds it.
+    // The state is sent only to event stream subscribers, with these extra fields.
     const more = kind === "saved" ? ["lease_remaining_ms", "master", "nodes"] : [];
     assertEquals(fieldsOf(kind === "saved" ? "state" : kind), [...fields, ...more].sort(), kind);
   }
 });
 
-systemTest("the documents have every path of the HTTP service, and every status", () => {
+systemTest("the documents list every HTTP route and status code", () => {
   const sources = [...Deno.readDirSync(new URL("../../src/http/", import.meta.url))].map(({ name }) =>
     read(`src/http/${name}`).text
   );
@@ -131,7 +131,7 @@ systemTest("the documents have every path of the HTTP service, and every status"
   assertEquals([...missing], []);
 });
 
-systemTest("the page on commands has every variable that a command sets for its COMMAND", () => {
+systemTest("commands.md lists every environment variable that elect and watch set", () => {
   const folders = ["elect", "watch"].map((name) => `src/cli/${name}/`);
   const sources = folders.flatMap((folder) =>
     [...Deno.readDirSync(new URL(`../../${folder}`, import.meta.url))].map(({ name }) => read(folder + name).text)
@@ -142,7 +142,7 @@ systemTest("the page on commands has every variable that a command sets for its 
   assertEquals([...names].filter((name) => !page.includes(name)), []);
 });
 
-systemTest("the page on formats has the events that the log adds, and the fields of every line", () => {
+systemTest("formats.md lists the log-only events and the common fields of log lines", () => {
   const code = ["cli/serve/serve", "cli/serve/node_log", "http/event_feed"].map((file) => read(`src/${file}.ts`).text);
   const calls = [...code.join().matchAll(/(?:write\(|#tell\(|logLine\([\w.]+, )"(\w+)", \{ (\w[^}]*) \}/g)];
   assert(calls.length >= 8, `${calls.length} calls`);
@@ -154,7 +154,7 @@ systemTest("the page on formats has the events that the log adds, and the fields
   assertEquals(namesIn(line.at(-1)!).sort(), keysOf(JSON.parse(logLine("A", "stopped", {}))));
 });
 
-systemTest("the page on commands has every exit code that a command names in its source", () => {
+systemTest("commands.md lists every exit code that a command uses", () => {
   const page = read("src/docs/reference/commands.md");
   const codes: Record<string, number> = { ...EXIT, ...ELECT_EXIT };
   const listed = (text: string) => /exit code[^]*?\n\n/i.exec(text)?.[0].match(/\d+/g)?.map(Number) ?? null;

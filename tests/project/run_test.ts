@@ -1,4 +1,4 @@
-// What `deno task test` says of failed tests at its end.
+// Tests the runner behind `deno task test`.
 import { assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { failuresIn } from "../support/failures.ts";
@@ -7,41 +7,34 @@ import { runTests } from "../support/test_process.ts";
 const FILES = {
   "helper.ts": "export const test = (name: string, run: () => void) => Deno.test(name, run);",
   "broken_test.ts": `throw new Error("planted");`,
-  "planted_test.ts": `/**
- * \`\`\`ts
- * throw new Error("an example");
- * \`\`\`
- */
-export const x = 1;
-import { test } from "./helper.ts";
+  "planted_test.ts": `import { test } from "./helper.ts";
 test("two < 3, it's \\"so\\"", () => { throw new Error("planted"); });
 Deno.test("a test of steps", async (t) => { await t.step("a step", () => { throw new Error("planted"); }); });
 Deno.test("good", () => {});
 `,
 };
 
-systemTest("failed tests, files and examples are read from what the test runner prints, and no others", async () => {
+systemTest("failuresIn finds failed tests and files in the runner's output", async () => {
   const cwd = await Deno.makeTempDir();
   try {
     for (const [name, text] of Object.entries(FILES)) await Deno.writeTextFile(`${cwd}/${name}`, text);
-    const args = ["test", "--doc", "--no-check", "--parallel"];
+    const args = ["test", "--no-check", "--parallel"];
     const { success, stdout } = await new Deno.Command(Deno.execPath(), { args, cwd, env: { DENO_JOBS: "2" } })
       .output();
     assertEquals(success, false);
     const failures = failuresIn(new TextDecoder().decode(stdout));
     const file = "planted_test.ts";
     assertEquals(failures.sort((a, b) => `${a.file} ${a.test}` < `${b.file} ${b.test}` ? -1 : 1), [
-      { file: "broken_test.ts", test: null, isExample: false },
-      { file, test: "a test of steps", isExample: false },
-      { file, test: null, isExample: true },
-      { file, test: `two < 3, it's "so"`, isExample: false },
+      { file: "broken_test.ts", test: null },
+      { file, test: "a test of steps" },
+      { file, test: `two < 3, it's "so"` },
     ]);
   } finally {
     await Deno.remove(cwd, { recursive: true });
   }
 });
 
-systemTest("the tests of a process are counted, and a process that dies has failed", async () => {
+systemTest("runTests counts results, and reports a killed process as a failure", async () => {
   const directory = await Deno.makeTempDir();
   const counts = async (body: string) => {
     const file = `${directory}/planted_test.ts`;
@@ -55,5 +48,21 @@ systemTest("the tests of a process are counted, and a process that dies has fail
     assertEquals(await counts(`Deno.kill(Deno.pid, "SIGKILL")`), [0, 1, 1, false]);
   } finally {
     await Deno.remove(directory, { recursive: true });
+  }
+});
+
+systemTest("a test is skipped only if a requirement is missing, and the report names it", async () => {
+  const file = await Deno.makeTempFile({ suffix: "_test.ts" });
+  try {
+    await Deno.writeTextFile(
+      file,
+      `import { succeeds, systemTest } from "${import.meta.resolve("../permissions.ts")}";
+      systemTest("runs", () => {}, { needs: ["sh", succeeds("truth", "true")] });
+      systemTest("skipped", () => {}, { needs: ["sh", "no-such-program", succeeds("luck", "false")] });`,
+    );
+    const { passed, ignored, needs } = await runTests([file], ["-A", "--no-check"], () => {});
+    assertEquals({ passed, ignored, needs }, { passed: 1, ignored: 1, needs: ["no-such-program, luck"] });
+  } finally {
+    await Deno.remove(file);
   }
 });

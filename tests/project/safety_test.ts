@@ -1,4 +1,4 @@
-// The page on safety: each rule with its code, its test and its bug.
+// Checks that each rule in safety.md links to existing code, tests and planted bugs.
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -19,7 +19,7 @@ function rules(): Rule[] {
   }));
 }
 
-/** The links of the items of a rule that begin with this word, each with its label on one line, and its title. */
+/** Returns the links in a rule's list items that start with `word:`. */
 function linked({ text }: Rule, word: string): { label: string; target: string; title: string | undefined }[] {
   const items = text.split(/^- /m).filter((item) => item.startsWith(`${word}:`));
   return items.flatMap((item) =>
@@ -31,7 +31,7 @@ function linked({ text }: Rule, word: string): { label: string; target: string; 
   );
 }
 
-systemTest("every rule names its code: the file holds what the link says", () => {
+systemTest("every safety rule links to identifiers that exist in the linked file", () => {
   assert(rules().length > 12);
   for (const rule of rules()) {
     const code = linked(rule, "Code");
@@ -43,7 +43,7 @@ systemTest("every rule names its code: the file holds what the link says", () =>
   }
 });
 
-systemTest("every rule links to a test, whose name is the title of the link", () => {
+systemTest("every safety rule links to an existing test by its title", () => {
   for (const rule of rules()) {
     const tests = linked(rule, "Test");
     assert(tests.length > 0, rule.title);
@@ -53,7 +53,7 @@ systemTest("every rule links to a test, whose name is the title of the link", ()
   }
 });
 
-systemTest("every bug of the gallery stands with the rule that it takes away, under the file that plants it", () => {
+systemTest("safety.md lists every planted bug under the rule that it breaks", () => {
   const found = new Map<string, string>();
   for (const rule of rules()) {
     const bugs = linked(rule, "Bugs");

@@ -1,7 +1,7 @@
 import { assertEquals } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { GIT_CHECKOUT, systemTest } from "../permissions.ts";
 
-systemTest("the top level of the repository holds what a stranger looks for, and nothing else", async () => {
+systemTest("the repository has only the expected top-level entries", async () => {
   const { stdout } = await new Deno.Command("git", {
     args: ["ls-files"],
     cwd: new URL("../../", import.meta.url),
@@ -9,4 +9,4 @@ systemTest("the top level of the repository holds what a stranger looks for, and
   const names = new Set(new TextDecoder().decode(stdout).split("\n").map((path) => path.split("/")[0]!));
   const seen = [...names].filter((name) => name !== "" && !name.startsWith(".")).sort();
   assertEquals(seen, ["CHANGELOG.md", "LICENSE", "README.md", "deno.json", "main.ts", "package.json", "src", "tests"]);
-});
+}, { needs: [GIT_CHECKOUT] });

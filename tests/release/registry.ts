@@ -1,4 +1,4 @@
-// A registry on this machine that speaks as JSR does, since tests may not reach the real one. `JSR_URL` leads Deno to it.
+// A local JSR-compatible registry, so that tests do not depend on the real one. Deno finds it through `JSR_URL`.
 import deno from "../../deno.json" with { type: "json" };
 import map from "../../src/npm_import_map.json" with { type: "json" };
 
@@ -8,9 +8,9 @@ interface Package {
   readonly files: Map<string, Uint8Array<ArrayBuffer>>;
 }
 
-/** Holds the standard library at once, and what is published to it. */
+/** Serves the standard library and whatever a test publishes. */
 export class Registry implements AsyncDisposable {
-  /** What a `Deno.Command` needs to use this registry, and no cache of other runs. */
+  /** Environment variables that point Deno to this registry and to an empty cache. */
   readonly env: Record<string, string>;
   readonly #cache = Deno.makeTempDirSync({ prefix: "paxos-registry-" });
   readonly #packages = new Map<string, Package>();
@@ -31,7 +31,7 @@ export class Registry implements AsyncDisposable {
     }
   }
 
-  /** Publishes these files of the project: imports by a name of deno.json are rewritten, and no other use of the name. */
+  /** Publishes these files. Like JSR, it resolves deno.json's bare specifiers in imports, and nowhere else. */
   publish(root: URL, paths: readonly string[]): void {
     const files = new Map<string, Uint8Array<ArrayBuffer>>();
     for (const path of paths) {
@@ -62,7 +62,7 @@ export class Registry implements AsyncDisposable {
   }
 }
 
-/** The folder of the copy that comes from npm: it has been loaded, or this test would not run. */
+/** Finds the npm copy of the standard library in Deno's cache. */
 function standardLibrary(): string {
   const { stdout } = new Deno.Command(Deno.execPath(), { args: ["info", "--json"] }).outputSync();
   const { npmCache } = JSON.parse(new TextDecoder().decode(stdout));

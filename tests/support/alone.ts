@@ -1,4 +1,4 @@
-// One node without a cluster around it: what comes in, and what it wants done, as text.
+// Drives a single node without a cluster, and formats its effects as text.
 import type { PaxosMessage } from "../../src/paxos/messages.ts";
 import type { Entry, Update } from "../../src/node/entry.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
@@ -9,13 +9,13 @@ import { formatAnnouncement, formatMessage, formatResult } from "./story.ts";
 
 const NAMES = ["A", "B", "C"];
 
-/** Options for one of three nodes, whose clock stands still. */
+/** Options for one member of a three-node cluster, with a frozen clock. */
 export function optionsFor(name: string): NodeOptions {
   const founders = new Map(NAMES.map((name) => [name, name]));
   return { name, founders, env: { now: () => 0, random: () => 0.5 }, settings: DEFAULT_SETTINGS };
 }
 
-/** Node A, a member of three that is deciding instance 1. */
+/** Starts node A of a bootstrapped three-node cluster at instance 1. */
 export function begin<T extends ReplicatedValue>(nodeClass: new (options: NodeOptions) => T): T {
   const node = new nodeClass(optionsFor("A"));
   node.restore(foundedStates(NAMES).get("A")!);
@@ -29,7 +29,7 @@ export function entry(value: string, more: Partial<Update> = {}): Entry {
   return { updates: [{ value, session: [0, value, 1], ...more }] };
 }
 
-/** What the node says to a message: `B: promise 1.B @1, accepted nothing`. */
+/** Delivers a message and returns the effects, such as `B: promise 1.B @1, accepted nothing`. */
 export function answers(
   node: ReplicatedValue,
   from: string,
@@ -37,10 +37,10 @@ export function answers(
   instanceNumber = node.instanceNumber,
 ): string[] {
   node.step({ kind: "message", from, message: { instanceNumber, ...message } as PeerMessage });
-  return node.takeEffects().flatMap(tell);
+  return node.takeEffects().flatMap(formatEffect);
 }
 
-function tell(effect: Effect): string[] {
+function formatEffect(effect: Effect): string[] {
   if (effect.kind === "set_timer" || effect.kind === "cancel_timer") return [];
   if (effect.kind === "send") return [`${effect.to}: ${formatMessage(effect.message)}`];
   return effect.kind === "respond" ? [formatResult(effect.response)] : [formatAnnouncement(effect)];

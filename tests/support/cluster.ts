@@ -1,4 +1,4 @@
-// Real nodes for tests: processes on free ports, with their state in a directory of their own.
+// Runs nodes as real processes on free ports, with their state in a temporary directory.
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { join } from "../../src/platform/paths.ts";
@@ -6,32 +6,29 @@ import { newSecret } from "../../src/security/secret.ts";
 import { statePath } from "../../src/storage/state_store.ts";
 import { PaxosProcess, runPaxos } from "./paxos_process.ts";
 
-/** What a cluster is made with. */
 export interface ClusterOptions {
-  /** The founders. */
+  /** The initial members. */
   readonly names?: readonly string[];
-  /** Nodes that have an address, and are not in the configuration: they may join later. */
+  /** Nodes that get an address but are not initial members, so that they can join later. */
   readonly others?: readonly string[];
-  /** More keys for the configuration of a node. */
+  /** Extra configuration keys for a node. */
   readonly settings?: (name: string, directory: string) => Readonly<Record<string, unknown>>;
-  /** More arguments for `paxos serve`, the same or those of each node. */
+  /** Extra arguments for `paxos serve`. */
   readonly serveArgs?: readonly string[] | ((name: string) => readonly string[]);
   /** Whether nodes and client share a secret. */
   readonly secret?: boolean;
-  /** Gets each line that a node prints, in all its runs. */
+  /** Receives every output line of every node, across restarts. */
   readonly printed?: (name: string, line: string) => void;
-  /** The URL of a program that runs the nodes instead of `paxos serve`, with the same arguments; the same for all, or that of each node. */
+  /** The URL of a program to run instead of `paxos`, with the same arguments. */
   readonly program?: string | ((name: string) => string | undefined);
 }
 
-/** Where each node is. */
+/** Addresses by node name. */
 export type Nodes = Readonly<Record<string, { host: string; port: number }>>;
 
 /** A cluster of processes; `await using` kills them and removes their files. */
 export class Cluster implements AsyncDisposable {
-  /** The cluster's name. */
   readonly cluster = "test";
-  /** The node processes that run. */
   readonly running: Map<string, PaxosProcess> = new Map();
 
   /** Chooses free ports and writes the configuration; starts no node yet. */
@@ -49,7 +46,7 @@ export class Cluster implements AsyncDisposable {
     const configuration = { cluster: "test", nodes, stateDir: directory, secretFile };
     await Deno.writeTextFile(cluster.configFile, JSON.stringify(configuration));
     for (const name of options.settings ? all : others) {
-      // Whoever is to join names itself among the nodes, to have an address.
+      // A joining node reads its own address from its configuration.
       const own = { ...configuration, nodes: { ...nodes, [name]: addresses[name] } };
       await Deno.writeTextFile(
         cluster.configOf(name),
@@ -62,30 +59,28 @@ export class Cluster implements AsyncDisposable {
   private constructor(
     readonly options: ClusterOptions,
     readonly names: readonly string[],
-    /** Where configuration and state files are. */
+    /** Contains the configuration and state files. */
     readonly directory: string,
-    /** Where the founders are. */
+    /** Addresses of the initial members. */
     readonly nodes: Nodes,
-    /** Where all nodes are that may ever run. */
+    /** Addresses of all nodes, including `options.others`. */
     readonly addresses: Nodes,
-    /** Talks to all nodes. */
     readonly client: PaxosClient,
-    /** Holds the shared secret, if there is one. */
     readonly secretFile: string | undefined,
   ) {}
 
-  /** For `--config`. */
+  /** The path of the shared configuration. */
   get configFile(): string {
     return join(this.directory, "cluster.json");
   }
 
-  /** What `paxos serve` is given as the configuration. */
+  /** The path of the configuration that this node starts with. */
   configOf(name: string): string {
     const hasOwn = this.options.settings !== undefined || this.options.others?.includes(name);
     return hasOwn ? join(this.directory, `cluster-${name}.json`) : this.configFile;
   }
 
-  /** The state file of a node, unless the settings have put it elsewhere. */
+  /** The default path of a node's state file. */
   stateFile(name: string): string {
     return statePath(this.directory, this.cluster, name);
   }
@@ -95,7 +90,7 @@ export class Cluster implements AsyncDisposable {
     await Promise.all((names.length > 0 ? names : this.names).map((name) => this.startWith(name)));
   }
 
-  /** The same for one node, with more arguments. */
+  /** Starts one node with extra arguments, and waits until it listens. */
   async startWith(name: string, ...more: string[]): Promise<void> {
     const { printed } = this.options;
     const args = [...this.#serveArgs(name), ...more];
@@ -115,7 +110,7 @@ export class Cluster implements AsyncDisposable {
     return ["serve", name, "--config", this.configOf(name), ...more];
   }
 
-  /** Starts a node that is expected to refuse, and waits for its end, for a minute at most; gives what it printed, too. */
+  /** Starts a node that is expected to exit, and returns its exit code and output. Kills it after a minute. */
   async serveToEnd(name: string): Promise<{ code: number; printed: string }> {
     const process = new PaxosProcess(this.#serveArgs(name), () => {}, {}, this.#programOf(name));
     const timer = setTimeout(() => process.kill(), 60_000);
@@ -124,7 +119,7 @@ export class Cluster implements AsyncDisposable {
     return { code, printed: process.tail };
   }
 
-  /** Ends the nodes, all by default, at one moment; SIGKILL unless another signal is given. Gives their exit codes. */
+  /** Signals the nodes simultaneously (by default all, with SIGKILL), and returns their exit codes. */
   async kill(names: Iterable<string> = this.running.keys(), signal?: Deno.Signal): Promise<number[]> {
     return await Promise.all([...names].flatMap((name) => {
       const process = this.running.get(name);
@@ -133,12 +128,12 @@ export class Cluster implements AsyncDisposable {
     }));
   }
 
-  /** Runs a command against the cluster to its end; gives its exit code and what it printed. */
+  /** Runs a `paxos` command against this cluster. */
   async paxos(name: string, ...args: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
     return await runPaxos([name, "--config", this.configFile, ...args]);
   }
 
-  /** Asks a node how it is, again and again, until the answer will do; throws if that takes too long. */
+  /** Polls a node's status until the condition holds. Throws on timeout. */
   async until(
     name: string,
     what: string,
@@ -152,10 +147,10 @@ export class Cluster implements AsyncDisposable {
       last = await this.client.status(name, { timeoutMs: deadlineMs - performance.now(), reach });
       if (last !== null && holds(last)) return;
     }
-    throw new Error(`node ${name}: ${what} within ${timeoutMs} ms has not come true: ${JSON.stringify(last)}`);
+    throw new Error(`node ${name}: timed out after ${timeoutMs} ms waiting until ${what}: ${JSON.stringify(last)}`);
   }
 
-  /** Waits until every node that runs has learned that all founders are admitted: then no instance is chosen for their sake any more. */
+  /** Waits until every running node has finished bootstrap, after which admissions use no more instances. */
   async founded(): Promise<void> {
     for (const name of this.running.keys()) {
       await this.until(
@@ -166,7 +161,6 @@ export class Cluster implements AsyncDisposable {
     }
   }
 
-  /** Kills the nodes and removes their files. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.client.close();
     await this.kill();

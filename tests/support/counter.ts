@@ -1,6 +1,6 @@
 import type { Command, StateMachine } from "../../src/node/state/state_machine.ts";
 
-/** A replicated counter, as the documentation of `StateMachine` has it. */
+/** The replicated counter from the documentation of `StateMachine`. */
 export default class Counter implements StateMachine {
   #count = 0;
   apply({ value }: Command) {

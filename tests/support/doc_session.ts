@@ -1,29 +1,29 @@
-// Follows a document as a reader would, against a cluster of its own; see `doc_steps.ts`.
+// Executes the steps of a document (see doc_steps.ts) in a temporary directory, with its own cluster.
+import { fromFileUrl } from "@std/path";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
-import { selfCommand } from "../../src/cli/shared/self.ts";
+import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
 import deno from "../../deno.json" with { type: "json" };
 import map from "../../src/npm_import_map.json" with { type: "json" };
-import { hasLines, promisedBy, type Step } from "./doc_steps.ts";
+import { expectedOutput, hasLines, type Step } from "./doc_steps.ts";
 
 const ROOT = new URL("../../", import.meta.url);
-/** How long one line may take, in milliseconds. */
-const LINE_MS = 120_000;
-/** How long nodes that were started may take to get their votes, in milliseconds. Some never do, since a document has them alone. */
-const SETTLED_MS = 3000;
-/** The ports and hosts that documents name, each with a free port of this machine. */
+const COMMAND_TIMEOUT_MS = 120_000;
+/** How long to wait for new nodes to become voters. A node that a document starts without a quorum never does. */
+const SETTLE_TIMEOUT_MS = 3000;
+/** Addresses in documents, which are replaced with free loopback ports. */
 const ADDRESSES = /\b(?:localhost|127\.0\.0\.1|10\.0\.0\.\d+):(\d{4})\b|(?<=--(?:http|port) )(\d{4})\b/g;
 const INSTANCE = /(?<=explain |--expect-instance |--from |after=)\d+/g;
 const CONFIGURED = /("?)host\1: "([\d.]+)", \1port\1: (\d+)/g;
 
-/** A reader's terminals. */
+/** The shell environment and running nodes of someone who follows a document. */
 export class DocSession implements AsyncDisposable {
   readonly #folder: string = Deno.makeTempDirSync({ prefix: "paxos-doc-" });
   readonly #environment: Record<string, string>;
   readonly #nodes = new Map<string, Deno.ChildProcess>();
   readonly #ports = new Map<string, number>();
-  /** Which instance has chosen what the document says that another one chose: `explain 3` is about the same value then. */
+  /** Maps instance numbers in the document to the actual ones, so that `explain 3` refers to the same value. */
   readonly #instances = new Map<string, string>();
   #config: string = `${this.#folder}/cluster.json`;
   #printed: string[] = [];
@@ -35,18 +35,20 @@ export class DocSession implements AsyncDisposable {
       return [name, { host: "127.0.0.1", port: this.#portFor("127.0.0.1", 1234 + index) }];
     }));
     Deno.writeTextFileSync(this.#config, JSON.stringify({ cluster: "local", nodes }));
-    // On a terminal it shows no progress.
+    // curl shows a progress meter when its output is a pipe.
     Deno.writeTextFileSync(`${this.#folder}/.curlrc`, "silent\n");
     const { command, args } = selfCommand([], ["--allow-run"]);
-    const paxos = [command, ...args].map((word) => `'${word}'`).join(" ");
+    const paxos = [command, ...args].map(quoted).join(" ");
     this.#script("paxos", `exec ${paxos} "$@"`);
-    // From a checkout the tasks stand for the program, and npx for Deno.
+    // Tasks that wrap the program run in the session's directory, and all others in the checkout.
     this.#script(
       "deno",
-      `case "$*" in run*=src/*) cd '${ROOT.pathname}' ;; esac
-       [ "$1" = task ] || exec '${Deno.execPath()}' "$@"
+      `case "$*" in run*=src/*) cd ${quoted(fromFileUrl(ROOT))} ;; esac
+       [ "$1" = task ] || exec ${quoted(Deno.execPath())} "$@"
        shift; [ "$1" != --quiet ] || shift
-       case $1 in paxos) shift ;; serve|demo|lab) ;; *) cd '${ROOT.pathname}' && exec '${Deno.execPath()}' task "$@" ;; esac
+       case $1 in paxos) shift ;; serve|demo|lab) ;; *) cd ${quoted(fromFileUrl(ROOT))} && exec ${
+        quoted(Deno.execPath())
+      } task "$@" ;; esac
        exec paxos "$@"`,
     );
     this.#script("npx", 'shift 2; exec deno "$@"');
@@ -55,19 +57,19 @@ export class DocSession implements AsyncDisposable {
       PATH: path,
       PAXOS_CONFIG: this.#config,
       HOME: this.#folder,
-      // Another home must not mean that Deno fetches everything anew.
+      // Keep Deno's cache although HOME changes.
       DENO_DIR: Deno.env.get("DENO_DIR") ??
         `${Deno.env.get("XDG_CACHE_HOME") ?? `${Deno.env.get("HOME")}/.cache`}/deno`,
       NO_COLOR: "1",
     };
   }
 
-  /** Where the reader is. */
+  /** The working directory of the commands. */
   get directory(): string {
     return `${this.#folder}/work`;
   }
 
-  /** Does one step. An `Error` tells where it does not go as the document says. */
+  /** Executes one step. Throws if the result differs from the document. */
   async run(step: Step): Promise<void> {
     switch (step.kind) {
       case "serve":
@@ -81,7 +83,7 @@ export class DocSession implements AsyncDisposable {
         return this.#write(step.name, step.text);
       case "merge": {
         const before = JSON.parse(Deno.readTextFileSync(`${this.directory}/${step.name}`));
-        return this.#write(step.name, JSON.stringify(merged(before, JSON.parse(this.#asHere(step.text)))));
+        return this.#write(step.name, JSON.stringify(merged(before, JSON.parse(this.#localize(step.text)))));
       }
       case "output":
         return this.#expect(step.lines);
@@ -104,13 +106,13 @@ export class DocSession implements AsyncDisposable {
             await this.#settle();
             const before = this.#printed.length;
             await this.#line(line, isLast ? step.exit : 0, isLast && step.interrupt);
-            this.#expect(promisedBy(line), before);
+            this.#expect(expectedOutput(line), before);
           }
         }
     }
   }
 
-  /** Ends what runs, and removes the files. */
+  /** Kills the nodes and removes the files. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const name of [...this.#nodes.keys()]) await this.#kill(name);
     Deno.removeSync(this.#folder, { recursive: true });
@@ -132,24 +134,24 @@ export class DocSession implements AsyncDisposable {
     this.#nodes.set(name, node);
     this.#isSettled = false;
     const listens = Promise.withResolvers<void>();
-    const said: string[] = [];
+    const output: string[] = [];
     const readings = [node.stdout, node.stderr].map(async (stream) => {
       for await (const text of linesOf(stream)) {
-        if (said.length < 20) said.push(text);
+        if (output.length < 20) output.push(text);
         if (/listen/.test(text)) listens.resolve();
       }
     });
-    // What it has said may still be on its way when it has ended.
-    Promise.all(readings).then(() => listens.reject(new Error(`${line}\nends with:\n${said.join("\n")}`)));
-    await within(line, listens.promise);
+    // Wait for end of output rather than for exit, so that the error includes the last lines.
+    Promise.all(readings).then(() => listens.reject(new Error(`${line}\nexited:\n${output.join("\n")}`)));
+    await withTimeout(line, listens.promise);
   }
 
-  /** A reader is slower than the nodes: when the next line is typed they have their votes, if they can get them. */
+  /** Waits until new nodes vote and have caught up, as they would before a person types the next command. */
   async #settle(): Promise<void> {
     if (this.#isSettled) return;
     this.#isSettled = true;
     const client = await PaxosClient.fromConfig(this.#config);
-    const untilMs = performance.now() + SETTLED_MS;
+    const untilMs = performance.now() + SETTLE_TIMEOUT_MS;
     for (let isDone = false; !isDone && performance.now() < untilMs;) {
       const all = await Promise.all([...this.#nodes.keys()].map((node) => client.status(node, { timeoutMs: 200 })));
       const instances = new Set(all.map((status) => status?.nodeInstanceNumber));
@@ -162,25 +164,25 @@ export class DocSession implements AsyncDisposable {
   }
 
   async #line(line: string, exit: number, interrupt: boolean): Promise<void> {
-    // One pipe keeps results and notes in their order. Whoever interrupts waits for a result, and a note is none.
+    // Merging the streams preserves their order. They stay separate for an interrupt, which waits for stdout.
     const child = this.#spawn(interrupt ? `exec ${line}` : `exec 2>&1; ${line}`);
     let isInterrupted = false;
-    const read = async (stream: ReadableStream<Uint8Array>, heard: () => void): Promise<void> => {
+    const read = async (stream: ReadableStream<Uint8Array>, onLine: () => void): Promise<void> => {
       for await (const text of linesOf(stream.pipeThrough(newlineAtEnd()))) {
         this.#printed.push(text);
-        heard();
+        onLine();
       }
     };
-    const enough = () => {
+    const interruptOnce = () => {
       if (interrupt && !isInterrupted) child.kill("SIGINT");
       isInterrupted = true;
     };
-    const [{ code }] = await within(
+    const [{ code }] = await withTimeout(
       line,
-      Promise.all([child.status, read(child.stdout, enough), read(child.stderr, () => {})]),
+      Promise.all([child.status, read(child.stdout, interruptOnce), read(child.stderr, () => {})]),
     );
     if (code !== exit && !interrupt) {
-      throw new Error(`${line}\nends with exit code ${code}, not ${exit}:\n${this.#printed.slice(-20).join("\n")}`);
+      throw new Error(`${line}\nexited with code ${code}, expected ${exit}:\n${this.#printed.slice(-20).join("\n")}`);
     }
   }
 
@@ -190,7 +192,7 @@ export class DocSession implements AsyncDisposable {
     try {
       node?.kill("SIGKILL");
     } catch (error) {
-      // It has ended by itself.
+      // The process has already exited.
       if (!(error instanceof TypeError)) throw error;
     }
     await node?.status;
@@ -198,25 +200,25 @@ export class DocSession implements AsyncDisposable {
 
   #deleteState(name: string): void {
     for (const root of [`${this.#folder}/.local/state/paxos`, `${this.#folder}/state`]) {
-      if (!isThere(root)) continue;
+      if (!exists(root)) continue;
       for (const { name: cluster } of Deno.readDirSync(root)) {
         const path = `${root}/${cluster}/${name}.json`;
-        if (isThere(path)) Deno.removeSync(path);
+        if (exists(path)) Deno.removeSync(path);
       }
     }
   }
 
   #write(name: string, text: string): void {
-    const path = name.startsWith("/") ? this.#asHere(name) : `${this.directory}/${name}`;
-    Deno.writeTextFileSync(path, this.#asHere(text));
+    const path = name.startsWith("/") ? this.#localize(name) : `${this.directory}/${name}`;
+    Deno.writeTextFileSync(path, this.#localize(text));
     if (!name.endsWith("paxos.json")) return;
     this.#config = path;
     if (name === "paxos.json") this.#environment.PAXOS_CONFIG = "";
   }
 
   #spawn(line: string): Deno.ChildProcess {
-    // A document names files by their path from the root of the project.
-    const command = this.#asHere(line).replaceAll(/(?<= )tests\//g, `${ROOT.pathname}tests/`)
+    // Paths in documents are relative to the repository root.
+    const command = this.#localize(line).replaceAll(/(?<= )tests\//g, `${quoted(fromFileUrl(ROOT))}tests/`)
       .replace(INSTANCE, (number) => this.#instances.get(number) ?? number);
     return new Deno.Command("bash", {
       args: ["-c", command],
@@ -228,8 +230,8 @@ export class DocSession implements AsyncDisposable {
     }).spawn();
   }
 
-  /** The places and addresses of a document, as they are here. */
-  #asHere(text: string): string {
+  /** Replaces a document's system paths and addresses with those of this session. */
+  #localize(text: string): string {
     return text
       .replaceAll("/etc/paxos", `${this.#folder}/etc`)
       .replaceAll("/var/lib/paxos", `${this.#folder}/state`)
@@ -242,7 +244,7 @@ export class DocSession implements AsyncDisposable {
       });
   }
 
-  /** The same port for the same address; `localhost` is where HTTP is served. */
+  /** Assigns a stable free port to an address. Documents use `localhost` only for HTTP. */
   #portFor(host: string, port: number): number {
     const key = `${host === "localhost" ? "http" : host}:${port}`;
     const known = this.#ports.get(key) ?? freePorts(1)[0]!;
@@ -255,7 +257,7 @@ export class DocSession implements AsyncDisposable {
   }
 }
 
-/** One JSON object with the fields of both; the second one wins. */
+/** Deep merge in which `b` takes precedence. */
 function merged(a: Readonly<Record<string, unknown>>, b: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;
   const both = Object.entries(b).map(([key, value]) => {
@@ -280,17 +282,20 @@ function newlineAtEnd(): TransformStream<Uint8Array, Uint8Array> {
   return new TransformStream({ flush: (out) => out.enqueue(new TextEncoder().encode("\n")) });
 }
 
-async function within<T>(what: string, promise: Promise<T>): Promise<T> {
-  const late = Promise.withResolvers<never>();
-  const timer = setTimeout(() => late.reject(new Error(`${what}\ntakes longer than ${LINE_MS / 1000} s`)), LINE_MS);
+async function withTimeout<T>(what: string, promise: Promise<T>): Promise<T> {
+  const timeout = Promise.withResolvers<never>();
+  const timer = setTimeout(
+    () => timeout.reject(new Error(`${what}\ntimed out after ${COMMAND_TIMEOUT_MS / 1000} s`)),
+    COMMAND_TIMEOUT_MS,
+  );
   try {
-    return await Promise.race([promise, late.promise]);
+    return await Promise.race([promise, timeout.promise]);
   } finally {
     clearTimeout(timer);
   }
 }
 
-function isThere(path: string): boolean {
+function exists(path: string): boolean {
   try {
     return Deno.lstatSync(path) !== null;
   } catch (error) {

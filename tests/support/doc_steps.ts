@@ -1,19 +1,18 @@
-// What a reader does with a document, step by step.
+// Parses a Markdown document into executable steps.
 //
-// A block of `sh` is typed line by line; a node that a line starts runs on. A comment after a command is what it prints, and so is a
-// block of `text` that follows: its lines in order. Any number stands for any other, and `...` for anything. A block of `ts` that imports
-// something is a program to run. What a reader does besides stands in a comment of the document, as `<!-- test: ... -->`:
+// An `sh` block runs line by line, and nodes that it starts keep running. A trailing comment or a following `text`
+// block is the expected output, in which a number matches any number and `...` matches anything. A `ts` block that
+// begins with an import runs as a program. Directives have the form `<!-- test: ... -->`:
 //
-// - `serve B`: node B is started, as a service manager would do it;
-// - `kill B`: node B is killed, as by `kill -9`; `wipe B`: and its state is deleted;
-// - `file NAME`: the next block is the text of this file, in the directory where the reader is; `merge NAME`: it is added to this file;
-// - `exit 1`: the last line of the next block ends with this exit code, where others end with 0;
-// - `interrupt`: the last line of the next block runs on, and is interrupted when it has printed something;
-// - `long`: the next block takes too long for every run: `deno task test-long` runs it;
-// - `skip ...`: nobody runs the next block, for this reason.
+// - `serve B`: start node B.
+// - `kill B`: send SIGKILL to node B. `wipe B` also deletes its state.
+// - `file NAME`: write the next block to this file. `merge NAME` merges it into the file's JSON.
+// - `exit 1`: the last command of the next block exits with this code instead of 0.
+// - `interrupt`: the last command of the next block gets SIGINT after its first line of output.
+// - `long`: run the next block only in the long suite.
+// - `skip REASON`: do not run the next block.
 import type { Document } from "./documents.ts";
 
-/** What a document consists of, for whoever follows it. */
 export type Step =
   | {
     readonly kind: "commands";
@@ -27,12 +26,12 @@ export type Step =
   | { readonly kind: "file" | "merge"; readonly name: string; readonly text: string }
   | { readonly kind: "serve" | "kill" | "wipe"; readonly node: string };
 
-/** Reads the steps of a document. An `Error` for a comment that nobody understands. */
+/** Throws on an unknown directive. */
 export function stepsOf({ path, text }: Document): Step[] {
   const steps: Step[] = [];
   let [exit, interrupt, isLong, skip] = [0, false, false, false];
   let file: { readonly kind: "file" | "merge"; readonly name: string } | null = null;
-  // What is printed belongs to what was typed before it.
+  // An output block inherits these from the preceding command block.
   let before = { isSkipped: false, isLong: false };
   for (const [, directive, language, code] of text.matchAll(/<!-- test: (.*?) -->|^```(\w*)\n([\s\S]*?)^```/gm)) {
     if (directive !== undefined) {
@@ -44,7 +43,7 @@ export function stepsOf({ path, text }: Document): Step[] {
       else if (word === "interrupt") interrupt = true;
       else if (word === "long") isLong = true;
       else if (word === "skip" && argument !== "") skip = true;
-      else throw new Error(`${path}: there is no <!-- test: ${directive} -->`);
+      else throw new Error(`${path}: unknown directive <!-- test: ${directive} -->`);
       continue;
     }
     const lines = code!.split("\n").filter((line) => line.trim() !== "");
@@ -63,18 +62,18 @@ export function stepsOf({ path, text }: Document): Step[] {
   return steps;
 }
 
-/** A backslash at the end of a line joins it with the next one; a line that is a comment is for people. */
+/** Joins continuation lines and drops comment lines. */
 function joined(lines: readonly string[]): string[] {
   return lines.join("\n").replace(/ *\\\n */g, " ").split("\n").filter((line) => !line.startsWith("#"));
 }
 
-/** What a command line should print: the comment after it. */
-export function promisedBy(line: string): string[] {
+/** Returns the trailing comment of a command, which is its expected output. */
+export function expectedOutput(line: string): string[] {
   const comment = / +# (.*)$/.exec(line)?.[1];
   return comment === undefined ? [] : [comment];
 }
 
-/** Whether what was printed has these lines in their order; `...` stands for anything, and a number for any other. */
+/** Whether the output contains these lines in order. `...` matches anything, and a number matches any number. */
 export function hasLines(printed: readonly string[], wanted: readonly string[]): boolean {
   let at = 0;
   for (const line of wanted) {
@@ -86,7 +85,7 @@ export function hasLines(printed: readonly string[], wanted: readonly string[]):
   return true;
 }
 
-/** A number counts as one only if it is a word of its own: `db-1` is not `db-2`. */
+/** Only a standalone number is a wildcard: `db-1` does not match `db-2`. */
 function patternOf(line: string): RegExp {
   const parts = line.split(/(\.\.\.| +|(?<![\w-])\d+(?:\.\d+)?(?![\w-]))/).map((part, index) => {
     if (index % 2 === 0) return RegExp.escape(part);

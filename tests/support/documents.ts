@@ -1,26 +1,21 @@
-// The README and the documents beside the code.
+// Reads the README and src/docs. All paths are relative to the repository root.
 
 const root = new URL("../../", import.meta.url);
 
-/** A document of the project. */
 export interface Document {
-  /** Its path from the root of the project. */
   readonly path: string;
-  /** What it says, in Markdown. */
   readonly text: string;
 }
 
-/** A link of a document to a file of the project. */
+/** A link from a document to a file in the repository. */
 export interface Link {
-  /** The document that has it, by its path. */
   readonly from: string;
-  /** Where it leads, by the path from the root of the project. */
   readonly target: string;
-  /** The heading there, as it stands in the address; empty for the file as a whole. */
+  /** The URL fragment; empty for a link to the whole file. */
   readonly anchor: string;
 }
 
-/** The README first, then the documents in the order of their names. Needs permission to read. */
+/** Returns the README, then the other documents sorted by path. */
 export function documents(): Document[] {
   return ["README.md", ...pagesIn("src/docs").sort()].map(read);
 }
@@ -31,12 +26,10 @@ function pagesIn(folder: string): string[] {
   );
 }
 
-/** The document at this path from the root of the project. */
 export function read(path: string): Document {
   return { path, text: Deno.readTextFileSync(new URL(path, root)) };
 }
 
-/** Whether there is a file or a folder at this path from the root of the project. */
 export function exists(path: string): boolean {
   try {
     return Deno.statSync(new URL(path, root)) !== null;
@@ -45,7 +38,7 @@ export function exists(path: string): boolean {
   }
 }
 
-/** The links and pictures of a document that lead to files of the project. */
+/** Returns the relative links and images of a document. */
 export function linksOf({ path, text }: Document): Link[] {
   return [...withoutCode(text).matchAll(/\]\(([^)\s]+)(?: "[^"]*")?\)/g)]
     .map(([, to]) => to!)
@@ -56,7 +49,7 @@ export function linksOf({ path, text }: Document): Link[] {
     });
 }
 
-/** The headings of a document as they stand in addresses, and earlier names of them. */
+/** Returns the anchors of a document: its heading slugs and explicit IDs. */
 export function anchorsOf({ text }: Document): string[] {
   const earlier = [...text.matchAll(/^<a id="([^"]+)"><\/a>$/gm)].map(([, id]) => id!);
   const headings = [...withoutCode(text).matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
@@ -65,14 +58,14 @@ export function anchorsOf({ text }: Document): string[] {
   return [...headings, ...earlier];
 }
 
-/** The blocks of code of one language. */
+/** Returns the fenced code blocks in one language. */
 export function blocksOf({ text }: Document, language: string): string[] {
   return [...text.matchAll(/^```(\w*)\n([\s\S]*?)^```/gm)].filter(([, of]) => of === language).map(([, , code]) =>
     code!
   );
 }
 
-/** The text between the headings of this title and of the next one of the same rank. */
+/** Returns the body of the second-level section with this title. */
 export function sectionOf({ text }: Document, title: string): string {
   const [, rest] = text.split(`\n## ${title}\n`);
   if (rest === undefined) throw new Error(`there is no section "${title}"`);

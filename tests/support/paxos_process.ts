@@ -1,14 +1,13 @@
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
 
-/** How many of the last lines an error shows. */
+/** Number of output lines kept for error messages. */
 const TAIL_LINES = 20;
 
-/** A running `paxos` command, or a program of the tests that takes the same arguments. */
+/** A running `paxos` command, or a test program that takes the same arguments. */
 export class PaxosProcess {
-  /** Of the process. */
   readonly pid: number;
-  /** Resolves with the exit code when the process has ended and all that it printed was handed over. */
+  /** Resolves with the exit code once the process has exited and all its output has been read. */
   readonly exited: Promise<number>;
   readonly #args: readonly string[];
   readonly #child: Deno.ChildProcess;
@@ -16,7 +15,7 @@ export class PaxosProcess {
   readonly #tail: string[] = [];
   #input: WritableStreamDefaultWriter<Uint8Array<ArrayBuffer>> | null = null;
 
-  /** Starts `paxos` with these arguments, or the program at that URL; `printed` gets each line that it prints, on either stream. */
+  /** Starts `paxos`, or the program at the given URL. `printed` receives each line of stdout and stderr. */
   constructor(
     paxosArgs: readonly string[],
     printed: (line: string) => void = () => {},
@@ -35,34 +34,34 @@ export class PaxosProcess {
   /** Waits for a line that matches; rejects if the process ends without one. */
   line(pattern: RegExp): Promise<string> {
     const { promise, resolve, reject } = Promise.withResolvers<string>();
-    const look = (line: string) => {
+    const onLine = (line: string) => {
       if (pattern.test(line)) resolve(line);
     };
-    this.#listeners.add(look);
+    this.#listeners.add(onLine);
     this.exited.then((code) => {
       reject(new Error(`paxos ${this.#args.join(" ")} ended with exit code ${code}:\n${this.tail}`));
     });
-    return promise.finally(() => this.#listeners.delete(look));
+    return promise.finally(() => this.#listeners.delete(onLine));
   }
 
-  /** Writes a line to a program of the tests; one that has ended hears nothing. */
+  /** Writes a line to a test program's stdin. Does nothing if the program has exited. */
   async tell(line: string): Promise<void> {
     this.#input ??= this.#child.stdin.getWriter();
     await this.#input.write(new TextEncoder().encode(`${line}\n`)).catch(() => {});
   }
 
-  /** Ends the process, by default as a loss of power would, and waits until it is gone; gives the exit code. */
+  /** Signals the process and resolves with its exit code. */
   kill(signal: Deno.Signal = "SIGKILL"): Promise<number> {
     try {
       this.#child.kill(signal);
     } catch (error) {
-      // It has ended by itself.
+      // The process has already exited.
       if (!(error instanceof TypeError)) throw error;
     }
     return this.exited;
   }
 
-  /** The last lines that it has printed. */
+  /** The most recent output lines. */
   get tail(): string {
     return this.#tail.join("\n");
   }
@@ -87,7 +86,7 @@ function programCommand(program: string, args: readonly string[]): { command: st
   return { command: Deno.execPath(), args: [...flags, program, ...args] };
 }
 
-/** Runs a command to its end; gives its exit code, and its lines by stream. */
+/** Runs a `paxos` command to completion. */
 export async function runPaxos(
   args: readonly string[],
   options: { readonly input?: Uint8Array; readonly cwd?: string; readonly env?: Record<string, string> } = {},

@@ -1,15 +1,14 @@
-// Ports of 127.0.0.1 for tests that run beside each other.
+// Loopback ports for tests that run concurrently.
 
-/** Below those that systems hand out by themselves, so that no socket bound to port 0 ever gets one. */
+/** Below the ephemeral range, so that binding port 0 never takes one of them. */
 const [FIRST, COUNT] = [20_000, 10_000];
 
-/** Ports that no other test is given until they are released. A node of the test may come and go on them. */
+/** Ports that no other test gets until disposal, even while the node that uses them is down. */
 export class ReservedPorts implements Disposable {
-  /** The ports. */
   readonly ports: readonly number[];
   readonly #held: readonly { close(): void }[];
 
-  /** Reserves the ports for this protocol: the same ports of the other protocol are held, which shows other tests that they are taken. */
+  /** Binds the same port numbers in the other protocol, which acts as a lock between test processes. */
   constructor(count: number, protocol: "udp" | "tcp" = "udp") {
     const [use, hold] = protocol === "udp" ? [bindUdp, bindTcp] : [bindTcp, bindUdp];
     const found: [port: number, held: { close(): void }][] = [];

@@ -1,4 +1,4 @@
-// Nodes in this process, on real sockets and files: a test sees what happens to them, and can make their disks fail.
+// Runs nodes in the test process on real sockets and files, so that tests can observe events and inject disk faults.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import type { StateMachine } from "../../src/node/state/state_machine.ts";
@@ -10,43 +10,37 @@ import { Server } from "../../src/server/server.ts";
 import { statePath } from "../../src/storage/state_store.ts";
 import type { Nodes } from "./cluster.ts";
 
-/** How a node is started. */
 export interface StartOptions {
-  /** As a node that joins. */
   readonly join?: boolean;
-  /** With leases. */
   readonly master?: boolean;
-  /** On this disk. */
+  /** Replaces the file system. */
   readonly machine?: Machine;
-  /** With this state machine. */
   readonly createMachine?: () => StateMachine;
-  /** With more keys in its configuration. */
+  /** Extra configuration keys. */
   readonly config?: Readonly<Record<string, unknown>>;
 }
 
-/** A cluster of A, B and C, with an address for D. `await using` ends all of it. */
+/** A cluster of A, B and C, with a spare address for D. Disposal stops the nodes and removes their files. */
 export class Servers implements AsyncDisposable {
-  /** Where the founders are. */
+  /** Addresses of the initial members. */
   readonly nodes: Nodes;
-  /** Where D is. */
+  /** The address of D. */
   readonly other: Nodes;
-  /** Where the state files are. */
+  /** Contains the state files. */
   readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-test-" });
-  /** The nodes that were started, by name: the last run of each. */
+  /** The most recently started server of each node. */
   readonly running: Map<string, Server> = new Map();
-  /** What happened to them. */
+  /** The events that the nodes have logged. */
   readonly events: [name: string, event: NodeEvent][] = [];
   readonly #clients: PaxosClient[] = [];
   readonly #listeners = new Set<() => void>();
 
-  /** Starts nothing yet. */
   constructor(readonly cluster = "test") {
     const [a, b, c, d] = freePorts(4).map((port) => ({ host: "127.0.0.1", port }));
     this.nodes = { A: a!, B: b!, C: c! };
     this.other = { D: d! };
   }
 
-  /** Starts a node. */
   async start(
     name: string,
     { join = false, master = false, machine, createMachine, config = {} }: StartOptions = {},
@@ -62,7 +56,7 @@ export class Servers implements AsyncDisposable {
         received: () => {},
         event: (event) => {
           this.events.push([name, event]);
-          for (const look of [...this.#listeners]) look();
+          for (const check of [...this.#listeners]) check();
         },
       },
       ...(machine && { machine }),
@@ -71,25 +65,25 @@ export class Servers implements AsyncDisposable {
     return server;
   }
 
-  /** A client of the founders. */
+  /** Opens a client that is closed on disposal. */
   async client(): Promise<PaxosClient> {
     const client = await PaxosClient.open({ cluster: this.cluster, nodes: this.nodes });
     this.#clients.push(client);
     return client;
   }
 
-  /** Waits until this holds; it is looked at whenever something has happened to a node. Rejects after 10 s. */
+  /** Waits for a condition, which is checked after every logged event. Rejects after 10 s. */
   async until(what: string, holds: () => boolean): Promise<void> {
     if (holds()) return;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const timer = setTimeout(() => reject(new Error(`in 10 s it has not come true that ${what}`)), 10_000);
-    const look = () => {
+    const timer = setTimeout(() => reject(new Error(`timed out after 10 s waiting until ${what}`)), 10_000);
+    const check = () => {
       if (holds()) resolve();
     };
-    this.#listeners.add(look);
+    this.#listeners.add(check);
     await promise.finally(() => {
       clearTimeout(timer);
-      this.#listeners.delete(look);
+      this.#listeners.delete(check);
     });
   }
 
@@ -100,19 +94,17 @@ export class Servers implements AsyncDisposable {
     await this.until(`${names.join(", ")} know all members`, () => names.every(knows));
   }
 
-  /** Stops a node and waits for its end. */
+  /** Stops a node, and returns its fatal error, if any. */
   async stop(name: string): Promise<Error | null> {
     const server = this.running.get(name)!;
     server.stop();
     return await server.finished;
   }
 
-  /** The state file of a node. */
   stateFile(name: string): string {
     return statePath(this.directory, this.cluster, name);
   }
 
-  /** Ends all of it, and removes the files. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const client of this.#clients) client.close();
     await Promise.all([...this.running.keys()].map((name) => this.stop(name)));

@@ -1,12 +1,12 @@
-// TypeScript as its tokens: for checks that must not stumble over what stands in comments and texts.
+// A small TypeScript tokenizer, for source checks that must ignore comments and string contents.
 
-/** A name, a text (with its quotes), or one character of punctuation; and its line, counted from 1. */
+/** An identifier, a quoted string or a punctuation character, with its 1-based line number. */
 export interface Token {
   readonly text: string;
   readonly line: number;
 }
 
-/** What may stand before a regular expression; after anything else a slash divides. */
+/** Tokens after which a slash starts a regular expression instead of a division. */
 const BEFORE_REGEX = /^(?:[(,=:[!&|?{};+\-*%~^<>]|return|typeof|case|in|of|void|delete|throw)$/;
 
 const PATTERN = new RegExp(
@@ -20,10 +20,10 @@ const PATTERN = new RegExp(
   "gy",
 );
 
-/** The tokens of a source file, without its comments. What stands in `${}` of a template is code. */
+/** Drops comments, and tokenizes the `${}` expressions of template literals. */
 export function tokensOf(source: string): Token[] {
   const tokens: Token[] = [];
-  /** For each template that is open: how many braces are open in its `${}`. */
+  /** The brace depth inside each open template literal. */
   const templates: number[] = [];
   let line = 1;
   let at = 0;

@@ -1,4 +1,4 @@
-// What happens in a cluster, as short lines: for traces that people read, and that golden tests compare.
+// Formats cluster events as one-line strings for traces and golden tests.
 import { formatProposalId, type ProposalId } from "../../src/paxos/proposal_id.ts";
 import { describeEntry, type Entry } from "../../src/node/entry.ts";
 import type { PeerMessage, Place } from "../../src/node/messages.ts";
@@ -6,7 +6,7 @@ import type { NodeState } from "../../src/node/node_state.ts";
 import type { Announcement } from "../../src/node/ports.ts";
 import type { ClientResult } from "../../src/node/requests.ts";
 
-/** `promise 2.B @1, accepted 1.A x`: the type, the ID, the instance, and what else it says. */
+/** Formats type, proposal ID, instance and payload: `promise 2.B @1, accepted 1.A x`. */
 export function formatMessage(message: PeerMessage): string {
   const { type } = message;
   const at = "instanceNumber" in message ? ` @${message.instanceNumber}` : "";
@@ -30,7 +30,7 @@ export function formatMessage(message: PeerMessage): string {
   }
 }
 
-/** `@1, promised 2.B, accepted 1.A x`. */
+/** Formats the instance and acceptor state: `@1, promised 2.B, accepted 1.A x`. */
 export function formatState(
   { instanceNumber, acceptor: { promisedId, acceptedId, acceptedValue } }: NodeState,
 ): string {

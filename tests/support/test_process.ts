@@ -5,12 +5,14 @@ export interface TestReport {
   readonly passed: number;
   readonly failed: number;
   readonly ignored: number;
+  /** What each skipped test needs. */
+  readonly needs: readonly string[];
   readonly failures: readonly Failure[];
-  /** What the runner says about the failures. */
+  /** The runner's error report and stderr. */
   readonly errors: string;
 }
 
-/** Runs `deno test` in a process of its own, and prints the line of each test. A process that dies counts as a failed test. */
+/** Runs `deno test` in a child process and prints one line per test. A crash counts as a failed test. */
 export async function runTests(
   paths: readonly string[],
   flags: readonly string[],
@@ -18,13 +20,13 @@ export async function runTests(
 ): Promise<TestReport> {
   const child = new Deno.Command(Deno.execPath(), {
     args: ["test", "--parallel", ...flags, ...paths],
-    // With one job the runner would not say of which file a test is.
+    // With a single job, the runner omits the file name from each line.
     env: { DENO_JOBS: "2" },
     stdin: "null",
     stdout: "piped",
     stderr: "piped",
   }).spawn();
-  const complaints = new Response(child.stderr).text();
+  const stderr = new Response(child.stderr).text();
   const [tests, ending]: [string[], string[]] = [[], []];
   let rest = "";
   for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) {
@@ -40,17 +42,18 @@ export async function runTests(
     }
   }
   const { success } = await child.status;
-  const warnings = await complaints;
+  const warnings = await stderr;
   if (success && warnings !== "") print(warnings.trimEnd());
-  const sums = ending.findLast((line) => /^(ok|FAILED) \| /.test(line)) ?? "";
-  const count = (what: string) => Number(new RegExp(`(\\d+) ${what}`).exec(sums)?.[1] ?? 0);
+  const summary = ending.findLast((line) => /^(ok|FAILED) \| /.test(line)) ?? "";
+  const count = (what: string) => Number(new RegExp(`(\\d+) ${what}`).exec(summary)?.[1] ?? 0);
   const failures = failuresIn(tests.join("\n"));
-  if (!success && failures.length === 0) failures.push({ file: paths.join(" "), test: null, isExample: false });
+  if (!success && failures.length === 0) failures.push({ file: paths.join(" "), test: null });
   return {
     passed: count("passed"),
     failed: Math.max(count("failed"), Number(!success)),
     ignored: count("ignored"),
+    needs: tests.flatMap((line) => /\(needs (.*)\) \.\.\. ignored/.exec(line)?.[1] ?? []),
     failures,
-    errors: [...ending.filter((line) => line !== sums), warnings].join("\n"),
+    errors: [...ending.filter((line) => line !== summary), warnings].join("\n"),
   };
 }

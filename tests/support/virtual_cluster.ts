@@ -1,5 +1,5 @@
-// A small deterministic cluster for directed tests: a virtual clock, a network and disks that do as the test says. Every datagram passes
-// the codec, and every save the encoding of the state file. The same seed gives the same run.
+// A deterministic cluster for scenario tests, with a virtual clock and a scriptable network and disks. Datagrams and
+// saves pass through the real codecs.
 import { EffectLoop } from "../../src/node/effect_loop.ts";
 import type { Entry, Update } from "../../src/node/entry.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
@@ -13,52 +13,50 @@ import { foundedStates } from "../../src/sim/world/bootstrap.ts";
 import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/wire/datagram.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
 
-/** How a cluster is made; everything has a default. */
 export interface ClusterOptions extends Partial<Pick<NodeOptions, "createMachine" | "maxSessions" | "recalls">> {
-  /** The nodes that found the cluster, and run from the beginning. */
+  /** The initial members. */
   readonly nodes?: readonly string[];
-  /** Whether they have admitted each other before the test begins, in instance 0. If not, none of them runs yet. */
+  /** Whether the cluster starts bootstrapped and running (the default). Otherwise the test starts each node. */
   readonly founded?: boolean;
-  /** The version of the rules that they follow then. */
+  /** The protocol version of a bootstrapped cluster. */
   readonly version?: number;
   readonly nodeClass?: new (options: NodeOptions) => ReplicatedValue;
   readonly settings?: Partial<Settings>;
-  /** How long a datagram takes, in milliseconds. */
+  /** One-way network delay. */
   readonly latencyMs?: number;
   readonly seed?: number;
-  /** What the wall clock of a node reads at the beginning. */
+  /** A node's wall clock at virtual time 0. */
   readonly wallMs?: (name: string) => number;
 }
 
-/** What a client was told so far. */
+/** The responses to one request so far. */
 export type Answers = ClientResponse[];
 
-/** A cluster in which time passes only when a test says so. */
+/** A cluster whose time advances only in `run` and `runUntil`. */
 export class VirtualCluster {
   nowMs = 0;
   /** A line for each save, datagram, decision, timer and answer, in order. */
   readonly trace: string[] = [];
-  /** What each node has saved. */
+  /** The encoded state file of each node. */
   readonly disks: Map<string, string> = new Map();
-  /** Every entry that anybody has learned. Two for one instance end the test. */
+  /** Every entry that any node has learned. Conflicting entries for one instance throw. */
   readonly chain: Map<number, Entry> = new Map();
-  /** What nodes said when they ended because the cluster goes on without them. */
+  /** The final message of each node that stopped because it was removed or replaced. */
   readonly retired: Map<string, string> = new Map();
-  /** Whether a datagram is lost; also sees every one. */
+  /** Called for every datagram; return true to drop it. */
   isLost: (from: string, to: string, message: PeerMessage) => boolean = () => false;
-  /** Sees every answer to a client. */
+  /** Called for every client response. */
   answered: (response: ClientResponse) => void = () => {};
-  /** What becomes of a save. */
+  /** Decides the outcome of each save. */
   saveFate: (name: string) => "done" | "fails" | "hangs" = () => "done";
-  /** How long a save takes, in milliseconds. */
   saveMs = 0;
   readonly founders: ReadonlyMap<string, string>;
   readonly settings: Settings;
 
-  #agenda: { readonly atMs: number; readonly run: () => void }[] = [];
-  #machines = new Map<string, { readonly node: ReplicatedValue; readonly loop: EffectLoop }>();
-  /** Machines that still run although their node has moved to another one. */
-  #former = new Map<string, { readonly node: ReplicatedValue; readonly loop: EffectLoop }>();
+  #events: { readonly atMs: number; readonly run: () => void }[] = [];
+  #hosts = new Map<string, { readonly node: ReplicatedValue; readonly loop: EffectLoop }>();
+  /** Zombies: hosts that keep running after their node has moved to another host. */
+  #zombies = new Map<string, { readonly node: ReplicatedValue; readonly loop: EffectLoop }>();
   #cuts = new Set<string>();
   #answers = new Map<string, Answers>();
   #count = 0;
@@ -76,9 +74,9 @@ export class VirtualCluster {
     for (const name of nodes) this.start(name);
   }
 
-  // Machines.
+  // Hosts.
 
-  /** Starts a node from what is on its disk. */
+  /** Starts a node from its saved state, if any. */
   start(name: string, options: Partial<NodeOptions> = {}): void {
     const { nodeClass = PlainNode, nodes: _, ...rest } = this.options;
     const { wallMs } = this.options;
@@ -109,11 +107,11 @@ export class VirtualCluster {
         const text = encodeState(state, owner);
         const finish = () => {
           this.disks.set(name, text);
-          this.#tell(`${name} saves ${formatState(state)}`);
+          this.#record(`${name} saves ${formatState(state)}`);
           done(null);
         };
         if (this.saveMs === 0) finish();
-        else this.schedule(this.saveMs, () => this.#machines.get(name)?.loop === loop && finish());
+        else this.schedule(this.saveMs, () => this.#hosts.get(name)?.loop === loop && finish());
       },
     }, {
       send: (to, message) => this.send(name, to, message),
@@ -123,77 +121,77 @@ export class VirtualCluster {
         timers.set(timer, ticket);
         this.schedule(delayMs, () => {
           if (timers.get(timer) !== ticket) return;
-          this.#tell(`${name} wakes up to ${timer}`);
+          this.#record(`${name} wakes up to ${timer}`);
           fire();
         });
       },
       cancelTimer: (timer) => timers.delete(timer),
       announce: (event) => this.#announce(name, event),
       stopped: (error) => {
-        this.#machines.delete(name);
-        this.#tell(`${name} stops: ${error.message}`);
+        this.#hosts.delete(name);
+        this.#record(`${name} stops: ${error.message}`);
       },
     });
-    this.#machines.set(name, { node, loop });
-    this.#tell(`${name} starts`);
+    this.#hosts.set(name, { node, loop });
+    this.#record(`${name} starts`);
     loop.push({ kind: "start" });
   }
 
-  /** Stops a node at once: only what is on its disk is left. */
+  /** Stops a node immediately, keeping its disk. */
   crash(name: string): void {
-    this.#machines.get(name)?.loop.stop();
-    this.#machines.delete(name);
-    this.#tell(`${name} crashes`);
+    this.#hosts.get(name)?.loop.stop();
+    this.#hosts.delete(name);
+    this.#record(`${name} crashes`);
   }
 
-  /** Stops a node, and nothing is left on its disk. */
+  /** Crashes a node and erases its disk. */
   wipe(name: string): void {
     this.crash(name);
     this.disks.delete(name);
-    this.#tell(`${name} loses its disk`);
+    this.#record(`${name} loses its disk`);
   }
 
-  /** Starts a node on another machine with an empty disk, while the old one still runs. Both get what is sent to the node. */
+  /** Starts a node on a new host with an empty disk while the old host keeps running. Both receive its messages. */
   move(name: string): void {
-    this.#former.set(name, this.#machines.get(name)!);
+    this.#zombies.set(name, this.#hosts.get(name)!);
     this.disks.delete(name);
     this.start(name, { join: true });
   }
 
-  /** Lets a timer of the node go off, as its server does before a stop. */
+  /** Fires a timer immediately, as the server does during shutdown. */
   fire(name: string, timer: string): void {
-    this.#machines.get(name)!.loop.push({ kind: "timer", name: timer });
+    this.#hosts.get(name)!.loop.push({ kind: "timer", name: timer });
   }
 
   isUp(name: string): boolean {
-    return this.#machines.has(name);
+    return this.#hosts.has(name);
   }
 
   node(name: string): ReplicatedValue {
-    const machine = this.#machines.get(name);
-    if (machine === undefined) throw new Error(`node ${name} is not running`);
-    return machine.node;
+    const host = this.#hosts.get(name);
+    if (host === undefined) throw new Error(`node ${name} is not running`);
+    return host.node;
   }
 
   /** All nodes that are up. */
   get nodes(): readonly ReplicatedValue[] {
-    return [...this.#machines.values(), ...this.#former.values()].map(({ node }) => node);
+    return [...this.#hosts.values(), ...this.#zombies.values()].map(({ node }) => node);
   }
 
-  /** The names of those that take themselves for the master. */
+  /** The nodes that believe they are master. */
   get masters(): readonly string[] {
     return this.nodes.filter(({ isMaster }) => isMaster).map(({ name }) => name);
   }
 
   // Clients.
 
-  /** A client proposes, in a session of its own; its answers will be in the list that is returned. */
+  /** Proposes in a new session. Responses are appended to the returned array as they arrive. */
   propose(name: string, value: string | null, more: Partial<Update> = {}, timeoutMs = 5000): Answers {
     const update = { value, session: [this.node(name).instanceNumber, `s${++this.#count}`, 1], ...more } as const;
     return this.request(name, { operation: "propose", requestId: `r${++this.#count}`, update, timeoutMs });
   }
 
-  /** A client reads. */
+  /** Sends a read. Responses are appended to the returned array as they arrive. */
   get(
     name: string,
     more: { readonly key?: string; readonly local?: boolean; readonly timeoutMs?: number } = {},
@@ -207,49 +205,49 @@ export class VirtualCluster {
     });
   }
 
-  /** A client asks; what is asked again under one ID has one list of answers. */
+  /** Sends a request. Retries with the same request ID share one array of responses. */
   request(name: string, request: ClientRequest): Answers {
     const answers = this.#answers.get(request.requestId) ?? [];
     this.#answers.set(request.requestId, answers);
-    if (request.operation === "propose") this.#tell(`${name} is asked to set ${request.update.value}`);
+    if (request.operation === "propose") this.#record(`${name} is asked to set ${request.update.value}`);
     for (const text of encodeRequests([request], "test")) {
       const datagram = decodeDatagram(text);
       if (datagram.kind !== "requests") throw new Error(`the codec refuses ${text}: ${JSON.stringify(datagram)}`);
       const inputs = datagram.requests.map((request) => ({ kind: "request", from: "client", request }) as const);
-      this.#machines.get(name)?.loop.push(...inputs);
+      this.#hosts.get(name)?.loop.push(...inputs);
     }
     return answers;
   }
 
   // Time and the network.
 
-  /** Lets time pass. */
+  /** Advances virtual time. */
   run(ms: number): void {
     this.runUntil(() => false, ms);
   }
 
-  /** Lets time pass until the condition holds, but no longer than that; returns whether it holds. */
+  /** Advances time until the condition holds or the limit passes, and returns whether it holds. */
   runUntil(condition: () => boolean, limitMs = 60_000): boolean {
     const endMs = this.nowMs + limitMs;
     while (!condition()) {
-      const next = this.#agenda[0];
+      const next = this.#events[0];
       if (next === undefined || next.atMs > endMs) {
         this.nowMs = endMs;
         return condition();
       }
-      this.#agenda.shift();
+      this.#events.shift();
       this.nowMs = next.atMs;
       next.run();
     }
     return true;
   }
 
-  /** Loses all that goes between these two, in both directions. */
+  /** Drops all datagrams between two nodes, in both directions. */
   cut(a: string, b: string): void {
     this.#cuts.add(`${a} ${b}`).add(`${b} ${a}`);
   }
 
-  /** Loses all that goes to a node or comes from it. */
+  /** Cuts a node off from all initial members. */
   isolate(name: string): void {
     for (const other of this.founders.keys()) if (other !== name) this.cut(name, other);
   }
@@ -263,28 +261,28 @@ export class VirtualCluster {
     this.heal();
   }
 
-  /** Every datagram arrives again. */
+  /** Removes all partitions and the loss filter. */
   heal(): void {
     this.#cuts.clear();
     this.isLost = () => false;
   }
 
-  /** A datagram leaves, as if the node had sent it. */
+  /** Injects a datagram as if `from` had sent it. */
   send(from: string, to: string, message: PeerMessage): void {
     const text = encodePeerMessage(message, { cluster: "test", from, leaseWindowMs: 0 });
     const datagram = decodeDatagram(text);
     if (datagram.kind !== "peer") throw new Error(`the codec refuses ${text}: ${JSON.stringify(datagram)}`);
     const isLost = this.isLost(from, to, message) || this.#cuts.has(`${from} ${to}`);
-    this.#tell(`${from} -> ${to} ${formatMessage(message)}${isLost ? " (lost)" : ""}`);
+    this.#record(`${from} -> ${to} ${formatMessage(message)}${isLost ? " (lost)" : ""}`);
     if (isLost) return;
     this.schedule(this.options.latencyMs ?? 1, () => {
-      for (const machines of [this.#machines, this.#former]) {
-        machines.get(to)?.loop.push({ kind: "message", from, message: datagram.message });
+      for (const hosts of [this.#hosts, this.#zombies]) {
+        hosts.get(to)?.loop.push({ kind: "message", from, message: datagram.message });
       }
     });
   }
 
-  /** Uniform in [0, 1), from the seed alone. */
+  /** A seeded uniform number in [0, 1). */
   random(): number {
     this.#seed = (this.#seed + 0x6d2b79f5) | 0;
     let mixed = Math.imul(this.#seed ^ (this.#seed >>> 15), this.#seed | 1);
@@ -292,11 +290,10 @@ export class VirtualCluster {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
   }
 
-  /** Does something after this time. */
   schedule(delayMs: number, run: () => void): void {
     const atMs = this.nowMs + delayMs;
-    const after = this.#agenda.findIndex((event) => event.atMs > atMs);
-    this.#agenda.splice(after < 0 ? this.#agenda.length : after, 0, { atMs, run });
+    const after = this.#events.findIndex((event) => event.atMs > atMs);
+    this.#events.splice(after < 0 ? this.#events.length : after, 0, { atMs, run });
   }
 
   #respond(response: ClientResponse): void {
@@ -306,17 +303,17 @@ export class VirtualCluster {
       this.#answers.get(response.requestId)?.push(...datagram.responses);
     }
     this.answered(response);
-    this.#tell(`${response.node} answers ${formatResult(response)}`);
+    this.#record(`${response.node} answers ${formatResult(response)}`);
   }
 
   #announce(name: string, event: Announcement): void {
-    this.#tell(`${name} ${formatAnnouncement(event)}`);
+    this.#record(`${name} ${formatAnnouncement(event)}`);
     if (event.kind === "retired") {
       this.retired.set(name, event.text);
-      const former = this.#former.get(name);
-      if (former === undefined) return this.crash(name);
-      former.loop.stop();
-      this.#former.delete(name);
+      const zombie = this.#zombies.get(name);
+      if (zombie === undefined) return this.crash(name);
+      zombie.loop.stop();
+      this.#zombies.delete(name);
     }
     if (event.kind !== "chosen") return;
     const { instanceNumber, entry } = event;
@@ -329,7 +326,7 @@ export class VirtualCluster {
     this.chain.set(instanceNumber, entry);
   }
 
-  #tell(line: string): void {
+  #record(line: string): void {
     this.trace.push(`${this.nowMs.toFixed(1).padStart(8)}  ${line}`);
   }
 }

@@ -1,12 +1,15 @@
-// The standard set, all of it: what src/docs/internals/testing.md says of it is so.
+// Explores every standard model completely, and compares the counts with testing.md.
 import { explore, type Report } from "../../src/check/explore.ts";
 import { modelOf, type Plan } from "../../src/check/model.ts";
 import { STANDARD } from "../../src/check/models.ts";
 import { assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
+import { read } from "../support/documents.ts";
 
-const page = Deno.readTextFileSync(new URL("../../src/docs/internals/testing.md", import.meta.url));
-const rows = page.matchAll(/^\| `([\w-]+)` +\|.*\| ([\d,]+) +\| (\d+) +\|$/gm);
-const table = new Map([...rows].map(([, name, states, depth]) => [name!, [states, depth]]));
+function documentedCounts(model: string): string[] | undefined {
+  const rows = read("src/docs/internals/testing.md").text.matchAll(/^\| `([\w-]+)` +\|.*\| ([\d,]+) +\| (\d+) +\|$/gm);
+  return rows.find(([, name]) => name === model)?.slice(2);
+}
 
 function run(plan: Plan): Report {
   const exploration = explore(modelOf(plan), Infinity);
@@ -14,9 +17,9 @@ function run(plan: Plan): Report {
 }
 
 for (const plan of STANDARD) {
-  Deno.test(`every state of ${plan.name} is met, no rule is broken, and the page has the right counts`, () => {
+  longTest(`model ${plan.name} has no violation, and the documented state count and depth`, () => {
     const { finding, complete, never, states, depth } = run(plan);
     assertEquals({ finding, complete, never }, { finding: null, complete: true, never: [] });
-    assertEquals(table.get(plan.name), [states.toLocaleString("en"), `${depth}`]);
+    assertEquals(documentedCounts(plan.name), [states.toLocaleString("en"), `${depth}`]);
   });
 }

@@ -1,4 +1,4 @@
-// The service behind programs that many people run, with the configurations that the documents show.
+// Tests the documented configurations for nginx, HAProxy, Prometheus and shells against the real programs.
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { HttpCluster } from "../http/service.ts";
 import { paxos } from "../cli/fake_terminal.ts";
@@ -6,8 +6,8 @@ import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
 import { ReservedPorts } from "../support/ports.ts";
 
-/** A program that runs until it is disposed of. Its files are in a folder of its own. */
-class Neighbour implements AsyncDisposable {
+/** A third-party program with a temporary folder and a reserved port. Disposal stops it. */
+class ExternalProgram implements AsyncDisposable {
   readonly folder: string = Deno.makeTempDirSync({ prefix: "paxos-neighbour-" });
   readonly port: number;
   readonly #reserved: ReservedPorts = new ReservedPorts(1, "tcp");
@@ -44,7 +44,7 @@ class Neighbour implements AsyncDisposable {
 }
 
 /** A block of operations.md, with the addresses of this test. */
-function shown(language: string, addresses: Readonly<Record<string, string>>): string {
+function documentedConfig(language: string, addresses: Readonly<Record<string, string>>): string {
   const block = new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, "m").exec(
     read("src/docs/guides/operations.md").text,
   )
@@ -53,8 +53,8 @@ function shown(language: string, addresses: Readonly<Record<string, string>>): s
   return Object.entries(addresses).reduce((text, [from, to]) => text.replaceAll(from, to), block);
 }
 
-/** Reads, writes and waits as clients do, and reads events, which must not wait in a buffer. */
-async function use(url: string): Promise<void> {
+/** Checks conditional writes, long polling and unbuffered event streaming through a proxy. */
+async function checkProxy(url: string): Promise<void> {
   const ask = async (path: string, init: RequestInit = {}) => {
     const response = await fetch(`${url}${path}`, init);
     return [response.status, response.headers.get("etag"), await response.text()] as const;
@@ -69,10 +69,10 @@ async function use(url: string): Promise<void> {
   await events.cancel();
 }
 
-systemTest("nginx in front of a node changes nothing for clients", async () => {
+systemTest("writes, long polls and events work through nginx", async () => {
   await using http = await HttpCluster.start();
-  await using nginx = new Neighbour();
-  const location = shown("nginx", { "http://127.0.0.1:8080/": http.url("/") });
+  await using nginx = new ExternalProgram();
+  const location = documentedConfig("nginx", { "http://127.0.0.1:8080/": http.url("/") });
   const server = `server { listen 127.0.0.1:${nginx.port}; client_body_temp_path ${nginx.folder}/body; ${location} }`;
   const file = nginx.write(
     "nginx.conf",
@@ -80,13 +80,13 @@ systemTest("nginx in front of a node changes nothing for clients", async () => {
   );
   const url = `http://127.0.0.1:${nginx.port}/paxos`;
   await nginx.start("nginx", ["-e", "stderr", "-c", file], `${url}/readyz`);
-  await use(url);
-});
+  await checkProxy(url);
+}, { needs: ["nginx"] });
 
-systemTest("haproxy asks whether a node is ready, and changes nothing for clients", async () => {
+systemTest("writes, long polls and events work through HAProxy with a readiness check", async () => {
   await using http = await HttpCluster.start();
-  await using haproxy = new Neighbour();
-  const listen = shown("haproxy", {
+  await using haproxy = new ExternalProgram();
+  const listen = documentedConfig("haproxy", {
     "127.0.0.1:8080": new URL(http.url("/")).host,
     "127.0.0.1:8000": `127.0.0.1:${haproxy.port}`,
   });
@@ -96,10 +96,10 @@ systemTest("haproxy asks whether a node is ready, and changes nothing for client
   );
   const url = `http://127.0.0.1:${haproxy.port}`;
   await haproxy.start("haproxy", ["-db", "-f", file], `${url}/readyz`);
-  await use(url);
-});
+  await checkProxy(url);
+}, { needs: ["haproxy"] });
 
-/** Values of a metric every 15 seconds. */
+/** Metric samples at 15-second intervals. */
 const SERIES = {
   "up{job='paxos',instance='a'}": "1x40",
   "up{job='paxos',instance='b'}": "1 0x40",
@@ -112,11 +112,11 @@ const SERIES = {
   "paxos_save_seconds_bucket{instance='a',le='+Inf'}": "0+10x40",
 };
 
-systemTest("promtool accepts the metrics, and the alerts fire when they should", async () => {
+systemTest("promtool accepts the metrics, and each documented alert fires on its condition", async () => {
   await using http = await HttpCluster.start();
-  await using promtool = new Neighbour();
+  await using promtool = new ExternalProgram();
   const metrics = promtool.write("metrics", await (await fetch(http.url("/metrics"))).text());
-  promtool.write("rules.yml", shown("yaml", {}));
+  promtool.write("rules.yml", documentedConfig("yaml", {}));
   const fires = (alert: string, at: string, labels: Readonly<Record<string, string>> | null) => ({
     eval_time: at,
     alertname: alert,
@@ -143,12 +143,12 @@ systemTest("promtool accepts the metrics, and the alerts fire when they should",
   );
   for (const command of [`promtool check metrics < ${metrics}`, `promtool test rules ${tests}`]) {
     const { code, stdout, stderr } = await new Deno.Command("sh", { args: ["-c", command] }).output();
-    const said = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
-    assertEquals(code, 0, said);
+    const output = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
+    assertEquals(code, 0, output);
   }
-});
+}, { needs: ["promtool"] });
 
-systemTest("fish and zsh complete a command line by their scripts", async () => {
+systemTest("the completion scripts work in fish and zsh", async () => {
   const output = async (shell: string, args: readonly string[]) => {
     const { stdout, stderr } = await new Deno.Command(shell, { args: [...args], stdin: "null" }).output();
     return new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
@@ -162,4 +162,4 @@ systemTest("fish and zsh complete a command line by their scripts", async () => 
   const [zsh] = (await paxos(["completions", "zsh"])).printed;
   const script = `autoload -U compinit; compinit -u -D\n${zsh}\nprint $_comps[paxos]`;
   assertEquals(await output("zsh", ["-f", "-c", script]), "_paxos\n");
-});
+}, { needs: ["fish", "zsh"] });
