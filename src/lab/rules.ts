@@ -1,4 +1,4 @@
-// The rules in the words of the lab.
+// Student-facing descriptions of the protocol rules.
 import { BUGS } from "../sim/bugs/index.ts";
 import { CHALLENGES } from "./challenges/challenge.ts";
 import { MISSING_RULES, type MissingRule } from "./puzzles/puzzles.ts";

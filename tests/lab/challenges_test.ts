@@ -2,9 +2,9 @@ import { beginChallenge, replayWithRule, solve, winners } from "../../src/lab/ch
 import { CHALLENGES } from "../../src/lab/challenges/challenge.ts";
 import { verdictOf } from "../../src/lab/model/verdict.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { said } from "./said.ts";
+import { summarize } from "./summarize.ts";
 
-/** What the machines say in the end: with the rule off, and with the rule on; and what the page says then. */
+/** Per challenge: the final node states with the rule off and on, and the verdict with the rule on. */
 const ENDS: Readonly<Record<string, readonly [string, string, string]>> = {
   "One is enough": ["A tea!, B -, C coffee!", "A -, B -, C -", "Nothing is chosen yet: A and C wait for more yeses."],
   "My drink or none": ["A tea!, B coffee, C coffee!", "A tea!, B tea, C tea!", "Tea is chosen, and A and C know it."],
@@ -21,12 +21,12 @@ const ENDS: Readonly<Record<string, readonly [string, string, string]>> = {
 };
 
 for (const challenge of CHALLENGES) {
-  Deno.test(`challenge "${challenge.title}": two machines disagree, and with the rule on they do not`, () => {
+  Deno.test(`challenge "${challenge.title}": the solution breaks safety only while the rule is off`, () => {
     const run = beginChallenge(challenge);
     assertEquals(winners(challenge, run.last), null);
     solve(challenge, run);
     const control = replayWithRule(challenge, run);
-    assertEquals([said(run.last), said(control.last), verdictOf(control.last)], ENDS[challenge.title]);
+    assertEquals([summarize(run.last), summarize(control.last), verdictOf(control.last)], ENDS[challenge.title]);
     assert(winners(challenge, run.last) !== null);
     for (const moment of control.moments) assertEquals([winners(challenge, moment), moment.violation], [null, null]);
   });

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-// Somebody who finishes lessons and challenges in the page, by touch or by keyboard.
+// Plays lessons and puzzles in the browser, by touch or by keyboard.
 import type { Page } from "playwright-core";
 import { CHALLENGES } from "../../src/lab/challenges/challenge.ts";
 import { LESSONS } from "../../src/lab/lessons/index.ts";
@@ -9,13 +9,12 @@ import { PUZZLES } from "../../src/lab/puzzles/puzzles.ts";
 import { QUESTIONS, RIGHT_ANSWERS } from "../../src/lab/puzzles/questions.ts";
 import { assert, assertEquals } from "../assert.ts";
 
-/** Presses a button that is there. */
+/** Presses the button with the given label. */
 export type Press = (page: Page, label: string) => Promise<void>;
 
-/** With a finger. */
 export const tap: Press = (page, label) => page.getByRole("button", { name: label, exact: true }).tap();
 
-/** With the keyboard alone: to the button by Tab, then Enter. */
+/** Tabs to the button and presses Enter. */
 export const key: Press = async (page, label) => {
   for (let tabs = 0; tabs < 30; tabs++) {
     if (await page.evaluate(() => document.activeElement?.textContent) === label) {
@@ -33,12 +32,11 @@ export async function go(page: Page, hash: string): Promise<void> {
   await before!.waitForElementState("hidden");
 }
 
-/** What the caption says. */
 export async function caption(page: Page): Promise<string> {
   return (await page.textContent(".caption .text"))!;
 }
 
-/** Lets everything happen that is under way. */
+/** Skips animations until the page is idle. */
 export async function settle(page: Page): Promise<void> {
   await page.waitForFunction(() => {
     const busy = document.querySelector<HTMLElement>(".busy button");
@@ -47,7 +45,7 @@ export async function settle(page: Page): Promise<void> {
   });
 }
 
-/** Each question comes just before the other machine's accept. */
+/** Each prepare arrives just before the rival's accept. */
 const DUEL = ["A>B prepare", "B>A promise", "C>B prepare", "B>C promise", "A>B accept", "B>A refused", "A>B prepare"]
   .concat(["B>A promise", "C>B accept", "B>C refused", "C>B prepare", "B>C promise", "A>B accept", "B>A refused"]);
 
@@ -61,7 +59,7 @@ async function deliver(page: Page, name: string, press: Press): Promise<void> {
   }
 }
 
-/** Goes through a lesson, from its address to its last caption. `choice` says which answer is taken. Returns all captions. */
+/** Plays a lesson to its end, always picking answer number `choice`. Returns all captions. */
 export async function finishLesson(page: Page, number: number, press: Press, choice = 0): Promise<string[]> {
   const { steps } = LESSONS[number - 1]!;
   const captions: string[] = [];
@@ -84,7 +82,7 @@ export async function finishLesson(page: Page, number: number, press: Press, cho
   throw new Error(`lesson ${number} does not end`);
 }
 
-/** Wins a challenge as its last hint says, then replays it with the rule on; answers with what was said both times. */
+/** Wins a challenge with "Show me", then replays it with the rule on. Returns both final captions. */
 export async function winChallenge(page: Page, number: number, press: Press): Promise<[string, string]> {
   assert((await page.textContent("h1"))!.includes(CHALLENGES[number - 1]!.title));
   for (const label of ["Hint", "Hint", "Hint", "Show me"]) await press(page, label);
@@ -120,7 +118,7 @@ async function move(page: Page, code: string, press: Press): Promise<void> {
   await press(page, label!);
 }
 
-/** Solves a puzzle with its shortest attack. Returns what is said then. */
+/** Solves a puzzle with its shortest attack. Returns the final caption. */
 export async function solvePuzzle(page: Page, number: number, press: Press): Promise<string> {
   await page.getByText("Still possible.", { exact: true }).waitFor();
   for (const code of codesIn(PUZZLES[number - 1]!.attack)) await move(page, code, press);
@@ -129,7 +127,7 @@ export async function solvePuzzle(page: Page, number: number, press: Press): Pro
   return await caption(page);
 }
 
-/** Plays the moves of a solved puzzle with the rule on. Returns what is said then. */
+/** Replays a solved puzzle with the rule on. Returns the final caption. */
 export async function switchRuleOn(page: Page, press: Press): Promise<string> {
   await press(page, "Again, with the rule");
   await settle(page);
@@ -137,7 +135,7 @@ export async function switchRuleOn(page: Page, press: Press): Promise<string> {
   return await caption(page);
 }
 
-/** Answers for the machines until the line is held. The first answer is wrong. */
+/** Completes the quiz, answering the first question wrongly. */
 export async function holdLine(page: Page, press: Press): Promise<void> {
   for (let count = 0; count <= RIGHT_ANSWERS; count++) {
     const text = await caption(page);

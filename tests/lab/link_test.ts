@@ -1,15 +1,15 @@
 import { decodeMoves, decodeRun, encodeMoves, encodeRun, playMoves } from "../../src/lab/link.ts";
-import { disagreement, switchOff } from "../../src/lab/model/acts.ts";
+import { disagreement, switchOff } from "../../src/lab/model/actions.ts";
 import { Run } from "../../src/lab/model/run.ts";
 import { playScript, scriptOf } from "../../src/lab/model/script.ts";
-import { USUAL_START } from "../../src/lab/model/start.ts";
+import { DEFAULT_START } from "../../src/lab/model/start.ts";
 import { codesIn } from "../../src/lab/puzzles/board.ts";
 import { PUZZLES } from "../../src/lab/puzzles/puzzles.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
 import { paxos } from "../cli/fake_terminal.ts";
-import { said } from "./said.ts";
+import { summarize } from "./summarize.ts";
 
-Deno.test("a link holds the attack of each puzzle, in less than a hundred characters", () => {
+Deno.test("every puzzle solution round-trips through a link of under 100 characters", () => {
   for (const { missing: { bug }, before, attack } of PUZZLES) {
     const moves = codesIn(`${before} ${attack}`);
     const text = encodeMoves(bug, moves);
@@ -19,7 +19,7 @@ Deno.test("a link holds the attack of each puzzle, in less than a hundred charac
   }
 });
 
-Deno.test("a damaged link is refused at once", async () => {
+Deno.test("damaged and oversized links are rejected", async () => {
   for (
     const text of [
       "",
@@ -33,25 +33,25 @@ Deno.test("a damaged link is refused at once", async () => {
     assertThrows(() => playMoves(text), RangeError);
   }
   for (const text of ["AAAA", "%", "x".repeat(1000)]) await assertRejects(() => decodeRun(text), Error);
-  // A small link that would fill the memory.
+  // A decompression bomb.
   const stream = new Blob([new Uint8Array(20_000_000)]).stream().pipeThrough(new CompressionStream("deflate-raw"));
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
   const text = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
   await assertRejects(() => decodeRun(text.replaceAll("+", "-").replaceAll("/", "_")), RangeError, "too long");
 });
 
-Deno.test("a link that asks for more events than there are ends where they end", () => {
-  const run = new Run(USUAL_START);
+Deno.test("replaying a link stops when the run has no more events", () => {
+  const run = new Run(DEFAULT_START);
   for (const node of ["A", "B", "C"]) switchOff(run, node);
   const { start, steps } = scriptOf(run);
   assert(playScript({ start, steps: [...steps, 1e15] }).events.length < 100);
 });
 
-Deno.test("the last line of `paxos sim` holds exactly the events of the story", async () => {
+Deno.test("the lab link printed by `paxos sim` replays the shrunk failure", async () => {
   const { printed } = await paxos(["sim", "--bug", "own-value-wins"]);
   const run = await decodeRun(/ lab --run ([\w-]+)$/.exec(printed.at(-1)!)![1]!);
   assertEquals(run.start.rule, "own-value-wins");
   assertEquals(Number(/Shrunk to (\d+) events/.exec(printed.join("\n"))![1]), run.events.length);
   assert(run.last.violation!.includes("is decided twice"), run.last.violation!);
-  assertEquals(said((await decodeRun(await encodeRun(run, run.last.index))).last), said(run.last));
+  assertEquals(summarize((await decodeRun(await encodeRun(run, run.last.index))).last), summarize(run.last));
 });

@@ -1,18 +1,16 @@
-import { parseAttach } from "../../src/cli/lab/live.ts";
 import { EventFeed } from "../../src/http/event_feed.ts";
 import { LiveCluster } from "../../src/lab/model/live.ts";
 import { Run } from "../../src/lab/model/run.ts";
-import { tell } from "../../src/lab/model/acts.ts";
-import { USUAL_START } from "../../src/lab/model/start.ts";
+import { submit } from "../../src/lab/model/actions.ts";
+import { DEFAULT_START } from "../../src/lab/model/start.ts";
 import { stateFields } from "../../src/http/event_json.ts";
-import { UsageError } from "../../src/platform/errors.ts";
-import { assertEquals, assertThrows } from "../assert.ts";
-import { said } from "./said.ts";
+import { assertEquals } from "../assert.ts";
+import { summarize } from "./summarize.ts";
 
-Deno.test("what real nodes tell is seen like a simulated cluster, and a node that is gone is said to be", async () => {
-  const run = new Run(USUAL_START);
-  tell(run, "A", "tea");
-  while (!run.isCalm) run.next();
+Deno.test("the live view rebuilds node states from events and reports unreachable nodes", async () => {
+  const run = new Run(DEFAULT_START);
+  submit(run, "A", "tea");
+  while (!run.isIdle) run.next();
   const cluster = new LiveCluster();
   for (const { name, state } of run.last.nodes.values()) {
     const feed = new EventFeed(name);
@@ -25,14 +23,7 @@ Deno.test("what real nodes tell is seen like a simulated cluster, and a node tha
     for (let count = 0; count < 2; count++) cluster.take((await reader.read()).value!.replace("data: ", ""));
     await reader.cancel();
   }
-  assertEquals(said(cluster.moment()), "A tea!, B tea!, C tea!");
+  assertEquals(summarize(cluster.moment()), "A tea!, B tea!, C tea!");
   cluster.gone("C");
-  assertEquals([said(cluster.moment()), cluster.lines[0]], ["A tea!, B tea!, C no answer", "C no longer answers"]);
-});
-
-Deno.test("--attach takes the addresses of nodes and nothing else", () => {
-  assertEquals(parseAttach("http://127.0.0.1:1,http://[::1]:2/"), ["http://127.0.0.1:1", "http://[::1]:2"]);
-  for (const text of ["", "127.0.0.1:1", "https://a", "http://a/events", "http://a,", "http://a?x"]) {
-    assertThrows(() => parseAttach(text), UsageError, "--attach is");
-  }
+  assertEquals([summarize(cluster.moment()), cluster.lines[0]], ["A tea!, B tea!, C no answer", "C no longer answers"]);
 });

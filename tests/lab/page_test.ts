@@ -6,7 +6,7 @@ import { caption, finishLesson, go, settle, tap, winChallenge } from "./learner.
 Deno.test.afterAll(closeBrowser);
 
 browserTest(
-  "the start screen says what the page is for, and remembers where somebody was",
+  "the start page offers to continue the last lesson",
   async ({ open, requests, url }) => {
     const page = await open();
     assertEquals(await page.textContent("h1"), "Three machines. One answer.");
@@ -30,7 +30,7 @@ browserTest("a lesson and a challenge are finished at 360 pixels, by touch alone
 });
 
 browserTest(
-  "keys answer and continue; a puzzle says at once that a move has lost it, and undoes the move",
+  "shortcuts navigate a lesson, and a losing puzzle move is reported and can be undone",
   async (lab) => {
     const page = await lab.open("#lesson-3", [1400, 900]);
     await settle(page);
@@ -64,7 +64,7 @@ browserTest("a link plays the run from its first event, and names the missing ru
   assertStringIncludes(await caption(page), "This link cannot be shown");
 });
 
-browserTest("a step that is left alone for five minutes stays as it is", async ({ open }) => {
+browserTest("a lesson step does not change during five idle minutes", async ({ open }) => {
   const page = await open();
   await page.clock.install();
   await go(page, "#lesson-4");
@@ -76,7 +76,7 @@ browserTest("a step that is left alone for five minutes stays as it is", async (
 });
 
 browserTest(
-  "in free play time stops and goes back, an act there makes another future, and a link shows it",
+  "acting after a rewind in free play creates a branch that a link can share",
   async ({ open, url }) => {
     const page = await open("#play");
     await page.click("text=Tell A");
@@ -101,7 +101,7 @@ browserTest(
   },
 );
 
-browserTest("the page says in its policy that it talks to nobody else", async ({ url }) => {
+browserTest("the content security policy allows only the same origin", async ({ url }) => {
   const response = await fetch(url);
   await response.body?.cancel();
   const policy = response.headers.get("content-security-policy")!;

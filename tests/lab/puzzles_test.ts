@@ -1,5 +1,5 @@
 import { Board, codeOfFlight, codesIn, runOf } from "../../src/lab/puzzles/board.ts";
-import { disagreement } from "../../src/lab/model/acts.ts";
+import { disagreement } from "../../src/lab/model/actions.ts";
 import { MISSING_RULES, PUZZLES } from "../../src/lab/puzzles/puzzles.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
@@ -31,17 +31,17 @@ Deno.test("with all rules on, no position of the board has a disagreement, so ea
   }
 });
 
-Deno.test("the run that people see and the position that the search knows are the same after any moves", () => {
+Deno.test("a puzzle's displayed run matches its search position after random moves", () => {
   for (const [seed, missing] of [...Object.values(MISSING_RULES), ...Object.values(MISSING_RULES)].entries()) {
     const random = new Random(seed, 1);
     const board = new Board({ missing, before: "" });
     for (let count = 0; count < 14 && disagreement(board.run.last) === null; count++) {
       const { run, possible, position } = board;
       const seen = run.last.flights.map(codeOfFlight).sort();
-      assertEquals(seen, [...position.letters.keys()].sort(), `${missing.bug}: ${board.moves.join(" ")}`);
+      assertEquals(seen, [...position.messages.keys()].sort(), `${missing.bug}: ${board.moves.join(" ")}`);
       for (const [name, { state }] of Object.entries(position.machines)) {
         const { drink } = run.last.nodes.get(name)!;
-        assertEquals(drink !== null && drink.chosenBy !== null ? drink.value : null, state.certainOf);
+        assertEquals(drink !== null && drink.chosenBy !== null ? drink.value : null, state.learned);
       }
       if (possible.length === 0) break;
       board.play(possible[random.below(possible.length)]!);

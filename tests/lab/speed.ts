@@ -1,12 +1,12 @@
 /// <reference lib="dom" />
-// How quick the page of the lab is, in a real browser: the first paint, and the frames a second while messages fly.
+// Measures the lab's first paint and its frame rate during animations.
 // `deno run -A --import-map=src/npm_import_map.json tests/lab/speed.ts`.
 import type { Page } from "playwright-core";
 import { closeBrowser, withLab } from "./browser.ts";
 
 const [SECONDS, LOADS] = [5, 8];
 
-/** When something was first painted, in milliseconds after the page was asked for. */
+/** Returns the time from navigation to first contentful paint, in milliseconds. */
 async function firstPaint(page: Page): Promise<number> {
   await page.waitForFunction(() => performance.getEntriesByName("first-contentful-paint").length > 0);
   return await page.evaluate(() => performance.getEntriesByName("first-contentful-paint")[0]!.startTime);

@@ -5,7 +5,6 @@ import { Cluster } from "../support/cluster.ts";
 
 Deno.test.afterAll(closeBrowser);
 
-/** Ports on which nothing listens at present. */
 function freeTcpPorts(count: number): number[] {
   const listeners = Array.from({ length: count }, () => Deno.listen({ hostname: "127.0.0.1", port: 0 }));
   return listeners.map((listener) => {
@@ -14,7 +13,7 @@ function freeTcpPorts(count: number): number[] {
   });
 }
 
-browserTest("three real processes are watched: a decision, a kill, and a catch-up, as they happen", async (lab) => {
+browserTest("the live view shows a decision, a crash and a catch-up of real processes", async (lab) => {
   const ports = freeTcpPorts(3);
   await using cluster = await Cluster.create({ serveArgs: (name) => ["--http", String(ports["ABC".indexOf(name)])] });
   await cluster.start();

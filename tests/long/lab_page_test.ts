@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-// Everything in the lab, finished in the page as people do it: on a phone, a laptop and a projector.
+// Plays every lesson and puzzle in the browser at phone, laptop and projector size.
 import type { Page } from "playwright-core";
 import { CHALLENGES } from "../../src/lab/challenges/challenge.ts";
 import { LESSONS } from "../../src/lab/lessons/index.ts";
@@ -10,28 +10,28 @@ import { finishLesson, go, holdLine, key, solvePuzzle, switchRuleOn, tap, winCha
 
 Deno.test.afterAll(closeBrowser);
 
-/** Each way takes other answers. */
-const WAYS = [
+/** Each device picks different answers. */
+const DEVICES = [
   ["on a phone, by touch alone", [390, 844], tap],
   ["on a laptop, by keyboard alone", [1400, 900], key],
   ["on a projector", [1920, 1080], key],
 ] as const;
 
 /** Waiting leaves the processor idle, so several pages can play at once. */
-const AT_ONCE = 4;
+const CONCURRENCY = 4;
 
 async function each(lab: LabPage, size: readonly [number, number], tasks: readonly Task[]): Promise<void> {
   const waiting = [...tasks];
   const work = async () => {
     const page = await lab.open("", size);
-    // Messages arrive at once. `tests/lab/page_test.ts` sees them fly.
+    // Disable animations for speed. `tests/lab/page_test.ts` covers them.
     await page.emulateMedia({ reducedMotion: "reduce" });
     for (let task = waiting.shift(); task !== undefined; task = waiting.shift()) {
       await go(page, task.hash);
       await task.run(page);
     }
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, work));
+  await Promise.all(Array.from({ length: CONCURRENCY }, work));
 }
 
 interface Task {
@@ -39,8 +39,8 @@ interface Task {
   readonly run: (page: Page) => Promise<unknown>;
 }
 
-WAYS.forEach(([way, size, press], choice) => {
-  browserTest(`all lessons are finished ${way}`, (lab) =>
+DEVICES.forEach(([device, size, press], choice) => {
+  browserTest(`all lessons are finished ${device}`, (lab) =>
     each(
       lab,
       size,
@@ -49,7 +49,7 @@ WAYS.forEach(([way, size, press], choice) => {
       )),
     ));
 
-  browserTest(`all challenges are won ${way}, and none can be with the rule on`, (lab) =>
+  browserTest(`all challenges are won ${device}, and none can be with the rule on`, (lab) =>
     each(
       lab,
       size,
@@ -67,7 +67,7 @@ WAYS.forEach(([way, size, press], choice) => {
     ));
 
   browserTest(
-    `all puzzles are solved ${way}, none of them with the rule on, and the line is held`,
+    `all puzzles are solved ${device}, none of them with the rule on, and the quiz is passed`,
     (lab) =>
       each(lab, size, [
         { hash: "#hold", run: (page) => holdLine(page, press) },
@@ -84,7 +84,7 @@ WAYS.forEach(([way, size, press], choice) => {
   );
 });
 
-browserTest("on the start screen two machines choose, one cannot, and what waited comes later", async ({ open }) => {
+browserTest("the start page's cluster stalls without a majority and resumes when a node returns", async ({ open }) => {
   const page = await open("", [390, 844]);
   const [a, b, c] = [0, 1, 2].map((index) => page.locator(".cluster .card").nth(index));
   const label = page.locator(".majority");

@@ -10,16 +10,15 @@ export const lab: Command = command({
   name: "lab",
   summary: "learn Multi-Paxos on a page in your browser, and break it",
   options: {
-    "port N": "the port of the page on this machine (default: a free one)",
+    "port N": "the local port to listen on (default: a free port)",
     "no-open": "print the address, but do not open a browser",
-    "run TEXT": "show this run, which `paxos sim` has printed",
-    "attach URL,...":
-      "show these real nodes, which run with `paxos serve --http`; you can watch them, but not change them",
-    build: "build the page into dist/lab for a web server, and end (in a checkout only)",
-    "url URL": "with --build, the address at which you publish the page: other sites then show its picture with links",
+    "run TEXT": "show a run printed by `paxos sim`",
+    "attach URL,...": "watch real nodes started with `paxos serve --http` (read-only)",
+    build: "build the page into dist/lab for a web server, and exit (in a checkout only)",
+    "url URL": "with --build, the public URL of the page, used for link previews",
   },
   help: [
-    "The page has lessons, puzzles and a cluster to play with. It runs the classes of the real node, and talks to this machine only.",
+    "The page has lessons, puzzles and a cluster to play with. It runs the real node code and connects only to this host.",
   ],
   examples: {
     "paxos lab": "open the page",

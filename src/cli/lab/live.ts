@@ -1,4 +1,4 @@
-// Passes the events of real nodes to the page. The page may only talk to its own server.
+// Proxies the event streams of real nodes, because the page may connect only to its own origin.
 import { UsageError } from "../../platform/errors.ts";
 
 /** The delay before an unreachable node is tried again, in milliseconds. */
@@ -44,7 +44,7 @@ async function follow(
       // Whatever the error is, the node cannot be reached.
     }
     if (signal.aborted) return;
-    // It may have ended in the middle of a message.
+    // Terminate any event that the disconnect cut short.
     stream.enqueue(new TextEncoder().encode("\n\n"));
     stream.enqueue(gone);
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));

@@ -3,6 +3,7 @@
 import { stripTypeScriptTypes } from "node:module";
 import { PAGE_FILES } from "../../lab/files.ts";
 import { ConfigurationError, NetworkError } from "../../platform/errors.ts";
+import { fromFileUrl } from "../../platform/paths.ts";
 
 const ROOT = new URL("../../../", import.meta.url).href;
 const SOURCES = new URL("../../lab/page/", import.meta.url).href;
@@ -11,13 +12,11 @@ const PAGE = new URL("../../../dist/lab/", import.meta.url).href;
 /** Whether the program runs from its source files. */
 const HAS_SOURCES = PAGE.startsWith("file:") && !Deno.build.standalone;
 
-/** Returns a file of the page by its name. */
 export interface PageFiles {
   /** Returns `undefined` if there is no such file. */
   get(name: string): Uint8Array<ArrayBuffer> | undefined;
 }
 
-/** Reads the files of the page. */
 export async function loadPage(): Promise<PageFiles> {
   const folder = HAS_SOURCES ? SOURCES : PAGE;
   const names = [...PAGE_FILES.keys()].filter((name) => !HAS_SOURCES || name !== "lab.js");
@@ -41,17 +40,17 @@ function moduleOf(name: string): Uint8Array<ArrayBuffer> | undefined {
   }
 }
 
-/** The program may run as a package, whose files are on a server. */
+/** Reads a local file, or downloads it when the program runs from a remote package. */
 async function load(url: URL): Promise<Uint8Array<ArrayBuffer>> {
   if (url.protocol === "file:") return Deno.readFileSync(url);
   const response = await fetch(url).catch(() => null);
   if (response?.ok) return await response.bytes();
-  throw new NetworkError(`Cannot download the page of the lab: ${url} does not answer`);
+  throw new NetworkError(`Cannot download the lab: ${url} does not answer`);
 }
 
 /**
- * Builds the page into `dist/lab/`: one small script, for a package, an executable or a web server. Other sites find its picture only by a
- * whole address, so `published` is where the folder will be.
+ * Builds the page into `dist/lab/`: one small script, for a package, an executable or a web server. Link previews need an absolute
+ * image URL, which is derived from `published`.
  */
 export async function bundlePage(published: string | null = null): Promise<void> {
   if (!HAS_SOURCES) {
@@ -73,14 +72,14 @@ export async function bundlePage(published: string | null = null): Promise<void>
       "--quiet",
       "--platform=browser",
       "--minify",
-      `--output=${decodeURIComponent(new URL("lab.js", PAGE).pathname)}`,
+      `--output=${fromFileUrl(new URL("lab.js", PAGE))}`,
       new URL("main.ts", SOURCES).href,
     ],
     env: { NO_COLOR: "1" },
   }).output();
   if (success) return;
   throw new ConfigurationError(
-    `Cannot bundle the page of the lab: ${new TextDecoder().decode(stderr).trim()}. ` +
-      "The first time, the bundler comes from the npm registry: check that this machine can reach it.",
+    `Cannot bundle the lab: ${new TextDecoder().decode(stderr).trim()}. ` +
+      "The first time, the bundler comes from the npm registry: check that this host can reach it.",
   );
 }

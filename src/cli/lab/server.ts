@@ -1,4 +1,4 @@
-// Serves the lab on this machine. The content security policy allows the page to talk only to this server. It also passes on the events of
+// Serves the lab on loopback. The content security policy allows the page to talk only to this server. It also passes on the events of
 // attached nodes.
 import { PAGE_FILES } from "../../lab/files.ts";
 import { programName } from "../shared/self.ts";

@@ -3,14 +3,13 @@ import { ConfigurationError } from "../../platform/errors.ts";
 import { loadPage } from "./page.ts";
 import { answer } from "./server.ts";
 
-/** The lab, while it is served. */
 export interface ServedLab {
-  /** Its address, with a slash at the end. */
+  /** Ends with a slash. */
   readonly url: string;
   readonly close: () => Promise<void>;
 }
 
-/** Serves the page on this machine. Port 0 is a free one. `attached` are the addresses of real nodes. */
+/** Serves the page on loopback. Port 0 selects a free port. `attached` lists the HTTP origins of real nodes. */
 export async function serveLab(port: number, attached: readonly string[]): Promise<ServedLab> {
   const files = await loadPage();
   const isOwnHost = (host: string) => {
@@ -26,7 +25,7 @@ export async function serveLab(port: number, attached: readonly string[]): Promi
   } catch (error) {
     if (!(error instanceof Deno.errors.AddrInUse)) throw error;
     throw new ConfigurationError(
-      `Cannot serve the lab: port ${port} is in use. Name another one with --port, or none.`,
+      `Cannot serve the lab: port ${port} is in use. Choose another with --port, or omit it to use a free port.`,
     );
   }
   const url = `http://127.0.0.1:${(server.addr as Deno.NetAddr).port}/`;

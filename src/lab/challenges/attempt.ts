@@ -1,18 +1,18 @@
-import { disagreement, masters, perform } from "../model/acts.ts";
+import { disagreement, masters, perform } from "../model/actions.ts";
 import type { Moment } from "../model/moment.ts";
 import { Run } from "../model/run.ts";
-import { FIRST_SIGHT, type Sight } from "../model/sight.ts";
-import { type Start, USUAL_START } from "../model/start.ts";
+import { MINIMAL_VISIBILITY, type Visibility } from "../model/visibility.ts";
+import { DEFAULT_START, type Start } from "../model/start.ts";
 import type { Challenge } from "./challenge.ts";
 
-/** Runs a challenge and checks its result. The learner delivers the messages, so late ones matter. */
-export function sightOf({ start }: Challenge): Sight {
-  return { ...FIRST_SIGHT, numbers: true, promises: true, late: true, disks: start.slowDisks ?? false };
+/** Late messages are visible in challenges, because attacks depend on them. */
+export function visibilityOf({ start }: Challenge): Visibility {
+  return { ...MINIMAL_VISIBILITY, numbers: true, promises: true, late: true, disks: start.slowDisks ?? false };
 }
 
-/** Returns the initial state. With the rule on, disks are fast, so a machine never speaks before it has saved. */
+/** Returns the run's parameters. With the rule on, saves are instant, because the replayed moves never complete one. */
 export function startOf({ start }: Challenge, isRuleOn: boolean): Start {
-  const usual = { ...USUAL_START, byHand: true, ...start };
+  const usual = { ...DEFAULT_START, byHand: true, ...start };
   return isRuleOn ? { ...usual, rule: null, slowDisks: false } : usual;
 }
 
@@ -23,7 +23,7 @@ export function beginChallenge(challenge: Challenge): Run {
   return run;
 }
 
-/** Returns two machines that disagree; `null` if there are none. */
+/** Returns two nodes that disagree; `null` if there are none. */
 export function winners({ start }: Challenge, moment: Moment): readonly [string, string] | null {
   if (!start.master) return disagreement(moment);
   const [first, second] = masters(moment);
@@ -49,7 +49,7 @@ export function replayWithRule(challenge: Challenge, won: Run): Run {
 }
 
 /** Returns the first moment at which the rule makes a difference. */
-export function whereRuleStepsIn(off: Run, on: Run): Moment {
+export function firstDivergence(off: Run, on: Run): Moment {
   const held = ({ nodes }: Moment) =>
     [...nodes.values()].map(({ drink }) => `${drink?.value} ${drink?.chosenBy ?? ""}`).join();
   const without = new Map(off.moments.map((moment) => [moment.event?.id ?? 0, moment]));

@@ -1,4 +1,4 @@
-// The challenges. One rule is off, and the learner must make two machines disagree.
+// The challenges. One rule is off, and the student must make two nodes disagree.
 import type { Start } from "../model/start.ts";
 
 /** The available tools, besides delivering messages. */
@@ -8,11 +8,9 @@ export interface Challenge {
   readonly title: string;
   /** The problem, as a story. */
   readonly story: string;
-  /** The name of the rule that is switched off. */
+  /** The disabled rule, as a sentence. */
   readonly rule: string;
-  /** The properties of the machines. */
   readonly start: Partial<Start> & { readonly rule: string };
-  /** The tools of the learner. */
   readonly tools: readonly Tool[];
   /** Three hints. The last one is the complete solution. */
   readonly hints: readonly [string, string, string];
@@ -23,7 +21,6 @@ export interface Challenge {
 const TEA = ["tell A tea", "A>B prepare", "B>A promise", "A>B accept", "B>A accepted"];
 const COFFEE = ["tell C coffee", "C>B prepare", "B>C promise", "C>B accept", "B>C accepted"];
 
-/** All challenges, in their order. */
 export const CHALLENGES: readonly Challenge[] = [
   {
     title: "One is enough",

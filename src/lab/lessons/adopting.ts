@@ -1,14 +1,14 @@
 // Lesson 4: why a proposer adopts what promises report.
-import { arrived, cut, handle, holds, isChosen, knows, mend, tell } from "../model/acts.ts";
+import { arrived, cut, handle, holds, isChosen, knows, mend, submit } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
 import { ask, type Case, choose, type Lesson } from "./lesson.ts";
-import { chooseCoffee, slowTea } from "./promising.ts";
+import { chooseCoffee, slowTea } from "./promises.ts";
 
-/** B proposes tea. Then A's wires break. C has heard nothing. */
+/** B proposes tea. Then A's links break. C has heard nothing. */
 function proposeTea(run: Run, hasArrived: boolean): void {
   cut(run, "B", "C");
   cut(run, "A", "C");
-  tell(run, "B", "tea");
+  submit(run, "B", "tea");
   run.until(holds("B", "tea"));
   if (hasArrived) run.until(knows("A", "tea"));
   cut(run, "A", "B");
@@ -31,11 +31,10 @@ const lost = (run: Run) => proposeTea(run, false);
 
 /** C asks B for a promise, and B's answer is on its way. */
 function askB(run: Run): void {
-  tell(run, "C", "coffee");
+  submit(run, "C", "coffee");
   run.until(arrived("C>B prepare"));
 }
 
-/** C adopts tea. */
 function adopt(run: Run): void {
   run.until(arrived("C>B accept"));
   handle(run, "drop", "C>B accepted");
@@ -57,9 +56,9 @@ function bothCases(play?: (run: Run) => void): readonly Case[] {
 }
 
 /** A alone has accepted tea. B and C have chosen coffee. A asks B again. */
-function askAgain(run: Run): void {
+function retryNow(run: Run): void {
   slowTea(run);
-  tell(run, "C", "coffee");
+  submit(run, "C", "coffee");
   chooseCoffee(run);
   handle(run, "release", "A>B accept");
   run.until(arrived("B>A nack"));
@@ -68,7 +67,7 @@ function askAgain(run: Run): void {
 
 export const FINISH_OTHERS: Lesson = {
   title: "Finish what others began",
-  sight: { numbers: true, promises: true },
+  visibility: { numbers: true, promises: true },
   steps: [
     {
       caption: "B proposes tea to A. Then A’s wires break, and nobody can see whether the message got through.",
@@ -117,14 +116,14 @@ export const FINISH_OTHERS: Lesson = {
       caption:
         "A alone has accepted tea, 1.A. B and C chose coffee, 1.C. A asks again, and hears of coffee. Which counts?",
       start: {},
-      before: askAgain,
+      before: retryNow,
       ring: ["B>A"],
       options: choose(
         {
           label: "Tea",
           reply: "No: A and B now choose tea, but C already says coffee.",
           start: { rule: "first-accepted-wins" },
-          before: askAgain,
+          before: retryNow,
           play: (run) => run.until(knows("A", "tea")),
           ring: ["≠"],
           stays: true,
@@ -136,7 +135,7 @@ export const FINISH_OTHERS: Lesson = {
       caption:
         "The highest number counts. Before proposing 1.C, C asked a majority, and would have heard of a chosen tea.",
       start: {},
-      before: askAgain,
+      before: retryNow,
       play: (run) => run.until((moment) => isChosen("coffee")(moment) && knows("A", "coffee")(moment)),
     },
   ],

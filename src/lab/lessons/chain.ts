@@ -1,18 +1,18 @@
 // Lessons 7 and 8: one decision after another, and a master that needs only one round trip for each.
-import { cut, isMaster, knows, masters, mend, tell } from "../model/acts.ts";
+import { cut, isMaster, knows, masters, mend, submit } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
-import { duel, twoWishes } from "./duelling.ts";
+import { duel, proposeBoth } from "./backoff.ts";
 import { ask, inOrder, type Lesson, once } from "./lesson.ts";
 
-/** Every connected machine knows the drink. */
+/** Proposes a value and runs until A, B and `others` have learned it. */
 function choose(run: Run, node: string, drink: string, ...others: readonly string[]): void {
-  tell(run, node, drink, true);
+  submit(run, node, drink, true);
   run.until((moment) => ["A", "B", ...others].every((name) => knows(name, drink)(moment)));
 }
 
 export const ONE_AFTER_ANOTHER: Lesson = {
   title: "One value after another",
-  sight: { numbers: true, promises: true, chain: true },
+  visibility: { numbers: true, promises: true, chain: true },
   steps: [
     {
       caption: "Instance 1 has chosen tea, for good. To change the drink, the machines vote again, in instance 2.",
@@ -43,19 +43,19 @@ export const ONE_AFTER_ANOTHER: Lesson = {
 
 export const ONE_SPEAKS: Lesson = {
   title: "One machine speaks",
-  sight: { numbers: true, promises: true },
+  visibility: { numbers: true, promises: true },
   steps: [
     {
       caption: "Two proposers can hold each other up.",
       start: { rule: "duel", byHand: true },
-      before: twoWishes,
+      before: proposeBoth,
       announces: true,
       play: duel,
     },
     {
       caption: "So let one propose for all, for a while: the master.",
       start: { master: true, seed: 1 },
-      sight: { lasting: true },
+      visibility: { lasting: true },
       before: (run) => {
         // The first decision after a start needs a new prepare.
         run.until((moment) => isMaster("B")(moment) && moment.nodes.get("B")!.instanceNumber > 2);
@@ -71,7 +71,7 @@ export const ONE_SPEAKS: Lesson = {
     {
       caption: "A majority still decides. Now pause B.",
       play: (run) => {
-        tell(run, "B", "tea", true);
+        submit(run, "B", "tea", true);
         run.until(knows("B", "tea"));
       },
       options: once("Pause B", (run) => void run.act({ kind: "pause", node: "B" })),

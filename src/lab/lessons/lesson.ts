@@ -1,7 +1,7 @@
 // The parts of a lesson. They are plain data and small functions on the real run, so tests can play a lesson without a page.
 import type { Moment } from "../model/moment.ts";
 import type { Run } from "../model/run.ts";
-import type { Sight } from "../model/sight.ts";
+import type { Visibility } from "../model/visibility.ts";
 import type { Start } from "../model/start.ts";
 
 /** Something that happens on the stage. */
@@ -10,38 +10,36 @@ export interface Scene {
   readonly start?: Partial<Start>;
   /** Prepares that run before it is shown. */
   readonly before?: (run: Run) => void;
-  /** Plays events. */
+  /** Produces the events to animate. */
   readonly play?: (run: Run) => void;
   /** What becomes visible. */
-  readonly sight?: Partial<Sight>;
-  /** The things that the text mentions: a machine, a message such as "A>B", or slots such as "yes A". */
+  readonly visibility?: Partial<Visibility>;
+  /** What to highlight: a node, a message such as "A>B", or part of a card such as "yes A". */
   readonly ring?: readonly string[];
-  /** The machines that nobody can see. */
+  /** The nodes whose state is hidden from the student. */
   readonly covers?: readonly string[];
 }
 
-/** A button for the learner, with its effect. */
+/** A button for the student, with its effect. */
 export interface Option extends Scene {
   readonly label: string;
-  /** The answer to the learner. */
+  /** Feedback shown after the student picks this option. */
   readonly reply?: string;
-  /** Whether the lesson stays here to show the effect, until the learner continues. */
+  /** Whether the lesson stays here to show the effect, until the student continues. */
   readonly stays?: boolean;
 }
 
-/** The options, depending on what the learner has done already. If there are none, the step is finished. */
+/** The options, depending on what the student has done already. If there are none, the step is finished. */
 export type Options = (done: readonly string[], run: Run) => readonly Option[];
 
-/** One of two possible pasts. */
+/** One of several runs shown side by side. */
 export interface Case extends Scene {
-  /** How they differ. */
   readonly label: string;
 }
 
-/** One step with its caption. */
 export interface Step extends Scene {
   readonly caption: string;
-  /** A question to the caption. */
+  /** Smaller text below the caption. */
   readonly question?: string;
   /** Whether the caption announces the events. Usually it describes their result, so it appears after them. */
   readonly announces?: boolean;
@@ -49,14 +47,14 @@ export interface Step extends Scene {
   readonly cases?: readonly Case[];
   /** The options. Without any, there is a button to continue. */
   readonly options?: Options;
-  /** The learner delivers the messages. Returns the result when it is over. */
-  readonly carry?: (moment: Moment, run: Run) => "done" | "again" | null;
+  /** The student delivers the messages. Returns the result when it is over. */
+  readonly manual?: (moment: Moment, run: Run) => "done" | "again" | null;
 }
 
 export interface Lesson {
   readonly title: string;
   /** What is visible from the beginning. */
-  readonly sight?: Partial<Sight>;
+  readonly visibility?: Partial<Visibility>;
   readonly steps: readonly Step[];
 }
 
@@ -70,7 +68,7 @@ export function inOrder(...options: readonly Option[]): Options {
   return (done) => options.slice(done.length, done.length + 1);
 }
 
-/** One thing to do. */
+/** Returns a single action. */
 export function once(label: string, play: (run: Run) => void): Options {
   return inOrder({ label, play });
 }
@@ -80,7 +78,7 @@ export function ask(...answers: readonly (readonly [label: string, reply: string
   return choose(...answers.map(([label, reply]) => ({ label, reply })));
 }
 
-/** One of several options. */
+/** Returns options of which the student picks one. */
 export function choose(...options: readonly Option[]): Options {
   return (done) => done.length > 0 ? [] : options;
 }

@@ -1,37 +1,34 @@
 import { Run } from "../model/run.ts";
-import { FIRST_SIGHT, type Sight } from "../model/sight.ts";
-import { USUAL_START } from "../model/start.ts";
+import { MINIMAL_VISIBILITY, type Visibility } from "../model/visibility.ts";
+import { DEFAULT_START } from "../model/start.ts";
 import type { Lesson, Option, Scene, Step } from "./lesson.ts";
 
-/** The start of a step. */
+/** A checkpoint at the start of a step, for the Back button. */
 interface Entry {
   readonly run: Run;
   readonly index: number;
-  readonly sight: Sight;
+  readonly visibility: Visibility;
   readonly reply: string | null;
 }
 
-/** The progress of a learner in a lesson. */
+/** The progress of a student in a lesson. */
 export class LessonProgress {
-  /** The current run. */
   run!: Run;
   /** The step, from 0. */
   step: number = -1;
   /** The moment at which the last playback began. */
   playedFrom = 0;
-  /** What is visible. */
-  sight: Sight;
+  visibility: Visibility;
   /** What the stage shows: the step, or the option that was used last. */
   scene!: Scene;
-  /** The answer to the last choice. */
+  /** Feedback on the last choice. */
   reply: string | null = null;
   /** The options used in this step. */
   #done: Option[] = [];
   #entries: Entry[] = [];
 
-  /** Starts with the first step. */
   constructor(readonly lesson: Lesson) {
-    this.sight = { ...FIRST_SIGHT, ...lesson.sight };
+    this.visibility = { ...MINIMAL_VISIBILITY, ...lesson.visibility };
     this.#enter(0);
   }
 
@@ -39,18 +36,17 @@ export class LessonProgress {
     return this.lesson.steps[this.step]!;
   }
 
-  /** Returns the available options. */
   get options(): readonly Option[] {
     return this.current.options?.(this.#done.map(({ label }) => label), this.run) ?? [];
   }
 
   /** Returns whether the step is finished. */
   get isReady(): boolean {
-    return this.current.carry === undefined && this.options.length === 0;
+    return this.current.manual === undefined && this.options.length === 0;
   }
 
-  /** Returns whether the learner may leave the other options alone. */
-  get canGoOn(): boolean {
+  /** Whether the student may continue without trying the remaining options. */
+  get canContinue(): boolean {
     return this.#done.at(-1)?.stays ?? false;
   }
 
@@ -59,19 +55,17 @@ export class LessonProgress {
     return this.isReady && !this.isLast && this.#done.length > 0 && !this.#done.at(-1)!.stays;
   }
 
-  /** Whether it is the last step. */
   get isLast(): boolean {
     return this.step === this.lesson.steps.length - 1;
   }
 
-  /** Uses an option. */
   take(option: Option): void {
     this.reply = option.reply ?? null;
     this.#done.push(option);
     this.#enact(option);
   }
 
-  /** Goes on to the next step. The answer to the last choice comes first there, unless it was already read. */
+  /** Advances to the next step, carrying over feedback that has not been shown yet. */
   next(): void {
     if (!this.isOver) this.reply = null;
     this.#enter(this.step + 1);
@@ -79,10 +73,10 @@ export class LessonProgress {
 
   /** Restarts a step. */
   return(step: number): void {
-    const { run, index, sight, reply } = this.#entries[step]!;
+    const { run, index, visibility, reply } = this.#entries[step]!;
     this.run = index === run.last.index ? run : run.upTo(index);
     this.step = step;
-    this.sight = sight;
+    this.visibility = visibility;
     this.reply = reply;
     this.scene = this.current;
     this.#done = [];
@@ -93,12 +87,12 @@ export class LessonProgress {
     this.step = step;
     this.#done = [];
     this.#enact(this.current);
-    this.#entries[step] = { run: this.run, index: this.run.last.index, sight: this.sight, reply: this.reply };
+    this.#entries[step] = { run: this.run, index: this.run.last.index, visibility: this.visibility, reply: this.reply };
   }
 
   #enact(scene: Scene): void {
     this.scene = scene;
-    this.sight = { ...this.sight, ...scene.sight };
+    this.visibility = { ...this.visibility, ...scene.visibility };
     if (scene.start !== undefined) this.run = begin(scene);
     this.playedFrom = this.run.last.index;
     scene.play?.(this.run);
@@ -107,7 +101,7 @@ export class LessonProgress {
 
 /** Returns the run of a scene that starts one, before anything is played. */
 export function begin({ start, before }: Scene): Run {
-  const run = new Run({ ...USUAL_START, ...start });
+  const run = new Run({ ...DEFAULT_START, ...start });
   before?.(run);
   return run;
 }

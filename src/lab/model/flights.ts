@@ -6,7 +6,7 @@ import type { TrueChain } from "../../sim/checkers/true_chain.ts";
 import type { Datagram } from "../../sim/world/datagram.ts";
 import type { Letter } from "../../sim/shrink/schedule.ts";
 import type { World } from "../../sim/world/world.ts";
-import { drinkOf, valueOf } from "./look.ts";
+import { drinkOf, valueOf } from "./node_views.ts";
 import type { Flight } from "./moment.ts";
 
 type Topic = Pick<Flight, "drink" | "topic">;
@@ -17,17 +17,16 @@ function about(drink: string | null): Topic {
   return { drink, topic: drink };
 }
 
-/** Collects the messages of a world. */
+/** Tracks the simulator's datagrams and annotates each with the value that it concerns. */
 export class Flights {
   /** The messages in flight, the oldest first. */
   all: readonly Flight[] = [];
-  /** The drink of each proposal, because a vote contains only the ID. */
+  /** The value of each proposal, because a vote contains only the ID. */
   #topics = new Map<string, Topic>();
 
-  /** `chain` knows the decisions. */
   constructor(readonly world: World, readonly chain: TrueChain) {}
 
-  /** Adds the messages of an event. */
+  /** Picks up the datagrams sent by the event with ID `sentBy`. */
   update(sentBy: number): void {
     const known = new Map(this.all.map((flight) => [flight.id, flight]));
     const datagrams = [...this.world.inFlight.values()];
@@ -41,7 +40,7 @@ export class Flights {
       const { id, from, to, type, text } = datagram;
       const about = message === null ? NO_TOPIC : this.#topicOf(from, message);
       const flight = { id, from, to, type, text, ...about, sentBy, sentMs: this.world.nowMs, message };
-      known.set(id, { ...flight, isNews: this.#isNews(flight) });
+      known.set(id, { ...flight, isRelevant: this.#isRelevant(flight) });
     }
     if (fresh.length > 0 || datagrams.length !== this.all.length) this.all = datagrams.map(({ id }) => known.get(id)!);
   }
@@ -74,8 +73,8 @@ export class Flights {
     return this.#topics.get(key) ?? NO_TOPIC;
   }
 
-  /** Admitting a machine is shown with two messages: it asks, and the others get an accept. */
-  #isNews({ from, to, message, drink, topic }: Omit<Flight, "isNews">): boolean {
+  /** Whether a message matters to the student. Of a node's admission, only the join request and the accept do. */
+  #isRelevant({ from, to, message, drink, topic }: Omit<Flight, "isRelevant">): boolean {
     if (message?.type === "join" || message?.type === "accept") return message.type === "join" || topic !== null;
     if (message?.type !== "sync" || message.decidedId) return drink !== null;
     const [sender, receiver] = [from, to].map((name) => this.world.hosts.get(name)?.node);

@@ -3,11 +3,11 @@ import type { Entry } from "../../node/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
-import { drinkIn, drinkOf } from "./look.ts";
+import { drinkIn, drinkOf } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView } from "./moment.ts";
 
-/** The relevant events of a node. */
-interface Told {
+/** The fields that the lab reads from an event of a node's `/events` stream. */
+interface NodeEvent {
   readonly event: string;
   readonly node: string;
   readonly nodes?: readonly string[];
@@ -24,12 +24,12 @@ interface Told {
   readonly entry?: Entry;
 }
 
-/** How many decisions and lines to keep. */
-const MOST = 30;
+/** Maximum number of decisions and log lines kept. */
+const MAX_KEPT = 30;
 
-/** The current knowledge about a real cluster. */
+/** The state of a real cluster, reconstructed from its event streams. */
 export class LiveCluster {
-  /** Recent events in words, the latest first. */
+  /** The event log, newest first. */
   readonly lines: string[] = [];
   #nodes = new Map<string, NodeView>();
   #decided: readonly Decided[] = [];
@@ -57,20 +57,20 @@ export class LiveCluster {
 
   /** Adds an event. Returns the message if one has arrived. */
   take(text: string): Flight | null {
-    const told = JSON.parse(text) as Told;
-    const { event, node } = told;
-    if (event === "state") this.#state(told);
+    const parsed = JSON.parse(text) as NodeEvent;
+    const { event, node } = parsed;
+    if (event === "state") this.#state(parsed);
     else if (event === "gone" || event === "stopped") this.gone(node);
-    else if (event === "chosen") this.#chosen(told);
-    else if (event === "caught_up") this.#say(`${node} has caught up with ${told.from}`);
-    else if (event === "lease" || event === "trouble") this.#say(`${node}: ${told.text ?? event}`);
-    else if (event === "received" && told.message && told.from && this.#nodes.has(told.from)) {
-      return this.#received(told);
+    else if (event === "chosen") this.#chosen(parsed);
+    else if (event === "caught_up") this.#say(`${node} has caught up with ${parsed.from}`);
+    else if (event === "lease" || event === "trouble") this.#say(`${node}: ${parsed.text ?? event}`);
+    else if (event === "received" && parsed.message && parsed.from && this.#nodes.has(parsed.from)) {
+      return this.#received(parsed);
     }
     return null;
   }
 
-  /** A node has gone silent. */
+  /** Marks a node as unreachable. */
   gone(node: string): void {
     const view = this.#nodes.get(node);
     if (view === undefined || view.isDown) return;
@@ -78,7 +78,7 @@ export class LiveCluster {
     this.#say(`${node} no longer answers`);
   }
 
-  #state({ node, nodes = [], master = null, promised_id, accepted_id, accepted = null, ...rest }: Told): void {
+  #state({ node, nodes = [], master = null, promised_id, accepted_id, accepted = null, ...rest }: NodeEvent): void {
     for (const name of nodes) if (!this.#nodes.has(name)) this.#nodes.set(name, absent(name, "not watched"));
     const [promisedId, acceptedId] = [idOf(promised_id), idOf(accepted_id)];
     const acceptor = { promisedId, acceptedId, acceptedValue: accepted };
@@ -91,33 +91,33 @@ export class LiveCluster {
       isDown: false,
       drink: drinkIn(state),
       promised: promisedId && formatProposalId(promisedId),
-      crown: master === node ? { left: 1 } : null,
+      lease: master === node ? { left: 1 } : null,
       instanceNumber,
       state,
     });
     this.#nodes = new Map([...this.#nodes].sort(([a], [b]) => a < b ? -1 : 1));
   }
 
-  #chosen({ node, instance_number: instanceNumber = 0, text = "", entry = {} }: Told): void {
+  #chosen({ node, instance_number: instanceNumber = 0, text = "", entry = {} }: NodeEvent): void {
     this.#say(`${node} learns that instance ${instanceNumber} chose ${text}`);
     if (this.#decided.some((decision) => decision.instanceNumber === instanceNumber)) return;
     const decision = { instanceNumber, text, drink: drinkOf(entry, null), majority: [] };
-    this.#decided = [...this.#decided, decision].slice(-MOST);
+    this.#decided = [...this.#decided, decision].slice(-MAX_KEPT);
   }
 
-  #received({ node, from, message }: Told): Flight | null {
+  #received({ node, from, message }: NodeEvent): Flight | null {
     if (!message || !("proposalId" in message)) return null;
     const key = `${message.instanceNumber} ${formatProposalId(message.proposalId)}`;
     if (message.type === "accept") this.#drinks.set(key, drinkOf(message.value, null));
     if (this.#drinks.size > 1000) this.#drinks.clear();
     const drink = this.#drinks.get(key) ?? null;
     const letter = { from: from!, to: node, type: message.type, text: "", sentBy: 0, sentMs: 0 };
-    return { ...letter, id: this.#flights++, message, drink, topic: drink, isNews: true };
+    return { ...letter, id: this.#flights++, message, drink, topic: drink, isRelevant: true };
   }
 
   #say(line: string): void {
     this.lines.unshift(line);
-    this.lines.length = Math.min(this.lines.length, MOST);
+    this.lines.length = Math.min(this.lines.length, MAX_KEPT);
   }
 }
 
@@ -134,9 +134,9 @@ function absent(name: string, trouble: string): NodeView {
     was: null,
     promised: null,
     disk: { text: "", writing: null },
-    drive: null,
+    tally: null,
     retry: null,
-    crown: null,
+    lease: null,
     instanceNumber: 0,
     known: [],
     state: null,

@@ -3,25 +3,23 @@ import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Act, Letter } from "../../sim/shrink/schedule.ts";
 
-/** An event of a run. Besides the events of a schedule, people can act on messages. */
+/** A simulator action, or a manual action on a message. */
 export type RunAct =
   | Act
   /** A message is lost, held or released. */
   | { readonly kind: "drop" | "hold" | "release"; readonly letter: Letter };
 
-/** An event with its time. */
 export interface RunEvent {
   /** Ascending, from 1. */
   readonly id: number;
-  /** When, in milliseconds of true time. */
+  /** Simulated time. */
   readonly atMs: number;
-  /** What happens. */
   readonly act: RunAct;
-  /** Whether it happened automatically. */
-  readonly byItself?: boolean;
+  /** Whether the simulated network scheduled the event, as opposed to the user. */
+  readonly isAutomatic?: boolean;
 }
 
-/** The value of a node. */
+/** A value that a node has accepted or learned. The lab's example values are drinks. */
 export interface Drink {
   /** The value, such as "tea". */
   readonly value: string;
@@ -32,16 +30,14 @@ export interface Drink {
 }
 
 /** The current proposal of a node. */
-export interface Drive {
+export interface Tally {
   /** Its ID, such as "1.A". */
   readonly id: string;
-  /** The phase of the proposal. */
   readonly asksFor: "promises" | "votes";
-  /** The nodes that have agreed. */
+  /** The nodes that have answered positively in the current phase. */
   readonly yes: readonly string[];
 }
 
-/** The content of a disk. */
 export interface DiskView {
   /** In words, such as "promised 1.C, tea 1.A". */
   readonly text: string;
@@ -49,35 +45,31 @@ export interface DiskView {
   readonly writing: string | null;
 }
 
-/** The crown of a master. */
-export interface Crown {
-  /** The remaining part of its lease, from 1 to 0. */
+export interface LeaseBar {
+  /** The remaining fraction of the master's lease. */
   readonly left: number;
 }
 
-/** One machine. */
+/** The displayed state of a node. */
 export interface NodeView {
   readonly name: string;
-  /** The reason why its node does not answer; `null` if it does. */
+  /** Why the node is unresponsive, such as "paused"; `null` while it runs. */
   readonly trouble: string | null;
-  /** Whether it has lost its memory. */
+  /** Whether the process has stopped. A paused node is not down. */
   readonly isDown: boolean;
-  /** Its value; `null` if there is none. */
   readonly drink: Drink | null;
-  /** The value that it had accepted before, if it has changed its mind. */
+  /** The previously accepted value, if another has replaced it. */
   readonly was: string | null;
   /** The highest promised ID. */
   readonly promised: string | null;
   readonly disk: DiskView;
-  /** Its proposal. */
-  readonly drive: Drive | null;
-  /** The timer after which it asks again: "backoff" after a refusal. */
+  readonly tally: Tally | null;
+  /** The pending retry timer. */
   readonly retry: "retransmit" | "backoff" | null;
-  /** Its crown, if it is master. */
-  readonly crown: Crown | null;
-  /** Its current instance. */
+  /** Set while the node is master. */
+  readonly lease: LeaseBar | null;
   readonly instanceNumber: number;
-  /** The instances whose results it has known. */
+  /** The instances whose values the node has held. Catching up from a snapshot leaves gaps. */
   readonly known: readonly number[];
   /** Its durable state; `null` if it is down. */
   readonly state: NodeState | null;
@@ -86,18 +78,17 @@ export interface NodeView {
 
 /** A message in flight. */
 export interface Flight extends Letter {
-  /** Its number in the world. */
+  /** The simulator's datagram ID. */
   readonly id: number;
-  /** The time when it was sent, in milliseconds. */
   readonly sentMs: number;
-  /** Its content; `null` for a message of a client. */
+  /** `null` for client traffic. */
   readonly message: PeerMessage | null;
-  /** Its drink, if there is one. */
+  /** The value of the proposal that this message belongs to. */
   readonly drink: string | null;
-  /** Its subject in words: a drink, or "let C vote". */
+  /** Its subject in words: a value, or "let C vote". */
   readonly topic: string | null;
-  /** Whether people should see it. */
-  readonly isNews: boolean;
+  /** False for housekeeping traffic, which is hidden by default. */
+  readonly isRelevant: boolean;
 }
 
 /** A decided instance. */
@@ -105,7 +96,7 @@ export interface Decided {
   readonly instanceNumber: number;
   /** The entry in words. */
   readonly text: string;
-  /** The chosen drink, if there is one. */
+  /** The chosen value, if there is one. */
   readonly drink: string | null;
   /** The majority that accepted it. */
   readonly majority: readonly string[];
@@ -114,9 +105,8 @@ export interface Decided {
 /** Enough nodes have accepted one proposal, so its value is chosen. */
 export interface Majority {
   readonly instanceNumber: number;
-  /** The ID of the proposal. */
+  /** The proposal ID, such as "1.A". */
   readonly id: string;
-  /** The value. */
   readonly drink: string;
   /** The nodes that the proposer counts, in the order of their votes. */
   readonly members: readonly string[];
@@ -124,9 +114,8 @@ export interface Majority {
 
 /** The state of a run after an event. */
 export interface Moment {
-  /** Its index, from 0. */
+  /** The position in `Run.moments`. */
   readonly index: number;
-  /** The time, in milliseconds. */
   readonly atMs: number;
   /** The event; `null` for the start. */
   readonly event: RunEvent | null;
@@ -134,18 +123,16 @@ export interface Moment {
   readonly flight: Flight | null;
   /** Whether that message got lost. */
   readonly isLost: boolean;
-  /** The machines, by name. */
   readonly nodes: ReadonlyMap<string, NodeView>;
-  /** The messages in flight. */
   readonly flights: readonly Flight[];
-  /** The held messages. */
+  /** IDs of the messages that the user is delaying. */
   readonly held: ReadonlySet<number>;
-  /** The cut wires, such as "A>B". */
+  /** The cut links, such as "A>B". */
   readonly cuts: ReadonlySet<string>;
   /** The decisions, in order. */
   readonly decided: readonly Decided[];
   /** The majorities of the latest decided instance. If there are two, a rule is missing. */
   readonly majorities: readonly Majority[];
-  /** The broken rule, if any. */
+  /** The simulator's description of the first safety violation, if any. */
   readonly violation: string | null;
 }

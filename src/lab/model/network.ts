@@ -3,14 +3,14 @@ import type { Act } from "../../sim/shrink/schedule.ts";
 import type { World } from "../../sim/world/world.ts";
 import type { Flights } from "./flights.ts";
 
-/** The latency of a message and its random part, in milliseconds. */
-const [LEAST_MS, MORE_MS] = [2, 2];
+/** Minimum latency of a link, and the maximum that is randomly added. */
+const [MIN_LATENCY_MS, JITTER_MS] = [2, 2];
 /** How long a save takes, in milliseconds. */
 const SAVE_MS = 1;
 
-/** Decides what happens next automatically. It depends only on the world, so a run can continue from any moment. */
+/** Schedules deliveries, saves and timers. It depends only on the world's state, so a run can resume from any moment. */
 export class Network {
-  /** The held messages, by number. */
+  /** IDs of the messages that must not be delivered yet. */
   readonly held: Set<number> = new Set();
   #savedAtMs = new Map<string, number>();
   #delaysMs = new Map<string, number>();
@@ -18,7 +18,7 @@ export class Network {
   /** `seed` determines the latencies. */
   constructor(readonly world: World, readonly flights: Flights, readonly seed: number) {}
 
-  /** A save has begun. */
+  /** Schedules the completion of a save that has just begun. */
   saving(name: string): void {
     this.#savedAtMs.set(name, this.world.nowMs + SAVE_MS);
   }
@@ -47,12 +47,12 @@ export class Network {
     return next;
   }
 
-  /** Each wire has a fixed latency, so messages on it never overtake each other. */
+  /** Each link has a fixed latency, so messages on it never overtake each other. */
   #delayMs(from: string, to: string): number {
     const wire = `${from}>${to}`;
     let delayMs = this.#delaysMs.get(wire);
     if (delayMs === undefined) {
-      delayMs = LEAST_MS + MORE_MS * new Random(this.seed, from.charCodeAt(0) * 256 + to.charCodeAt(0)).unit();
+      delayMs = MIN_LATENCY_MS + JITTER_MS * new Random(this.seed, from.charCodeAt(0) * 256 + to.charCodeAt(0)).unit();
       this.#delaysMs.set(wire, delayMs);
     }
     return delayMs;

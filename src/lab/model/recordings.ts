@@ -6,15 +6,15 @@ import type { Genes, Subject } from "../../sim/subject.ts";
 import { TRACE_FORMAT, traceSchedule } from "../../sim/report/trace.ts";
 import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
 import { Run } from "./run.ts";
-import { scheduleOf, type Start, subjectOf, USUAL_START } from "./start.ts";
+import { DEFAULT_START, scheduleOf, type Start, subjectOf } from "./start.ts";
 
-type Chance = readonly (readonly [atEvent: number, seed: number])[];
+type Seeds = readonly (readonly [atEvent: number, seed: number])[];
 
 /** The relevant fields of the first line of a trace. */
-interface Head {
+interface Header {
   readonly trace?: unknown;
   readonly seed?: number;
-  readonly chance?: Chance;
+  readonly chance?: Seeds;
   readonly check?: string;
   readonly shortcuts?: Schedule["shortcuts"];
   readonly bug: string | null;
@@ -31,14 +31,14 @@ export function stormRun(seed: number, rule: string | null, master: boolean): Ru
 /** Returns the run of a trace. Throws a `SyntaxError` with the reason if it cannot be shown. */
 export function openTrace(text: string): Run {
   const lines = text.trimEnd().split("\n");
-  const head = readHead(lines[0]!);
+  const head = parseHeader(lines[0]!);
   const { bug: rule, nodes: { length: nodes } } = head;
   if (head.check !== undefined) {
-    const start = { ...USUAL_START, rule, nodes, model: head.check, byHand: true };
+    const start = { ...DEFAULT_START, rule, nodes, model: head.check, byHand: true };
     const machines = { ...scheduleOf(start), shortcuts: head.shortcuts ?? [], clients: 0 };
     return new Run(start, machines).replay(lines.slice(1, -1).map((line) => eventOf(JSON.parse(line))));
   }
-  const [[, seed], ...forks] = head.chance as [[number, number], ...Chance];
+  const [[, seed], ...forks] = head.chance as [[number, number], ...Seeds];
   const genes: Genes = { seed, forks: forks.map(([atEvent, seed]) => ({ atEvent, seed })) };
   const { events } = JSON.parse(lines.at(-1)!);
   for (const master of [false, true]) {
@@ -48,7 +48,7 @@ export function openTrace(text: string): Run {
       if (result.events === events) return runOf(schedule, { rule, master, seed });
     }
   }
-  throw new SyntaxError("another version wrote it, or it is about nodes of your own (--node)");
+  throw new SyntaxError("another version wrote it, or it uses a custom node (--node)");
 }
 
 /** Returns a run as a trace, like `paxos sim`. */
@@ -69,12 +69,12 @@ function stormSubject(rule: string | null, master: boolean): Subject {
 
 /** Returns a schedule of the simulator as a run. */
 export function runOf({ events, ...machines }: Schedule, start: Pick<Start, "rule" | "master" | "seed">): Run {
-  const run = new Run({ ...USUAL_START, ...start, nodes: machines.hosts.length }, { ...machines, events: [] });
+  const run = new Run({ ...DEFAULT_START, ...start, nodes: machines.hosts.length }, { ...machines, events: [] });
   return run.replay(events);
 }
 
-function readHead(line: string): Head {
-  let head: Head | null = null;
+function parseHeader(line: string): Header {
+  let head: Header | null = null;
   try {
     head = JSON.parse(line);
   } catch {
@@ -82,14 +82,14 @@ function readHead(line: string): Head {
   }
   const isKnown = head !== null && Array.isArray(head.nodes) &&
     (Array.isArray(head.chance) || typeof head.check === "string");
-  if (!isKnown) throw new SyntaxError("it is no trace of paxos sim or paxos check (--trace FILE)");
+  if (!isKnown) throw new SyntaxError("it is not a trace from paxos sim or paxos check (--trace FILE)");
   if (head!.trace !== TRACE_FORMAT) {
     throw new SyntaxError(`its format is ${head!.trace}, and this page reads ${TRACE_FORMAT}`);
   }
   return head!;
 }
 
-/** An event, from its line. */
+/** Parses one event line of a trace. */
 function eventOf(
   { event: id, at_ms: atMs, nodes: _, datagram, again = false, ...rest }: Record<string, unknown>,
 ): ScheduledEvent {

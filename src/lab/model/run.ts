@@ -6,30 +6,28 @@ import { World } from "../../sim/world/world.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
 import { describeEntry } from "../../node/entry.ts";
 import { Flights } from "./flights.ts";
-import { drinkOf, lookAt, valueOf } from "./look.ts";
-import type { Decided, Drive, Flight, Moment, NodeView, RunAct, RunEvent } from "./moment.ts";
+import { drinkOf, valueOf, viewOf } from "./node_views.ts";
+import type { Decided, Flight, Moment, NodeView, RunAct, RunEvent, Tally } from "./moment.ts";
 import { Network } from "./network.ts";
 import { scheduleOf, type Start, subjectOf } from "./start.ts";
 import { Votes } from "./votes.ts";
 
-/** The highest number of events, so that the page stays fast. */
-const MOST_EVENTS = 20_000;
+/** Limits the length of a run, because every moment stays in memory. */
+const MAX_EVENTS = 20_000;
 
 /** Timers that fire even if there is nothing to do. */
 const IDLE_TIMERS = ["sync", "deadline"];
 
 /**
- * A run of the real classes in the simulator. It grows by one event at a time, and continues after a violation so that people can see the
+ * A run of the real classes in the simulator. It grows by one event at a time, and continues after a violation so that users can see the
  * result.
  */
 export class Run {
   /** The state after each event. Moment 0 is the start. */
   readonly moments: Moment[] = [];
-  /** The simulated world. */
   readonly world: World;
-  /** Delivers messages automatically, unless the learner does. */
+  /** Delivers messages automatically, unless the student does. */
   readonly network: Network;
-  /** The events so far. */
   readonly events: RunEvent[] = [];
   #flights: Flights;
   #votes = new Votes();
@@ -39,12 +37,12 @@ export class Run {
   #off = new Map<string, string>();
   #nextId = 1;
 
-  /** The machines. */
+  /** The cluster configuration. */
   readonly schedule: Schedule;
-  /** Whether the machines come from a recording. */
+  /** Whether the nodes come from a recording. */
   readonly isRecorded: boolean;
 
-  /** Starts the machines. By default these are three normal ones. */
+  /** Starts the cluster described by `start`, or the recorded one in `machines`. */
   constructor(readonly start: Start, machines?: Schedule) {
     this.isRecorded = machines !== undefined;
     const schedule = this.schedule = machines ?? scheduleOf(start);
@@ -63,41 +61,39 @@ export class Run {
     this.#record(null, null, false);
   }
 
-  /** Returns the current state. */
   get last(): Moment {
     return this.moments.at(-1)!;
   }
 
   /** Applies an event now; returns `null` if it is not possible. */
-  act(act: RunAct, atMs: number = this.world.nowMs, id: number = this.#nextId, byItself = false): Moment | null {
+  act(act: RunAct, atMs: number = this.world.nowMs, id: number = this.#nextId, isAutomatic = false): Moment | null {
     if (this.isFull) return null;
     const { world } = this;
     const flight = "letter" in act ? this.#flights.find(act.letter) : null;
     if ("letter" in act && flight === null) return null;
     const isLost = flight !== null && (world.isCut(flight.from, flight.to) || !world.hosts.get(flight.to)?.up);
-    if (!this.#happen(act, flight, atMs)) return null;
-    this.#takeNote(act);
+    if (!this.#apply(act, flight, atMs)) return null;
+    this.#trackFaults(act);
     this.#nextId = Math.max(this.#nextId, id + 1);
     const happened = "letter" in act ? { ...act, letter: letterOf(flight!) } : act;
-    const event = { id, atMs: world.nowMs, act: happened, ...(byItself && { byItself }) };
+    const event = { id, atMs: world.nowMs, act: happened, ...(isAutomatic && { isAutomatic }) };
     this.events.push(event);
     return this.#record(event, act.kind === "deliver" ? flight : null, isLost);
   }
 
   /** Returns whether nothing more will happen automatically. */
-  get isCalm(): boolean {
+  get isIdle(): boolean {
     const { flights, nodes } = this.last;
     const up = [...nodes.values()].filter(({ isDown }) => !isDown);
-    return flights.every(({ isNews }) => !isNews) &&
+    return flights.every(({ isRelevant }) => !isRelevant) &&
       up.every(({ instanceNumber }) => instanceNumber === up[0]!.instanceNumber) &&
       up.every(({ name, hasVote }) =>
         hasVote && [...this.world.timers(name).keys()].every((timer) => IDLE_TIMERS.includes(timer))
       );
   }
 
-  /** Returns whether the run has reached its highest number of events. */
   get isFull(): boolean {
-    return this.events.length >= MOST_EVENTS;
+    return this.events.length >= MAX_EVENTS;
   }
 
   /** Applies the next automatic event; returns `null` if there is none. */
@@ -110,16 +106,18 @@ export class Run {
     }
   }
 
-  /** Continues until the condition holds. Throws if it never does, because then a text of the page is wrong. */
-  until(test: (moment: Moment) => boolean, most = 400): void {
+  /** Runs until the condition holds. Throws after `limit` events, so that a lesson cannot describe something that did not happen. */
+  until(test: (moment: Moment) => boolean, limit = 400): void {
     for (let count = 0; !test(this.last); count++) {
-      if (count === most || this.next() === null) throw new Error("what the run waits for does not happen");
+      if (count === limit || this.next() === null) {
+        throw new Error(`the condition still does not hold after ${count} events`);
+      }
     }
   }
 
   /** Plays the events of another run. Events that are not possible are skipped. */
   replay(events: readonly RunEvent[]): this {
-    for (const { act, atMs, id, byItself } of events) this.act(act, atMs, id, byItself);
+    for (const { act, atMs, id, isAutomatic } of events) this.act(act, atMs, id, isAutomatic);
     return this;
   }
 
@@ -128,7 +126,7 @@ export class Run {
     return new Run(this.start, this.isRecorded ? this.schedule : undefined).replay(this.events.slice(0, index));
   }
 
-  #happen(act: RunAct, flight: Flight | null, atMs: number): boolean {
+  #apply(act: RunAct, flight: Flight | null, atMs: number): boolean {
     const { world } = this;
     if ("letter" in act) {
       const { id, sentBy } = flight!;
@@ -147,7 +145,7 @@ export class Run {
     return world.step(act, Math.max(atMs, dueMs));
   }
 
-  #takeNote(act: RunAct): void {
+  #trackFaults(act: RunAct): void {
     if (act.kind === "cut" || act.kind === "mend") {
       const cuts = new Set(this.#cuts);
       if (act.kind === "cut") cuts.add(`${act.from}>${act.to}`);
@@ -165,7 +163,7 @@ export class Run {
     this.#noteDecisions();
     const nodes = new Map<string, NodeView>();
     for (const [name, host] of world.hosts) {
-      const view = lookAt(host, world.timers(name), this.#off.get(name) ?? "off");
+      const view = viewOf(host, world.timers(name), this.#off.get(name) ?? "off");
       const last = before?.nodes.get(name);
       const chosenBy = view.drink?.chosenBy ?? null;
       const known = chosenBy === null || last?.known.includes(chosenBy)
@@ -175,7 +173,7 @@ export class Run {
         ...view,
         known,
         was: formerDrink(last, view),
-        drive: view.drive ?? keptDrive(last, view, flight),
+        tally: view.tally ?? keptTally(last, view, flight),
       });
     }
     this.#votes.update(nodes, this.#flights.all);
@@ -208,7 +206,7 @@ export class Run {
   }
 }
 
-/** Returns the drink that the machine had accepted before another one. */
+/** Returns the value that the node had accepted before another one. */
 function formerDrink(before: NodeView | undefined, { drink }: NodeView): string | null {
   const last = before?.drink ?? null;
   if (last === null || last.value === drink?.value) return before?.was === drink?.value ? null : before?.was ?? null;
@@ -216,12 +214,12 @@ function formerDrink(before: NodeView | undefined, { drink }: NodeView): string 
 }
 
 /** After a decision, the proposer still shows its votes until the next proposal. */
-function keptDrive(before: NodeView | undefined, now: NodeView, flight: Flight | null): Drive | null {
-  const drive = before?.drive ?? null;
-  if (drive === null || now.isDown || before!.instanceNumber === now.instanceNumber) return now.isDown ? null : drive;
+function keptTally(before: NodeView | undefined, now: NodeView, flight: Flight | null): Tally | null {
+  const tally = before?.tally ?? null;
+  if (tally === null || now.isDown || before!.instanceNumber === now.instanceNumber) return now.isDown ? null : tally;
   if (flight?.message?.type !== "accepted" || flight.to !== now.name) return null;
-  if (formatProposalId(flight.message.proposalId) !== drive.id) return null;
-  return { ...drive, asksFor: "votes", yes: [...new Set([...drive.yes, flight.from])].sort() };
+  if (formatProposalId(flight.message.proposalId) !== tally.id) return null;
+  return { ...tally, asksFor: "votes", yes: [...new Set([...tally.yes, flight.from])].sort() };
 }
 
 function letterOf({ from, to, type, text, sentBy }: Letter): Letter {

@@ -6,9 +6,8 @@ import type { Start } from "./start.ts";
 
 /** Everything that determines a run. */
 export interface Script {
-  /** Its initial state. */
   readonly start: Start;
-  /** The machines, if they were recorded. */
+  /** The cluster configuration of a recorded run. */
   readonly machines?: Omit<Schedule, "events">;
   /** Actions, and numbers of automatic events. */
   readonly steps: readonly (number | RunEvent)[];
@@ -19,7 +18,7 @@ export function scriptOf(run: Run, index: number = run.last.index): Script {
   const steps: (number | RunEvent)[] = [];
   for (const event of run.events.slice(0, index)) {
     const last = steps.at(-1);
-    if (!event.byItself) steps.push({ ...event, act: short(event.act) });
+    if (!event.isAutomatic) steps.push({ ...event, act: short(event.act) });
     else if (typeof last === "number") steps[steps.length - 1] = last + 1;
     else steps.push(1);
   }
@@ -37,7 +36,7 @@ export function playScript({ start, machines, steps }: Script): Run {
   return run;
 }
 
-/** A message is found without its text. */
+/** Drops the message text, which replay does not need, to keep links short. */
 function short(act: RunAct): RunAct {
   return "letter" in act ? { ...act, letter: { ...act.letter, text: "" } } : act;
 }

@@ -1,4 +1,4 @@
-// The initial state of a run: the machines, the missing rule, and who delivers the messages.
+// The initial state of a run: the nodes, the missing rule, and who delivers the messages.
 import { planOf } from "../../check/gallery.ts";
 import { modelOf } from "../../check/model.ts";
 import { MAX_SESSIONS } from "../../node/state/limits.ts";
@@ -12,32 +12,30 @@ import type { Subject } from "../../sim/subject.ts";
 import type { Shortcut } from "../../sim/world/world_options.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
 
-/** The initial state of a run in short form. */
+/** The parameters of a run. Shared links contain these keys, so they must keep their names. */
 export interface Start {
-  /** How many machines there are. */
   readonly nodes: number;
-  /** The random seed. */
   readonly seed: number;
   /** The planted bug; `null` if all rules are on. */
   readonly rule: string | null;
-  /** Whether the machines have a master. */
+  /** Whether the nodes have a master. */
   readonly master: boolean;
-  /** Whether the learner delivers the messages. */
+  /** Whether the student delivers the messages. */
   readonly byHand: boolean;
   /** Whether saves take time. */
   readonly slowDisks: boolean;
-  /** The model of `paxos check` that provides the machines. Usually there is none. */
+  /** The model of `paxos check` that provides the nodes. Usually there is none. */
   readonly model?: string;
 }
 
-/** Three machines that follow all rules. */
-export const USUAL_START: Start = { nodes: 3, seed: 1, rule: null, master: false, byHand: false, slowDisks: false };
+/** Three nodes that follow all rules. */
+export const DEFAULT_START: Start = { nodes: 3, seed: 1, rule: null, master: false, byHand: false, slowDisks: false };
 
 const NAMES = ["A", "B", "C", "D", "E", "F", "G"];
 /** How many clients can wait at the same time. */
 const CLIENTS = 8;
 
-/** Returns the machines for the simulator. They have already admitted each other. */
+/** Returns the nodes for the simulator. They have already admitted each other. */
 export function scheduleOf({ nodes, seed, slowDisks }: Start): Schedule {
   const shortcuts: Shortcut[] = ["clients", ...(slowDisks ? [] : ["saves"] as const)];
   return {
@@ -46,7 +44,7 @@ export function scheduleOf({ nodes, seed, slowDisks }: Start): Schedule {
     )),
     maxSessions: MAX_SESSIONS,
     founded: true,
-    // Machines that know only one version need not say so to each other.
+    // Pinning the protocol version avoids upgrade traffic.
     version: 1,
     clients: CLIENTS,
     shortcuts,
@@ -56,10 +54,9 @@ export function scheduleOf({ nodes, seed, slowDisks }: Start): Schedule {
   };
 }
 
-/** What determines the classes of the cluster. */
 type Classes = Pick<Start, "rule" | "master" | "model" | "nodes"> & Partial<Pick<Start, "byHand">>;
 
-/** Returns the classes of the cluster. Throws a `RangeError` if there is no such rule. */
+/** Returns the node and host classes to simulate. Throws a `RangeError` for an unknown bug or model. */
 export function subjectOf({ rule, master, model, nodes, byHand }: Classes): Subject {
   const bug = rule === null ? undefined : findBug(rule);
   if (rule !== null && bug === undefined) throw new RangeError(`there is no rule ${JSON.stringify(rule)}`);
@@ -67,16 +64,16 @@ export function subjectOf({ rule, master, model, nodes, byHand }: Classes): Subj
   if (model !== undefined && plan === undefined) throw new RangeError(`there is no model ${JSON.stringify(model)}`);
   if (plan !== undefined) return modelOf(plan, nodes, bug).subject;
   const { nodeClass = master ? MasterNode : PlainNode, ...subject } = bug?.subject ?? {};
-  return { ...subject, nodeClass: byHand ? patient(nodeClass) : nodeClass };
+  return { ...subject, nodeClass: byHand ? withoutQuorumCheck(nodeClass) : nodeClass };
 }
 
-/** Where the learner delivers the messages, a machine that does not answer has not lost its connections. */
-function patient(Base: NodeClass): NodeClass {
+/** Disables the quorum check, which would mistake manual delivery for a network partition. */
+function withoutQuorumCheck(Base: NodeClass): NodeClass {
   return class extends (Base as Constructor<Chain>) {
-    override readonly reach: QuorumCheck = new PatientReach(this);
+    override readonly reach: QuorumCheck = new DisabledQuorumCheck(this);
   } as NodeClass;
 }
 
-class PatientReach extends QuorumCheck {
+class DisabledQuorumCheck extends QuorumCheck {
   override asked(): void {}
 }

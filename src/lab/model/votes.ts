@@ -17,7 +17,7 @@ export class Votes {
         this.#add(name, instanceNumber, drink.id, drink.value);
       }
     }
-    // A node that accepts and learns in one step shows it only here.
+    // A node that accepts and learns in one step reveals its vote only in its outgoing messages.
     for (const { id, from, message, drink } of flights) {
       if (id <= this.#lastFlight || message?.type !== "accepted" || drink === null) continue;
       this.#add(from, message.instanceNumber, formatProposalId(message.proposalId), drink);
@@ -27,8 +27,8 @@ export class Votes {
     const chosen = [...this.#votes.values()].filter(({ members }) => members.length >= quorumSize);
     const latest = Math.max(...chosen.map(({ instanceNumber }) => instanceNumber));
     const shown = chosen.filter(({ instanceNumber }) => instanceNumber === latest).map((majority) => {
-      const drive = nodes.get(majority.id.split(".")[1]!)?.drive;
-      const counted = drive?.id === majority.id && drive.asksFor === "votes" ? drive.yes : [];
+      const tally = nodes.get(majority.id.split(".")[1]!)?.tally;
+      const counted = tally?.id === majority.id && tally.asksFor === "votes" ? tally.yes : [];
       const members = counted.length >= quorumSize ? counted : majority.members;
       return { ...majority, members: members.slice(0, quorumSize) };
     });

@@ -4,21 +4,18 @@ import { button, type Child, fill, h } from "./dom.ts";
 /** A button below the caption. */
 export interface Choice {
   readonly label: string;
-  /** What it does. */
   readonly act: () => void;
-  /** Whether it is the main button. */
   readonly isMain?: boolean;
 }
 
 /** The caption and its buttons. Screen readers announce the caption. */
 export class Caption {
-  /** The element on the page. */
   readonly element: HTMLElement;
   #text = h("div", { class: "text", "aria-live": "polite" });
   #buttons = h("div", { class: "buttons" });
   #foot = h("div", { class: "foot" });
 
-  /** `label` is what the place is called. */
+  /** `label` is the accessible name of the section. */
   constructor(label: string) {
     this.element = h("section", { class: "caption", "aria-label": label }, this.#text, this.#buttons, this.#foot);
   }
@@ -44,13 +41,13 @@ export class Caption {
     this.#buttons.querySelector<HTMLElement>(".main, .quiet")?.click();
   }
 
-  /** Keeps the caption during playback, with one button to skip it. It is grey unless it speaks of what is played. */
-  wait(skip: () => void, isNews = false): void {
+  /** Replaces the buttons with Skip during playback. The text is dimmed unless it describes that playback. */
+  wait(skip: () => void, isRelevant = false): void {
     const hadFocus = this.element.contains(document.activeElement);
     const skipping = button("Skip", skip, { class: "quiet" });
     fill(this.#buttons, skipping);
     this.element.classList.add("busy");
-    this.element.classList.toggle("news", isNews);
+    this.element.classList.toggle("news", isRelevant);
     if (hadFocus) skipping.focus({ preventScroll: true });
   }
 }

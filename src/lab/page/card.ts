@@ -1,15 +1,14 @@
 /// <reference lib="dom" />
 import type { Decided, Moment, NodeView } from "../model/moment.ts";
-import type { Sight } from "../model/sight.ts";
+import type { Visibility } from "../model/visibility.ts";
 import { saidYesToBoth } from "../model/verdict.ts";
 import { colourOfValue } from "./colours.ts";
 import { fill, h, set } from "./dom.ts";
 
-/** A machine on the page, with its name, value, promise, disk and votes. */
+/** A node on the page, with its name, value, promise, disk and votes. */
 export class Card {
-  /** The element on the page. */
   readonly element: HTMLElement;
-  #crown = h("span", { class: "crown" });
+  #lease = h("span", { class: "crown" });
   #was = h("s", { class: "was" });
   #value = h("span", { class: "value" });
   #promised = h("span", { class: "promised" });
@@ -18,10 +17,10 @@ export class Card {
   #yes = h("span", { class: "yes" });
   #key: readonly unknown[] = [];
 
-  /** `select` is called when the machine is tapped. */
+  /** `select` is called when the node is tapped. */
   constructor(readonly name: string, select?: (name: string) => void) {
     const parts = [
-      h("span", { class: "name" }, name, this.#crown),
+      h("span", { class: "name" }, name, this.#lease),
       h("span", { class: "drink" }, this.#was, this.#value),
       this.#chain,
       this.#promised,
@@ -33,12 +32,12 @@ export class Card {
       : h("button", { class: "card", type: "button", onclick: () => select(name) }, ...parts);
   }
 
-  /** Shows the machine at that moment. `isCovered` hides everything but its name. */
-  render(node: NodeView, sight: Sight, moment: Moment, isCovered: boolean): void {
-    const key = [node, sight, isCovered, moment.majorities];
+  /** Shows the node at that moment. `isCovered` hides everything but its name. */
+  render(node: NodeView, visibility: Visibility, moment: Moment, isCovered: boolean): void {
+    const key = [node, visibility, isCovered, moment.majorities];
     if (key.every((part, index) => part === this.#key[index])) return;
     this.#key = key;
-    const { drink, was, trouble, isDown, disk, drive, crown } = node;
+    const { drink, was, trouble, isDown, disk, tally, lease } = node;
     set(this.element, {
       "data-down": isDown && !isCovered,
       "data-paused": trouble === "paused",
@@ -54,52 +53,52 @@ export class Card {
     fill(
       this.#value,
       isDown ? trouble! : drink?.value ?? "nothing yet",
-      sight.numbers && drink?.id != null && h("small", {}, ` ${drink.id}`),
+      visibility.numbers && drink?.id != null && h("small", {}, ` ${drink.id}`),
       how !== "" && h("span", { class: "unseen" }, how),
     );
     fill(this.#was, was, was !== null && h("span", { class: "unseen" }, " before, now "));
-    fill(this.#crown, crown && "master", crown && h("i"));
-    if (crown !== null) this.#crown.style.setProperty("--left", crown.left.toFixed(3));
-    const isTwoFaced = saidYesToBoth(node.name, moment);
-    set(this.#promised, { "data-bad": isTwoFaced });
-    fill(this.#promised, isTwoFaced ? "said yes to both" : says(node, sight));
-    if (!sight.disks) fill(this.#disk);
+    fill(this.#lease, lease && "master", lease && h("i"));
+    if (lease !== null) this.#lease.style.setProperty("--left", lease.left.toFixed(3));
+    const votedTwice = saidYesToBoth(node.name, moment);
+    set(this.#promised, { "data-bad": votedTwice });
+    fill(this.#promised, votedTwice ? "said yes to both" : statusOf(node, visibility));
+    if (!visibility.disks) fill(this.#disk);
     else if (disk.writing !== null) fill(this.#disk, `writing ${disk.writing} …`);
     else fill(this.#disk, h("span", { class: "wide" }, "on "), `disk: ${disk.text}`);
-    this.#renderYes(drive, moment.nodes.size);
-    const links = sight.chain ? moment.decided.filter(({ drink }) => drink !== null) : [];
+    this.#renderYes(tally, moment.nodes.size);
+    const links = visibility.chain ? moment.decided.filter(({ drink }) => drink !== null) : [];
     fill(this.#chain, ...links.slice(-3).map((link) => this.#link(link, node)));
   }
 
   #cover(): void {
     set(this.#value, { "data-colour": null, "data-state": "covered" });
     fill(this.#value, "?", h("span", { class: "unseen" }, "nobody can see it"));
-    for (const part of [this.#was, this.#crown, this.#promised, this.#disk, this.#yes, this.#chain]) fill(part);
+    for (const part of [this.#was, this.#lease, this.#promised, this.#disk, this.#yes, this.#chain]) fill(part);
   }
 
-  /** A decision, or a gap if the machine learned only a later result. */
+  /** A decision, or a gap if the node learned only a later result. */
   #link({ drink, instanceNumber }: Decided, { known }: NodeView): HTMLElement {
     const isKnown = known.includes(instanceNumber);
     const text = isKnown ? `${instanceNumber} ${drink}` : "–";
     return h("i", { "data-colour": isKnown ? colourOfValue(drink!) : null }, text);
   }
 
-  #renderYes(drive: NodeView["drive"], count: number): void {
+  #renderYes(tally: NodeView["tally"], count: number): void {
     // A proposer that has accepted a newer proposal has given up its own.
-    if (drive === null || drive.yes.length === 0) return fill(this.#yes);
+    if (tally === null || tally.yes.length === 0) return fill(this.#yes);
     const slots = Array.from(
       { length: count },
-      (_, index) => h("i", { "aria-hidden": "true" }, drive.yes[index] ?? ""),
+      (_, index) => h("i", { "aria-hidden": "true" }, tally.yes[index] ?? ""),
     );
-    fill(this.#yes, ...slots, ` ${drive.yes.length} of ${count}`, h("span", { class: "unseen" }, " say yes"));
+    fill(this.#yes, ...slots, ` ${tally.yes.length} of ${count}`, h("span", { class: "unseen" }, " say yes"));
   }
 }
 
-function says({ trouble, isDown, hasVote, retry, promised, drink }: NodeView, sight: Sight): string {
-  // What a machine has promised says nothing about a decided instance, but much about later ones.
-  const isOpen = sight.lasting || drink === null || drink.chosenBy === null;
+function statusOf({ trouble, isDown, hasVote, retry, promised, drink }: NodeView, visibility: Visibility): string {
+  // After a decision, the promise matters only where the lesson is about later instances.
+  const isOpen = visibility.lasting || drink === null || drink.chosenBy === null;
   if (trouble === "paused") return "paused";
   if (!isDown && !hasVote) return "no vote yet";
-  if (!sight.promises) return "";
+  if (!visibility.promises) return "";
   return retry === "backoff" ? "waiting" : isOpen && promised !== null ? `promised ${promised}` : "";
 }

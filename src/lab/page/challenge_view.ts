@@ -1,31 +1,37 @@
 /// <reference lib="dom" />
-import { beginChallenge, replayWithRule, sightOf, solve, whereRuleStepsIn, winners } from "../challenges/attempt.ts";
+import {
+  beginChallenge,
+  firstDivergence,
+  replayWithRule,
+  solve,
+  visibilityOf,
+  winners,
+} from "../challenges/attempt.ts";
 import { type Challenge, CHALLENGES } from "../challenges/challenge.ts";
-import { askAgain, cut, mend, switchOff, switchOn, tell, wires } from "../model/acts.ts";
+import { cut, mend, retryNow, submit, switchOff, switchOn, wires } from "../model/actions.ts";
 import type { Flight, Moment } from "../model/moment.ts";
 import type { Run } from "../model/run.ts";
-import type { Sight } from "../model/sight.ts";
+import type { Visibility } from "../model/visibility.ts";
 import { verdictOf } from "../model/verdict.ts";
 import { encodeRun } from "../link.ts";
-import { addressOf, copy } from "./sending.ts";
+import { addressOf, copy } from "./clipboard.ts";
 import { Caption, type Choice } from "./caption.ts";
-import { Clockwork } from "./clockwork.ts";
+import { Playback } from "./playback.ts";
 import { button, h } from "./dom.ts";
 import { Player } from "./player.ts";
 import { Stage } from "./stage.ts";
 import { scene, type View } from "./view.ts";
 
-/** One challenge: the learner is the network. */
+/** One challenge: the student is the network. */
 export class ChallengeView implements View {
   readonly element: HTMLElement;
   readonly title: string;
   #challenge: Challenge;
-  #sight: Sight;
+  #visibility: Visibility;
   #stage: Stage;
   #player: Player;
-  #clockwork: Clockwork;
+  #playback: Playback;
   #caption = new Caption("Challenge");
-  /** Says what was copied. */
   #copied = h("p", { class: "reply" });
   #selected: string;
   #hints = 0;
@@ -35,26 +41,26 @@ export class ChallengeView implements View {
   constructor(readonly number: number) {
     const challenge = this.#challenge = CHALLENGES[number - 1]!;
     this.title = `Challenge ${number}: ${challenge.title}`;
-    this.#sight = sightOf(challenge);
+    this.#visibility = visibilityOf(challenge);
     this.#stage = new Stage({ node: (name) => this.#select(name), flight: (flight) => this.#deliver(flight) });
     this.#player = new Player(this.#stage);
-    this.#clockwork = new Clockwork(beginChallenge(challenge), this.#player, this.#sight, () => this.#look());
+    this.#playback = new Playback(beginChallenge(challenge), this.#player, this.#visibility, () => this.#look());
     this.#selected = challenge.start.master ? "B" : "A";
     const place = `Challenge ${number} of ${CHALLENGES.length}`;
     this.element = scene(place, challenge.title, this.#caption.element, this.#stage.element);
-    this.#speak();
-    if (challenge.start.master) void this.#clockwork.play();
+    this.#updateCaption();
+    if (challenge.start.master) void this.#playback.play();
   }
 
   leave(): void {
-    this.#clockwork.stop();
+    this.#playback.stop();
   }
 
   get #run(): Run {
-    return this.#clockwork.run;
+    return this.#playback.run;
   }
 
-  #speak(): void {
+  #updateCaption(): void {
     const { story, start, hints } = this.#challenge;
     const goal = start.master
       ? "Make two machines master at the same time."
@@ -62,7 +68,7 @@ export class ChallengeView implements View {
     const how = start.master ? "Time runs by itself here." : "Tap a machine to choose it, and a message to deliver it.";
     const hint = this.#hints > 0 ? hints[Math.min(this.#hints, hints.length) - 1]! : how;
     this.#stage.selected = this.#selected;
-    this.#stage.show(this.#clockwork.moment, this.#sight);
+    this.#stage.show(this.#playback.moment, this.#visibility);
     this.#caption.say(
       [h("p", {}, story), h("p", { class: "question" }, goal), h("p", { class: "reply" }, hint)],
       this.#acts(),
@@ -73,7 +79,7 @@ export class ChallengeView implements View {
     );
   }
 
-  /** Returns the actions for the selected machine. */
+  /** Returns the actions for the selected node. */
   #acts(): Choice[] {
     const [name, { tools }] = [this.#selected, this.#challenge];
     const { isDown, retry } = this.#run.last.nodes.get(name)!;
@@ -81,13 +87,13 @@ export class ChallengeView implements View {
     const choices: Choice[] = [];
     const offer = (label: string, act: (run: Run) => void) => choices.push({ label, act: () => this.#do(act) });
     if (tools.includes("tell") && !isDown) {
-      for (const drink of ["tea", "coffee"]) offer(`Tell ${name}: ${drink}`, (run) => void tell(run, name, drink));
+      for (const drink of ["tea", "coffee"]) offer(`Tell ${name}: ${drink}`, (run) => void submit(run, name, drink));
     }
     if (tools.includes("power")) {
       if (isDown) offer(`Switch ${name} on`, (run) => switchOn(run, name));
       else offer(`Switch ${name} off`, (run) => switchOff(run, name));
     }
-    if (tools.includes("again") && retry !== null) offer(`Let ${name} ask again`, (run) => void askAgain(run, name));
+    if (tools.includes("again") && retry !== null) offer(`Let ${name} ask again`, (run) => void retryNow(run, name));
     if (tools.includes("wires")) {
       if (isCut) offer(`Repair ${name}’s wires`, (run) => wires(run, name, mend));
       else offer(`Cut ${name}’s wires`, (run) => wires(run, name, cut));
@@ -98,7 +104,7 @@ export class ChallengeView implements View {
   #select(name: string): void {
     if (this.#isOver) return;
     this.#selected = name;
-    this.#speak();
+    this.#updateCaption();
   }
 
   #deliver(flight: Flight): void {
@@ -110,30 +116,30 @@ export class ChallengeView implements View {
   #do(act: (run: Run) => void): void {
     act(this.#run);
     if (this.#run.start.byHand) void this.#catchUp();
-    else this.#speak();
+    else this.#updateCaption();
   }
 
   async #catchUp(): Promise<void> {
-    const { run, index } = this.#clockwork;
+    const { run, index } = this.#playback;
     const moments = run.moments.slice(index);
-    this.#clockwork.index = run.last.index;
-    if (await this.#player.play(moments, this.#sight)) this.#look();
+    this.#playback.index = run.last.index;
+    if (await this.#player.play(moments, this.#visibility)) this.#look();
   }
 
   /** Checks whether the challenge is won. */
   #look(): void {
     if (this.#isOver) return;
-    const { moment } = this.#clockwork;
+    const { moment } = this.#playback;
     const pair = winners(this.#challenge, moment);
     if (pair !== null) return this.#win(moment, pair);
-    if (this.#run.start.byHand) this.#speak();
+    if (this.#run.start.byHand) this.#updateCaption();
   }
 
   #win(moment: Moment, pair: readonly string[]): void {
     this.#isOver = true;
     this.#stage.selected = null;
-    this.#clockwork.stop();
-    this.#stage.show(moment, this.#sight, { ring: pair, isOver: true });
+    this.#playback.stop();
+    this.#stage.show(moment, this.#visibility, { ring: pair, isOver: true });
     this.#caption.say([
       h("p", { class: "won" }, verdictOf(moment)),
       h("p", { class: "question" }, "You did it: one missing rule is enough."),
@@ -145,14 +151,14 @@ export class ChallengeView implements View {
   }
 
   async #send(): Promise<void> {
-    const { run, index } = this.#clockwork;
+    const { run, index } = this.#playback;
     this.#copied.textContent = await copy(addressOf(`#run=${await encodeRun(run, index)}`));
   }
 
   /** Repeats the moves with the rule on, and stops where the rule makes a difference. */
   async #replay(): Promise<void> {
     const on = replayWithRule(this.#challenge, this.#run);
-    const stop = on.start.byHand ? whereRuleStepsIn(this.#run, on).index : on.last.index;
+    const stop = on.start.byHand ? firstDivergence(this.#run, on).index : on.last.index;
     const first = on.start.byHand ? 0 : on.moments.findIndex(({ cuts }) => cuts.size > 0) - 1;
     if (!await this.#watch(on.moments.slice(first, stop + 1))) return;
     const rule = h("p", {}, h("b", {}, "The rule steps in: "), this.#challenge.rule);
@@ -163,7 +169,7 @@ export class ChallengeView implements View {
 
   #watch(moments: readonly Moment[]): Promise<boolean> {
     this.#caption.wait(() => this.#player.skip());
-    return this.#player.play(moments, this.#sight);
+    return this.#player.play(moments, this.#visibility);
   }
 
   #conclude(on: Run, rule: HTMLElement): void {
@@ -174,7 +180,7 @@ export class ChallengeView implements View {
         isMain: true,
       }
       : { label: "Next: puzzles", act: () => void (location.hash = "#puzzle-1"), isMain: true };
-    this.#stage.show(on.last, this.#sight, { isOver: true });
+    this.#stage.show(on.last, this.#visibility, { isOver: true });
     this.#caption.say(
       [rule, h("p", {}, verdictOf(on.last))],
       [next],
@@ -184,23 +190,23 @@ export class ChallengeView implements View {
 
   #hint(): void {
     this.#hints++;
-    this.#speak();
+    this.#updateCaption();
   }
 
   async #solve(): Promise<void> {
     this.#restart();
-    this.#clockwork.stop();
+    this.#playback.stop();
     solve(this.#challenge, this.#run);
     this.#caption.wait(() => this.#player.skip());
     await this.#catchUp();
   }
 
   #restart(): void {
-    this.#clockwork.stop();
+    this.#playback.stop();
     this.#isOver = false;
-    this.#clockwork.run = beginChallenge(this.#challenge);
-    this.#clockwork.index = this.#run.last.index;
-    this.#speak();
-    if (!this.#run.start.byHand) void this.#clockwork.play();
+    this.#playback.run = beginChallenge(this.#challenge);
+    this.#playback.index = this.#run.last.index;
+    this.#updateCaption();
+    if (!this.#run.start.byHand) void this.#playback.play();
   }
 }

@@ -1,16 +1,18 @@
 /// <reference lib="dom" />
 import type { Moment } from "../model/moment.ts";
-import { colourOf, isSeen, labelOf, type Sight } from "../model/sight.ts";
+import { colourOf, isSeen, labelOf, type Visibility } from "../model/visibility.ts";
 import { colourOfValue } from "./colours.ts";
 import { s } from "./dom.ts";
 
-const [LANE, ROW, TOP, MOST_ROWS] = [150, 26, 30, 60];
+const [LANE, ROW, TOP, MAX_ROWS] = [150, 26, 30, 60];
 
 /** Draws the delivered messages as arrows between columns. Time goes down. */
-export function drawDiagram(moments: readonly Moment[], sight: Sight): SVGElement {
+export function drawDiagram(moments: readonly Moment[], visibility: Visibility): SVGElement {
   const names = [...moments[0]!.nodes.keys()];
-  const seen = moments.filter(({ flight, index }) => flight !== null && isSeen(flight, moments[index - 1]!, sight));
-  const rows = seen.slice(-MOST_ROWS);
+  const seen = moments.filter(({ flight, index }) =>
+    flight !== null && isSeen(flight, moments[index - 1]!, visibility)
+  );
+  const rows = seen.slice(-MAX_ROWS);
   const height = TOP + ROW * (rows.length + 1);
   const svg = s("svg", {
     class: "diagram",
@@ -39,7 +41,7 @@ export function drawDiagram(moments: readonly Moment[], sight: Sight): SVGElemen
     group.append(s("line", { class: "arrow", x1, x2: end, y1: y, y2: low }));
     if (!isLost) group.append(s("path", { class: "tip", d: `M${x2},${low} l${-tip},-4 v8z` }));
     svg.append(group);
-    write((x1 + x2) / 2, y - 1, `${labelOf(flight!, sight).join(" ")}${isLost ? ": lost" : ""}`);
+    write((x1 + x2) / 2, y - 1, `${labelOf(flight!, visibility).join(" ")}${isLost ? ": lost" : ""}`);
   });
   return svg;
 }

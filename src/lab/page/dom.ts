@@ -4,7 +4,6 @@
 /** Attributes and listeners, such as `onclick`. */
 export type Props = Readonly<Record<string, string | number | boolean | null | ((event: never) => void)>>;
 
-/** The content of an element. */
 export type Child = Node | string | null | false;
 
 /** Creates an HTML element. */
@@ -42,7 +41,6 @@ export function fill(element: Element, ...children: Child[]): void {
   element.replaceChildren(...children.filter((child) => child !== null && child !== false));
 }
 
-/** Creates a button. */
 export function button(label: string, onclick: () => void, props: Props = {}): HTMLButtonElement {
   return h("button", { type: "button", onclick, ...props }, label);
 }

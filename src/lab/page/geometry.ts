@@ -2,9 +2,7 @@
 
 /** A position, in pixels. */
 export interface Point {
-  /** From the left. */
   readonly x: number;
-  /** From the top. */
   readonly y: number;
 }
 
@@ -14,10 +12,10 @@ export interface Size {
   readonly height: number;
 }
 
-/** How the machines are arranged: around the first one at the top, in a row, or as a line that bends if there is room. */
+/** How the nodes are arranged: around the first one at the top, in a row, or as a line that bends if there is room. */
 export type Layout = "ring" | "row" | "line";
 
-/** Returns the centres of the machines. Two are side by side. */
+/** Returns the centres of the nodes. Two are side by side. */
 export function placeNodes(count: number, stage: Size, card: Size, layout: Layout = "ring"): Point[] {
   const [left, top] = [card.width / 2 + 8, card.height / 2 + 10];
   const [right, bottom] = [stage.width - left, stage.height - top];
@@ -36,15 +34,15 @@ export function placeNodes(count: number, stage: Size, card: Size, layout: Layou
     return { x: -Math.cos(angle), y: Math.sin(angle) };
   });
   const stretch = (values: readonly number[], from: number, to: number) => {
-    const [least, most] = [Math.min(...values), Math.max(...values)];
-    return values.map((value) => from + (value - least) / (most - least) * (to - from));
+    const [min, max] = [Math.min(...values), Math.max(...values)];
+    return values.map((value) => from + (value - min) / (max - min) * (to - from));
   };
   const xs = stretch(places.map(({ x }) => x), left, right);
   const ys = stretch(places.map(({ y }) => y), top, bottom);
   return xs.map((x, index) => ({ x, y: ys[index]! }));
 }
 
-/** Returns whether the machines of a line stand below each other. */
+/** Returns whether the nodes of a line stand below each other. */
 export function isTall({ width, height }: Size): boolean {
   return height > width;
 }
@@ -54,11 +52,11 @@ export function middleOf(points: readonly Point[]): Point {
   return { x: mean(points.map(({ x }) => x)), y: mean(points.map(({ y }) => y)) };
 }
 
-/** Returns where the text about a road stands: beside the road, away from the other machines, and inside the stage. */
-export function besideRoad(
+/** Positions a band's label beside the band, away from the other nodes and inside the stage. */
+export function besideBand(
   ends: readonly Point[],
   all: readonly Point[],
-  road: number,
+  band: number,
   text: Size,
   stage: Size,
 ): Point {
@@ -69,8 +67,8 @@ export function besideRoad(
   const outward = (middle.x - centre.x) * aside.x + (middle.y - centre.y) * aside.y;
   // In a line there is no other side: below, or on the right.
   if (outward < -1 || (Math.abs(outward) <= 1 && aside.x + aside.y < 0)) aside = { x: -aside.x, y: -aside.y };
-  const far = road / 2 + Math.abs(aside.x) * text.width / 2 + Math.abs(aside.y) * text.height / 2 + GAP / 2;
-  const clamp = (value: number, half: number, most: number) => Math.min(Math.max(value, half), most - half);
+  const far = band / 2 + Math.abs(aside.x) * text.width / 2 + Math.abs(aside.y) * text.height / 2 + GAP / 2;
+  const clamp = (value: number, half: number, max: number) => Math.min(Math.max(value, half), max - half);
   return {
     x: clamp(middle.x + aside.x * far, text.width / 2, stage.width),
     y: clamp(middle.y + aside.y * far, text.height / 2, stage.height),
@@ -82,7 +80,7 @@ function reach({ width, height }: Size, { x, y }: Point): number {
   return Math.min(width / 2 / Math.max(Math.abs(x), 1e-6), height / 2 / Math.max(Math.abs(y), 1e-6));
 }
 
-/** Returns the path of a message. Each direction uses its own side of the wire. */
+/** The path of a message. Each direction uses its own side of the link. */
 export interface Lane {
   /** The positions of the first, second and third waiting message. */
   readonly place: (order: number) => Point;
@@ -90,35 +88,35 @@ export interface Lane {
   readonly end: Point;
 }
 
-/** Returns the path from one machine to another. */
-export function laneOf(from: Point, to: Point, card: Size, letter: Size): Lane {
+/** Returns the path from one node to another. */
+export function laneOf(from: Point, to: Point, card: Size, message: Size): Lane {
   const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
   const along = { x: (to.x - from.x) / length, y: (to.y - from.y) / length };
   const aside = { x: -along.y, y: along.x };
-  const extent = 2 * reach(letter, along) + GAP;
-  const thickness = 2 * reach(letter, aside) + GAP;
+  const extent = 2 * reach(message, along) + GAP;
+  const thickness = 2 * reach(message, aside) + GAP;
   const side = thickness / 2;
-  const begin = clear(card, letter, along, { x: aside.x * side, y: aside.y * side });
-  const end = length - clear(card, letter, { x: -along.x, y: -along.y }, { x: aside.x * side, y: aside.y * side });
+  const begin = clear(card, message, along, { x: aside.x * side, y: aside.y * side });
+  const end = length - clear(card, message, { x: -along.x, y: -along.y }, { x: aside.x * side, y: aside.y * side });
   const room = Math.max(Math.floor((end - begin) / extent) + 1, 1);
   const at = (far: number, out: number) => (
     { x: from.x + along.x * far + aside.x * out, y: from.y + along.y * far + aside.y * out }
   );
   return {
     place: (order) => at(begin + extent * (order % room), side + Math.floor(order / room) * thickness),
-    end: at(Math.max(end, begin) + letter.height / 2, side),
+    end: at(Math.max(end, begin) + message.height / 2, side),
   };
 }
 
 /** The gap between two things, in pixels. */
 const GAP = 8;
 
-/** Returns the distance from a card at which a letter does not touch it. */
-function clear(card: Size, letter: Size, along: Point, aside: Point): number {
+/** Returns the distance from a card at which a message does not touch it. */
+function clear(card: Size, message: Size, along: Point, aside: Point): number {
   const far = (half: number, part: number, shift: number) =>
     Math.abs(part) < 1e-6 ? Infinity : (half + GAP - shift * Math.sign(part)) / Math.abs(part);
   return Math.min(
-    far((card.width + letter.width) / 2, along.x, aside.x),
-    far((card.height + letter.height) / 2, along.y, aside.y),
+    far((card.width + message.width) / 2, along.x, aside.x),
+    far((card.height + message.height) / 2, along.y, aside.y),
   );
 }

@@ -1,30 +1,29 @@
 /// <reference lib="dom" />
-import { switchOff, switchOn, tell } from "../model/acts.ts";
+import { submit, switchOff, switchOn } from "../model/actions.ts";
 import type { Moment, NodeView } from "../model/moment.ts";
 import { Run } from "../model/run.ts";
-import { FIRST_SIGHT } from "../model/sight.ts";
-import { USUAL_START } from "../model/start.ts";
-import { Clockwork } from "./clockwork.ts";
+import { MINIMAL_VISIBILITY } from "../model/visibility.ts";
+import { DEFAULT_START } from "../model/start.ts";
+import { Playback } from "./playback.ts";
 import { fill, h } from "./dom.ts";
 import { Player } from "./player.ts";
 import { Stage } from "./stage.ts";
 
 const DRINKS = ["tea", "coffee", "juice", "cocoa"];
-/** How long a decision can be looked at, in milliseconds. */
+/** Pause after each decision. */
 const REST_MS = 2200;
-/** When to begin a new run, so that the page needs no more memory the longer it is open. */
-const MOST_EVENTS = 1500;
+/** The run restarts after this many events, to bound memory use. */
+const MAX_EVENTS = 1500;
 
-/** The machines of the start screen. They choose a new drink every few seconds, and a tap switches one off or on. */
+/** The nodes of the start screen. They choose a new value every few seconds, and a tap switches one off or on. */
 export class HomeCluster {
-  /** The element on the page. */
   readonly element: HTMLElement;
   #stage = new Stage({ node: (name) => this.#toggle(name) });
   #player = new Player(this.#stage);
-  #clockwork: Clockwork;
+  #playback: Playback;
   #status = h("p", { class: "status", role: "status" });
   #next = 1;
-  /** The last order. */
+  /** The most recent client write. */
   #order = { node: "", drink: "" };
   #isOver = false;
   #wake: () => void = () => {};
@@ -32,14 +31,13 @@ export class HomeCluster {
   constructor() {
     this.#player.pace = 1.5;
     this.#player.shown = (moment) => this.#say(moment);
-    this.#clockwork = new Clockwork(begin(DRINKS[0]!), this.#player, FIRST_SIGHT, () => {});
+    this.#playback = new Playback(begin(DRINKS[0]!), this.#player, MINIMAL_VISIBILITY, () => {});
     this.element = h("div", { class: "cluster" }, this.#stage.element, this.#status);
-    this.#stage.show(this.#run.last, FIRST_SIGHT);
+    this.#stage.show(this.#run.last, MINIMAL_VISIBILITY);
     this.#say(this.#run.last);
     void this.#live();
   }
 
-  /** Stops the machines. */
   leave(): void {
     this.#isOver = true;
     this.#wake();
@@ -47,40 +45,40 @@ export class HomeCluster {
   }
 
   get #run(): Run {
-    return this.#clockwork.run;
+    return this.#playback.run;
   }
 
   async #live(): Promise<void> {
     await this.#rest(REST_MS);
     for (let steps = 1; !this.#isOver; steps++) {
       if (document.hidden) await this.#rest(1000);
-      else if (this.#clockwork.index === this.#run.last.index && this.#run.isCalm) {
-        this.#tellNext();
-        if (!this.#run.isCalm) continue;
+      else if (this.#playback.index === this.#run.last.index && this.#run.isIdle) {
+        this.#submitNext();
+        if (!this.#run.isIdle) continue;
         // Nobody is up.
         await this.#rest(REST_MS);
       } else {
-        await this.#clockwork.step();
-        if (this.#clockwork.index === this.#run.last.index && this.#run.isCalm) await this.#rest(REST_MS);
+        await this.#playback.step();
+        if (this.#playback.index === this.#run.last.index && this.#run.isIdle) await this.#rest(REST_MS);
         if (steps % 50 === 0) await this.#rest(0);
       }
     }
   }
 
-  /** Tells a machine the next drink. */
-  #tellNext(): void {
+  /** Submits the next value to a running node. */
+  #submitNext(): void {
     const isAllUp = [...this.#run.last.nodes.values()].every(({ isDown }) => !isDown);
-    if (isAllUp && this.#run.events.length > MOST_EVENTS) {
-      this.#clockwork.run = begin(DRINKS[(this.#next + DRINKS.length - 1) % DRINKS.length]!);
-      this.#clockwork.index = this.#run.last.index;
+    if (isAllUp && this.#run.events.length > MAX_EVENTS) {
+      this.#playback.run = begin(DRINKS[(this.#next + DRINKS.length - 1) % DRINKS.length]!);
+      this.#playback.index = this.#run.last.index;
     }
     const run = this.#run;
     const up = [...run.last.nodes.values()].filter(({ isDown }) => !isDown);
     if (up.length === 0) return;
-    // Clients of a machine that was switched off wait in vain.
+    // Release the clients that still wait for a crashed node.
     run.world.clients.forEach(({ busy }, client) => busy && run.act({ kind: "give_up", client }));
     this.#order = { node: up[this.#next % up.length]!.name, drink: DRINKS[this.#next % DRINKS.length]! };
-    tell(run, this.#order.node, this.#order.drink, true);
+    submit(run, this.#order.node, this.#order.drink, true);
     this.#next++;
     this.#say(run.last);
   }
@@ -92,7 +90,7 @@ export class HomeCluster {
     this.#wake();
   }
 
-  /** Returns the drink that a lone machine would choose if it could. */
+  /** Returns the value that a lone node would choose if it could. */
   #waitingAt({ name, drink }: NodeView, { majorities }: Moment): string {
     if (drink !== null && drink.chosenBy === null) return drink.value;
     const isChosen = majorities.some((majority) => majority.drink === this.#order.drink);
@@ -124,10 +122,10 @@ export class HomeCluster {
   }
 }
 
-/** Returns a run in which everybody knows this drink. */
+/** Returns a run in which everybody knows this value. */
 function begin(drink: string): Run {
-  const run = new Run(USUAL_START);
-  tell(run, "A", drink);
-  run.until(() => run.isCalm);
+  const run = new Run(DEFAULT_START);
+  submit(run, "A", drink);
+  run.until(() => run.isIdle);
   return run;
 }

@@ -10,7 +10,7 @@ export interface Keys {
   readonly choose: (number: number) => void;
 }
 
-/** Listens to the keys until the returned function is called. Fields, sliders and the browser keep theirs. */
+/** Handles shortcuts until the returned function is called. Ignores form fields and keys with modifiers. */
 export function listen({ onward, back, choose }: Keys): () => void {
   const pressed = (event: KeyboardEvent) => {
     const isTaken = event.target instanceof Element && event.target.closest("input, select, summary") !== null;

@@ -21,7 +21,7 @@ export function nextLesson(): number | null {
 export class LessonView implements View {
   readonly element: HTMLElement;
   readonly title: string;
-  #pupil: LessonProgress;
+  #progress: LessonProgress;
   #stage: Stage;
   #cases = h("div", { class: "cases" });
   #player: Player;
@@ -32,17 +32,17 @@ export class LessonView implements View {
   constructor(readonly number: number) {
     const lesson = LESSONS[number - 1]!;
     remember("lesson", String(number));
-    this.#pupil = new LessonProgress(lesson);
-    const carries = lesson.steps.some(({ carry }) => carry !== undefined);
-    this.#stage = new Stage(carries ? { flight: (flight) => void this.#carry(flight) } : {});
-    this.#stage.judges = false;
+    this.#progress = new LessonProgress(lesson);
+    const isManual = lesson.steps.some(({ manual }) => manual !== undefined);
+    this.#stage = new Stage(isManual ? { flight: (flight) => void this.#deliver(flight) } : {});
+    this.#stage.marksDisagreement = false;
     this.#player = new Player(this.#stage);
     this.title = `Lesson ${number}: ${lesson.title}`;
     const place = `Lesson ${number} of ${LESSONS.length}`;
     this.element = scene(place, lesson.title, this.#caption.element, this.#stage.element, this.#cases);
     this.#ignoreKeys = listen({
       onward: () => this.#caption.pressMain(),
-      back: () => this.#pupil.step > 0 && this.#return(this.#pupil.step - 1),
+      back: () => this.#progress.step > 0 && this.#return(this.#progress.step - 1),
       choose: (number) => this.#caption.press(number),
     });
     void this.#play();
@@ -55,50 +55,50 @@ export class LessonView implements View {
 
   /** Plays the events since the last action. The caption appears first if it announces them. */
   async #play(): Promise<void> {
-    const { run, playedFrom, sight, current, scene: { covers = [] }, reply } = this.#pupil;
+    const { run, playedFrom, visibility, current, scene: { covers = [] }, reply } = this.#progress;
     const moments = run.moments.slice(playedFrom);
     this.#showCases();
-    this.#stage.show(moments[0]!, sight, { covers });
+    this.#stage.show(moments[0]!, visibility, { covers });
     if (moments.length > 1) {
-      const isAnnounced = current.announces || (this.#pupil.step === 0 && playedFrom === 0);
+      const isAnnounced = current.announces || (this.#progress.step === 0 && playedFrom === 0);
       if (isAnnounced) this.#say([]);
-      // The reply may ask the learner to watch.
+      // The reply may ask the student to watch.
       else if (reply !== null) this.#caption.say([h("p", {}, reply)], []);
       this.#caption.wait(() => this.#player.skip(), isAnnounced || reply !== null);
     }
-    if (await this.#player.play(moments, sight)) this.#speak();
+    if (await this.#player.play(moments, visibility)) this.#updateCaption();
   }
 
   #showCases(): void {
-    const { current: { cases = [] }, sight } = this.#pupil;
+    const { current: { cases = [] }, visibility } = this.#progress;
     this.#stage.element.hidden = cases.length > 0;
     this.#cases.hidden = cases.length === 0;
     fill(
       this.#cases,
       ...cases.map((one) => {
         const stage = new Stage({}, "row");
-        stage.show(begin(one).last, sight, { covers: one.covers ?? [], isOver: true });
+        stage.show(begin(one).last, visibility, { covers: one.covers ?? [], isOver: true });
         return h("section", {}, h("h2", {}, one.label), stage.element);
       }),
     );
   }
 
-  #speak(): void {
-    const pupil = this.#pupil;
-    if (pupil.isOver) return this.#next();
-    const { run, sight, scene: { ring = [], covers = [] }, options } = pupil;
-    this.#stage.show(run.last, sight, { ring, covers });
+  #updateCaption(): void {
+    const progress = this.#progress;
+    if (progress.isOver) return this.#next();
+    const { run, visibility, scene: { ring = [], covers = [] }, options } = progress;
+    this.#stage.show(run.last, visibility, { ring, covers });
     const choices: Choice[] = options.map((option) => ({ label: option.label, act: () => this.#take(option) }));
-    // After a look at the effect of one choice, the others may be tried, too.
-    if (pupil.isReady || pupil.canGoOn) choices.push(this.#onward());
+    // After seeing the effect of one option, the student may try the others.
+    if (progress.isReady || progress.canContinue) choices.push(this.#onward());
     this.#say(choices);
   }
 
   #say(choices: readonly Choice[]): void {
-    const { reply, current: { caption, question, carry }, step, lesson: { steps }, canGoOn } = this.#pupil;
-    const below = question ?? (carry && "Tap a message to deliver it.");
-    // The effect of a choice is news, and the question is known.
-    const isAnswered = reply !== null && canGoOn;
+    const { reply, current: { caption, question, manual }, step, lesson: { steps }, canContinue } = this.#progress;
+    const below = question ?? (manual && "Tap a message to deliver it.");
+    // Emphasize the feedback, since the student has already read the question.
+    const isAnswered = reply !== null && canContinue;
     const back = button("Back", () => this.#return(step - 1), { class: "quiet" });
     this.#caption.say(
       [
@@ -114,7 +114,7 @@ export class LessonView implements View {
   }
 
   #onward(): Choice {
-    if (!this.#pupil.isLast) return { label: "Continue", act: () => this.#next(), isMain: true };
+    if (!this.#progress.isLast) return { label: "Continue", act: () => this.#next(), isMain: true };
     finish("lesson", this.number);
     const go = (label: string, hash: string) => ({ label, act: () => void (location.hash = hash), isMain: true });
     if (this.number === LESSONS.length) return go("Now break the rules", "#challenge-1");
@@ -122,33 +122,33 @@ export class LessonView implements View {
   }
 
   #take(option: Option): void {
-    this.#pupil.take(option);
+    this.#progress.take(option);
     void this.#play();
   }
 
   #next(): void {
-    this.#pupil.next();
+    this.#progress.next();
     void this.#play();
   }
 
   #return(step: number): void {
-    this.#pupil.return(step);
+    this.#progress.return(step);
     void this.#play();
   }
 
-  /** The learner delivers a message. */
-  async #carry(flight: Flight): Promise<void> {
-    const pupil = this.#pupil;
-    const { run, current: { carry } } = pupil;
-    if (carry === undefined || carry(run.last, run) !== null) return;
+  /** The student delivers a message. */
+  async #deliver(flight: Flight): Promise<void> {
+    const progress = this.#progress;
+    const { run, current: { manual } } = progress;
+    if (manual === undefined || manual(run.last, run) !== null) return;
     const before: Moment = run.last;
     const moment = run.act({ kind: "deliver", letter: flight, again: false });
-    if (moment === null || !await this.#player.play([before, moment], pupil.sight)) return;
-    const outcome = carry(run.last, run);
+    if (moment === null || !await this.#player.play([before, moment], progress.visibility)) return;
+    const outcome = manual(run.last, run);
     if (outcome === "done") return this.#next();
     if (outcome === null) return;
     const { drink } = run.last.decided[0]!;
-    const again = { label: "Again", act: () => this.#return(pupil.step), isMain: true };
+    const again = { label: "Again", act: () => this.#return(progress.step), isMain: true };
     const hint = "Tip: let the other machine ask B before each “accept” arrives.";
     this.#caption.say([h("p", {}, `This time ${drink} won. Can you stop both?`), h("p", { class: "question" }, hint)], [
       again,

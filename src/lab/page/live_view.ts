@@ -1,17 +1,17 @@
 /// <reference lib="dom" />
 import { LiveCluster } from "../model/live.ts";
 import type { Decided, Moment } from "../model/moment.ts";
-import { Stories } from "../model/stories.ts";
-import { FIRST_SIGHT } from "../model/sight.ts";
+import { Replays } from "../model/replays.ts";
+import { MINIMAL_VISIBILITY } from "../model/visibility.ts";
 import { Caption } from "./caption.ts";
 import { button, fill, h } from "./dom.ts";
 import { Player } from "./player.ts";
 import { Stage } from "./stage.ts";
 import { scene, type View } from "./view.ts";
 
-const SIGHT = { ...FIRST_SIGHT, numbers: true, promises: true, late: true };
-/** The highest number of messages to draw one by one. The page could not keep up with more. */
-const MOST_WAITING = 12;
+const VISIBILITY = { ...MINIMAL_VISIBILITY, numbers: true, promises: true, late: true };
+/** With a longer backlog, messages are not animated, so that the page keeps up. */
+const MAX_BACKLOG = 12;
 
 /** How fast a decision is played again; 1 is the speed of the lessons. */
 const REPLAY_PACE = 0.8;
@@ -34,8 +34,8 @@ export class LiveView implements View {
   readonly element: HTMLElement;
   readonly title = "A live cluster";
   #cluster = new LiveCluster();
-  #stories = new Stories();
-  /** The decision that is played again; `null` if the nodes are shown as they are. */
+  #replays = new Replays();
+  /** The instance being replayed; `null` while the view is live. */
   #replayed: number | null = null;
   #stage = new Stage();
   #player = new Player(this.#stage);
@@ -95,12 +95,12 @@ export class LiveView implements View {
   }
 
   #take(index: number, data: string): void {
-    const told = JSON.parse(data);
+    const parsed = JSON.parse(data);
     // The lab reports that a node is gone, but knows only its address.
-    if (told.node === undefined) told.node = this.#names.get(index);
-    if (told.node === undefined) return;
-    this.#names.set(index, told.node);
-    this.#waiting.push(JSON.stringify(told));
+    if (parsed.node === undefined) parsed.node = this.#names.get(index);
+    if (parsed.node === undefined) return;
+    this.#names.set(index, parsed.node);
+    this.#waiting.push(JSON.stringify(parsed));
     if (!this.#isBusy) void this.#work();
   }
 
@@ -115,23 +115,23 @@ export class LiveView implements View {
       const text = this.#waiting.shift()!;
       const flight = this.#cluster.take(text);
       const moment = this.#cluster.moment(flight, flight !== null);
-      if (flight !== null) this.#stories.add(flight, moment);
-      else if (JSON.parse(text).event === "state") this.#stories.changed(moment.nodes.get(JSON.parse(text).node)!);
+      if (flight !== null) this.#replays.add(flight, moment);
+      else if (JSON.parse(text).event === "state") this.#replays.changed(moment.nodes.get(JSON.parse(text).node)!);
       this.#player.pace = 2 + this.#waiting.length / 2;
-      if (flight !== null && this.#waiting.length < MOST_WAITING) {
-        await this.#player.play([moment, this.#cluster.moment(flight)], SIGHT);
+      if (flight !== null && this.#waiting.length < MAX_BACKLOG) {
+        await this.#player.play([moment, this.#cluster.moment(flight)], VISIBILITY);
       } else if (flight === null) this.#render(moment);
     }
     this.#isBusy = false;
   }
 
-  /** Plays a decision slowly. Meanwhile the news waits. */
+  /** Replays an instance slowly. Live events queue up meanwhile. */
   async #replay(instanceNumber: number): Promise<void> {
     this.#player.pace = REPLAY_PACE;
     this.#say(`This is how instance ${instanceNumber} was decided.`);
-    for (const pair of this.#stories.tell(instanceNumber)) {
+    for (const pair of this.#replays.momentsOf(instanceNumber)) {
       if (this.#replayed !== instanceNumber || this.#isOver) return;
-      await this.#player.play(pair, SIGHT);
+      await this.#player.play(pair, VISIBILITY);
     }
     if (this.#replayed === instanceNumber) this.#replayed = null;
     this.#render(this.#cluster.moment());
@@ -145,17 +145,17 @@ export class LiveView implements View {
 
   #say(text: string): void {
     const hint = this.#chain.childElementCount > 0 && "Choose a decision to see it again, slowly.";
-    const isSaid = this.element.dataset.said === text + hint;
+    const isSaid = this.element.dataset.captionKey === text + hint;
     if (!isSaid) this.#caption.say([h("p", {}, text), hint && h("p", { class: "question" }, hint)], []);
-    this.element.dataset.said = text + hint;
+    this.element.dataset.captionKey = text + hint;
   }
 
   #render(moment: Moment): void {
     if (moment.nodes.size < 2) return;
-    this.#stage.show(moment, SIGHT);
+    this.#stage.show(moment, VISIBILITY);
     const silent = [...moment.nodes.values()].filter(({ isDown }) => isDown).map(({ name }) => name);
     this.#say(silent.length === 0 ? "All nodes answer." : `No news from ${silent.join(" and ")}.`);
-    // The buttons stay while nothing changes, so that the keyboard keeps its place.
+    // Rebuilding unchanged buttons would lose the keyboard focus.
     const key = moment.decided.map(({ instanceNumber }) => instanceNumber).join();
     if (this.#chain.dataset.key !== key) {
       this.#chain.dataset.key = key;
@@ -166,7 +166,7 @@ export class LiveView implements View {
 
   #link({ instanceNumber, text }: Decided): HTMLElement {
     const label = text || "nothing";
-    const isKnown = this.#stories.has(instanceNumber);
+    const isKnown = this.#replays.has(instanceNumber);
     const props = { class: "quiet", title: "See how this was decided" };
     const content = isKnown ? button(label, () => this.#choose(instanceNumber), props) : label;
     return h("li", { value: instanceNumber }, content);

@@ -15,7 +15,7 @@ import { MakeView } from "./make_view.ts";
 import { PlayView } from "./play_view.ts";
 import { decodeMoves, decodeRun, playMoves } from "../link.ts";
 import { PUZZLES } from "../puzzles/puzzles.ts";
-import { HoldView } from "./hold_view.ts";
+import { QuizView } from "./quiz_view.ts";
 import { PuzzleView } from "./puzzle_view.ts";
 import type { View } from "./view.ts";
 import { WatchView } from "./watch_view.ts";
@@ -23,7 +23,7 @@ import { WatchView } from "./watch_view.ts";
 async function viewFor(hash: string): Promise<View> {
   if (hash === "#live") return new LiveView();
   if (hash === "#play") return new PlayView();
-  if (hash === "#hold") return new HoldView();
+  if (hash === "#hold") return new QuizView();
   if (hash === "#make") return new MakeView();
   const [, kind, text = ""] = /^#(play|run|moves|puzzle)=(.*)$/.exec(hash) ?? [];
   if (kind !== undefined) return await shared(kind, text);
@@ -34,7 +34,7 @@ async function viewFor(hash: string): Promise<View> {
   return new HomeView();
 }
 
-/** Returns what somebody has sent: a moment, a run, the moves of an attack, or a puzzle. */
+/** Returns the view for a shared link. */
 async function shared(kind: string, text: string): Promise<View> {
   try {
     if (kind === "play") return new PlayView(await decodeRun(text));

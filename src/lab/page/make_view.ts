@@ -1,15 +1,15 @@
 /// <reference lib="dom" />
 import { encodeMoves } from "../link.ts";
-import { disagreement } from "../model/acts.ts";
+import { disagreement } from "../model/actions.ts";
 import type { Flight } from "../model/moment.ts";
 import { Board, codeOfFlight } from "../puzzles/board.ts";
 import { MISSING_RULES, type MissingRule } from "../puzzles/puzzles.ts";
-import { actsOn, searchAll } from "./board_acts.ts";
+import { actsOn, searchAll } from "./board_actions.ts";
 import { Caption, type Choice } from "./caption.ts";
 import { button, h } from "./dom.ts";
 import { Player } from "./player.ts";
-import { BOARD_SIGHT } from "./puzzle_view.ts";
-import { addressOf, copy } from "./sending.ts";
+import { BOARD_VISIBILITY } from "./puzzle_view.ts";
+import { addressOf, copy } from "./clipboard.ts";
 import { Stage } from "./stage.ts";
 import { scene, type View } from "./view.ts";
 
@@ -33,7 +33,7 @@ export class MakeView implements View {
   constructor() {
     this.element = scene("Break Paxos", this.title, this.#caption.element, this.#stage.element);
     this.#caption.element.before(this.#rule);
-    this.#speak();
+    this.#updateCaption();
     void this.#search();
   }
 
@@ -44,18 +44,18 @@ export class MakeView implements View {
 
   async #search(): Promise<void> {
     const board = this.#board;
-    if (await searchAll(board.distances, () => board === this.#board)) this.#speak();
+    if (await searchAll(board.distances, () => board === this.#board)) this.#updateCaption();
   }
 
   #switchRule(): void {
     this.#board = new Board({ missing: RULES[Number(this.#rule.value)]!, before: "" });
-    this.#speak();
+    this.#updateCaption();
     void this.#search();
   }
 
-  #speak(): void {
+  #updateCaption(): void {
     const { run, moves, distances, position } = this.#board;
-    this.#stage.show(run.last, BOARD_SIGHT);
+    this.#stage.show(run.last, BOARD_VISIBILITY);
     const fewest = distances.isComplete ? distances.from(position) : null;
     const status = !distances.isComplete
       ? "Looking at all positions …"
@@ -88,12 +88,12 @@ export class MakeView implements View {
 
   async #play(code: string): Promise<void> {
     if (disagreement(this.#board.run.last) !== null) return;
-    if (await this.#player.play(this.#board.play(code), BOARD_SIGHT)) this.#speak();
+    if (await this.#player.play(this.#board.play(code), BOARD_VISIBILITY)) this.#updateCaption();
   }
 
   #undo(): void {
     this.#player.skip();
     this.#board.undo();
-    this.#speak();
+    this.#updateCaption();
   }
 }

@@ -3,22 +3,22 @@ import { CHALLENGES } from "../challenges/challenge.ts";
 import type { Branches } from "../model/branches.ts";
 import { openTrace, stormRun, traceOf } from "../model/recordings.ts";
 import { Run } from "../model/run.ts";
-import type { Sight } from "../model/sight.ts";
-import { type Start, USUAL_START } from "../model/start.ts";
+import type { Visibility } from "../model/visibility.ts";
+import { DEFAULT_START, type Start } from "../model/start.ts";
 import { testOf } from "../model/test_export.ts";
 import { BUGS } from "../../sim/bugs/index.ts";
-import type { Clockwork } from "./clockwork.ts";
+import type { Playback } from "./playback.ts";
 import { drawDiagram } from "./diagram.ts";
 import { button, type Child, fill, h } from "./dom.ts";
 import type { Player } from "./player.ts";
 import { encodeRun } from "../link.ts";
 
-/** What the panel uses of the free play that contains it. */
+/** The part of `PlayView` that the panel controls. */
 interface FreePlay {
   again: boolean;
-  sight: Sight;
+  visibility: Visibility;
   readonly branches: Branches;
-  readonly clockwork: Clockwork;
+  readonly playback: Playback;
   readonly player: Player;
   render(): void;
   play(): void;
@@ -28,7 +28,6 @@ interface FreePlay {
 
 /** The advanced functions of free play. */
 export class MorePanel {
-  /** The element on the page. */
   readonly element: HTMLDetailsElement;
   #rule = h(
     "select",
@@ -83,23 +82,22 @@ export class MorePanel {
       part(
         "Keep",
         button("Copy a link to this run", () => void this.#share()),
-        button("Save as a test", () => this.#save("run_test.ts", testOf(view.clockwork.run, view.clockwork.index))),
-        button("Save as a trace", () => this.#save("run.jsonl", traceOf(view.clockwork.run))),
+        button("Save as a test", () => this.#save("run_test.ts", testOf(view.playback.run, view.playback.index))),
+        button("Save as a trace", () => this.#save("run.jsonl", traceOf(view.playback.run))),
         label("Open a trace of paxos sim or paxos check", file),
       ),
     );
   }
 
-  /** Shows the moment. */
   render(): void {
     if (!this.element.open) return;
-    const { branches, clockwork: { run, index, moment }, sight } = this.view;
+    const { branches, playback: { run, index, moment }, visibility } = this.view;
     this.#rule.value = run.start.rule ?? "";
     const decided = moment.decided.map(({ instanceNumber, text, majority }) =>
       h("li", { value: instanceNumber }, h("b", {}, text || "nothing"), ` by ${majority.join(", ")}`)
     );
     fill(this.#chain, ...(decided.length > 0 ? decided : [h("li", { class: "none" }, "Nothing is decided yet.")]));
-    fill(this.#diagram, drawDiagram(run.moments.slice(0, index + 1), sight));
+    fill(this.#diagram, drawDiagram(run.moments.slice(0, index + 1), visibility));
     const futures = branches.all.map((branch, number) =>
       button(`${number + 1}. ${branch.title}`, () => this.view.open(branch.run, branch.title), {
         "aria-pressed": branch === branches.current ? "true" : "false",
@@ -113,14 +111,14 @@ export class MorePanel {
     return label(text, box);
   }
 
-  #see(change: Partial<Sight>): void {
-    this.view.sight = this.view.clockwork.sight = { ...this.view.sight, ...change };
+  #see(change: Partial<Visibility>): void {
+    this.view.visibility = this.view.playback.visibility = { ...this.view.visibility, ...change };
     this.view.render();
   }
 
   /** Repeats the actions with other rules. */
   #switchRule(): void {
-    const { run, index } = this.view.clockwork;
+    const { run, index } = this.view.playback;
     const rule = this.#rule.value || null;
     const bug = BUGS.find(({ name }) => name === rule);
     const master = run.start.master || bug?.control.nodeClass !== undefined;
@@ -131,7 +129,7 @@ export class MorePanel {
 
   #begin(): void {
     const start: Start = {
-      ...USUAL_START,
+      ...DEFAULT_START,
       nodes: Number(this.#nodes.value),
       seed: Number(this.#seed.value),
       rule: this.#rule.value || null,
@@ -149,7 +147,7 @@ export class MorePanel {
   }
 
   async #share(): Promise<void> {
-    const { run, index } = this.view.clockwork;
+    const { run, index } = this.view.playback;
     history.replaceState(null, "", `#play=${await encodeRun(run, index)}`);
     try {
       await navigator.clipboard.writeText(location.href);

@@ -1,7 +1,6 @@
 /// <reference lib="dom" />
-// Remembers in this browser what the visitor has done. Frames and private windows may forbid that; then nothing is remembered.
+// Stores progress in localStorage. Frames and private windows may deny access, so failures are ignored.
 
-/** Returns the remembered text; `null` if there is none. */
 export function recall(key: string): string | null {
   try {
     return localStorage.getItem(`paxos-lab-${key}`);
@@ -23,7 +22,6 @@ export function finished(what: string): ReadonlySet<number> {
   return new Set((recall(`${what}s-done`) ?? "").split(" ").map(Number).filter((number) => number > 0));
 }
 
-/** Marks one as finished. */
 export function finish(what: string, number: number): void {
   remember(`${what}s-done`, [...new Set([...finished(what), number])].sort((a, b) => a - b).join(" "));
 }

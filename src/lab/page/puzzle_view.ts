@@ -1,24 +1,24 @@
 /// <reference lib="dom" />
 import { encodeMoves } from "../link.ts";
 import type { Flight } from "../model/moment.ts";
-import { FIRST_SIGHT, type Sight } from "../model/sight.ts";
+import { MINIMAL_VISIBILITY, type Visibility } from "../model/visibility.ts";
 import { verdictOf } from "../model/verdict.ts";
-import { disagreement } from "../model/acts.ts";
+import { disagreement } from "../model/actions.ts";
 import { Board, codeOfFlight, codesIn, shownFrom } from "../puzzles/board.ts";
 import { MISSING_RULES, type MissingRule, PUZZLES } from "../puzzles/puzzles.ts";
 import { scoreOf, squaresOf } from "../puzzles/result.ts";
-import { actsOn, searchAll } from "./board_acts.ts";
+import { actsOn, searchAll } from "./board_actions.ts";
 import { Caption, type Choice } from "./caption.ts";
 import { button, type Child, h } from "./dom.ts";
 import { Player } from "./player.ts";
 import { finish, finished } from "./progress.ts";
-import { addressOf, copy } from "./sending.ts";
+import { addressOf, copy } from "./clipboard.ts";
 import { Stage } from "./stage.ts";
 import { scene, type View } from "./view.ts";
 
 /** What is visible on the board of a puzzle. */
-export const BOARD_SIGHT: Sight = { ...FIRST_SIGHT, numbers: true, promises: true, late: true };
-/** A puzzle that somebody has made. */
+export const BOARD_VISIBILITY: Visibility = { ...MINIMAL_VISIBILITY, numbers: true, promises: true, late: true };
+/** A user-made puzzle from a shared link. */
 export interface OwnPuzzle {
   /** The planted bug. */
   readonly bug: string;
@@ -36,7 +36,6 @@ export class PuzzleView implements View {
   #stage = new Stage({ flight: (flight) => this.#deliver(flight) }, "line");
   #player = new Player(this.#stage);
   #caption = new Caption("Puzzle");
-  /** Says what was copied. */
   #copied = h("p", { class: "reply" });
   /** How many hints are shown, and whether the player has seen the whole attack. */
   #hints = 0;
@@ -52,7 +51,7 @@ export class PuzzleView implements View {
       this.#board = new Board({ missing, before });
     } else {
       const missing = Object.values(MISSING_RULES).find(({ bug }) => bug === puzzle.bug);
-      if (missing === undefined) throw new RangeError(`no puzzle is without ${puzzle.bug}`);
+      if (missing === undefined) throw new RangeError(`no puzzle uses the bug ${puzzle.bug}`);
       this.#missing = missing;
       this.#board = new Board({ missing, before: puzzle.moves.join(" ") });
     }
@@ -60,7 +59,7 @@ export class PuzzleView implements View {
     const place = this.#number === null ? "A puzzle" : `Puzzle ${this.#number} of ${PUZZLES.length}`;
     this.element = scene(place, "Break Paxos", this.#caption.element, this.#stage.element);
     this.element.classList.add("puzzle");
-    this.#speak();
+    this.#updateCaption();
     void this.#search();
   }
 
@@ -69,10 +68,10 @@ export class PuzzleView implements View {
     this.#player.skip();
   }
 
-  /** Finds out what is still possible. */
+  /** Computes which positions can still be won. */
   async #search(): Promise<void> {
     const isFound = await searchAll(this.#board.distances, () => !this.#isOver);
-    if (isFound && this.#board.moves.length === 0) this.#speak();
+    if (isFound && this.#board.moves.length === 0) this.#updateCaption();
   }
 
   get #status(): string {
@@ -83,9 +82,9 @@ export class PuzzleView implements View {
     return moves.length === 0 ? "Not possible from here." : "Not possible from here: undo.";
   }
 
-  #speak(): void {
+  #updateCaption(): void {
     const { run } = this.#board;
-    this.#stage.show(run.last, BOARD_SIGHT);
+    this.#stage.show(run.last, BOARD_VISIBILITY);
     const isLost = this.#board.distances.isComplete && this.#board.distances.from(this.#board.position) === null;
     const hint = this.#hint();
     this.#caption.say(
@@ -144,13 +143,13 @@ export class PuzzleView implements View {
 
   #showHint(): void {
     this.#hints++;
-    this.#speak();
+    this.#updateCaption();
   }
 
   #undo(): void {
     this.#player.skip();
     this.#board.undo();
-    this.#speak();
+    this.#updateCaption();
   }
 
   #deliver(flight: Flight): void {
@@ -161,18 +160,18 @@ export class PuzzleView implements View {
   async #play(code: string): Promise<void> {
     if (disagreement(this.#board.run.last) !== null) return;
     const moments = this.#board.play(code);
-    if (!await this.#player.play(moments, BOARD_SIGHT)) return;
-    if (disagreement(this.#board.run.last) === null) this.#speak();
+    if (!await this.#player.play(moments, BOARD_VISIBILITY)) return;
+    if (disagreement(this.#board.run.last) === null) this.#updateCaption();
     else this.#win();
   }
 
   #win(): void {
     const { run, moves, setting: { before } } = this.#board;
-    // The search is complete: nobody wins within a moment.
+    // The score needs the complete search, which has normally finished by now.
     this.#board.distances.search();
     const fewest = this.#board.fewest ?? moves.length;
     if (this.#number !== null && !this.#hasGivenUp) finish("puzzle", this.#number);
-    this.#stage.show(run.last, BOARD_SIGHT, { isOver: true });
+    this.#stage.show(run.last, BOARD_VISIBILITY, { isOver: true });
     const from = this.#board.firstIndex;
     const score = scoreOf(moves.length, fewest);
     const name = this.#number === null ? "Break Paxos" : `Break Paxos ${this.#number}`;
@@ -213,7 +212,7 @@ export class PuzzleView implements View {
   async #replay(): Promise<void> {
     const run = this.#board.withRule();
     this.#caption.wait(() => this.#player.skip());
-    if (!await this.#player.play(shownFrom(run, this.#board.firstIndex), BOARD_SIGHT)) return;
+    if (!await this.#player.play(shownFrom(run, this.#board.firstIndex), BOARD_VISIBILITY)) return;
     this.#caption.say(
       [
         h("p", { class: "reply" }, "The same moves, with the rule:"),
@@ -236,18 +235,18 @@ export class PuzzleView implements View {
     }
     this.#caption.wait(() => this.#player.skip());
     const { run, firstIndex } = this.#board;
-    if (await this.#player.play(shownFrom(run, firstIndex), BOARD_SIGHT)) this.#win();
+    if (await this.#player.play(shownFrom(run, firstIndex), BOARD_VISIBILITY)) this.#win();
   }
 
   #restart(): void {
     this.#hasGivenUp = false;
     this.#player.skip();
     this.#board.restart();
-    this.#speak();
+    this.#updateCaption();
   }
 }
 
-/** Not every machine has the characters. */
+/** Draws a result square with CSS, because some systems have no emoji font. */
 function drawSquare(character: string): HTMLElement {
   const colour = { "🟦": 0, "🟧": 1 }[character] ?? null;
   return h("i", {

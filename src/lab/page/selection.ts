@@ -1,27 +1,24 @@
 /// <reference lib="dom" />
-// The actions for the selected thing.
-import { askAgain, cut, mend, switchOff, switchOn, wires } from "../model/acts.ts";
+// Actions and explanations for the selected node, link or message in free play.
+import { cut, mend, retryNow, switchOff, switchOn, wires } from "../model/actions.ts";
 import type { Flight, Moment, RunAct } from "../model/moment.ts";
 import type { Run } from "../model/run.ts";
-import { whyFlight, whyNode } from "../model/why.ts";
+import { explainFlight, explainNode } from "../model/explanations.ts";
 
-/** A machine, a wire, or a message. */
+/** A node, a link, or a message. */
 export type Selection =
   | { readonly kind: "node"; readonly name: string }
   | { readonly kind: "wire"; readonly a: string; readonly b: string }
   | { readonly kind: "flight"; readonly flight: Flight };
 
-/** An action. */
-export interface Deed {
+export interface Action {
   readonly label: string;
-  /** What it does. */
   readonly act: (run: Run) => void;
 }
 
-/** An explanation of the current state. */
 export function explain(selection: Selection, moment: Moment): string {
-  if (selection.kind === "node") return whyNode(moment.nodes.get(selection.name)!, moment);
-  if (selection.kind === "flight") return whyFlight(selection.flight, moment);
+  if (selection.kind === "node") return explainNode(moment.nodes.get(selection.name)!, moment);
+  if (selection.kind === "flight") return explainFlight(selection.flight, moment);
   const { a, b } = selection;
   const lost = [[a, b], [b, a]].filter(([from, to]) => moment.cuts.has(`${from}>${to}`)).map(([from, to]) =>
     `from ${from} to ${to}`
@@ -30,22 +27,22 @@ export function explain(selection: Selection, moment: Moment): string {
 }
 
 /** Returns the possible actions at this moment. */
-export function deedsFor(selection: Selection, moment: Moment): Deed[] {
-  if (selection.kind === "node") return nodeDeeds(selection.name, moment);
-  if (selection.kind === "wire") return wireDeeds(selection.a, selection.b, moment);
+export function actionsFor(selection: Selection, moment: Moment): Action[] {
+  if (selection.kind === "node") return nodeActions(selection.name, moment);
+  if (selection.kind === "wire") return wireActions(selection.a, selection.b, moment);
   const { flight: letter } = selection;
   if (!moment.flights.some(({ id }) => id === letter.id)) return [];
-  const deed = (label: string, act: RunAct): Deed => ({ label, act: (run) => void run.act(act) });
+  const action = (label: string, act: RunAct): Action => ({ label, act: (run) => void run.act(act) });
   const isHeld = moment.held.has(letter.id);
   return [
-    deed("Deliver it now", { kind: "deliver", letter, again: false }),
-    deed("Deliver a copy", { kind: "deliver", letter, again: true }),
-    deed("Lose it", { kind: "drop", letter }),
-    isHeld ? deed("Let it go", { kind: "release", letter }) : deed("Hold it back", { kind: "hold", letter }),
+    action("Deliver it now", { kind: "deliver", letter, again: false }),
+    action("Deliver a copy", { kind: "deliver", letter, again: true }),
+    action("Lose it", { kind: "drop", letter }),
+    isHeld ? action("Let it go", { kind: "release", letter }) : action("Hold it back", { kind: "hold", letter }),
   ];
 }
 
-function nodeDeeds(name: string, { nodes, cuts }: Moment): Deed[] {
+function nodeActions(name: string, { nodes, cuts }: Moment): Action[] {
   const { isDown, trouble, retry } = nodes.get(name)!;
   const isCut = [...nodes.keys()].some((other) => cuts.has(`${name}>${other}`));
   const isPaused = trouble === "paused";
@@ -64,11 +61,11 @@ function nodeDeeds(name: string, { nodes, cuts }: Moment): Deed[] {
     { label: `Lose ${name}’s disk`, act: (run) => void run.act({ kind: "wipe", node: name }) },
     ...retry === null || isPaused
       ? []
-      : [{ label: `Let ${name} ask again`, act: (run: Run) => void askAgain(run, name) }],
+      : [{ label: `Let ${name} ask again`, act: (run: Run) => void retryNow(run, name) }],
   ];
 }
 
-function wireDeeds(a: string, b: string, { cuts }: Moment): Deed[] {
+function wireActions(a: string, b: string, { cuts }: Moment): Action[] {
   if (cuts.has(`${a}>${b}`) || cuts.has(`${b}>${a}`)) {
     return [{
       label: "Repair the wire",

@@ -1,28 +1,24 @@
 /// <reference lib="dom" />
-import { disagreement } from "../model/acts.ts";
+import { disagreement } from "../model/actions.ts";
 import type { Flight, Moment } from "../model/moment.ts";
-import { colourOf, isSeen, labelOf, seenFlights, type Sight } from "../model/sight.ts";
+import { colourOf, isSeen, labelOf, seenFlights, type Visibility } from "../model/visibility.ts";
 import { Card } from "./card.ts";
 import { colourOfValue } from "./colours.ts";
 import { fill, h, s } from "./dom.ts";
 import { isTall, type Lane, laneOf, type Layout, middleOf, placeNodes, type Point, type Size } from "./geometry.ts";
-import { Roads } from "./roads.ts";
+import { Bands } from "./bands.ts";
 
-/** The effect of a tap. Things without one are not buttons. */
+/** Click handlers. Elements without a handler are not rendered as buttons. */
 export interface Taps {
-  /** A machine, by its name. */
   readonly node?: (name: string) => void;
-  /** A message. */
   readonly flight?: (flight: Flight) => void;
-  /** A wire, by its ends. */
   readonly wire?: (a: string, b: string) => void;
 }
 
-/** Additional information on the stage. */
-export interface Stress {
+export interface Emphasis {
   /** The things to highlight. */
   readonly ring?: readonly string[];
-  /** The machines that nobody can see. */
+  /** The nodes whose state is hidden. */
   readonly covers?: readonly string[];
   /** Whether to hide the messages, because they no longer matter. */
   readonly isOver?: boolean;
@@ -31,117 +27,115 @@ export interface Stress {
 /** How much further a message may start, in its own lengths. */
 const FURTHER = [0, 0.4, 0.8, 1.2];
 
-/** The machines, wires and messages of one moment. */
+/** The nodes, links and messages of one moment. */
 export class Stage {
-  /** The element on the page. */
   readonly element: HTMLElement;
-  /** The selected machine. */
+  /** The selected node. */
   selected: string | null = null;
   /** Whether to show a disagreement immediately, and not only when the caption mentions it. */
-  judges = true;
+  marksDisagreement = true;
   #svg = s("svg", { "aria-hidden": "true" });
   #wires = s("g");
-  #roads = new Roads();
+  #bands = new Bands();
   #unequal = h("div", { class: "unequal", role: "img", "aria-label": "They disagree" }, "≠");
   #cards = new Map<string, Card>();
-  #letters = new Map<number, HTMLElement>();
+  #messages = new Map<number, HTMLElement>();
   #places = new Map<string, Point>();
   #card: Size = { width: 150, height: 110 };
-  #letter: Size = { width: 90, height: 40 };
+  #message: Size = { width: 90, height: 40 };
   #moment: Moment | null = null;
-  #sight: Sight | null = null;
-  #stress: Stress = {};
+  #visibility: Visibility | null = null;
+  #emphasis: Emphasis = {};
 
-  /** `taps` decides what can be tapped. */
   constructor(readonly taps: Taps = {}, readonly layout: Layout = "ring") {
-    this.#svg.append(this.#roads.lines, this.#wires);
+    this.#svg.append(this.#bands.lines, this.#wires);
     this.element = h("div", { class: `stage${layout === "ring" ? "" : ` ${layout}`}` }, this.#svg);
     new ResizeObserver(() => this.#draw()).observe(this.element);
   }
 
-  show(moment: Moment, sight: Sight, stress: Stress = {}): void {
+  show(moment: Moment, visibility: Visibility, emphasis: Emphasis = {}): void {
     this.#moment = moment;
-    this.#sight = sight;
-    this.#stress = stress;
+    this.#visibility = visibility;
+    this.#emphasis = emphasis;
     this.#draw();
   }
 
-  /** Shows another moment with the same additional information. */
-  update(moment: Moment, sight: Sight): void {
-    const { covers = [] } = this.#stress;
-    this.show(moment, sight, { covers });
+  /** Shows another moment. Covers stay and highlights are cleared. */
+  update(moment: Moment, visibility: Visibility): void {
+    const { covers = [] } = this.#emphasis;
+    this.show(moment, visibility, { covers });
   }
 
   /** Animates a message to its receiver, or half the way if it gets lost. Resolves at the end. */
   async fly(moment: Moment, ms: number, signal: AbortSignal): Promise<void> {
     const { flight, isLost } = moment;
-    const letter = flight && this.#letterOf(flight);
-    if (!flight || !letter) return;
+    const message = flight && this.#elementOf(flight);
+    if (!flight || !message) return;
     const { end } = this.#lane(flight);
-    const [x, y] = ["--x", "--y"].map((name) => parseFloat(letter.style.getPropertyValue(name)));
+    const [x, y] = ["--x", "--y"].map((name) => parseFloat(message.style.getPropertyValue(name)));
     const part = isLost ? 0.6 : 1;
     const move = `translate(${(end.x - x!) * part}px,${(end.y - y!) * part}px)`;
-    letter.classList.add("flying");
+    message.classList.add("flying");
     const frames = [{ transform: "none" }, { transform: move, opacity: isLost ? 0.7 : 1, offset: 0.85 }, {
       transform: move,
       opacity: 0,
     }];
-    const animation = letter.animate(frames, { duration: ms, easing: "ease-in-out", fill: "forwards" });
+    const animation = message.animate(frames, { duration: ms, easing: "ease-in-out", fill: "forwards" });
     signal.addEventListener("abort", () => animation.finish());
     if (signal.aborted) animation.finish();
     await animation.finished;
   }
 
   /** Returns the element of a message. Messages that say the same share one. */
-  #letterOf(flight: Flight): HTMLElement | undefined {
-    const found = this.#letters.get(flight.id);
-    if (found !== undefined || this.#sight === null) return found;
-    const key = keyOf(flight, this.#sight);
-    return [...this.#letters.values()].find((letter) => letter.dataset.key === key);
+  #elementOf(flight: Flight): HTMLElement | undefined {
+    const found = this.#messages.get(flight.id);
+    if (found !== undefined || this.#visibility === null) return found;
+    const key = keyOf(flight, this.#visibility);
+    return [...this.#messages.values()].find((message) => message.dataset.key === key);
   }
 
   #lane({ from, to }: { readonly from: string; readonly to: string }): Lane {
-    return laneOf(this.#places.get(from)!, this.#places.get(to)!, this.#card, this.#letter);
+    return laneOf(this.#places.get(from)!, this.#places.get(to)!, this.#card, this.#message);
   }
 
   #draw(): void {
-    const [moment, sight] = [this.#moment, this.#sight];
+    const [moment, visibility] = [this.#moment, this.#visibility];
     const { clientWidth: width, clientHeight: height } = this.element;
-    if (moment === null || sight === null || width === 0) return;
+    if (moment === null || visibility === null || width === 0) return;
     const names = [...moment.nodes.keys()];
     if (names.join() !== [...this.#cards.keys()].join()) this.#setUp(names);
-    const { covers = [], isOver = false } = this.#stress;
+    const { covers = [], isOver = false } = this.#emphasis;
     const { classList } = this.element;
-    classList.toggle("plain", !sight.promises);
-    classList.toggle("disks", sight.disks);
-    classList.toggle("has-chain", sight.chain);
+    classList.toggle("plain", !visibility.promises);
+    classList.toggle("disks", visibility.disks);
+    classList.toggle("has-chain", visibility.chain);
     classList.toggle("two", names.length === 2);
     classList.toggle("many", names.length > 4);
     const style = getComputedStyle(this.element);
     const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
     const size = (name: string) => parseFloat(style.getPropertyValue(name)) * rem;
     this.#card = { width: size("--card-width"), height: size("--card-height") };
-    this.#letter = { width: size("--letter-width"), height: size("--letter-height") };
+    this.#message = { width: size("--letter-width"), height: size("--letter-height") };
     const places = placeNodes(names.length, { width, height }, this.#card, this.layout);
     this.#places = new Map(names.map((name, index) => [name, places[index]!]));
     for (const [name, card] of this.#cards) {
-      card.render(moment.nodes.get(name)!, sight, moment, covers.includes(name));
+      card.render(moment.nodes.get(name)!, visibility, moment, covers.includes(name));
       put(card.element, this.#places.get(name)!);
     }
     const majorities = moment.majorities.filter(({ members }) => !members.some((name) => covers.includes(name)));
-    this.#roads.draw(majorities, this.#places, size("--road"), { width, height });
+    this.#bands.draw(majorities, this.#places, size("--road"), { width, height });
     this.#drawWires(moment);
-    const flights = isOver ? [] : seenFlights(moment, sight);
-    this.#drawLetters(flights.filter(({ from, to }) => !covers.includes(from) && !covers.includes(to)), moment);
+    const flights = isOver ? [] : seenFlights(moment, visibility);
+    this.#drawMessages(flights.filter(({ from, to }) => !covers.includes(from) && !covers.includes(to)), moment);
     this.#drawDisagreement(moment);
     this.#drawRings();
   }
 
   #setUp(names: readonly string[]): void {
     this.#cards = new Map(names.map((name) => [name, new Card(name, this.taps.node)]));
-    this.#letters.clear();
+    this.#messages.clear();
     const cards = [...this.#cards.values()].map(({ element }) => element);
-    fill(this.element, this.#svg, this.#roads.labels, ...cards, this.#unequal);
+    fill(this.element, this.#svg, this.#bands.labels, ...cards, this.#unequal);
   }
 
   get #isStraight(): boolean {
@@ -157,7 +151,7 @@ export class Stage {
 
   #wire(a: string, b: string, cuts: ReadonlySet<string>): SVGElement[] {
     const isCut = cuts.has(`${a}>${b}`) || cuts.has(`${b}>${a}`);
-    // In a row a cut wire would run through the machine between its ends.
+    // In a row a cut link would run through the node between its ends.
     if (isCut && this.#isStraight) return [];
     const [from, to] = [this.#places.get(a)!, this.#places.get(b)!];
     const ends = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
@@ -168,45 +162,45 @@ export class Stage {
     return [line, s("line", { class: "wire-hit", ...ends, onclick: () => this.taps.wire!(a, b) })];
   }
 
-  #drawLetters(flights: readonly Flight[], { held }: Moment): void {
+  #drawMessages(flights: readonly Flight[], { held }: Moment): void {
     const orders = new Map<string, number>();
-    const letters = new Map<number, HTMLElement>();
+    const messages = new Map<number, HTMLElement>();
     const places: Point[] = [];
     for (const flight of flights) {
       const wire = `${flight.from}>${flight.to}`;
       const order = orders.get(wire) ?? 0;
       orders.set(wire, order + 1);
-      const letter = this.#letters.get(flight.id) ?? this.#makeLetter(flight);
-      letters.set(flight.id, letter);
-      letter.classList.toggle("held", held.has(flight.id));
+      const message = this.#messages.get(flight.id) ?? this.#createMessage(flight);
+      messages.set(flight.id, message);
+      message.classList.toggle("held", held.has(flight.id));
       const lane = this.#lane(flight);
-      // Messages of two wires may begin at the same corner.
+      // Messages of two links may begin at the same corner.
       const place = FURTHER.map((further) =>
         lane.place(order + further)
       ).find((place) => this.#isFree(place, places)) ??
         lane.place(order);
       places.push(place);
-      put(letter, place);
-      if (letter.parentElement === null) this.element.append(letter);
+      put(message, place);
+      if (message.parentElement === null) this.element.append(message);
     }
-    for (const [id, letter] of this.#letters) if (!letters.has(id)) letter.remove();
-    this.#letters = letters;
-    this.#roads.avoid(places, this.#letter);
+    for (const [id, message] of this.#messages) if (!messages.has(id)) message.remove();
+    this.#messages = messages;
+    this.#bands.avoid(places, this.#message);
   }
 
   #isFree({ x, y }: Point, places: readonly Point[]): boolean {
-    const { width, height } = this.#letter;
+    const { width, height } = this.#message;
     return places.every((place) => Math.abs(place.x - x) >= width || Math.abs(place.y - y) >= height);
   }
 
-  #makeLetter(flight: Flight): HTMLElement {
+  #createMessage(flight: Flight): HTMLElement {
     const { from, to } = flight;
-    const [kind, about] = labelOf(flight, this.#sight!);
+    const [kind, about] = labelOf(flight, this.#visibility!);
     const colour = colourOf(flight);
     const props = {
       class: "letter",
       "data-colour": colour === null ? null : colourOfValue(colour),
-      "data-key": keyOf(flight, this.#sight!),
+      "data-key": keyOf(flight, this.#visibility!),
       "data-ring": `${from}>${to}`,
     };
     const text = [
@@ -223,17 +217,17 @@ export class Stage {
   }
 
   #drawDisagreement(moment: Moment): void {
-    const pair = this.judges || this.#stress.ring?.includes("≠") ? disagreement(moment) : null;
+    const pair = this.marksDisagreement || this.#emphasis.ring?.includes("≠") ? disagreement(moment) : null;
     this.#unequal.hidden = pair === null;
     if (pair === null) return;
     const { x, y } = middleOf(pair.map((name) => this.#places.get(name)!));
-    // The machine in the middle of a straight line stays readable.
+    // The node in the middle of a straight line stays readable.
     const isFree = [...this.#places.values()].every((place) => Math.hypot(place.x - x, place.y - y) > 1);
     put(this.#unequal, isFree ? { x, y } : { x: x * 0.35, y: y * 0.62 });
   }
 
   #drawRings(): void {
-    const { ring = [] } = this.#stress;
+    const { ring = [] } = this.#emphasis;
     for (const [name, { element }] of this.#cards) {
       element.classList.toggle("selected", name === this.selected);
       element.classList.toggle("ring", ring.includes(name));
@@ -241,18 +235,20 @@ export class Stage {
         element.classList.toggle(`ring-${part}`, ring.includes(`${part} ${name}`));
       }
     }
-    for (const letter of this.#letters.values()) letter.classList.toggle("ring", ring.includes(letter.dataset.ring!));
+    for (const message of this.#messages.values()) {
+      message.classList.toggle("ring", ring.includes(message.dataset.ring!));
+    }
   }
 }
 
 /** Returns whether anything changes visibly at this moment. Otherwise it takes no time. */
-export function isVisible(moment: Moment, before: Moment, sight: Sight): boolean {
-  if (moment.flight !== null) return isSeen(moment.flight, before, sight);
+export function isVisible(moment: Moment, before: Moment, visibility: Visibility): boolean {
+  if (moment.flight !== null) return isSeen(moment.flight, before, visibility);
   return !["timer", "saved", "drop", "hold", "release"].includes(moment.event?.act.kind ?? "timer");
 }
 
-function keyOf(flight: Flight, sight: Sight): string {
-  return `${flight.from}>${flight.to} ${labelOf(flight, sight).join(" ")}`;
+function keyOf(flight: Flight, visibility: Visibility): string {
+  return `${flight.from}>${flight.to} ${labelOf(flight, visibility).join(" ")}`;
 }
 
 function put(element: HTMLElement, { x, y }: Point): void {

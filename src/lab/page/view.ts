@@ -3,15 +3,14 @@ import { type Child, h } from "./dom.ts";
 
 /** The content of the page at one address. */
 export interface View {
-  /** The element on the page. */
   readonly element: HTMLElement;
   /** The title of the browser tab. */
   readonly title: string;
-  /** Called when something else replaces it. */
+  /** Stops animations and listeners when the user navigates away. */
   leave(): void;
 }
 
-/** Returns a page with the words on one side and the machines on the other. */
+/** Lays out a view with the caption on one side and the stage on the other. */
 export function scene(place: string, title: string, caption: HTMLElement, ...machines: Child[]): HTMLElement {
   const [name = "", ...rest] = place.split(/(?= of )/);
   const heading = h("h1", {}, place !== "" && h("span", {}, name, h("i", {}, ...rest)), place !== "" && " ", title);

@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
-import { disagreement, masters } from "../model/acts.ts";
+import { disagreement, masters } from "../model/actions.ts";
 import type { Moment } from "../model/moment.ts";
 import type { Run } from "../model/run.ts";
-import { FIRST_SIGHT, type Sight } from "../model/sight.ts";
+import { MINIMAL_VISIBILITY, type Visibility } from "../model/visibility.ts";
 import { verdictOf } from "../model/verdict.ts";
 import { encodeRun } from "../link.ts";
 import { shownFrom } from "../puzzles/board.ts";
@@ -13,10 +13,10 @@ import { Player } from "./player.ts";
 import { Stage } from "./stage.ts";
 import { scene, type View } from "./view.ts";
 
-/** How many events may pass until two machines show that they disagree. */
-const MOST_MORE = 400;
+/** How many events may pass until two nodes show that they disagree. */
+const MAX_EXTRA_EVENTS = 400;
 
-/** Plays a run that somebody has sent, from its first event. */
+/** Plays the run in a shared link from its first event. */
 export class WatchView implements View {
   readonly element: HTMLElement;
   readonly title = "A run to watch";
@@ -24,12 +24,18 @@ export class WatchView implements View {
   #stage: Stage;
   #player: Player;
   #caption = new Caption("What happens");
-  #sight: Sight;
+  #visibility: Visibility;
 
-  /** `isLine` arranges the machines as in a puzzle. */
+  /** `isLine` arranges the nodes as in a puzzle. */
   constructor(run: Run, isLine = false) {
     this.#run = showEnd(run);
-    this.#sight = { ...FIRST_SIGHT, numbers: true, promises: true, late: !run.isRecorded, disks: run.start.slowDisks };
+    this.#visibility = {
+      ...MINIMAL_VISIBILITY,
+      numbers: true,
+      promises: true,
+      late: !run.isRecorded,
+      disks: run.start.slowDisks,
+    };
     this.#stage = new Stage({}, isLine ? "line" : "ring");
     this.#player = new Player(this.#stage);
     this.element = scene("", this.title, this.#caption.element, this.#stage.element);
@@ -42,20 +48,20 @@ export class WatchView implements View {
 
   async #play(): Promise<void> {
     const moments = shownFrom(this.#run, this.#firstVisible());
-    this.#stage.show(moments[0]!, this.#sight);
+    this.#stage.show(moments[0]!, this.#visibility);
     this.#say([]);
     this.#caption.wait(() => this.#player.skip(), true);
     // Long runs are played faster.
     this.#player.pace = Math.min(Math.max(moments.length / 80, 1), 4);
-    if (!await this.#player.play(moments, this.#sight)) return;
-    this.#stage.show(this.#run.last, this.#sight, { isOver: this.#run.last.violation !== null });
+    if (!await this.#player.play(moments, this.#visibility)) return;
+    this.#stage.show(this.#run.last, this.#visibility, { isOver: this.#run.last.violation !== null });
     this.#say([
       { label: "Again", act: () => void this.#play(), isMain: true },
       { label: "Change something", act: () => void this.#open() },
     ], verdictOf(this.#run.last));
   }
 
-  /** What was there before the first drink is no news. */
+  /** Skips the events that only set up the network. */
   #firstVisible(): number {
     const { events } = this.#run;
     const first = events.findIndex(({ act }) => !["cut", "drop"].includes(act.kind));
@@ -82,11 +88,11 @@ export class WatchView implements View {
   }
 }
 
-/** A run of the simulator ends when a rule is broken. It goes on until two machines show it, if they ever do. */
+/** Storms stop at the violation. Extends the run until two nodes visibly disagree, if they ever do. */
 function showEnd(run: Run): Run {
   const isShown = (moment: Moment) => disagreement(moment) !== null || masters(moment).length > 1;
   const { index, violation } = run.last;
   if (!run.isRecorded || violation === null || isShown(run.last)) return run;
-  for (let count = 0; count < MOST_MORE && run.next() !== null; count++) if (isShown(run.last)) return run;
+  for (let count = 0; count < MAX_EXTRA_EVENTS && run.next() !== null; count++) if (isShown(run.last)) return run;
   return run.upTo(index);
 }

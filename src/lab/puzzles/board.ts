@@ -1,10 +1,10 @@
-// A puzzle in play: the run that people see, and the positions that the search knows.
-import { askAgain, cut, deliver, switchOff, switchOn, tell } from "../model/acts.ts";
+// Keeps a puzzle's displayed run in step with its position in the search graph.
+import { cut, deliver, retryNow, submit, switchOff, switchOn } from "../model/actions.ts";
 import type { Flight, Moment } from "../model/moment.ts";
 import { Run } from "../model/run.ts";
-import { scheduleOf, subjectOf, USUAL_START } from "../model/start.ts";
+import { DEFAULT_START, scheduleOf, subjectOf } from "../model/start.ts";
 import { Distances } from "./distances.ts";
-import { Graph, letterCode, type Position } from "./graph.ts";
+import { deliveryCode, Graph, type Position } from "./graph.ts";
 import { DRINKS, moveOf, receiverOf } from "./moves.ts";
 import { limitsOf, type MissingRule } from "./puzzles.ts";
 
@@ -18,16 +18,14 @@ export interface Setting {
 
 /** Returns the code of the move that delivers the message; `null` if it cannot be delivered here. */
 export function codeOfFlight({ from, to, message }: Flight): string | null {
-  return message === null ? null : letterCode(from, to, message);
+  return message === null ? null : deliveryCode(from, to, message);
 }
 
 export function codesIn(list: string): string[] {
   return list.split(" ").filter((code) => code !== "");
 }
 
-/** A puzzle in play. */
 export class Board {
-  /** The run, with its last moment. */
   run!: Run;
   /** The moment at which the puzzle begins. */
   firstIndex = 0;
@@ -38,10 +36,10 @@ export class Board {
   #graph: Graph;
   #positions!: Position[];
 
-  /** Starts the machines, and plays what has already happened. */
+  /** Starts the nodes, and plays what has already happened. */
   constructor(readonly setting: Setting) {
     const { missing } = setting;
-    const start = { ...USUAL_START, rule: missing?.bug ?? null, byHand: true };
+    const start = { ...DEFAULT_START, rule: missing?.bug ?? null, byHand: true };
     // With all rules on, everything is allowed.
     const limits = limitsOf(missing ?? { restarts: "B×" });
     this.#graph = new Graph(scheduleOf(start), subjectOf(start), limits);
@@ -54,7 +52,6 @@ export class Board {
     return this.distances.from(this.#positions[0]!);
   }
 
-  /** The current position. */
   get position(): Position {
     return this.#positions.at(-1)!;
   }
@@ -64,7 +61,6 @@ export class Board {
     return this.#graph.movesFrom(this.position);
   }
 
-  /** Starts the puzzle again. */
   restart(): void {
     this.moves = [];
     const before = codesIn(this.setting.before);
@@ -84,7 +80,6 @@ export class Board {
     return shownFrom(this.run, index);
   }
 
-  /** Takes the last move back. */
   undo(): void {
     if (this.moves.length === 0) return;
     this.moves.pop();
@@ -102,11 +97,11 @@ export class Board {
   }
 }
 
-/** Returns a run of the board without this rule. */
+/** Plays the moves on a fresh cluster with the given planted bug. */
 export function runOf(codes: readonly string[], bug: string | null): Run {
-  const run = new Run({ ...USUAL_START, rule: bug, byHand: true });
+  const run = new Run({ ...DEFAULT_START, rule: bug, byHand: true });
   cut(run, "A", "C");
-  tidy(run);
+  dropSuperseded(run);
   for (const code of codes) perform(run, code);
   return run;
 }
@@ -124,11 +119,10 @@ export function shownFrom({ moments }: Run, index: number): readonly Moment[] {
   return shown;
 }
 
-/** Makes the move in the run. */
 export function perform(run: Run, code: string): void {
   const move = moveOf(code);
-  if (move.kind === "tell") tell(run, move.side, DRINKS[move.side]);
-  else if (move.kind === "again") askAgain(run, move.side);
+  if (move.kind === "tell") submit(run, move.side, DRINKS[move.side]);
+  else if (move.kind === "again") retryNow(run, move.side);
   else if (move.kind === "deliver") {
     const to = receiverOf(move);
     deliver(run, `${to === "B" ? move.side : "B"}>${to} ${move.letter}`);
@@ -137,11 +131,11 @@ export function perform(run: Run, code: string): void {
     else run.act({ kind: "wipe", node: "B" });
     switchOn(run, "B");
   }
-  tidy(run);
+  dropSuperseded(run);
 }
 
 /** Leaves only the newest message of each kind, as in the search. */
-function tidy(run: Run): void {
+function dropSuperseded(run: Run): void {
   const newest = new Map(run.last.flights.map((flight) => [codeOfFlight(flight), flight.id]));
   for (const flight of run.last.flights) {
     const code = codeOfFlight(flight);

@@ -6,7 +6,7 @@ interface Node {
   readonly previous: string[];
 }
 
-/** Knows for each position how many moves are needed until two machines disagree. The search can pause, so that a page stays quick. */
+/** Computes each position's distance to a disagreement. The search is incremental, so the page stays responsive. */
 export class Distances {
   #nodes = new Map<string, Node>();
   #waiting: Node[] = [];
@@ -22,14 +22,13 @@ export class Distances {
     return this.#nodes.size;
   }
 
-  /** Whether the search has found everything. */
   get isComplete(): boolean {
     return this.#distances !== null;
   }
 
-  /** Continues for this many positions. Returns whether the search has found everything. */
-  search(most: number = Infinity): boolean {
-    for (let count = 0; count < most && this.#waiting.length > 0; count++) this.#explore(this.#waiting.pop()!);
+  /** Explores up to `limit` positions. Returns whether the search is complete. */
+  search(limit: number = Infinity): boolean {
+    for (let count = 0; count < limit && this.#waiting.length > 0; count++) this.#explore(this.#waiting.pop()!);
     if (this.#waiting.length === 0) this.#distances ??= this.#measure();
     return this.isComplete;
   }
@@ -65,7 +64,7 @@ export class Distances {
     }
   }
 
-  /** From the disagreements back to all positions that lead there. */
+  /** Breadth-first search backward from the winning positions. */
   #measure(): Map<string, number> {
     let keys = [...this.#nodes.values()].filter(({ position }) => isWon(position)).map(({ position }) => position.key);
     const distances = new Map(keys.map((key) => [key, 0]));

@@ -1,27 +1,27 @@
-// All positions that a puzzle can reach, and how far each is from a disagreement.
+// The state graph of a puzzle.
 import type { PeerMessage } from "../../node/messages.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
 import type { Schedule } from "../../sim/shrink/schedule.ts";
 import type { Subject } from "../../sim/subject.ts";
-import { type Happening, type MachineState, playMachine } from "./machine.ts";
-import { codeOf, DRINKS, LETTERS, moveOf, receiverOf, type Side } from "./moves.ts";
+import { type NodeInput, type ReplayedNode, replayNode } from "./replay_node.ts";
+import { codeOf, DRINKS, MESSAGE_TYPES, moveOf, receiverOf, type Side } from "./moves.ts";
 
-/** A machine with its past. Machines that will behave alike share one. */
+/** A node state and the inputs that led to it. Equivalent states share one object. */
 interface Local {
   readonly number: number;
-  readonly past: readonly Happening[];
-  readonly state: MachineState;
-  /** What comes of each happening. */
+  readonly past: readonly NodeInput[];
+  readonly state: ReplayedNode;
+  /** Cached transitions, by input. */
   readonly next: Map<string, Step>;
 }
 
 interface Step {
   readonly local: Local;
   /** The sent messages, by the codes of the moves that deliver them. */
-  readonly letters: readonly (readonly [code: string, letter: Letter])[];
+  readonly messages: readonly (readonly [code: string, letter: InternedMessage])[];
 }
 
-interface Letter {
+interface InternedMessage {
   readonly number: number;
   readonly message: PeerMessage;
 }
@@ -31,18 +31,18 @@ export interface Position {
   readonly key: string;
   readonly machines: Readonly<Record<Side | "B", Local>>;
   /** The newest message of each kind, by the code of its move. */
-  readonly letters: ReadonlyMap<string, Letter>;
-  /** The machines that clients have told a drink. */
+  readonly messages: ReadonlyMap<string, InternedMessage>;
+  /** The names of the nodes that have received a client write. */
   readonly told: string;
-  /** How often machines may still ask again. */
+  /** Remaining retries. */
   readonly repeats: number;
-  /** How often B may still restart. */
+  /** Remaining restarts of B. */
   readonly restarts: number;
 }
 
 /** What a puzzle allows. */
 export interface Limits {
-  /** How often machines may ask again. */
+  /** Maximum number of retries, for all nodes together. */
   readonly repeats: number;
   /** How often B may restart. */
   readonly restarts: number;
@@ -52,26 +52,24 @@ export interface Limits {
 
 const SIDES: readonly Side[] = ["A", "C"];
 
-/** The positions of one cluster. The real classes run once for each state of a machine and each thing that happens to it. */
+/** Generates positions lazily. The real node runs only once per pair of node state and input. */
 export class Graph {
   #locals = new Map<string, Local>();
-  #letters = new Map<string, Letter>();
+  #messages = new Map<string, InternedMessage>();
 
-  /** `limits` say which moves there are. */
   constructor(readonly schedule: Schedule, readonly subject: Subject, readonly limits: Limits) {}
 
-  /** Returns the position in which nothing has happened. */
   start(): Position {
     const [A, B, C] = ["A", "B", "C"].map((name) => this.#play(name, []).local);
-    return withKey({ ...this.limits, machines: { A: A!, B: B!, C: C! }, letters: new Map(), told: "" });
+    return withKey({ ...this.limits, machines: { A: A!, B: B!, C: C! }, messages: new Map(), told: "" });
   }
 
   /** Returns the codes of the possible moves. */
-  movesFrom({ machines, letters, told, repeats, restarts }: Position): string[] {
-    const moves = [...letters.keys()];
+  movesFrom({ machines, messages, told, repeats, restarts }: Position): string[] {
+    const moves = [...messages.keys()];
     for (const side of SIDES) {
       if (!told.includes(side)) moves.push(`${side}1`);
-      if (repeats > 0 && machines[side].state.canAskAgain) moves.push(`${side}+`);
+      if (repeats > 0 && machines[side].state.canRetry) moves.push(`${side}+`);
     }
     if (restarts > 0) moves.push(this.limits.copies ? "B∅" : "B×");
     return moves;
@@ -81,78 +79,78 @@ export class Graph {
   after(position: Position, code: string): Position {
     const { machines } = position;
     const move = moveOf(code);
-    const letters = new Map(position.letters);
+    const messages = new Map(position.messages);
     const change = { told: position.told, repeats: position.repeats, restarts: position.restarts };
     let name: Side | "B" = "B";
     let step: Step;
     if (move.kind === "tell") {
       name = move.side;
       change.told = [...change.told, name].sort().join("");
-      step = this.#happen(machines[name], code, () => ({ kind: "tell", drink: DRINKS[move.side] }), name);
+      step = this.#apply(machines[name], code, () => ({ kind: "tell", drink: DRINKS[move.side] }), name);
     } else if (move.kind === "again") {
       name = move.side;
       change.repeats--;
-      step = this.#happen(machines[name], code, () => ({ kind: "again" }), name);
+      step = this.#apply(machines[name], code, () => ({ kind: "again" }), name);
     } else if (move.kind === "deliver") {
       name = receiverOf(move);
-      const { number, message } = letters.get(code)!;
-      letters.delete(code);
+      const { number, message } = messages.get(code)!;
+      messages.delete(code);
       const from = name === "B" ? move.side : "B";
-      step = this.#happen(machines[name], `${code} ${number}`, () => ({ kind: "message", from, message }), name);
+      step = this.#apply(machines[name], `${code} ${number}`, () => ({ kind: "message", from, message }), name);
     } else {
       change.restarts--;
       const { number, state: { disk } } = machines.A;
       step = move.kind === "restart"
-        ? this.#happen(machines.B, code, () => ({ kind: "restart" }), name)
-        : this.#happen(machines.B, `${code} ${number}`, () => ({ kind: "copy", from: "A", disk }), name);
+        ? this.#apply(machines.B, code, () => ({ kind: "restart" }), name)
+        : this.#apply(machines.B, `${code} ${number}`, () => ({ kind: "copy", from: "A", disk }), name);
     }
     // A newer message replaces an older one of its kind.
-    for (const [code, letter] of step.letters) letters.set(code, letter);
-    return withKey({ ...change, machines: { ...machines, [name]: step.local }, letters });
+    for (const [code, letter] of step.messages) messages.set(code, letter);
+    return withKey({ ...change, machines: { ...machines, [name]: step.local }, messages });
   }
 
-  #happen(local: Local, key: string, happening: () => Happening, name: string): Step {
+  #apply(local: Local, key: string, input: () => NodeInput, name: string): Step {
     let step = local.next.get(key);
-    if (step === undefined) local.next.set(key, step = this.#play(name, [...local.past, happening()]));
+    if (step === undefined) local.next.set(key, step = this.#play(name, [...local.past, input()]));
     return step;
   }
 
-  #play(name: string, past: readonly Happening[]): Step {
-    const state = playMachine(name, past, this.schedule, this.subject);
+  #play(name: string, past: readonly NodeInput[]): Step {
+    const state = replayNode(name, past, this.schedule, this.subject);
     const key = `${name} ${state.key} ${this.limits.restarts > 0 && state.disk}`;
     let local = this.#locals.get(key);
     if (local === undefined) {
       this.#locals.set(key, local = { number: this.#locals.size, past, state, next: new Map() });
     }
-    const letters = state.sent.flatMap(({ to, message }) => {
-      const code = letterCode(name, to, message);
+    const messages = state.sent.flatMap(({ to, message }) => {
+      const code = deliveryCode(name, to, message);
       return code === null ? [] : [[code, this.#letter(message)] as const];
     });
-    return { local, letters };
+    return { local, messages };
   }
 
-  #letter(message: PeerMessage): Letter {
+  #letter(message: PeerMessage): InternedMessage {
     const text = JSON.stringify(message);
-    let letter = this.#letters.get(text);
-    if (letter === undefined) this.#letters.set(text, letter = { number: this.#letters.size, message });
+    let letter = this.#messages.get(text);
+    if (letter === undefined) this.#messages.set(text, letter = { number: this.#messages.size, message });
     return letter;
   }
 }
 
 function withKey(position: Omit<Position, "key">): Position {
-  const { machines: { A, B, C }, letters, told, repeats, restarts } = position;
-  const sent = [...letters].map(([code, { number }]) => code + number).sort().join();
+  const { machines: { A, B, C }, messages, told, repeats, restarts } = position;
+  const sent = [...messages].map(([code, { number }]) => code + number).sort().join();
   return { ...position, key: `${A.number} ${B.number} ${C.number} ${sent} ${told} ${repeats} ${restarts}` };
 }
 
-/** Returns whether A and C are certain of different drinks. */
+/** Returns whether two nodes have learned different values. */
 export function isWon({ machines: { A, B, C } }: Position): boolean {
-  return new Set([A, B, C].map(({ state }) => state.certainOf).filter((drink) => drink !== null)).size > 1;
+  return new Set([A, B, C].map(({ state }) => state.learned).filter((drink) => drink !== null)).size > 1;
 }
 
-/** Returns the code of the move that delivers the message; `null` if it is none of the board. */
-export function letterCode(from: string, to: string, message: PeerMessage): string | null {
-  const letter = LETTERS.find((letter) => letter === message.type);
+/** Returns the code of the move that delivers the message, or `null` if puzzles do not use it. */
+export function deliveryCode(from: string, to: string, message: PeerMessage): string | null {
+  const letter = MESSAGE_TYPES.find((letter) => letter === message.type);
   if (letter === undefined || !("proposalId" in message)) return null;
   const side = from === "B" ? to : from;
   if (side === "B" || (from !== "B" && to !== "B")) return null;

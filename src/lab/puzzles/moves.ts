@@ -1,31 +1,29 @@
-// The moves of a puzzle. The machines stand in a line, A - B - C, so every message goes to B or comes from it.
+// The moves of a puzzle. The nodes stand in a line, A - B - C, so every message goes to B or comes from it.
 
 /** The messages that can be delivered, in the order of an attempt. */
-export const LETTERS = ["prepare", "promise", "accept", "accepted", "nack"] as const;
+export const MESSAGE_TYPES = ["prepare", "promise", "accept", "accepted", "nack"] as const;
 
-/** A message of the board. */
-export type LetterKind = typeof LETTERS[number];
+export type MessageType = typeof MESSAGE_TYPES[number];
 
-/** A move. `side` is the machine at that end of the line. */
+/** A move. `side` is the node at that end of the line. */
 export type Move =
-  /** A hears of tea, or C of coffee. */
+  /** A client submits tea to A, or coffee to C. */
   | { readonly kind: "tell"; readonly side: Side }
-  /** The message between this machine and B arrives. */
-  | { readonly kind: "deliver"; readonly side: Side; readonly letter: LetterKind }
-  /** The machine asks again, as it would later by itself. */
+  /** The message between this node and B arrives. */
+  | { readonly kind: "deliver"; readonly side: Side; readonly letter: MessageType }
+  /** The node's retry timer fires. */
   | { readonly kind: "again"; readonly side: Side }
-  /** B restarts. */
   | { readonly kind: "restart" }
   /** B loses its disk, and starts with a copy of A's. */
   | { readonly kind: "copy" };
 
-/** A machine at an end of the line. */
+/** A node at an end of the line. */
 export type Side = "A" | "C";
 
-/** The drinks that clients want. */
+/** The values that clients want. */
 export const DRINKS: Readonly<Record<Side, string>> = { A: "tea", C: "coffee" };
 
-const CODES: Readonly<Record<LetterKind, string>> = {
+const CODES: Readonly<Record<MessageType, string>> = {
   prepare: "2",
   promise: "3",
   accept: "4",
@@ -47,12 +45,12 @@ export function moveOf(code: string): Move {
   const side = code[0] === "A" ? "A" : "C";
   if (code === `${side}1`) return { kind: "tell", side };
   if (code === `${side}+`) return { kind: "again", side };
-  const letter = LETTERS.find((letter) => code === side + CODES[letter]);
+  const letter = MESSAGE_TYPES.find((letter) => code === side + CODES[letter]);
   if (letter === undefined) throw new RangeError(`there is no move ${JSON.stringify(code)}`);
   return { kind: "deliver", side, letter };
 }
 
-/** Returns which machine gets the message. */
+/** Returns which node gets the message. */
 export function receiverOf({ side, letter }: Extract<Move, { kind: "deliver" }>): Side | "B" {
   return letter === "prepare" || letter === "accept" ? "B" : side;
 }

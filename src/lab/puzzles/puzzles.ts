@@ -1,22 +1,20 @@
 // Break Paxos: twelve positions, each with a missing rule. `tests/lab/puzzles_test.ts` searches all their positions.
 import type { Limits } from "./graph.ts";
 
-/** What is missing, as the player reads it. */
+/** A disabled protocol rule, described for the player. */
 export interface MissingRule {
   /** The name of the planted bug. */
   readonly bug: string;
-  /** What the machines do. */
+  /** The faulty behaviour. */
   readonly text: string;
-  /** The rule, as it should be. */
+  /** The correct behaviour. */
   readonly rule: string;
-  /** The moment when it matters, as a hint. */
   readonly hint: string;
-  /** Whether it matters when B restarts. */
+  /** The restart move that the attack needs, if any. */
   readonly restarts?: "B×" | "B∅";
 }
 
 export interface Puzzle {
-  /** What is missing. */
   readonly missing: MissingRule;
   /** The moves that have already happened. */
   readonly before: string;
@@ -81,7 +79,6 @@ export const MISSING_RULES = {
 
 const { duplicate, stale, forget, copy, unsaved, ignored, selfish, first } = MISSING_RULES;
 
-/** The puzzles, in their order. */
 export const PUZZLES: readonly Puzzle[] = [
   { missing: duplicate, before: "", attack: "A1 C1 A+ A4 A5 C+ C4 C5" },
   { missing: stale, before: "A1 A2 C1 C2 C3 C4 C5", attack: "A+ A2 A! A+ A3 A4 A5" },
@@ -97,10 +94,10 @@ export const PUZZLES: readonly Puzzle[] = [
   { missing: first, before: "A1 A2 A3", attack: "C1 C2 A4 C3 A! C4 C5 A+ A2 A3 A4 A5" },
 ];
 
-/** How often machines may ask again in a puzzle. */
+/** Maximum number of retries in a puzzle. */
 const REPEATS = 2;
 
-/** Returns which moves there are besides messages. */
+/** Returns how many retries and restarts a puzzle allows. */
 export function limitsOf({ restarts }: Pick<MissingRule, "restarts">): Limits {
   return { repeats: REPEATS, restarts: restarts === undefined ? 0 : 1, copies: restarts === "B∅" };
 }

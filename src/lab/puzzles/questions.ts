@@ -1,25 +1,25 @@
-// Hold the line: the player answers for the machines while attacks are played against them.
+// The final quiz: the player decides what each node does during an attack.
 import type { Run } from "../model/run.ts";
 import { codesIn, perform, runOf } from "./board.ts";
 
-/** A moment at which a machine must do the right thing. */
+/** A moment at which a node must do the right thing. */
 export interface Question {
-  /** What has happened, and what the machine must decide. */
+  /** What has happened, and what the node must decide. */
   readonly text: string;
   /** The answer that keeps the rule. */
   readonly right: string;
   /** The answer that breaks it. */
   readonly wrong: string;
-  /** What the right answer is good for. */
+  /** Why the right answer is right. */
   readonly reason: string;
   /** The moves up to this moment. */
   readonly before: string;
-  /** How the attack goes on. */
+  /** The moves played after the answer. */
   readonly attack: string;
   /** The planted bug that gives the wrong answer. */
   readonly bug: string;
-  /** Whether the attack begins anew, because the wrong answer would have come earlier. */
-  readonly isAnew?: boolean;
+  /** Whether a wrong answer replays from the start, because the bug takes effect before the question. */
+  readonly restarts?: boolean;
 }
 
 /** The questions. Each was played with both answers: see `tests/lab/questions_test.ts`. */
@@ -32,7 +32,7 @@ export const QUESTIONS: readonly Question[] = [
     before: "A1",
     attack: "A1 C1",
     bug: "quorum-minus-one",
-    isAnew: true,
+    restarts: true,
   },
   {
     text: "C wants coffee. B promises, and adds that it has accepted tea. What does C propose?",
@@ -109,8 +109,8 @@ export function momentOf({ before }: Question): Run {
 
 /** Plays the attack after an answer. Returns the run, and the moment at which it was given. */
 export function playOn(question: Question, isRight: boolean): { readonly run: Run; readonly from: number } {
-  const { before, attack, bug, isAnew = false } = question;
-  const run = runOf(isAnew && !isRight ? [] : codesIn(before), isRight ? null : bug);
+  const { before, attack, bug, restarts = false } = question;
+  const run = runOf(restarts && !isRight ? [] : codesIn(before), isRight ? null : bug);
   const from = run.last.index;
   for (const code of codesIn(attack)) perform(run, code);
   return { run, from };

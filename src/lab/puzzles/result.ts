@@ -1,9 +1,9 @@
-// What a player can tell others about a puzzle.
+// The shareable summary of a solved puzzle.
 import type { Run } from "../model/run.ts";
 
 const [QUESTION, TEA, COFFEE, RESTART] = ["⬜", "🟦", "🟧", "⬛"];
 
-/** Returns a square for each move: the colour of its drink, white for a question, black for a restart. */
+/** Returns a square per move: coloured by value, white for phase 1, black for a restart. */
 export function squaresOf({ events, moments }: Run, from: number): string {
   return moments.slice(from + 1).map(({ index, flight }) => {
     const { act } = events[index - 1]!;

@@ -1,15 +1,14 @@
-// The moves of a board that are no messages, as buttons.
+// Buttons for the puzzle moves other than deliveries.
 import type { Board } from "../puzzles/board.ts";
 import type { Distances } from "../puzzles/distances.ts";
 import { DRINKS } from "../puzzles/moves.ts";
 
-/** A move with its label. */
 export interface BoardAct {
   readonly code: string;
   readonly label: string;
 }
 
-/** Returns the possible moves that are no messages. */
+/** Returns the possible moves other than deliveries. */
 export function actsOn({ possible, position: { repeats } }: Board): readonly BoardAct[] {
   const acts: readonly BoardAct[] = [
     { code: "A1", label: `Tell A: ${DRINKS.A}` },
@@ -22,10 +21,10 @@ export function actsOn({ possible, position: { repeats } }: Board): readonly Boa
   return acts.filter(({ code }) => possible.includes(code));
 }
 
-/** How long the search may work before the page can answer again, in milliseconds. */
+/** How long the search runs before it yields to the browser. */
 const SEARCH_MS = 12;
 
-/** Searches all positions, a little at a time. Resolves with `false` if that is no longer wanted. */
+/** Runs the search in time slices. Resolves with `false` if cancelled. */
 export async function searchAll(distances: Distances, isWanted: () => boolean): Promise<boolean> {
   while (isWanted() && !distances.isComplete) {
     const untilMs = performance.now() + SEARCH_MS;

@@ -1,10 +1,10 @@
-// Explains the state of machines, and the effect of messages.
+// Explains the state of nodes, and the effect of messages.
 import { compareProposalIds, formatProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 import { causeOf } from "./verdict.ts";
 
 /** Returns what the message would do to its receiver now. */
-export function whyFlight({ from, to, message, drink }: Flight, { nodes, cuts }: Moment): string {
+export function explainFlight({ from, to, message, drink }: Flight, { nodes, cuts }: Moment): string {
   const receiver = nodes.get(to);
   if (receiver === undefined || message === null) return `${from} answers its client.`;
   if (cuts.has(`${from}>${to}`)) return `The wire from ${from} to ${to} is cut, so it will be lost.`;
@@ -36,7 +36,7 @@ export function whyFlight({ from, to, message, drink }: Flight, { nodes, cuts }:
       return `${to} will promise to refuse anything older than ${id}` +
         (acceptedId === null ? "." : `, and report the ${receiver.drink?.value ?? "value"} that it has accepted.`);
     case "promise":
-      return receiver.drive?.id === id
+      return receiver.tally?.id === id
         ? `${to} will count it: it needs a majority of promises.`
         : `${to} no longer tries ${id}: it will ignore this.`;
     case "nack":
@@ -46,8 +46,7 @@ export function whyFlight({ from, to, message, drink }: Flight, { nodes, cuts }:
   }
 }
 
-/** Explains the state of a machine. */
-export function whyNode({ name, state, drink, trouble, hasVote, drive, retry }: NodeView, moment: Moment): string {
+export function explainNode({ name, state, drink, trouble, hasVote, tally, retry }: NodeView, moment: Moment): string {
   const { decided, majorities } = moment;
   if (state === null) return `${name}: ${trouble}. Only what was on its disk is left.`;
   if (!hasVote) {
@@ -70,6 +69,6 @@ export function whyNode({ name, state, drink, trouble, hasVote, drive, retry }: 
       formatProposalId(acceptedId)
     }, but does not know whether it is chosen.${newer}`;
   }
-  if (drive !== null) return `${name} proposes under ${drive.id}. It has ${drive.yes.length} yes so far.`;
+  if (tally !== null) return `${name} proposes under ${tally.id}. It has ${tally.yes.length} yes so far.`;
   return drink === null ? `Nobody has asked ${name} to accept anything.` : `${name} was told ${drink.value}.`;
 }

@@ -1,18 +1,18 @@
 /// <reference lib="dom" />
-// Puts texts and links where people can paste them.
+// Copies results and links to the clipboard.
 
-/** Returns the address of a place on this page. */
+/** Returns the absolute URL of a fragment on this page. */
 export function addressOf(hash: string): string {
   return location.href.split("#")[0] + hash;
 }
 
-/** Returns a warning if the page is only on this machine; `null` if others can open its links. */
+/** Returns a warning if the page is served on loopback, where others cannot open its links. */
 export function warning(): string | null {
   const isLocal = ["localhost", "127.0.0.1", "[::1]", ""].includes(location.hostname);
   return isLocal ? "This page runs on your machine, so its links work only here." : null;
 }
 
-/** Copies a text. Resolves with what to tell the visitor. */
+/** Copies text to the clipboard. Resolves with a status message. */
 export async function copy(text: string): Promise<string> {
   try {
     await navigator.clipboard.writeText(text);

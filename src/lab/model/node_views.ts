@@ -1,11 +1,11 @@
-// Converts the machines of a simulated world into what people see.
+// Derives the displayed state of a node from its simulated host.
 import type { Entry } from "../../node/entry.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { NamedValue } from "../../node/state/values.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
 import type { Host } from "../../sim/world/host.ts";
 import { leaseOf } from "../../sim/faults/targeted_faults.ts";
-import type { Crown, DiskView, Drink, Drive, NodeView } from "./moment.ts";
+import type { DiskView, Drink, LeaseBar, NodeView, Tally } from "./moment.ts";
 
 /** Returns the new value of an entry, given the state `before`; `null` if nothing changes. */
 export function drinkOf(entry: Entry | null, before: string | null): string | null {
@@ -16,27 +16,27 @@ export function drinkOf(entry: Entry | null, before: string | null): string | nu
   return value === before ? null : value;
 }
 
-/** Returns the current value in a snapshot of the usual state machine. */
+/** Returns the most recently written value in a snapshot of the key-value store. */
 export function valueOf(state: Pick<NodeState, "snapshot">): string | null {
-  return standing(state)?.[1] ?? null;
+  return latestWrite(state)?.[1] ?? null;
 }
 
-function standing({ snapshot: { machine } }: Pick<NodeState, "snapshot">): NamedValue | undefined {
-  // Storms write several named values. The latest one is the news.
+function latestWrite({ snapshot: { machine } }: Pick<NodeState, "snapshot">): NamedValue | undefined {
+  // Storms write several keys, but a card has room for only one value.
   return Array.isArray(machine) ? (machine as readonly NamedValue[]).toSorted((a, b) => b[2] - a[2])[0] : undefined;
 }
 
-/** Describes a state for people. */
+/** Returns the value accepted in the current instance, or else the last chosen value. */
 export function drinkIn(state: Pick<NodeState, "snapshot" | "acceptor">): Drink | null {
-  const chosen = standing(state);
+  const chosen = latestWrite(state);
   const { acceptedId, acceptedValue } = state.acceptor;
   const accepted = drinkOf(acceptedValue, chosen?.[1] ?? null);
   if (accepted !== null) return { value: accepted, chosenBy: null, id: acceptedId && formatProposalId(acceptedId) };
   return chosen === undefined ? null : { value: chosen[1], chosenBy: chosen[2], id: null };
 }
 
-/** Returns the current state of a machine. `off` says why it is down. */
-export function lookAt(host: Host, timers: ReadonlyMap<string, unknown>, off: string): NodeView {
+/** Returns the current state of a node. `off` says why it is down. */
+export function viewOf(host: Host, timers: ReadonlyMap<string, unknown>, off: string): NodeView {
   const { name, node, paused, refusal, retired } = host;
   const state = node?.save() ?? null;
   const trouble = node !== null
@@ -54,9 +54,9 @@ export function lookAt(host: Host, timers: ReadonlyMap<string, unknown>, off: st
     was: null,
     promised: state && idIn(state),
     disk: diskOf(host),
-    drive: driveOf(host),
+    tally: tallyOf(host),
     retry: timers.has("backoff") ? "backoff" : timers.has("retransmit") ? "retransmit" : null,
-    crown: crownOf(host),
+    lease: leaseBarOf(host),
     instanceNumber: state?.instanceNumber ?? 0,
     known: [],
     state,
@@ -83,7 +83,7 @@ function textOf(file: string): string {
   const state = JSON.parse(file) as NodeState;
   const [drink, promised] = [drinkIn(state), idIn(state)];
   const value = drink && (drink.id === null ? drink.value : `${drink.value} ${drink.id}`);
-  // A chosen drink needs no promise, and an accepted one contains its own.
+  // A chosen value needs no promise, and an accepted one contains its own.
   const isPromised = promised !== null && drink?.id !== promised && (drink === null || drink.chosenBy === null);
   text = [isPromised && `promised ${promised}`, value].filter(Boolean).join(", ") || "nothing yet";
   if (texts.size > 2000) texts.clear();
@@ -91,7 +91,7 @@ function textOf(file: string): string {
   return text;
 }
 
-function driveOf({ node }: Host): Drive | null {
+function tallyOf({ node }: Host): Tally | null {
   if (node === null) return null;
   const { proposer, acceptor, learner } = node.paxos;
   const { proposalId, accept, promises } = proposer;
@@ -105,7 +105,7 @@ function driveOf({ node }: Host): Drive | null {
   return { id: formatProposalId(proposalId), asksFor, yes: [...new Set(yes)].sort() };
 }
 
-function crownOf({ node }: Host): Crown | null {
+function leaseBarOf({ node }: Host): LeaseBar | null {
   const lease = leaseOf(node);
   if (node === null || lease === null || !node.isMaster) return null;
   return { left: Math.min(lease.remainingMs(node.env.now()) / lease.masterWindowMs, 1) };

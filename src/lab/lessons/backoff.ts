@@ -1,19 +1,19 @@
-// Lesson 6: how proposers make room for each other.
-import { cut, deliver, handle, tell } from "../model/acts.ts";
+// Lesson 6: dueling proposers and randomized backoff.
+import { cut, deliver, handle, submit } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
 import { ask, type Lesson } from "./lesson.ts";
 
-/** Each question comes just before the other's accept. */
+/** Each prepare arrives just before the rival's accept. */
 const DUEL = ["A>B prepare", "B>A promise", "C>B prepare", "B>C promise", "A>B accept", "B>A nack"];
 
 /** A wants tea, C wants coffee, and both ask B. */
-export function twoWishes(run: Run): void {
+export function proposeBoth(run: Run): void {
   cut(run, "A", "C");
-  tell(run, "A", "tea");
-  tell(run, "C", "coffee");
+  submit(run, "A", "tea");
+  submit(run, "C", "coffee");
 }
 
-/** Nobody wins. */
+/** Plays two rounds in which each proposer preempts the other. */
 export function duel(run: Run): void {
   for (const name of [...DUEL, "A>B prepare", "B>A promise", "C>B accept", "B>C nack"]) deliver(run, name);
 }
@@ -24,13 +24,13 @@ function refusals({ events }: Run): number {
 
 export const AFTER_YOU: Lesson = {
   title: "After you!",
-  sight: { numbers: true, promises: true },
+  visibility: { numbers: true, promises: true },
   steps: [
     {
       caption: "A wants tea, C wants coffee, and you carry the messages. Can you stop both from winning?",
       start: { rule: "duel", byHand: true },
-      before: twoWishes,
-      carry: ({ decided }, run) => decided.length > 0 ? "again" : refusals(run) >= 3 ? "done" : null,
+      before: proposeBoth,
+      manual: ({ decided }, run) => decided.length > 0 ? "again" : refusals(run) >= 3 ? "done" : null,
     },
     {
       caption: "Nothing wrong is chosen, but nothing at all is. What would help?",
@@ -42,7 +42,7 @@ export const AFTER_YOU: Lesson = {
     {
       caption: "A waits, and C finishes. Waiting never makes Paxos safer; it only lets it finish.",
       start: { byHand: true },
-      before: twoWishes,
+      before: proposeBoth,
       play: (run) => {
         for (const name of [...DUEL, "C>B accept", "B>C accepted"]) deliver(run, name);
         handle(run, "drop", "B>A accepted");

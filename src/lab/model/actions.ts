@@ -1,9 +1,9 @@
-// Short names for actions and conditions in a run.
+// Helpers for scripting a run: actions, and predicates for `Run.until`.
 import type { Moment } from "./moment.ts";
 import type { Run } from "./run.ts";
 
-/** Sends a client's drink to a machine. Unless `again` is set, it is only accepted while nothing is chosen. */
-export function tell(run: Run, node: string, value: string, again = false): boolean {
+/** Submits a client write to a node. Unless `again` is set, it applies only if no value was chosen before. */
+export function submit(run: Run, node: string, value: string, again = false): boolean {
   // Use a new client if possible, because earlier ones may still wait for an answer.
   const { clients } = run.world;
   const fresh = clients.findIndex(({ calls }) => calls === 0);
@@ -14,23 +14,21 @@ export function tell(run: Run, node: string, value: string, again = false): bool
   return client >= 0 && run.act({ kind: "call", client, operation, node }) !== null;
 }
 
-/** A machine loses power. Unsaved data is lost. */
+/** Simulates a power failure, which loses any unfinished save. */
 export function switchOff(run: Run, node: string): void {
   run.act({ kind: "crash", node, saved: false });
 }
 
-/** A machine restarts from its disk. */
 export function switchOn(run: Run, node: string): void {
   run.act({ kind: "restart", node });
 }
 
-/** Cuts a wire in both directions. */
+/** Cuts the link between two nodes in both directions. */
 export function cut(run: Run, a: string, b: string): void {
   run.act({ kind: "cut", from: a, to: b });
   run.act({ kind: "cut", from: b, to: a });
 }
 
-/** Repairs a wire. */
 export function mend(run: Run, a: string, b: string): void {
   run.act({ kind: "mend", from: a, to: b });
   run.act({ kind: "mend", from: b, to: a });
@@ -43,13 +41,13 @@ export function deliver(run: Run, name: string): boolean {
   return flight !== undefined && run.act({ kind: "deliver", letter: flight, again: false }) !== null;
 }
 
-/** Lets a machine ask again immediately, as it would later by itself. */
-export function askAgain(run: Run, node: string): boolean {
+/** Advances time to the node's retransmit or backoff timer and fires it. */
+export function retryNow(run: Run, node: string): boolean {
   const name = run.last.nodes.get(node)?.retry ?? null;
   return name !== null && run.act({ kind: "timer", node, name }) !== null;
 }
 
-/** Cuts or repairs all wires of a machine. */
+/** Cuts or repairs all links of a node. */
 export function wires(run: Run, node: string, change: typeof cut): void {
   for (const other of run.last.nodes.keys()) if (other !== node) change(run, node, other);
 }
@@ -57,10 +55,10 @@ export function wires(run: Run, node: string, change: typeof cut): void {
 /** Performs a command: `tell A tea`, `off B`, `on B`, `again C`, `cut B`, or a message to deliver, such as `A>B accept`. */
 export function perform(run: Run, line: string): void {
   const [verb = "", node = "", value = ""] = line.split(" ");
-  if (verb === "tell") tell(run, node, value);
+  if (verb === "tell") submit(run, node, value);
   else if (verb === "off") switchOff(run, node);
   else if (verb === "on") switchOn(run, node);
-  else if (verb === "again") askAgain(run, node);
+  else if (verb === "again") retryNow(run, node);
   else if (verb === "cut") wires(run, node, cut);
   else deliver(run, line);
 }
@@ -72,7 +70,7 @@ export function handle(run: Run, kind: "drop" | "hold" | "release", ...names: re
   }
 }
 
-/** Returns whether the machine knows that the drink is chosen. */
+/** Returns whether the node knows that the value is chosen. */
 export function knows(name: string, drink: string): (moment: Moment) => boolean {
   return ({ nodes }) => {
     const known = nodes.get(name)?.drink;
@@ -80,7 +78,7 @@ export function knows(name: string, drink: string): (moment: Moment) => boolean 
   };
 }
 
-/** Returns whether the machine has accepted the drink or knows that it is chosen. */
+/** Returns whether the node has accepted the value or knows that it is chosen. */
 export function holds(name: string, drink: string): (moment: Moment) => boolean {
   return ({ nodes }) => nodes.get(name)?.drink?.value === drink;
 }
@@ -90,26 +88,28 @@ export function arrived(name: string): (moment: Moment) => boolean {
   return ({ flight }) => flight !== null && `${flight.from}>${flight.to} ${flight.type}` === name;
 }
 
-/** Whether a majority has chosen the drink. */
+/** Whether a majority has chosen the value. */
 export function isChosen(drink: string): (moment: Moment) => boolean {
   return ({ decided }) => decided.some((decision) => decision.drink === drink);
 }
 
-/** Returns whether the machine is master. */
+/** Returns whether the node is master. */
 export function isMaster(name: string): (moment: Moment) => boolean {
   return (moment) => masters(moment).includes(name);
 }
 
-/** Returns the machines that believe they are master. */
+/** Returns the nodes that believe they are master. */
 export function masters({ nodes }: Moment): string[] {
-  return [...nodes.values()].filter(({ crown }) => crown !== null).map(({ name }) => name);
+  return [...nodes.values()].filter(({ lease }) => lease !== null).map(({ name }) => name);
 }
 
-/** Returns two machines that are certain of different drinks; `null` if there are none. */
+/** Returns two nodes that learned different values for the same instance, or `null`. */
 export function disagreement({ nodes }: Moment): readonly [string, string] | null {
-  const certain = [...nodes.values()].filter(({ drink }) => drink !== null && drink.chosenBy !== null);
-  for (const { name, drink } of certain) {
-    const other = certain.find((one) => one.drink!.chosenBy === drink!.chosenBy && one.drink!.value !== drink!.value);
+  const hasLearned = [...nodes.values()].filter(({ drink }) => drink !== null && drink.chosenBy !== null);
+  for (const { name, drink } of hasLearned) {
+    const other = hasLearned.find((one) =>
+      one.drink!.chosenBy === drink!.chosenBy && one.drink!.value !== drink!.value
+    );
     if (other !== undefined) return [name, other.name];
   }
   return null;

@@ -1,5 +1,5 @@
-// Lesson 3: a machine may change its mind, but never for an older number.
-import { arrived, cut, handle, holds, knows, tell } from "../model/acts.ts";
+// Lesson 3: a node may change its mind, but never for an older number.
+import { arrived, cut, handle, holds, knows, submit } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
 import { ask, type Lesson, once } from "./lesson.ts";
 
@@ -8,7 +8,7 @@ const SLOW = ["A>B accept", "A>B accepted"];
 /** A proposes tea, and its accept to B is slow. */
 export function slowTea(run: Run): void {
   cut(run, "A", "C");
-  tell(run, "A", "tea");
+  submit(run, "A", "tea");
   run.until(holds("A", "tea"));
   handle(run, "hold", ...SLOW);
 }
@@ -28,7 +28,7 @@ export const CHANGE_OF_MIND: Lesson = {
       start: { rule: "promise-ignored" },
       play: (run) => {
         slowTea(run);
-        tell(run, "C", "coffee");
+        submit(run, "C", "coffee");
         chooseCoffee(run);
       },
       ring: ["A>B"],
@@ -53,7 +53,7 @@ export const CHANGE_OF_MIND: Lesson = {
       caption: "So every attempt gets a number, such as 1.A or 1.C. Higher is newer; if equal, the later letter is.",
       question: "Which is newer?",
       start: {},
-      sight: { numbers: true },
+      visibility: { numbers: true },
       before: slowTea,
       ring: ["A>B"],
       options: ask(
@@ -64,15 +64,15 @@ export const CHANGE_OF_MIND: Lesson = {
     {
       caption:
         "Before C proposes, it asks B: “Will you refuse everything older than 1.C?” This question is called prepare.",
-      sight: { questions: true },
-      play: (run) => void tell(run, "C", "coffee"),
+      visibility: { questions: true },
+      play: (run) => void submit(run, "C", "coffee"),
       ring: ["C>B"],
       options: once("Deliver the question", (run) => run.until(arrived("C>B prepare"))),
     },
     {
       caption: "B says yes. That is a promise, and its card shows it. Now C proposes coffee.",
       announces: true,
-      sight: { promises: true },
+      visibility: { promises: true },
       play: chooseCoffee,
     },
     {

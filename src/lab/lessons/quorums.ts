@@ -1,15 +1,15 @@
 // Lessons 1 and 2: why copying is not agreeing, and why a majority is enough.
-import { handle, holds, isChosen, knows, switchOff, switchOn, tell } from "../model/acts.ts";
+import { handle, holds, isChosen, knows, submit, switchOff, switchOn } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
 import { all, choose, inOrder, type Lesson, type Option } from "./lesson.ts";
 
-/** One rule is off, so a machine decides alone. */
+/** With a quorum of one, the node decides alone. Only its accept stays in flight. */
 function decide(run: Run, node: string, drink: string): void {
-  tell(run, node, drink);
+  submit(run, node, drink);
   handle(run, "drop", "A>B accepted", "B>A accepted", "A>B prepare", "B>A prepare");
 }
 
-/** The two machines tell each other what they have decided. */
+/** The two nodes tell each other what they have decided. */
 function compare(label: string, reply: string): Option {
   const play = (run: Run) => run.until(({ flights }) => flights.every(({ message }) => message?.type !== "accept"));
   return { label, reply, play, ring: ["≠"], stays: true };
@@ -17,7 +17,7 @@ function compare(label: string, reply: string): Option {
 
 export const TWO_MACHINES: Lesson = {
   title: "Two machines, two answers",
-  sight: { late: true },
+  visibility: { late: true },
   steps: [
     {
       caption: "Two machines should remember the same drink. Tell each a different one.",
@@ -39,10 +39,10 @@ export const TWO_MACHINES: Lesson = {
     {
       caption: "New rule: both must say yes. Switch B off, then tell A tea.",
       start: { nodes: 2 },
-      sight: { questions: true },
+      visibility: { questions: true },
       options: inOrder(
         { label: "Switch B off", play: (run) => switchOff(run, "B") },
-        { label: "Tell A: tea", play: (run) => void tell(run, "A", "tea") },
+        { label: "Tell A: tea", play: (run) => void submit(run, "A", "tea") },
       ),
     },
     {
@@ -66,7 +66,7 @@ function shared(run: Run, names: readonly string[]): string[] {
   return names.filter((name) => holds(name, "tea")(run.last));
 }
 
-/** Two machines. At least one of them has said tea. */
+/** An option that highlights which of the two nodes has accepted tea. */
 function pair(run: Run, first: string, second: string): Option {
   const ring = shared(run, [first, second]);
   const who = ring.length === 2 ? `${first} and ${second} have both` : `${ring[0]} has`;
@@ -85,7 +85,7 @@ export const TWO_OF_THREE: Lesson = {
         }
         if (done.length === 2) return [];
         return NAMES.filter((name) => name !== offIn(run)).map((name) => (
-          { label: `Tell ${name}: tea`, play: (run: Run) => void tell(run, name, "tea") }
+          { label: `Tell ${name}: tea`, play: (run: Run) => void submit(run, name, "tea") }
         ));
       },
     },

@@ -1,9 +1,9 @@
-// The messages of recent decisions, so that they can be seen again slowly.
+// Records the messages of a live cluster's recent instances for slow replay.
 import { compareProposalIds, type ProposalId } from "../../paxos/proposal_id.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 
 /** How many decisions to remember, and how many messages of each. */
-const [MOST, MOST_MESSAGES] = [30, 60];
+const [MAX_KEPT, MAX_MESSAGES] = [30, 60];
 
 /** The order of messages about one proposal. The nodes report them separately, so they come in any order. */
 const PHASES = ["prepare", "promise", "accept", "accepted", "nack"];
@@ -15,43 +15,41 @@ interface Step {
   after: NodeView | null;
 }
 
-interface Story {
+interface Replay {
   /** The nodes before the first message. */
   readonly start: Moment;
   readonly steps: Step[];
 }
 
-/** Remembers how instances were decided. */
-export class Stories {
-  #stories = new Map<number, Story>();
+export class Replays {
+  #replays = new Map<number, Replay>();
 
-  /** A message has arrived. */
+  /** Records a delivered message. */
   add(flight: Flight, moment: Moment): void {
     const { message } = flight;
     if (message === null || !("proposalId" in message)) return;
     const { instanceNumber, proposalId } = message;
-    let story = this.#stories.get(instanceNumber);
-    if (story === undefined) this.#stories.set(instanceNumber, story = { start: moment, steps: [] });
-    if (story.steps.length < MOST_MESSAGES) story.steps.push({ flight, proposalId, after: null });
-    if (this.#stories.size > MOST) this.#stories.delete(this.#stories.keys().next().value!);
+    let replay = this.#replays.get(instanceNumber);
+    if (replay === undefined) this.#replays.set(instanceNumber, replay = { start: moment, steps: [] });
+    if (replay.steps.length < MAX_MESSAGES) replay.steps.push({ flight, proposalId, after: null });
+    if (this.#replays.size > MAX_KEPT) this.#replays.delete(this.#replays.keys().next().value!);
   }
 
-  /** A node has told its state. Its latest message has led there. */
+  /** Attributes a node's new state to the last message that it received. */
   changed(view: NodeView): void {
-    for (const { steps } of this.#stories.values()) {
+    for (const { steps } of this.#replays.values()) {
       const last = steps.findLast(({ flight }) => flight.to === view.name);
       if (last !== undefined && last.after === null) last.after = view;
     }
   }
 
-  /** Returns whether the instance can be seen again. */
   has(instanceNumber: number): boolean {
-    return this.#stories.has(instanceNumber);
+    return this.#replays.has(instanceNumber);
   }
 
   /** Returns the moments of the instance, two for each message. */
-  tell(instanceNumber: number): readonly (readonly [before: Moment, after: Moment])[] {
-    const { start, steps } = this.#stories.get(instanceNumber)!;
+  momentsOf(instanceNumber: number): readonly (readonly [before: Moment, after: Moment])[] {
+    const { start, steps } = this.#replays.get(instanceNumber)!;
     const order = steps.toSorted((a, b) =>
       compareProposalIds(a.proposalId, b.proposalId) ||
       PHASES.indexOf(a.flight.type) - PHASES.indexOf(b.flight.type)

@@ -1,17 +1,17 @@
 // Lesson 5: what must survive a crash.
-import { arrived, cut, handle, holds, isChosen, knows, switchOff, switchOn, tell } from "../model/acts.ts";
+import { arrived, cut, handle, holds, isChosen, knows, submit, switchOff, switchOn } from "../model/actions.ts";
 import type { Moment } from "../model/moment.ts";
 import type { Run } from "../model/run.ts";
 import { ask, inOrder, type Lesson, type Option } from "./lesson.ts";
-import { chooseCoffee, slowTea } from "./promising.ts";
+import { chooseCoffee, slowTea } from "./promises.ts";
 
 const OFF: Option = { label: "Switch B off", play: (run) => switchOff(run, "B") };
 const ON: Option = { label: "Switch B on", play: (run) => switchOn(run, "B") };
 
-/** A and B have accepted tea, and A knows that it is chosen. Then its wires break. */
+/** A and B have accepted tea, and A knows that it is chosen. Then its links break. */
 function chooseTeaAtAB(run: Run): void {
   cut(run, "A", "C");
-  tell(run, "A", "tea");
+  submit(run, "A", "tea");
   run.until(isChosen("tea"));
   handle(run, "drop", "B>C accepted");
   run.act({ kind: "cut", from: "A", to: "B" });
@@ -22,7 +22,7 @@ function chooseTeaAtAB(run: Run): void {
 /** B has promised 1.C. Both accepts are slow. */
 function twoSlowAccepts(run: Run): void {
   slowTea(run);
-  tell(run, "C", "coffee");
+  submit(run, "C", "coffee");
   run.until(holds("C", "coffee"));
   handle(run, "hold", "C>B accept", "C>B accepted");
 }
@@ -42,7 +42,7 @@ function isWriting({ nodes }: Moment): boolean {
 
 export const SURVIVE_A_CRASH: Lesson = {
   title: "What must survive a crash",
-  sight: { numbers: true, promises: true },
+  visibility: { numbers: true, promises: true },
   steps: [
     {
       caption: "A and B have chosen tea, but B keeps it only in memory. Switch B off and on.",
@@ -52,7 +52,7 @@ export const SURVIVE_A_CRASH: Lesson = {
     },
     {
       caption: "C asks B for a promise. What will B report?",
-      play: (run) => void tell(run, "C", "coffee"),
+      play: (run) => void submit(run, "C", "coffee"),
       ring: ["C>B"],
       options: ask(
         ["Tea", "No: it has forgotten tea."],
@@ -78,7 +78,7 @@ export const SURVIVE_A_CRASH: Lesson = {
         label: "Again, with the promise on disk",
         reply: "B finds its promise on its disk. It refuses the old tea, and nobody disagrees.",
         start: {},
-        sight: { disks: true },
+        visibility: { disks: true },
         before: (run) => {
           twoSlowAccepts(run);
           switchOff(run, "B");
@@ -91,10 +91,10 @@ export const SURVIVE_A_CRASH: Lesson = {
     {
       caption: "B writes first, and answers later. Cut its power while it writes.",
       start: { slowDisks: true },
-      sight: { disks: true },
+      visibility: { disks: true },
       before: (run) => {
         cut(run, "A", "C");
-        tell(run, "A", "tea");
+        submit(run, "A", "tea");
         run.until(isWriting);
       },
       ring: ["disk B"],

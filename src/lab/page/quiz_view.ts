@@ -7,11 +7,11 @@ import { h } from "./dom.ts";
 import { listen } from "./keys.ts";
 import { Player } from "./player.ts";
 import { Stage } from "./stage.ts";
-import { BOARD_SIGHT } from "./puzzle_view.ts";
+import { BOARD_VISIBILITY } from "./puzzle_view.ts";
 import { scene, type View } from "./view.ts";
 
-/** Hold the line: the player answers for the machines. */
-export class HoldView implements View {
+/** The final quiz, in which the player decides what each node does. */
+export class QuizView implements View {
   readonly element: HTMLElement;
   readonly title = "Hold the line";
   #stage = new Stage({}, "line");
@@ -40,7 +40,7 @@ export class HoldView implements View {
   #ask(): void {
     const question = this.#questions[0]!;
     const { text, right, wrong } = question;
-    this.#stage.show(momentOf(question).last, BOARD_SIGHT);
+    this.#stage.show(momentOf(question).last, BOARD_VISIBILITY);
     const answers = shuffle([right, wrong]);
     this.#caption.say(
       [
@@ -63,8 +63,8 @@ export class HoldView implements View {
     const { run, from } = playOn(question, isRight);
     this.#caption.say([h("p", {}, isRight ? `Right. ${question.reason}` : "Watch what happens.")], []);
     this.#caption.wait(() => this.#player.skip(), true);
-    if (!await this.#player.play(shownFrom(run, from), BOARD_SIGHT)) return;
-    this.#stage.show(run.last, BOARD_SIGHT, { isOver: true });
+    if (!await this.#player.play(shownFrom(run, from), BOARD_VISIBILITY)) return;
+    this.#stage.show(run.last, BOARD_VISIBILITY, { isOver: true });
     if (this.#rights === RIGHT_ANSWERS) return this.#win();
     this.#caption.say(
       [

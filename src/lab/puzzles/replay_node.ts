@@ -1,4 +1,4 @@
-// One machine of a puzzle on its own: the real node, effect loop and disk. What it does follows from what has happened to it.
+// Runs one real node in isolation, with its effect loop and disk, as a function of its inputs.
 import type { PeerMessage } from "../../node/messages.ts";
 import { decodeState } from "../../node/node_state.ts";
 import { SimClient } from "../../sim/world/client.ts";
@@ -6,46 +6,42 @@ import { worldOf } from "../../sim/world/cluster.ts";
 import { Host, type HostOptions } from "../../sim/world/host.ts";
 import type { Schedule } from "../../sim/shrink/schedule.ts";
 import type { Subject } from "../../sim/subject.ts";
-import { drinkIn } from "../model/look.ts";
+import { drinkIn } from "../model/node_views.ts";
 
-/** Something that happens to a machine. */
-export type Happening =
+export type NodeInput =
   | { readonly kind: "tell"; readonly drink: string }
   | { readonly kind: "message"; readonly from: string; readonly message: PeerMessage }
   | { readonly kind: "again" }
   | { readonly kind: "restart" }
-  /** It starts with this copy of another machine's disk. */
+  /** It starts with this copy of another node's disk. */
   | { readonly kind: "copy"; readonly from: string; readonly disk: string };
 
-/** A machine after some happenings. */
-export interface MachineState {
-  /** Equal for machines that will behave alike. */
+export interface ReplayedNode {
+  /** Equal for nodes that will behave alike. */
   readonly key: string;
-  /** What it has sent since the last happening. */
+  /** The messages sent in response to the last input. */
   readonly sent: readonly { readonly to: string; readonly message: PeerMessage }[];
-  /** The drink that it knows to be chosen. */
-  readonly certainOf: string | null;
-  /** Whether it may ask again. */
-  readonly canAskAgain: boolean;
-  /** The content of its disk. */
+  /** The value that it knows to be chosen. */
+  readonly learned: string | null;
+  /** Whether a retry timer is pending. */
+  readonly canRetry: boolean;
   readonly disk: string;
 }
 
-/** The timers after which a machine asks again. */
 const RETRIES = ["backoff", "retransmit"];
 
-/** Plays the happenings from the start of the machine. */
-export function playMachine(
+/** Starts a fresh node and applies the inputs in order. */
+export function replayNode(
   name: string,
-  happenings: readonly Happening[],
+  inputs: readonly NodeInput[],
   schedule: Schedule,
   subject: Subject,
-): MachineState {
+): ReplayedNode {
   const { hosts, hostClass = Host } = worldOf(schedule, subject);
   const timers = new Map<string, { readonly dueMs: number; readonly fire: () => void }>();
   const client = new SimClient(0);
   let nowMs = 0;
-  let sent: MachineState["sent"][number][] = [];
+  let sent: ReplayedNode["sent"][number][] = [];
   const create = (name: string, initial?: HostOptions["initial"]): Host => {
     const isWatched = initial === undefined;
     const host = new hostClass({
@@ -70,13 +66,13 @@ export function playMachine(
   };
   const host = create(name);
   host.start();
-  for (const happening of happenings) {
+  for (const input of inputs) {
     sent = [];
-    if (happening.kind === "tell") {
-      const request = client.call({ type: "compareAndSet", expected: null, value: happening.drink }, 0);
+    if (input.kind === "tell") {
+      const request = client.call({ type: "compareAndSet", expected: null, value: input.drink }, 0);
       host.push({ kind: "request", from: client.address, request });
-    } else if (happening.kind === "message") host.push({ ...happening, kind: "message" });
-    else if (happening.kind === "again") {
+    } else if (input.kind === "message") host.push({ ...input, kind: "message" });
+    else if (input.kind === "again") {
       const retry = RETRIES.find((timer) => timers.has(timer))!;
       const { dueMs, fire } = timers.get(retry)!;
       timers.delete(retry);
@@ -84,11 +80,11 @@ export function playMachine(
       fire();
     } else {
       timers.clear();
-      if (happening.kind === "restart") host.crash(false);
+      if (input.kind === "restart") host.crash(false);
       else {
-        // The bug looks for a neighbour that is up.
-        const { owner } = create(happening.from);
-        create(happening.from, decodeState(happening.disk, owner)).start();
+        // The planted bug copies its state from a running peer.
+        const { owner } = create(input.from);
+        create(input.from, decodeState(input.disk, owner)).start();
         host.wipe();
       }
       host.start();
@@ -96,7 +92,7 @@ export function playMachine(
   }
   const node = host.node!;
   const drink = drinkIn(node.save());
-  const canAskAgain = RETRIES.some((timer) => timers.has(timer));
+  const canRetry = RETRIES.some((timer) => timers.has(timer));
   const disk = host.disk.durable!;
   const { proposer, ...roles } = node.paxos.save();
   // After the accept, the promises no longer matter.
@@ -104,8 +100,8 @@ export function playMachine(
   return {
     key: JSON.stringify([node.save(), asks, roles, RETRIES.find((timer) => timers.has(timer))]),
     sent,
-    certainOf: drink !== null && drink.chosenBy !== null ? drink.value : null,
-    canAskAgain,
+    learned: drink !== null && drink.chosenBy !== null ? drink.value : null,
+    canRetry,
     disk,
   };
 }
