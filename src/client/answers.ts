@@ -1,29 +1,29 @@
-// Interprets answers, and their absence.
+// Converts node responses and timeouts into client outcomes.
 import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../node/requests.ts";
 import { isIpv6, isLoopback } from "../net/addresses.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause } from "./outcomes.ts";
-import type { Found, Judgement } from "./turns.ts";
+import type { BestResponse, Verdict } from "./failover.ts";
 
-/** A node gives up this much earlier than its client, at most, so that the client gets an explanation, in milliseconds. */
+/** Maximum margin by which a node times out before its client, so that the node's reason still arrives. */
 const MAX_ANSWER_MARGIN_MS = 100;
 
 /** Interprets the answer to a proposal. */
-export function judgeProposed(answer: ClientResponse): Judgement<ProposeOutcome> {
-  const { node } = answer;
-  if (answer.result !== "proposed") {
-    const reason = reasonOf(answer);
-    return { weight: "refusal", says: { outcome: "not_chosen", reason, cause: causeOf(reason, "busy"), node } };
+export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome> {
+  const { node } = response;
+  if (response.result !== "proposed") {
+    const reason = reasonOf(response);
+    return { kind: "refusal", value: { outcome: "not_chosen", reason, cause: causeOf(reason, "busy"), node } };
   }
-  const { outcome, instanceNumber, text } = answer;
+  const { outcome, instanceNumber, text } = response;
   if (outcome === "chosen" && instanceNumber !== null) {
-    return { weight: "final", says: { outcome, instanceNumber, result: text, node } };
+    return { kind: "final", value: { outcome, instanceNumber, result: text, node } };
   }
   if (outcome === "not_chosen") {
     const reason = text ?? "the state machine has refused it";
     const refusedBy = instanceNumber !== null && { instanceNumber };
-    return { weight: "final", says: { outcome, reason, cause: causeOf(reason, "refused"), ...refusedBy, node } };
+    return { kind: "final", value: { outcome, reason, cause: causeOf(reason, "refused"), ...refusedBy, node } };
   }
-  return { weight: "doubtful", says: { outcome: "unknown", reason: text ?? "the node does not know", node } };
+  return { kind: "inconclusive", value: { outcome: "unknown", reason: text ?? "the node does not know", node } };
 }
 
 /** Nodes answer in words, and their words are part of the protocol. */
@@ -41,63 +41,63 @@ export function causeOf(reason: string, otherwise: RefusalCause): RefusalCause {
 }
 
 /** Interprets the answer to a read. */
-export function judgeValue(answer: ClientResponse): Judgement<GetOutcome> {
-  if (answer.result !== "value") {
-    return { weight: "refusal", says: { outcome: "refused", reason: reasonOf(answer) } };
+export function judgeValue(response: ClientResponse): Verdict<GetOutcome> {
+  if (response.result !== "value") {
+    return { kind: "refusal", value: { outcome: "refused", reason: reasonOf(response) } };
   }
-  const { value, instanceNumber, nodeInstanceNumber, node, read } = answer;
-  return { weight: "final", says: { outcome: "value", value, instanceNumber, nodeInstanceNumber, node, read } };
+  const { value, instanceNumber, nodeInstanceNumber, node, read } = response;
+  return { kind: "final", value: { outcome: "value", value, instanceNumber, nodeInstanceNumber, node, read } };
 }
 
-/** Returns whether a read has failed because the state machine does not know the key. Asking again would not help. */
+/** Returns whether the state machine rejected a read, in which case retrying is pointless. */
 export function isRefusedByMachine(found: GetOutcome): boolean {
   return found.outcome === "refused" && found.reason.startsWith("the state machine cannot read ");
 }
 
 /** Returns the session, or the reason why none was opened. */
-export function judgeOpened(answer: ClientResponse): Judgement<OpenedResult["session"] | string> {
-  return answer.result === "opened"
-    ? { weight: "final", says: answer.session }
-    : { weight: "refusal", says: reasonOf(answer) };
+export function judgeOpened(response: ClientResponse): Verdict<OpenedResult["session"] | string> {
+  return response.result === "opened"
+    ? { kind: "final", value: response.session }
+    : { kind: "refusal", value: reasonOf(response) };
 }
 
-/** Returns the updates, or the reason of a refusal. Another node may remember more. */
-export function judgeUpdates(answer: ClientResponse, from: number | null): Judgement<UpdatesResult | string> {
-  if (answer.result !== "updates") return { weight: "refusal", says: reasonOf(answer) };
-  return { weight: from === null || answer.from <= from ? "final" : "doubtful", says: answer };
+/** Returns the updates or a refusal's reason. A gap is inconclusive, because another node may have a longer history. */
+export function judgeUpdates(response: ClientResponse, from: number | null): Verdict<UpdatesResult | string> {
+  if (response.result !== "updates") return { kind: "refusal", value: reasonOf(response) };
+  return { kind: from === null || response.from <= from ? "final" : "inconclusive", value: response };
 }
 
 /** Returns how the instance was decided. Another node may know it if this one does not. */
-export function judgeExplained(answer: ClientResponse): Judgement<ExplainedResult | null> {
-  if (answer.result !== "explained") return { weight: "refusal", says: null };
-  return { weight: answer.decision === null ? "doubtful" : "final", says: answer };
+export function judgeExplained(response: ClientResponse): Verdict<ExplainedResult | null> {
+  if (response.result !== "explained") return { kind: "refusal", value: null };
+  return { kind: response.decision === null ? "inconclusive" : "final", value: response };
 }
 
-function reasonOf(answer: ClientResponse): string {
-  if (answer.result === "refused") return answer.reason;
-  if (answer.result !== "redirected") return `node ${answer.node} has answered something else`;
-  return `node ${answer.node} calls ${answer.master} the master, which refuses`;
+function reasonOf(response: ClientResponse): string {
+  if (response.result === "refused") return response.reason;
+  if (response.result !== "redirected") return `node ${response.node} sent an unexpected type of response`;
+  return `node ${response.node} redirected to master ${response.master}, which refused the request`;
 }
 
-/** Says which nodes have not answered. */
+/** Formats the reason for a timeout. */
 export function noAnswer(nodes: readonly string[], timeoutMs: number): string {
   return `no answer from ${nodes.toSorted().join(", ")} in ${Math.round(timeoutMs) / 1000} s`;
 }
 
-/** Interprets the result of a proposal. If one node has refused it, another may still have accepted it. */
+/** Returns a proposal's outcome. A refusal is final only if every contacted node refused. */
 export function outcomeOf(
-  found: Found<ProposeOutcome> | null,
+  found: BestResponse<ProposeOutcome> | null,
   nodes: readonly string[],
   timeoutMs: number,
-  but: string,
+  caveat: string,
 ): ProposeOutcome {
-  const isOpen = found === null || (found.weight === "refusal" && !found.allRefused);
-  return isOpen ? silence(nodes, timeoutMs, but) : found.says;
+  const isUnknown = found === null || (found.kind === "refusal" && !found.allRefused);
+  return isUnknown ? timeoutOutcome(nodes, timeoutMs, caveat) : found.value;
 }
 
-/** The outcome if no node has answered. `but` says what may still happen. */
-export function silence(nodes: readonly string[], timeoutMs: number, but: string): ProposeOutcome {
-  return { outcome: "unknown", reason: `${noAnswer(nodes, timeoutMs)}; ${but}`, node: null };
+/** The outcome when no node responds. `caveat` says what may still happen. */
+export function timeoutOutcome(nodes: readonly string[], timeoutMs: number, caveat: string): ProposeOutcome {
+  return { outcome: "unknown", reason: `${noAnswer(nodes, timeoutMs)}; ${caveat}`, node: null };
 }
 
 /** Returns how long the node may try: a little less than the client waits. */
@@ -105,7 +105,7 @@ export function nodeTimeoutMs(clientTimeoutMs: number): number {
   return Math.max(Math.floor(clientTimeoutMs - Math.min(MAX_ANSWER_MARGIN_MS, clientTimeoutMs / 4)), 1);
 }
 
-/** Returns the address on which to listen for answers. If all nodes are on this machine, it is a loopback address. */
+/** Returns the address to bind: loopback if all nodes are on this host, otherwise the wildcard address. */
 export function localAddress(addresses: readonly Deno.NetAddr[]): string {
   const ips = addresses.map(({ hostname }) => hostname);
   const local = ips.every(isLoopback);

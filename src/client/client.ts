@@ -1,5 +1,5 @@
 /**
- * The client. It asks nodes over UDP, and always reports the true outcome. It runs on Deno, Node and Bun.
+ * The client library for Deno, Node and Bun. It reports each write as chosen, not chosen or unknown.
  *
  * @module
  */
@@ -25,7 +25,7 @@ import {
   noAnswer,
   nodeTimeoutMs,
   outcomeOf,
-  silence,
+  timeoutOutcome,
 } from "./answers.ts";
 import { ComposedCalls } from "./composed.ts";
 import { type ConditionOptions, type FormerOptions, optionsOf, proposeArguments } from "./deprecated.ts";
@@ -36,7 +36,7 @@ import { DEFAULT_TIMEOUT_MS } from "./options.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
 import { WatchRefusedError } from "./outcomes.ts";
 import { MAX_OUTSTANDING, SessionPool } from "./sessions.ts";
-import { askInTurn, type Found, type Judgement } from "./turns.ts";
+import { askWithFailover, type BestResponse, type Verdict } from "./failover.ts";
 
 export type { CommandOutcome, ComposedCalls, MachineClient, MachineType, QueryOutcome } from "./composed.ts";
 export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from "./deprecated.ts";
@@ -56,10 +56,10 @@ export type { Diagnostic, DiagnosticKind } from "../node/diagnostic.ts";
 export type { ProposalId } from "../paxos/proposal_id.ts";
 export { ConfigurationError, type ReportedError, WatchRefusedError };
 
-/** How long a node keeps a watcher, in milliseconds. Then the client asks again, so that nodes can forget clients that are gone. */
+/** Long-poll timeout of a watch. The client then renews it, so nodes can drop clients that are gone. */
 const WATCH_MS = 60_000;
 /** How long to look for a node that is not in the configuration, in milliseconds. */
-const FIND_MS = 1000;
+const DISCOVERY_MS = 1000;
 const STATUS: Question = { operation: "status", reach: false };
 const MAY_BE_CHOSEN = "the value may still be chosen";
 const MAY_BE_REMOVED = "the member may still be removed";
@@ -68,7 +68,7 @@ const MAY_BE_REMOVED = "the member may still be removed";
  * Talks to the nodes of one cluster.
  *
  * Every call ends by its deadline. Requests are resent until they are answered. If a call names no node, the client first asks the one that
- * answered last, and then the others. Each update has a number in a session of this client. So it is applied only once, even if several
+ * answered last, and then the others. Each update has a session and sequence number, so it is applied only once, even if several
  * nodes receive it. At most 64 updates can be outstanding; others wait.
  *
  * This example turns on a feature flag, unless somebody has changed it in the meantime, and then watches it:
@@ -90,8 +90,8 @@ const MAY_BE_REMOVED = "the member may still be removed";
  * } catch (error) {
  *   if (!(error instanceof WatchRefusedError)) throw error;
  * }
- * const mistake = await client.get({ node: "nobody" }).catch((error) => error);
- * console.log(mistake instanceof ConfigurationError); // true: there is no such node
+ * const failure = await client.get({ node: "nobody" }).catch((error) => error);
+ * console.log(failure instanceof ConfigurationError); // true: there is no such node
  * client.close();
  * ```
  *
@@ -124,14 +124,14 @@ export class PaxosClient extends ComposedCalls {
     await book.settled();
     const addresses = names.flatMap((name) => book.addressesOf(name).slice(0, 1));
     const [first] = Object.values(nodes);
-    // If one host is missing, its node counts as silent. If all are missing, this reports why.
+    // An unresolvable host is treated as a node that is down. If none resolves, throw the lookup error.
     if (addresses.length === 0 && first !== undefined) await resolveAddress(first);
-    const seal = secretFile === undefined
+    const security = secretFile === undefined
       ? null
       : await MessageSecurity.create(randomClientName(), await SecretFile.open(secretFile));
     book.from = localAddress(addresses);
     const socket = openSocket({ hostname: book.from, port: 0 });
-    return new PaxosClient(list, new Exchange({ socket, cluster, book, seal }));
+    return new PaxosClient(list, new Exchange({ socket, cluster, book, security }));
   }
 
   /**
@@ -159,11 +159,11 @@ export class PaxosClient extends ComposedCalls {
   /** Sets a value, or deletes it (`null`), and waits for the outcome. */
   override propose(value: string | null, options?: ProposeOptions): Promise<ProposeOutcome>;
   override async propose(
-    ...given: [string | null, (string | ProposeOptions)?, ConditionOptions?]
+    ...args: [string | null, (string | ProposeOptions)?, ConditionOptions?]
   ): Promise<ProposeOutcome> {
-    const [value, options] = proposeArguments(...given);
+    const [value, options] = proposeArguments(...args);
     const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
-    const outcome = this.#explained(await this.#propose(value, options));
+    const outcome = this.#withAuthFailure(await this.#propose(value, options));
     if (!options.current || outcome.outcome !== "not_chosen") return outcome;
     const found = await this.get({ ...options, timeoutMs: untilMs - performance.now() });
     if (found.outcome !== "value") return outcome;
@@ -173,39 +173,39 @@ export class PaxosClient extends ComposedCalls {
   async #propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, expect, expectInstance } = options;
     const untilMs = performance.now() + timeoutMs;
-    const nodes = await this.#inTurn(node);
+    const nodes = await this.#candidates(node);
     const command = {
       value,
       ...(key !== undefined && { key }),
       ...(expect !== undefined && { expect }),
       ...(expectInstance !== undefined && { expectInstance }),
     };
-    const trouble = tooLarge(jsonBytes(command));
-    if (trouble !== null) return { outcome: "not_chosen", reason: trouble, cause: "too_large", node: null };
-    if (!await this.#sessions.enter(timeoutMs)) {
-      const reason = `${MAX_OUTSTANDING} proposals of this client wait for their outcomes: wait for some of them`;
+    const sizeError = tooLarge(jsonBytes(command));
+    if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
+    if (!await this.#sessions.acquire(timeoutMs)) {
+      const reason = `${MAX_OUTSTANDING} proposals from this client are in flight: retry when some have finished`;
       return { outcome: "not_chosen", reason, cause: "busy", node: null };
     }
     const enteredMs = performance.now();
     let session = this.#sessions.next();
-    let isKnown = false;
+    let isReusable = false;
     try {
       if (session === null) {
         const opened = await this.#ask(nodes, { operation: "open" }, untilMs, judgeOpened);
-        if (opened === null) return silence(nodes, timeoutMs, MAY_BE_CHOSEN);
-        const { says, node } = opened;
-        if (typeof says === "string") return { outcome: "not_chosen", reason: says, cause: "busy", node };
-        session = [...says, 1];
+        if (opened === null) return timeoutOutcome(nodes, timeoutMs, MAY_BE_CHOSEN);
+        const { value: tag, node } = opened;
+        if (typeof tag === "string") return { outcome: "not_chosen", reason: tag, cause: "busy", node };
+        session = [...tag, 1];
       }
       const update: Update = { ...command, session };
-      const question = { operation: "propose", update, timeoutMs: nodeTimeoutMs(untilMs - performance.now()) } as const;
-      const told = await this.#ask(nodes, question, untilMs, judgeProposed);
-      const outcome = outcomeOf(told, nodes, timeoutMs, MAY_BE_CHOSEN);
-      // If the outcome is unknown, the session may have expired. A busy cluster may have refused the session for good.
-      isKnown = outcome.outcome === "chosen" || (outcome.outcome === "not_chosen" && outcome.cause !== "busy");
+      const request = { operation: "propose", update, timeoutMs: nodeTimeoutMs(untilMs - performance.now()) } as const;
+      const result = await this.#ask(nodes, request, untilMs, judgeProposed);
+      const outcome = outcomeOf(result, nodes, timeoutMs, MAY_BE_CHOSEN);
+      // Discard the session after "unknown" (it may have expired) and after "busy" (it may be permanently refused).
+      isReusable = outcome.outcome === "chosen" || (outcome.outcome === "not_chosen" && outcome.cause !== "busy");
       return outcome;
     } finally {
-      this.#sessions.giveBack(isKnown ? session : null, performance.now() - enteredMs);
+      this.#sessions.release(isReusable ? session : null, performance.now() - enteredMs);
     }
   }
 
@@ -216,11 +216,11 @@ export class PaxosClient extends ComposedCalls {
   override async get(first?: string | null | GetOptions, second?: GetOptions): Promise<GetOutcome> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false } = optionsOf(first, second);
     const untilMs = performance.now() + timeoutMs;
-    const nodes = await this.#inTurn(node);
+    const nodes = await this.#candidates(node);
     const named = key !== undefined && { key };
-    const question: Question = { operation: "get", local, timeoutMs: nodeTimeoutMs(timeoutMs), ...named };
-    const found = await this.#ask(nodes, question, untilMs, judgeValue);
-    return found?.says ?? this.#explained({ outcome: "unknown", reason: noAnswer(nodes, timeoutMs) });
+    const request: Question = { operation: "get", local, timeoutMs: nodeTimeoutMs(timeoutMs), ...named };
+    const found = await this.#ask(nodes, request, untilMs, judgeValue);
+    return found?.value ?? this.#withAuthFailure({ outcome: "unknown", reason: noAnswer(nodes, timeoutMs) });
   }
 
   /** @deprecated Use `watch({ node })`. */
@@ -235,62 +235,62 @@ export class PaxosClient extends ComposedCalls {
   async *watch(first?: string | null | WatchOptions, second?: WatchOptions): AsyncGenerator<WatchEvent, void, void> {
     const { node, key, signal, from: start = null } = optionsOf(first, second);
     let from = start;
-    await this.#inTurn(node);
+    await this.#candidates(node);
     while (!signal?.aborted && !this.#exchange.closed) {
-      const question = { operation: "watch", from, timeoutMs: WATCH_MS, ...(key !== undefined && { key }) } as const;
-      const judge = (answer: ClientResponse) => judgeUpdates(answer, from);
+      const request = { operation: "watch", from, timeoutMs: WATCH_MS, ...(key !== undefined && { key }) } as const;
+      const judge = (response: ClientResponse) => judgeUpdates(response, from);
       const untilMs = performance.now() + WATCH_MS;
-      const found = await this.#ask(this.#nodes.inTurn(node), question, untilMs, judge, signal);
+      const found = await this.#ask(this.#nodes.candidates(node), request, untilMs, judge, signal);
       if (found === null) continue;
-      const { says } = found;
-      if (typeof says === "string") throw new WatchRefusedError(`The value cannot be watched: ${says}.`);
-      if (from !== null && says.from > from) yield { kind: "gap", from, to: says.from - 1 };
-      for (const [instanceNumber, value] of says.updates) yield { kind: "update", instanceNumber, value };
-      from = says.next;
+      const batch = found.value;
+      if (typeof batch === "string") throw new WatchRefusedError(`The value cannot be watched: ${batch}.`);
+      if (from !== null && batch.from > from) yield { kind: "gap", from, to: batch.from - 1 };
+      for (const [instanceNumber, value] of batch.updates) yield { kind: "update", instanceNumber, value };
+      from = batch.next;
     }
   }
 
   /** Returns the status of a node; `null` if it does not answer in time. */
   async status(node: string, options: StatusOptions = {}): Promise<StatusResult | null> {
     const { timeoutMs = DEFAULT_TIMEOUT_MS, reach = false } = options;
-    const [name = node] = await this.#inTurn(node);
-    const answer = await this.#exchange.ask(name, { operation: "status", reach }, { timeoutMs });
-    return answer && this.#learn(answer);
+    const [name = node] = await this.#candidates(node);
+    const response = await this.#exchange.ask(name, { operation: "status", reach }, { timeoutMs });
+    return response && this.#learnMembers(response);
   }
 
-  /** Returns why a node does not answer, if it has just said that it cannot open the messages of this client. */
+  /** Returns the authentication failure that this node recently reported, if any. */
   objectionOf(node: string): AuthFailure | null {
-    return this.#exchange.objectionOf(node);
+    return this.#exchange.authFailureOf(node);
   }
 
   /** Returns how an instance was decided; `null` if no node answers in time. */
   async explain(instanceNumber: number, options: CallOptions = {}): Promise<ExplainedResult | null> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
     const untilMs = performance.now() + timeoutMs;
-    const nodes = await this.#inTurn(node);
+    const nodes = await this.#candidates(node);
     const found = await this.#ask(nodes, { operation: "explain", instanceNumber }, untilMs, judgeExplained);
-    return found?.says ?? null;
+    return found?.value ?? null;
   }
 
-  /** Removes a member from the cluster. Its node then ends by itself. */
+  /** Removes a member from the cluster. The removed node then shuts down. */
   async remove(member: string, options: CallOptions = {}): Promise<ProposeOutcome> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
     const untilMs = performance.now() + timeoutMs;
-    const nodes = await this.#inTurn(node);
-    const judge = (answer: ClientResponse): Judgement<StatusResult | null> => {
-      const status = this.#learn(answer);
-      return { says: status, weight: status === null ? "refusal" : "final" };
+    const nodes = await this.#candidates(node);
+    const judge = (response: ClientResponse): Verdict<StatusResult | null> => {
+      const status = this.#learnMembers(response);
+      return { value: status, kind: status === null ? "refusal" : "final" };
     };
     const asked = await this.#ask(nodes, STATUS, untilMs, judge);
-    if (!asked?.says) return silence(nodes, timeoutMs, MAY_BE_REMOVED);
-    const found = asked.says.members.find(({ name }) => name === member);
+    if (!asked?.value) return timeoutOutcome(nodes, timeoutMs, MAY_BE_REMOVED);
+    const found = asked.value.members.find(({ name }) => name === member);
     if (found === undefined) {
-      const names = asked.says.members.map(({ name }) => name).join(", ");
+      const names = asked.value.members.map(({ name }) => name).join(", ");
       return { outcome: "not_chosen", reason: `${member} is no member: the members are ${names}`, node: asked.node };
     }
     const nodeMs = nodeTimeoutMs(untilMs - performance.now());
-    const question = { operation: "remove", member, memory: found.memory, timeoutMs: nodeMs } as const;
-    return outcomeOf(await this.#ask(nodes, question, untilMs, judgeProposed), nodes, timeoutMs, MAY_BE_REMOVED);
+    const request = { operation: "remove", member, memory: found.memory, timeoutMs: nodeMs } as const;
+    return outcomeOf(await this.#ask(nodes, request, untilMs, judgeProposed), nodes, timeoutMs, MAY_BE_REMOVED);
   }
 
   /** Closes the socket. Waiting calls end with an unknown outcome. Leases end too, but others get them only after their ttl. */
@@ -300,45 +300,45 @@ export class PaxosClient extends ComposedCalls {
   }
 
   /** Returns the nodes to ask. If the name is unknown, looks for it in the list of members. */
-  async #inTurn(node?: string): Promise<readonly string[]> {
+  async #candidates(node?: string): Promise<readonly string[]> {
     if (node !== undefined && !this.#nodes.has(node)) {
-      const judge = (answer: ClientResponse): Judgement<null> => {
-        this.#learn(answer);
-        return { weight: this.#nodes.has(node) ? "final" : "refusal", says: null };
+      const judge = (response: ClientResponse): Verdict<null> => {
+        this.#learnMembers(response);
+        return { kind: this.#nodes.has(node) ? "final" : "refusal", value: null };
       };
-      await this.#ask(this.#nodes.inTurn(), STATUS, performance.now() + FIND_MS, judge);
+      await this.#ask(this.#nodes.candidates(), STATUS, performance.now() + DISCOVERY_MS, judge);
     }
-    return this.#nodes.inTurn(node);
+    return this.#nodes.candidates(node);
   }
 
-  /** Adds to an unknown outcome why a node does not answer. */
-  #explained<T extends GetOutcome | ProposeOutcome>(told: T): T {
-    if (told.outcome !== "unknown") return told;
-    const [objection] = this.nodes.flatMap((node) => this.objectionOf(node) ?? []);
-    return objection === undefined ? told : { ...told, reason: `${told.reason}; ${objection.text}` };
+  /** Appends a recent authentication failure to the reason of an unknown outcome. */
+  #withAuthFailure<T extends GetOutcome | ProposeOutcome>(result: T): T {
+    if (result.outcome !== "unknown") return result;
+    const [failure] = this.nodes.flatMap((node) => this.objectionOf(node) ?? []);
+    return failure === undefined ? result : { ...result, reason: `${result.reason}; ${failure.text}` };
   }
 
-  #learn(answer: ClientResponse): StatusResult | null {
-    if (answer.result !== "status") return null;
-    for (const { name, address } of answer.members) this.#nodes.learn(name, address);
-    return answer;
+  #learnMembers(response: ClientResponse): StatusResult | null {
+    if (response.result !== "status") return null;
+    for (const { name, address } of response.members) this.#nodes.learn(name, address);
+    return response;
   }
 
   async #ask<T>(
     nodes: readonly string[],
-    question: Question,
+    request: Question,
     untilMs: number,
-    judge: (answer: ClientResponse) => Judgement<T>,
+    judge: (response: ClientResponse) => Verdict<T>,
     signal?: AbortSignal,
-  ): Promise<Found<T> | null> {
-    const turns = {
+  ): Promise<BestResponse<T> | null> {
+    const failover = {
       nodes,
       timeoutMs: untilMs - performance.now(),
       redirected: ({ master, address }: { master: string; address: string }) => this.#nodes.learn(master, address),
       ...(signal && { signal }),
     };
-    const found = await askInTurn(this.#exchange, question, turns, judge);
-    if (found?.weight === "final" && this.#nodes.has(found.node)) this.#nodes.preferred = found.node;
+    const found = await askWithFailover(this.#exchange, request, failover, judge);
+    if (found?.kind === "final" && this.#nodes.has(found.node)) this.#nodes.preferred = found.node;
     return found;
   }
 }

@@ -1,4 +1,3 @@
-// Calls that consist of others.
 import type { Answer, Arguments, Names } from "../machine/definition.ts";
 import { DeprecatedCalls } from "./deprecated.ts";
 import type { HeldLease, LeaseOptions } from "./leases/lease.ts";
@@ -9,37 +8,37 @@ import { UpdateQueues, type ValueChange } from "./update.ts";
 
 const CLOSED = "the client is closed";
 
-/** The type of a class that `defineMachine` has made. */
+/** The type of a class returned by `defineMachine`. */
 export interface MachineType {
   /** Its commands and queries. */
   readonly definition: { readonly commands: object; readonly queries?: object };
 }
 
-/** The outcome of a command: that of a proposal, with the result as data. */
+/** A proposal outcome with the command's parsed result. */
 export type CommandOutcome<Result> =
   | Extract<ProposeOutcome, { outcome: "chosen" }> & { readonly answer: Result }
   | Exclude<ProposeOutcome, { outcome: "chosen" }>;
 
-/** The outcome of a query: that of a read, with the answer as data. */
+/** A read outcome with the query's parsed result. */
 export type QueryOutcome<Result> =
   | Extract<GetOutcome, { outcome: "value" }> & { readonly answer: Result }
   | Exclude<GetOutcome, { outcome: "value" }>;
 
-/** The machine of a cluster, with the types of its definition. */
+/** A typed proxy for the cluster's state machine. */
 export interface MachineClient<Machine extends MachineType> {
   /** Runs a command. */
   do<Name extends Names<Machine["definition"]["commands"]>>(
     name: Name,
     ...argument: Arguments<Machine["definition"]["commands"][Name]>
   ): Promise<CommandOutcome<Answer<Machine["definition"]["commands"][Name]>>>;
-  /** Answers a query. */
+  /** Runs a query. */
   ask<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
     name: Name,
     ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>
   ): Promise<QueryOutcome<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>>>;
 }
 
-/** Calls that consist of others. */
+/** Higher-level client operations built on `get`, `propose` and `watch`. */
 export abstract class ComposedCalls extends DeprecatedCalls {
   readonly #terms = new Set<Term>();
   readonly #updates: UpdateQueues = new UpdateQueues(this);
@@ -51,21 +50,21 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   abstract watch(options?: WatchOptions): AsyncIterable<WatchEvent>;
 
   /**
-   * Replaces a value by what `change` makes of it. If somebody else changes the value in between, it calls `change` again. It never tries again
-   * after `unknown`, so the change is applied at most once.
+   * Atomically replaces a value with the result of `change`, which is called again after a conflicting write. It never
+   * retries after `unknown`, so the change is applied at most once.
    */
   update(change: ValueChange, options: UpdateOptions = {}): Promise<UpdateOutcome> {
     return this.#updates.add(change, options);
   }
 
   /**
-   * Waits until this program holds the lease of this name, by the rules of `paxos elect`. `await using` releases it at the end of the block.
+   * Acquires the lease on a key, using the same protocol as `paxos elect`. `await using` releases it at the end of the block.
    *
    * Rejects with the reason of `signal` if that aborts first, and with a `LeaseError` if waiting cannot help.
    */
   async acquire(key: string, options: LeaseOptions = {}): Promise<HeldLease> {
-    const [term, ignoreSignal] = this.#begin(key, options);
-    return await term.acquire().finally(ignoreSignal);
+    const [term, removeListener] = this.#startTerm(key, options);
+    return await term.acquire().finally(removeListener);
   }
 
   /**
@@ -77,24 +76,24 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   async *terms(key: string, options: LeaseOptions = {}): AsyncGenerator<HeldLease, void, void> {
     const isOver = () => this.#isClosed || options.signal?.aborted;
     while (!isOver()) {
-      const [term, ignoreSignal] = this.#begin(key, options);
+      const [term, removeListener] = this.#startTerm(key, options);
       try {
         yield await term.acquire();
       } catch (error) {
         if (!isOver()) throw error;
       } finally {
-        ignoreSignal();
+        removeListener();
         await term.release();
       }
     }
   }
 
-  #begin(key: string, options: LeaseOptions): [term: Term, ignoreSignal: () => void] {
+  #startTerm(key: string, options: LeaseOptions): [term: Term, removeListener: () => void] {
     const { signal } = options;
     const term = new Term(this, key, options, this.#terms);
     const interrupt = () => term.interrupt(signal?.reason);
     if (signal?.aborted) interrupt();
-    if (this.#isClosed) term.giveUp(CLOSED);
+    if (this.#isClosed) term.abandon(CLOSED);
     signal?.addEventListener("abort", interrupt);
     return [term, () => signal?.removeEventListener("abort", interrupt)];
   }
@@ -102,7 +101,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   /** Ends all leases without releasing them. */
   close(): void {
     this.#isClosed = true;
-    for (const term of this.#terms) term.giveUp(CLOSED);
+    for (const term of this.#terms) term.abandon(CLOSED);
   }
 
   /** Closes the client at the end of a block with `using`. */
@@ -111,8 +110,8 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   }
 
   /**
-   * Returns the machine that the nodes run, with its types: `client.machine<typeof Stock>()`. The types are enough, so the program need not
-   * load the machine.
+   * Returns a typed proxy for the cluster's state machine: `client.machine<typeof Stock>()`. A type-only import of the
+   * machine is enough.
    */
   machine<Machine extends MachineType>(options: CallOptions = {}): MachineClient<Machine> {
     return {

@@ -1,11 +1,11 @@
-// Calls of the first version, commit 8854041. They name the node first, and a condition is an object.
+// Deprecated call signatures, which take the node as first argument and a condition as an object.
 import { jsonBytes, tooLarge } from "../node/state/limits.ts";
 import { platform } from "../platform/platform.ts";
 import type { CallOptions, ClientOptions, ProposeOptions } from "./options.ts";
 import type { ProposeOutcome } from "./outcomes.ts";
 
-/** How long `proposeWithoutAnswer` lets the value travel, in milliseconds. */
-const TRAVEL_MS = 500;
+/** Maximum time that `proposeWithoutAnswer` waits before returning. */
+const SEND_WAIT_MS = 500;
 
 /** The options of a client that asks nodes of any cluster. */
 export type FormerOptions = Omit<ClientOptions, "cluster"> & Partial<ClientOptions>;
@@ -15,13 +15,13 @@ export type Condition =
   | { readonly kind: "value"; readonly value: string | null }
   | { readonly kind: "instance"; readonly instanceNumber: number };
 
-/** Options with such a condition. */
+/** Call options with a `Condition` object. */
 export interface ConditionOptions extends CallOptions {
   /** The condition. Use `expect` or `expectInstance` instead. */
   readonly condition?: Condition;
 }
 
-/** Calls that have been replaced. */
+/** The client's deprecated methods. */
 export abstract class DeprecatedCalls {
   /** The known nodes. */
   abstract get nodes(): readonly string[];
@@ -48,25 +48,25 @@ export abstract class DeprecatedCalls {
     value: string,
     options: CallOptions = {},
   ): Promise<ProposeOutcome> {
-    return this.propose(value, { ...options, ...named(node), expect });
+    return this.propose(value, { ...options, ...nodeOption(node), expect });
   }
 
   /**
-   * Sends a value without telling the outcome. The value may be lost.
+   * Proposes a value without reporting the outcome. The value may be lost.
    *
    * @deprecated Use `propose(value, { node })`.
    */
   async proposeWithoutAnswer(node: string, value: string): Promise<void> {
-    const trouble = tooLarge(jsonBytes({ value }));
-    if (trouble !== null) throw new RangeError(trouble);
+    const sizeError = tooLarge(jsonBytes({ value }));
+    if (sizeError !== null) throw new RangeError(sizeError);
     // Node.js 20 has no `Promise.withResolvers`.
     let stopTimer = () => {};
-    const promise = new Promise<void>((resolve) => stopTimer = platform.startTimer(TRAVEL_MS, resolve));
+    const promise = new Promise<void>((resolve) => stopTimer = platform.startTimer(SEND_WAIT_MS, resolve));
     await Promise.race([this.propose(value, { node }), promise]).finally(stopTimer);
   }
 }
 
-/** Returns the arguments of `propose` in the form of today. */
+/** Normalizes both signatures of `propose` to the current one. */
 export function proposeArguments(
   first: string | null,
   second: string | ProposeOptions = {},
@@ -77,7 +77,7 @@ export function proposeArguments(
     ? [undefined, condition.instanceNumber]
     : [condition?.value, undefined];
   return [second, {
-    ...{ ...options, ...named(first) },
+    ...{ ...options, ...nodeOption(first) },
     ...(expect !== undefined && { expect }),
     ...(expectInstance !== undefined && { expectInstance }),
   }];
@@ -85,9 +85,9 @@ export function proposeArguments(
 
 /** Returns the options of `get` or `watch`, which may follow the name of a node. */
 export function optionsOf<O extends object>(first: string | null | O = {} as O, options: O = {} as O): O {
-  return typeof first === "object" && first !== null ? first : { ...options, ...named(first) };
+  return typeof first === "object" && first !== null ? first : { ...options, ...nodeOption(first) };
 }
 
-function named(node: string | null): { readonly node?: string } {
+function nodeOption(node: string | null): { readonly node?: string } {
   return node === null ? {} : { node };
 }

@@ -4,25 +4,21 @@ import { ConfigurationError } from "../platform/errors.ts";
 
 /** The known nodes of a cluster. */
 export class NodeList {
-  /** Their addresses. */
   readonly book: AddressBook = new AddressBook((name) => new Set(this.#addresses.get(name)));
   /** The node that answered last. It is asked first. */
   preferred: string;
   /** The addresses of each node: from the configuration, and from the last node that reported it. */
   #addresses: Map<string, readonly string[]>;
 
-  /** Starts with the nodes of the configuration. */
   constructor(configured: Readonly<Record<string, NodeAddress>>) {
     this.#addresses = new Map(Object.entries(configured).map(([name, address]) => [name, [writeAddress(address)]]));
     this.preferred = this.names[0] ?? "";
   }
 
-  /** Their names. */
   get names(): readonly string[] {
     return [...this.#addresses.keys()];
   }
 
-  /** Returns whether the node is known. */
   has(name: string): boolean {
     return this.#addresses.has(name);
   }
@@ -34,7 +30,7 @@ export class NodeList {
   }
 
   /** Returns the nodes to ask, in order: only the given one, or all. Throws a `ConfigurationError` if it is unknown. */
-  inTurn(name?: string): readonly string[] {
+  candidates(name?: string): readonly string[] {
     const { names } = this;
     if (name === undefined) {
       const first = Math.max(names.indexOf(this.preferred), 0);

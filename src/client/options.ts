@@ -9,13 +9,13 @@ export interface ClientOptions {
   readonly cluster: string;
   /** The addresses of the nodes, as in `paxos.json`. Members that joined later are found automatically. */
   readonly nodes: Readonly<Record<string, NodeAddress>>;
-  /** The file with the shared secret, if there is one. The client follows its changes. A relative path starts at the current directory. */
+  /** The shared secret's file, relative to the current directory. The client reloads it when it changes. */
   readonly secretFile?: string | undefined;
 }
 
 /** The options of every call. */
 export interface CallOptions {
-  /** Ask only this node, or the master that it names. By default any node may answer. */
+  /** Contact only this node, and follow its redirects. By default any node may answer. */
   readonly node?: string;
   /** How long to wait for the outcome, in milliseconds, up to 86,400,000 (a day). The default is 5000. */
   readonly timeoutMs?: number;
@@ -26,30 +26,27 @@ export interface CallOptions {
  * The instance number grows from holder to holder, so it can serve as a fencing token.
  */
 export interface ProposeOptions extends CallOptions {
-  /** The name of the value to set. Without it, the value without a name. */
+  /** The key to set. Defaults to the empty key. */
   readonly key?: string;
   /** Set it only if this is the current value. `null` means that there must be no value. */
   readonly expect?: string | null;
   /** Set it only if this instance set the current value. */
   readonly expectInstance?: number;
-  /** Whether `not_chosen` should also say what the value is now. This takes one more read. */
+  /** Whether a `not_chosen` outcome includes the current value, at the cost of one read. */
   readonly current?: boolean;
 }
 
 /** Options for changing a value. `timeoutMs` is the time for all attempts together. */
 export interface UpdateOptions extends CallOptions {
-  /** The name of the value to change. Without it, the value without a name. */
+  /** The key to update. Defaults to the empty key. */
   readonly key?: string;
 }
 
 /** Options for reading a value. */
 export interface GetOptions extends CallOptions {
-  /** The name of the value to read. Without it, the value without a name. */
+  /** The key to read. Defaults to the empty key. */
   readonly key?: string;
-  /**
-   * Whether the node may answer at once with its own value, which may be out of date. By default the value was current at some time during
-   * the call.
-   */
+  /** Read the node's local value, which may be stale. By default reads are linearizable. */
   readonly local?: boolean;
 }
 
@@ -65,10 +62,10 @@ export interface StatusOptions {
 export interface WatchOptions {
   /** Watch on this node only. By default any node may answer. */
   readonly node?: string;
-  /** The name of the value to watch. Without it, the value without a name. */
+  /** The key to watch. Defaults to the empty key. */
   readonly key?: string;
   /** The first instance of interest. By default this is the current instance of the first node that answers. */
   readonly from?: number;
-  /** Ends the watching. */
+  /** Cancels the watch. */
   readonly signal?: AbortSignal;
 }

@@ -14,7 +14,7 @@ export type ProposeOutcome =
     readonly outcome: "chosen";
     /** The instance that chose it. */
     readonly instanceNumber: number;
-    /** The result from the state machine; `null` if there is none, as with the usual values. */
+    /** The state machine's result; `null` if there is none, as with the built-in key-value store. */
     readonly result: string | null;
     /** The node that answered. */
     readonly node: string;
@@ -23,16 +23,16 @@ export type ProposeOutcome =
   | {
     readonly outcome: "not_chosen";
     readonly reason: string;
-    /** The kind of reason. */
+    /** The machine-readable counterpart of `reason`. */
     readonly cause?: RefusalCause;
-    /** The instance that refused it, if it came that far. */
+    /** The instance in which the update was rejected, if it reached the chain. */
     readonly instanceNumber?: number;
     /** With the option `current`: the value and its instance, read after the refusal. It is missing if that read fails. */
     readonly current?: { readonly value: string | null; readonly instanceNumber: number | null };
     /** The node that answered; `null` if no node was asked. */
     readonly node: string | null;
   }
-  /** Nobody knows the outcome. The value may be chosen now or later. */
+  /** The outcome is unknown: the value may have been chosen, or may be chosen later. */
   | {
     readonly outcome: "unknown";
     /** Why it is not known. */
@@ -84,7 +84,7 @@ export type WatchEvent =
     /** The new value; `null` if it was deleted. */
     readonly value: string | null;
   }
-  /** Some updates may be missing, because the node has forgotten these instances. */
+  /** Updates may be missing, because these instances are not in the node's history. */
   | {
     readonly kind: "gap";
     /** The first missing instance. */
@@ -93,5 +93,5 @@ export type WatchEvent =
     readonly to: number;
   };
 
-/** No node allows this client to watch. */
+/** Thrown when every node refuses a watch. */
 export class WatchRefusedError extends ReportedError {}

@@ -2,12 +2,12 @@
 import type { SessionTag } from "../node/entry.ts";
 import { platform } from "../platform/platform.ts";
 
-/** How many updates of one client may be outstanding. Each needs a session, and every save writes all sessions. */
+/** Maximum number of in-flight updates per client. Each needs a session, and every save writes all sessions. */
 export const MAX_OUTSTANDING = 64;
 
 /**
- * A session that was idle for longer is not reused, in milliseconds. The nodes may have dropped it, and could not say whether its next
- * update was applied.
+ * Maximum idle time of a reusable session. After that the nodes may have evicted it, which would make the outcome of
+ * its next update unknown.
  */
 export const MAX_IDLE_MS = 10_000;
 
@@ -17,8 +17,8 @@ export class SessionPool {
   #outstanding = 0;
   #waiting = new Map<(granted: boolean) => void, { readonly untilMs: number; readonly timeoutMs: number }>();
 
-  /** Waits until another update may be outstanding. Returns `false` if that takes too long, and otherwise call `giveBack` later. */
-  async enter(timeoutMs: number): Promise<boolean> {
+  /** Waits for an in-flight slot, which the caller must `release`. Returns `false` on timeout. */
+  async acquire(timeoutMs: number): Promise<boolean> {
     if (this.#outstanding < MAX_OUTSTANDING) {
       this.#outstanding++;
       return true;
@@ -34,7 +34,7 @@ export class SessionPool {
     });
   }
 
-  /** Returns the next update number of an idle session; `null` if a new session is needed. */
+  /** Takes an idle session and increments its sequence number; `null` if a new session is needed. */
   next(): SessionTag | null {
     const session = this.#idle.pop();
     if (session !== undefined && performance.now() - session.usedAtMs <= MAX_IDLE_MS) {
@@ -46,11 +46,11 @@ export class SessionPool {
     return null;
   }
 
-  /** Ends an outstanding update, which took this long. Its session can be reused, unless it is `null`. */
-  giveBack(tag: SessionTag | null, tookMs: number): void {
+  /** Frees a slot, and returns the session to the pool unless `tag` is `null`. */
+  release(tag: SessionTag | null, tookMs: number): void {
     if (tag !== null) this.#idle.push({ tag, usedAtMs: performance.now() });
     for (const [finish, { untilMs, timeoutMs }] of this.#waiting) {
-      // An update that leaves shortly before its deadline ends as unknown. If it stays here, it is surely not chosen.
+      // An update sent just before its deadline would end as unknown. Failing it here gives a definite "not chosen".
       const hasTime = untilMs - performance.now() > Math.min(Math.max(3 * tookMs, timeoutMs / 5), timeoutMs / 2);
       finish(hasTime);
       if (hasTime) return;

@@ -1,10 +1,10 @@
-// Reads a value, changes it, and writes it unless somebody else was quicker.
+// Read-modify-write with compare-and-set retries.
 import { isRefusedByMachine } from "./answers.ts";
 import { DEFAULT_TIMEOUT_MS, type GetOptions, type ProposeOptions, type UpdateOptions } from "./options.ts";
 import type { GetOutcome, ProposeOutcome, UpdateOutcome } from "./outcomes.ts";
 import { within } from "./within.ts";
 
-/** No attempt begins after this part of the time. It might end as `unknown`, while `not_chosen` is certain. */
+/** Fraction of the timeout after which retries stop. A later one could turn a definite `not_chosen` into `unknown`. */
 const LAST_ATTEMPT = 0.75;
 
 /** Returns the new value for the old one. `null` stands for no value. */
@@ -15,9 +15,9 @@ interface Calls {
   propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome>;
 }
 
-/** Lets the updates of one client take turns for each value. If they competed, each round would refuse all of them but one. */
+/** Serializes one client's updates per key. Run concurrently, all but one would conflict in every round. */
 export class UpdateQueues {
-  /** The end of the last update, by key. */
+  /** Completion of the last queued update, by key. */
   readonly #last = new Map<string, Promise<unknown>>();
 
   constructor(readonly client: Calls) {}
@@ -50,7 +50,7 @@ async function update(
     }
     const value = await change(old.value);
     if (value !== null && typeof value !== "string") {
-      throw new TypeError(`the new value has the type ${typeof value}: return a text, or null to delete the value`);
+      throw new TypeError(`the new value has the type ${typeof value}: return a string, or null to delete the value`);
     }
     if (leftMs() <= 0) return notTried(`the new value was not ready in ${timeoutMs / 1000} s`, "busy");
     const condition = old.instanceNumber === null ? { expect: old.value } : { expectInstance: old.instanceNumber };

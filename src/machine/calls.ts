@@ -1,18 +1,18 @@
-// How commands and queries travel: as `["add",{"item":"chair"}]`. A name alone needs no JSON.
+// The encoding of commands and queries: `["add",{"item":"chair"}]`, or a bare name if there is no argument.
 import type { Command } from "../node/state/state_machine.ts";
 
 /** A name with its argument. */
 export type Call = readonly [name: string, argument?: unknown];
 
-/** The longest part of a text that is shown in a reason, in characters. */
+/** Maximum characters of the input quoted in an error. */
 const MAX_QUOTED = 60;
 
-/** How deep an argument may be nested. Far deeper ones overflow the stack, and not on every node at the same depth. */
+/** Maximum nesting of an argument. A stack overflow would occur at different depths on different nodes. */
 const MAX_DEPTH = 64;
 
 /**
- * What every object inherits. With such a name, `(state[user] ??= {})[key] = value` would change JavaScript itself, and not the state. The
- * list is written out, because it must be the same on every node.
+ * Properties of `Object.prototype`, rejected to prevent prototype pollution through code such as `(state[user] ??=
+ * {})[key] = value`. The list is hard-coded because it must be identical on every node.
  */
 const INHERITED: ReadonlySet<unknown> = new Set([
   ...["constructor", "hasOwnProperty", "isPrototypeOf", "propertyIsEnumerable", "toLocaleString", "toString"],
@@ -20,32 +20,32 @@ const INHERITED: ReadonlySet<unknown> = new Set([
 ]);
 
 /** Returns the commands that a value contains. Throws if one of them does not exist. */
-export function callsIn(
+export function parseCommands(
   { value, key, expect, expectInstance }: Command,
   names: readonly string[],
 ): { readonly calls: readonly Call[]; readonly isList: boolean } {
-  if (value === null) throw new Error(`this machine deletes nothing: ${advice("command", names)}`);
+  if (value === null) throw new Error(`this machine deletes nothing: ${usageHint("command", names)}`);
   if (key || expect !== undefined || expectInstance !== undefined) {
     throw new Error("commands of this machine have neither a key nor a condition: check the condition in the command");
   }
-  const json = names.includes(value) ? [value] : parsed(value);
+  const json = names.includes(value) ? [value] : tryParse(value);
   const isList = Array.isArray(json) && json.length > 0 && json.every(Array.isArray);
-  const calls = (isList ? json : [json]).map((call) => checked("command", call, value, names));
+  const calls = (isList ? json : [json]).map((call) => validateCall("command", call, value, names));
   return { calls, isList };
 }
 
 /** Returns the query that a key contains. Throws if it does not exist. */
-export function questionIn(key: string, names: readonly string[]): Call {
-  return checked("query", names.includes(key) ? [key] : parsed(key), key, names);
+export function parseQuery(key: string, names: readonly string[]): Call {
+  return validateCall("query", names.includes(key) ? [key] : tryParse(key), key, names);
 }
 
-function checked(what: string, call: unknown, text: string, names: readonly string[]): Call {
+function validateCall(kind: string, call: unknown, text: string, names: readonly string[]): Call {
   if (Array.isArray(call) && call.length <= 2 && names.includes(call[0])) {
     checkArgument(call[1], 0);
     return call as unknown as Call;
   }
   const quoted = text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}...` : text;
-  throw new Error(`${quoted} is no ${what} of this machine: ${advice(what, names)}`);
+  throw new Error(`${quoted} is no ${kind} of this machine: ${usageHint(kind, names)}`);
 }
 
 function checkArgument(part: unknown, depth: number): void {
@@ -58,13 +58,13 @@ function checkArgument(part: unknown, depth: number): void {
   }
 }
 
-function advice(what: string, names: readonly string[]): string {
+function usageHint(kind: string, names: readonly string[]): string {
   return names.length === 0
-    ? `it has no ${what}`
+    ? `it has no ${kind}`
     : `use ["NAME", ARGUMENT] with one of these names: ${names.join(", ")}`;
 }
 
-function parsed(text: string): unknown {
+function tryParse(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -72,16 +72,16 @@ function parsed(text: string): unknown {
   }
 }
 
-/** A command in words: `add {"item":"chair"}`. Other texts stay as they are. */
+/** Formats a command for display, as in `add {"item":"chair"}`. Other strings are returned unchanged. */
 export function wordsOf(value: string): string {
-  const json = value.startsWith("[") ? parsed(value) : null;
+  const json = value.startsWith("[") ? tryParse(value) : null;
   const calls: readonly unknown[] = Array.isArray(json) && json.length > 0 && json.every(Array.isArray) ? json : [json];
   const isCall = (call: unknown): call is readonly unknown[] =>
     Array.isArray(call) && typeof call[0] === "string" && call.length <= 2;
   if (!calls.every(isCall)) return value;
-  return calls.map(inWords).join(", ");
+  return calls.map(formatCall).join(", ");
 }
 
-function inWords([name, ...argument]: readonly unknown[]): string {
+function formatCall([name, ...argument]: readonly unknown[]): string {
   return [name, ...argument.map((part) => JSON.stringify(part))].join(" ");
 }

@@ -1,21 +1,21 @@
-// The types of machines. All of them follow from the definition.
+// The types that `defineMachine` infers from a definition.
 import type { Edition } from "./versions.ts";
 import type { StateMachine } from "../node/state/state_machine.ts";
 
-/** When and where a command runs. All of it is the same on every node. */
+/** The deterministic context of a command, identical on every node. */
 export interface Moment {
-  /** A text that no other command has. */
+  /** The command's unique ID. */
   readonly id: string;
   /**
-   * The time of the cluster, in milliseconds since 1970. It never goes back. It is the median of the members' clocks, and stands still until a
-   * majority of them is known.
+   * The cluster time in Unix milliseconds: the median of the members' clocks. It never decreases, and advances only
+   * while a quorum of clocks is known.
    */
   readonly now: number;
-  /** Returns a random number from 0 to 1, without 1. It follows from `id`, so it is no secret. */
+  /** Returns a pseudorandom number in [0, 1). It is seeded from `id`, so do not use it for secrets. */
   random(): number;
 }
 
-/** Functions that change the state. If one throws, nothing has changed, and the client gets the message. */
+/** Functions that mutate the state. If one throws, its changes are rolled back and the client gets the error message. */
 export type Commands<State> = Readonly<
   Record<string, (state: State, argument: never, moment: Moment) => unknown>
 >;
@@ -33,7 +33,7 @@ export type Arguments<Call> = Call extends (...all: infer All) => unknown
   : []
   : never;
 
-/** What a caller gets from a command or query. Nothing becomes `null`. */
+/** The result type of a command or query. `undefined` becomes `null`. */
 export type Answer<Call> = Call extends (...all: never) => infer Result
   ? Result extends undefined | void ? null : Result
   : never;
@@ -41,34 +41,34 @@ export type Answer<Call> = Call extends (...all: never) => infer Result
 /** The names of these commands or queries. A machine without queries has none. */
 export type Names<Calls> = string extends keyof Calls ? never : keyof Calls & string;
 
-/** A machine. State, arguments and results must be plain data, because they travel as JSON. */
+/** A state machine definition. State, arguments and results must be JSON-serializable. */
 export interface Definition<State, Calls extends Commands<State>, Asks extends Queries<State>> extends Edition {
-  /** The state at the beginning. */
+  /** The initial state. */
   readonly initial: State;
-  /** What changes the state. */
+  /** The functions that mutate the state. */
   readonly commands: Calls;
-  /** What reads the state. */
+  /** The functions that read the state. */
   readonly queries?: Asks;
-  /** Returns the state of this version, from that of the version before. By default they are alike. */
+  /** Migrates the previous version's state. By default the state is kept as is. */
   upgrade?(old: never): State;
-  /** Throws if the state breaks a rule of yours. `paxos sim` calls it after each command. */
+  /** Throws if the state violates an invariant. `paxos sim` calls it after each command. */
   check?(state: State): void;
-  /** Returns a command that somebody may send, as in `["add", 5]`. `paxos sim` gets its commands here. */
+  /** Generates a random command for `paxos sim`, such as `["add", 5]`. */
   sample?(random: () => number, state: State): readonly [name: string, argument?: unknown];
 }
 
 /** A state machine with typed calls, for programs and tests without a cluster. */
 export interface Machine<State, Calls extends Commands<State>, Asks extends Queries<State>> extends StateMachine {
-  /** Runs a command and returns its result. Throws what the command throws, and then nothing has changed. */
+  /** Runs a command and returns its result. If it throws, rolls back the state and rethrows. */
   do<Name extends Names<Calls>>(name: Name, ...argument: Arguments<Calls[Name]>): Answer<Calls[Name]>;
   /** Returns the answer to a query. */
   ask<Name extends Names<Asks>>(name: Name, ...argument: Arguments<Asks[Name]>): Answer<Asks[Name]>;
 }
 
-/** A class of machines. */
+/** The class returned by `defineMachine`. */
 export interface MachineClass<State, Calls extends Commands<State>, Asks extends Queries<State>> {
   /** Creates a machine in its initial state. */
   new (): Machine<State, Calls, Asks>;
-  /** What it was made from. */
+  /** The definition passed to `defineMachine`. */
   readonly definition: Definition<State, Calls, Asks>;
 }

@@ -47,28 +47,28 @@ export type {
 export type { Edition } from "./versions.ts";
 export type { Applied, Command, StateMachine } from "../node/state/state_machine.ts";
 
-/** A class of your own that gets a name and versions. */
+/** Gives a name and versions to a custom `StateMachine` class. */
 export interface ClassDefinition extends Edition {
-  /** The class. */
+  /** The class to wrap. */
   readonly class: new () => StateMachine;
 }
 
-/** Returns the class of a replicated state machine, made from functions. */
+/** Creates a replicated state machine class from commands and queries. */
 export function defineMachine<
   State extends object,
   Calls extends Commands<State>,
   Asks extends Queries<State>,
 >(definition: Definition<State, Calls, Asks>): MachineClass<State, Calls, Asks>;
-/** Returns the class of a replicated state machine, made from a class of your own. */
+/** Wraps a custom `StateMachine` class with a name and versions. */
 export function defineMachine(definition: ClassDefinition): new () => StateMachine;
 export function defineMachine<State extends object, Calls extends Commands<State>, Asks extends Queries<State>>(
   definition: Definition<State, Calls, Asks> | ClassDefinition,
 ): MachineClass<State, Calls, Asks> | (new () => StateMachine) {
   if ("class" in definition) {
-    const { class: Own } = definition;
+    const { class: Custom } = definition;
     return class extends Versions {
       constructor() {
-        super(definition, new Own());
+        super(definition, new Custom());
       }
     };
   }

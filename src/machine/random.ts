@@ -1,4 +1,4 @@
-// Random numbers from a seed. They are the same on every machine.
+// Seeded pseudorandom numbers that are identical on every host and engine.
 
 /** A stream of random numbers (sfc32, which is small, fast and good enough for simulation). */
 export class Random {
@@ -23,14 +23,14 @@ export class Random {
     return sum >>> 0;
   }
 
-  /** Returns a number from 0 to 1, without 1. */
+  /** Returns a number in [0, 1). */
   unit(): number {
     return this.#next() / 2 ** 32;
   }
 
-  /** Returns a number from `least` to `most`, without `most`. */
-  between(least: number, most: number): number {
-    return least + this.unit() * (most - least);
+  /** Returns a number in [min, max). */
+  between(min: number, max: number): number {
+    return min + this.unit() * (max - min);
   }
 
   /** Returns an integer from 0 to `count` - 1. */
@@ -65,8 +65,8 @@ export class Random {
 }
 
 /**
- * Returns the natural logarithm of a number from 0 to 1. The last digit of `Math.log` differs between engines, which would change a storm.
- * These operations do not.
+ * Natural logarithm on (0, 1] using only basic arithmetic. `Math.log` differs between engines in the last digit, which
+ * would make storms irreproducible.
  */
 function logarithm(x: number): number {
   let halvings = 0;

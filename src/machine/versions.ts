@@ -12,30 +12,30 @@ import {
 
 /** The name and the versions of a machine. */
 export interface Edition {
-  /** Its name. Nodes with different machines do not work together. */
+  /** The machine's name, which must be the same on all nodes. */
   readonly name: string;
-  /** Its version. Any change of what commands do needs the next one, even a new command. The default is 1. */
+  /** Defaults to 1. Increment it whenever a command is added or changes its behaviour. */
   readonly version?: number;
-  /** The class of the version before. The cluster runs it until all members have this one. */
+  /** The previous version's class, which the cluster runs until all members support this version. */
   readonly previous?: new () => StateMachine;
-  /** Returns the state of this version, from that of the version before. By default they are alike. */
+  /** Migrates the previous version's state. By default the state is kept as is. */
   upgrade?(old: never): unknown;
 }
 
-/** A machine that can also run its earlier versions. The newest one runs until a node says otherwise. */
+/** Delegates to the active version of a machine: the newest, until the node selects another. */
 export class Versions implements VersionedMachine, PlacedMachine {
   readonly [VERSIONS]: VersionedMachine[typeof VERSIONS];
   readonly #previous: Partial<VersionedMachine & PlacedMachine> & StateMachine | null;
   #place: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
 
   constructor({ name, version = 1, previous, upgrade }: Edition, readonly own: StateMachine) {
-    // Peers would drop the messages that carry such a name or version.
+    // Peers would reject messages with an invalid name or version as malformed.
     if (typeof name !== "string" || !/^.{1,100}$/.test(name) || name === USUAL_MACHINE.name) {
       throw new Error(`the name is ${JSON.stringify(name)}: use 1 to 100 characters, but not "${USUAL_MACHINE.name}"`);
     }
-    const least = previous === undefined ? 1 : 2;
-    if (!Number.isSafeInteger(version) || version < least) {
-      throw new Error(`the version of ${name} is ${JSON.stringify(version)}: use a whole number from ${least}`);
+    const minVersion = previous === undefined ? 1 : 2;
+    if (!Number.isSafeInteger(version) || version < minVersion) {
+      throw new Error(`the version of ${name} is ${JSON.stringify(version)}: use a whole number from ${minVersion}`);
     }
     const before: Partial<VersionedMachine> & StateMachine | null = previous === undefined ? null : new previous();
     const older = before?.[VERSIONS] ??
@@ -65,42 +65,37 @@ export class Versions implements VersionedMachine, PlacedMachine {
     };
   }
 
-  /** Where the next command stands. */
+  /** The position and timestamp of the next command. */
   get [PLACE](): CommandPlace {
     return this.#place;
   }
   set [PLACE](place: CommandPlace) {
     this.#place = place;
-    const acting: Partial<PlacedMachine> = this.#acting;
-    if (PLACE in acting) acting[PLACE] = place;
+    const active: Partial<PlacedMachine> = this.#active;
+    if (PLACE in active) active[PLACE] = place;
   }
 
-  /** Applies a command by the version that the chain runs. */
   apply(command: Command, instanceNumber: number): Applied {
-    return this.#acting.apply(command, instanceNumber);
+    return this.#active.apply(command, instanceNumber);
   }
 
-  /** Returns the value for this key. */
   read(key: string): string | null {
-    return this.#acting.read(key);
+    return this.#active.read(key);
   }
 
-  /** Returns the instance that set this value, if the machine knows it. */
   decidedBy(key: string): number | null {
-    return this.#acting.decidedBy?.(key) ?? null;
+    return this.#active.decidedBy?.(key) ?? null;
   }
 
-  /** Returns the state. */
   save(): unknown {
-    return this.#acting.save();
+    return this.#active.save();
   }
 
-  /** Restores what `save` returned. */
   restore(state: unknown): void {
-    this.#acting.restore(state);
+    this.#active.restore(state);
   }
 
-  get #acting(): StateMachine {
+  get #active(): StateMachine {
     return this[VERSIONS].current < this[VERSIONS].newest ? this.#previous! : this.own;
   }
 }

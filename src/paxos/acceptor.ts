@@ -5,9 +5,9 @@ import type { AcceptedMessage, AcceptMessage, NackMessage, PrepareMessage, Promi
 export type AcceptorState<V = string> = Readonly<Pick<Acceptor<V>, "promisedId" | "acceptedId" | "acceptedValue">>;
 
 /**
- * The memory of the algorithm. It gives promises, and accepts every proposal that no promise forbids.
+ * The durable role in Paxos. It makes promises, and accepts every proposal that no promise forbids.
  *
- * Its answers reveal its state, so save the state before you send an answer.
+ * Its replies are binding, so persist its state before sending one.
  *
  * Source: Lamport, *Paxos Made Simple*, section 2.2 (P1a).
  */
@@ -19,7 +19,7 @@ export class Acceptor<V = string> {
   /** The value accepted under that ID. */
   acceptedValue: V | null = null;
 
-  /** Promises the ID, unless it has promised a higher one. Asked again for the same ID, it gives the same promise. */
+  /** Promises the ID unless a higher one was promised. A duplicate prepare gets the same promise. */
   receivePrepare({ proposalId }: PrepareMessage): PromiseMessage<V> | NackMessage {
     if (compareProposalIds(proposalId, this.promisedId) < 0) return this.refuse(proposalId);
     this.promisedId = proposalId;
@@ -35,12 +35,12 @@ export class Acceptor<V = string> {
     return { type: "accepted", proposalId };
   }
 
-  /** Refuses an ID, because a promise forbids it. */
+  /** Builds the nack for an ID below the promised one. */
   protected refuse(proposalId: ProposalId): NackMessage {
     return { type: "nack", proposalId, promisedId: this.promisedId };
   }
 
-  /** Returns everything that it knows, as plain data. */
+  /** Returns the acceptor's state as plain data. */
   save(): AcceptorState<V> {
     return { promisedId: this.promisedId, acceptedId: this.acceptedId, acceptedValue: this.acceptedValue };
   }

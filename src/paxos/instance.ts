@@ -8,7 +8,7 @@ import { Proposer, type ProposerState } from "./proposer.ts";
 export interface Chosen<V = string> {
   /** The ID under which a quorum accepted. */
   readonly proposalId: ProposalId;
-  /** What was decided. */
+  /** The chosen value. */
   readonly value: V;
 }
 
@@ -42,7 +42,7 @@ export interface InstanceState<V = string> {
  * ```
  */
 export class PaxosInstance<V = string> {
-  /** `name` is the name of the node, and `quorumSize` the number of nodes in a quorum. Pass your own roles to replace the usual ones. */
+  /** `name` identifies this node. Pass a proposer, acceptor or learner to replace the default one. */
   constructor(
     readonly name: string,
     readonly quorumSize: number,
@@ -51,7 +51,7 @@ export class PaxosInstance<V = string> {
     readonly learner: Learner = new Learner(quorumSize),
   ) {}
 
-  /** Sets the value to propose if the instance is free. */
+  /** Sets the value to propose if no promise reports an accepted value. */
   proposeValue(value: V | null): AcceptMessage<V> | null {
     return this.proposer.propose(value);
   }
@@ -72,7 +72,7 @@ export class PaxosInstance<V = string> {
     return this.proposer.receivePromise(from, message);
   }
 
-  /** Takes a refusal. Returns whether it is about the proposal under way. */
+  /** Handles a nack. Returns whether it rejects the current proposal. */
   receiveNack(message: NackMessage): boolean {
     return this.proposer.receiveNack(message);
   }
@@ -90,7 +90,7 @@ export class PaxosInstance<V = string> {
     return this.chosen;
   }
 
-  /** Takes over what somebody has counted. That is no vote. Returns the decision if this node knows its value. */
+  /** Learns the chosen ID from another node, without counting a vote. Returns the decision if its value is known here. */
   receiveDecision(proposalId: ProposalId): Chosen<V> | null {
     this.learner.chosenId ??= proposalId;
     return this.chosen;

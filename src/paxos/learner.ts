@@ -1,7 +1,7 @@
 import { compareProposalIds, type ProposalId, sameProposalId } from "./proposal_id.ts";
 import type { AcceptedMessage } from "./messages.ts";
 
-/** Everything that a learner knows, as plain data. */
+/** A learner's state as plain data. */
 export interface LearnerState {
   /** The proposal that a quorum has accepted, if the learner knows it. */
   readonly chosenId: ProposalId | null;
@@ -45,7 +45,7 @@ export class Learner {
     return sameProposalId(vote, proposalId);
   }
 
-  /** All that it knows, as plain data. */
+  /** Returns the learner's state as plain data. */
   save(): LearnerState {
     return { chosenId: this.chosenId, votes: [...this.votes] };
   }

@@ -1,7 +1,7 @@
 // The messages of one instance of Paxos. The layers above add the instance, the sender and the network.
 import type { ProposalId } from "./proposal_id.ts";
 
-/** What all messages contain. */
+/** The fields common to all Paxos messages. */
 export interface ProposalMessage<Type extends string> {
   /** The type of the message. */
   readonly type: Type;

@@ -1,13 +1,13 @@
 import { compareProposalIds, MAX_PROPOSAL_NUMBER, type ProposalId, sameProposalId } from "./proposal_id.ts";
 import type { AcceptMessage, NackMessage, PrepareMessage, PromiseMessage } from "./messages.ts";
 
-/** Everything that a proposer knows, as plain data. */
+/** A proposer's state as plain data. */
 export interface ProposerState<V = string> {
   /** The highest proposal number that it has seen. */
   readonly highestNumber: number;
   /** The current ID, if there is one. */
   readonly proposalId: ProposalId | null;
-  /** The value that it wants to see chosen. */
+  /** The proposer's own value. */
   readonly proposedValue: V | null;
   /** The promises for the current ID, each with its acceptor. */
   readonly promises: readonly (readonly [acceptor: string, promise: PromiseMessage<V>])[];
@@ -23,7 +23,7 @@ export interface ProposerState<V = string> {
 export class Proposer<V = string> {
   /** The current ID, if there is one. */
   proposalId: ProposalId | null = null;
-  /** The value to propose if the instance is free. */
+  /** The value to propose if no promise reports an accepted value. */
   proposedValue: V | null = null;
   /** The accept under the current ID. It is made once, and resent unchanged. */
   accept: AcceptMessage<V> | null = null;
@@ -50,7 +50,7 @@ export class Proposer<V = string> {
     return this.leading && [...this.promises.values()].every((promise) => promise.acceptedId === null);
   }
 
-  /** Sets the value to propose if the instance is free. Returns the accept if a quorum has already promised. */
+  /** Sets the proposer's own value. Returns the accept if a quorum has already promised. */
   propose(value: V | null): AcceptMessage<V> | null {
     // An ID stands for one value. After the accept, another value needs another ID.
     this.proposedValue = value;
@@ -60,7 +60,7 @@ export class Proposer<V = string> {
   /**
    * Starts again under a new ID, above every number seen so far.
    *
-   * Its own acceptor must save the promise before the message leaves. So a restarted proposer never reuses an ID.
+   * The local acceptor must persist its promise before the prepare is sent, so a restarted proposer never reuses an ID.
    */
   prepare(): PrepareMessage {
     if (this.exhausted) throw new RangeError(`there is no proposal number above ${this.highestNumber}`);
@@ -71,7 +71,7 @@ export class Proposer<V = string> {
     return { type: "prepare", proposalId: this.proposalId };
   }
 
-  /** Remembers an ID that is in use, so that the next own ID is higher. */
+  /** Records an ID that is in use, so that the next prepare exceeds it. */
   observe(id: ProposalId | null): void {
     if (id !== null && id.number > this.highestNumber) this.highestNumber = id.number;
   }
@@ -85,7 +85,7 @@ export class Proposer<V = string> {
     return this.acceptOnce();
   }
 
-  /** Takes a refusal. Returns whether it is about the current ID: then only a higher one can win. */
+  /** Handles a nack. Returns whether it rejects the current ID, in which case a retry needs a higher one. */
   receiveNack(message: NackMessage): boolean {
     this.observe(message.promisedId);
     return sameProposalId(message.proposalId, this.proposalId);
@@ -112,7 +112,7 @@ export class Proposer<V = string> {
     return highest === null ? this.proposedValue : highest.acceptedValue;
   }
 
-  /** All that it knows, as plain data. */
+  /** Returns the proposer's state as plain data. */
   save(): ProposerState<V> {
     const { highestNumber, proposalId, proposedValue, accept } = this;
     return { highestNumber, proposalId, proposedValue, promises: [...this.promises], accept };

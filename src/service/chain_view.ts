@@ -1,6 +1,6 @@
 import type { Chain } from "../node/chain.ts";
 
-/** What those who answer clients see of the chain. */
+/** The part of `Chain` that the client request handlers use. */
 export type ChainView = Pick<
   Chain,
   | "name"

@@ -10,22 +10,22 @@ import { respond, respondValue } from "./replies.ts";
 import type { Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
 
-/** A node with all that answers clients. */
+/** A node with its client request handlers. */
 export interface ServingNode extends ChainView {
   /** Answers linearizable reads. */
   readonly reads: Reads;
-  /** Tells clients about updates. */
+  /** Notifies watching clients of updates. */
   readonly watchers: Watchers;
   /** Reports the status of the node. */
   readonly health: Health;
 }
 
-/** Answers clients: gives each request to the part that can answer it, and tells the parts what happens to the chain. */
+/** Routes client requests and chain events to the request handlers. */
 export class Clients implements Service {
-  /** `node` is the node they ask. `writes` gets updates and removals chosen. */
+  /** `writes` handles updates and member removals; `node` provides the other handlers. */
   constructor(readonly node: ServingNode, readonly writes: Writes = new Writes(node)) {}
 
-  /** Takes a request. The answer may come later. */
+  /** Dispatches a request. The response may be sent in a later step. */
   receive(address: ClientAddress, request: ClientRequest): void {
     const { node } = this;
     const asker = { address, requestId: request.requestId };
@@ -54,46 +54,46 @@ export class Clients implements Service {
     }
   }
 
-  // What happens to the chain.
+  // Chain events.
 
   /** Whether a read waits for the decision of the current instance. */
   get wantDecision(): boolean {
     return this.node.reads.wantDecision;
   }
 
-  /** A message from this peer has arrived. */
+  /** Records that a message arrived from this peer. */
   heard(peer: string): void {
     this.node.health.heard(peer);
   }
 
-  /** An instance was applied, with these results. */
+  /** Notifies the handlers that an instance was applied. */
   applied(results: readonly UpdateResult[]): void {
     this.node.watchers.applied(results);
     this.writes.applied(results);
     this.node.reads.review();
   }
 
-  /** The node has started, or has caught up from a snapshot. */
+  /** Notifies the handlers that the node started or installed a snapshot. */
   skipped(): void {
     this.node.watchers.skipped();
     this.writes.skipped();
     this.node.reads.review();
   }
 
-  /** Sends clients that wait here to the node that can serve them, if there is one. */
+  /** Redirects waiting clients to a node that can serve them, if there is one. */
   redirectAll(): void {
     this.writes.redirectAll();
     this.node.reads.redirectAll();
   }
 
-  /** A timer has gone off. */
+  /** Dispatches a timer to the handler that owns it. */
   timerFired(name: string): void {
     if (name === "deadline") this.writes.expire();
     if (name === "poll") this.node.reads.timePasses();
     if (name === "status") this.node.health.review();
   }
 
-  // For programs that use these parts through the clients.
+  // Forwarding methods kept for compatibility.
 
   /** @deprecated Use `node.out.respond`. */
   respond(asker: Asker, result: ClientResult): void {

@@ -9,21 +9,21 @@ import { respond, standingValue } from "./replies.ts";
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
 
-/** How many clients may wait for the peers to answer. Further clients get an answer without them. */
-const MAX_ASKERS = 64;
+/** Maximum number of status requests waiting on a poll. Further ones are answered without polling. */
+const MAX_PENDING = 64;
 
-interface Question {
+interface PendingStatus {
   readonly asker: Asker;
   readonly poll: Poll;
   readonly deadlineMs: number;
 }
 
-/** Reports the status of the node. It asks the peers first if the client wants that, so the answer is up to date. */
+/** Serves status requests, optionally polling the peers for reachability first. */
 export class Health {
   readonly #startedAtMs: number;
   #heardAtMs = new Map<string, number>();
-  /** The key is the request ID. */
-  #questions = new Map<string, Question>();
+  /** Status requests waiting on a poll, by request ID. */
+  #pending = new Map<string, PendingStatus>();
 
   /** `node` is the node to report on. */
   constructor(readonly node: ChainView) {
@@ -35,26 +35,26 @@ export class Health {
     this.#heardAtMs.set(name, this.node.env.now());
   }
 
-  /** Answers the client, after asking the peers if the client wants that. */
+  /** Handles a status request. With `reach`, polls the peers first. */
   ask(asker: Asker, reach: boolean): void {
-    if (this.#questions.has(asker.requestId)) return;
-    if (!reach || this.#questions.size >= MAX_ASKERS) return respond(this.node, asker, this.status(null));
+    if (this.#pending.has(asker.requestId)) return;
+    if (!reach || this.#pending.size >= MAX_PENDING) return respond(this.node, asker, this.status(null));
     const poll = this.node.polls.begin(() => this.review());
-    this.#questions.set(asker.requestId, { asker, poll, deadlineMs: this.node.env.now() + REACH_MS });
+    this.#pending.set(asker.requestId, { asker, poll, deadlineMs: this.node.env.now() + REACH_MS });
     this.review();
   }
 
-  /** Answers the clients that need not wait any longer. Call it when a peer has answered or time has passed. */
+  /** Answers the requests whose poll has completed or timed out. */
   review(): void {
     const { node, node: { env, peers } } = this;
-    for (const [requestId, { asker, poll, deadlineMs }] of this.#questions) {
+    for (const [requestId, { asker, poll, deadlineMs }] of this.#pending) {
       if (peers.some((name) => !poll.answers.has(name)) && env.now() < deadlineMs) continue;
-      this.#questions.delete(requestId);
+      this.#pending.delete(requestId);
       node.polls.end(poll);
       respond(node, asker, this.status(poll));
     }
-    // Far peers are asked again too seldom to notice the deadline on that occasion.
-    const [oldest] = this.#questions.values();
+    // Poll retries to distant peers are too infrequent to enforce the deadline, so it has its own timer.
+    const [oldest] = this.#pending.values();
     if (oldest !== undefined) node.out.setTimer("status", oldest.deadlineMs - env.now() + 1);
   }
 
@@ -65,7 +65,7 @@ export class Health {
     return {
       result: "status",
       nodeInstanceNumber: node.instanceNumber,
-      // On a long link, the whole value would take so long that the node seems dead.
+      // On a slow link, sending a large value in full would make the node appear to be down.
       value: value !== null && value.length > MAX_DATAGRAM_BYTES ? excerptOf(value) : value,
       promisedId: acceptor.promisedId,
       acceptedId: acceptor.acceptedId,
@@ -75,31 +75,31 @@ export class Health {
       votes: node.seat.hasVote,
       memory: node.seat.memory,
       members: members.save().members,
-      peers: node.peers.map((name) => this.#report(name, poll)),
+      peers: node.peers.map((name) => this.#peerReport(name, poll)),
       voters: this.#voters(poll),
-      troubles: this.#troubles(),
+      troubles: this.#diagnostics(),
       rules: node.upgrade.report,
       ...node.machines.report,
     };
   }
 
-  /** Somebody who cannot wait gets what others have been told so far. */
+  /** Returns the members known to vote. Without a poll, uses the partial results of the oldest pending one. */
   #voters(poll: Poll | null): string[] {
     const { name: self, seat, state: { members } } = this.node;
-    const [question] = this.#questions.values();
-    const answers = (poll ?? question?.poll)?.answers;
+    const [oldest] = this.#pending.values();
+    const answers = (poll ?? oldest?.poll)?.answers;
     return members.names.filter((name) =>
       name === self ? seat.hasVote : members.isVoter(name, answers?.get(name)?.voter ?? null)
     );
   }
 
-  #report(name: string, poll: Poll | null): PeerReport {
+  #peerReport(name: string, poll: Poll | null): PeerReport {
     const heardAtMs = this.#heardAtMs.get(name);
     const heardMs = heardAtMs === undefined ? null : this.node.env.now() - heardAtMs;
     return { name, heardMs, answers: poll === null ? null : poll.answers.has(name) };
   }
 
-  #troubles(): Diagnostic[] {
+  #diagnostics(): Diagnostic[] {
     const { name, seat, upgrade, machines, paxos: { proposer: { exhausted, highestNumber } } } = this.node;
     const text =
       `node ${name} can propose nothing: it has seen proposal number ${highestNumber}, the highest there is, ` +

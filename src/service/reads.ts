@@ -7,26 +7,26 @@ interface Read {
   readonly asker: Asker;
   readonly key: string;
   readonly deadlineMs: number;
-  /** `null` on a master, which asks nobody, and while too many polls are open. */
+  /** `null` on a master, which needs no poll, and while `MAX_POLLS` are open. */
   poll: Poll | null;
 }
 
-/** How many reads may wait on a node. */
+/** Maximum number of pending reads per node. */
 export const MAX_READS = 1024;
-/** How many polls reads may keep open. Further reads share the next one, so that a crowd of readers cannot flood the peers. */
+/** Maximum number of concurrent read polls. Further reads share the next poll, which bounds the load on peers. */
 export const MAX_POLLS = 16;
 
 /**
- * Linearizable reads: the value is at least as new as the question.
+ * Linearizable quorum reads: a read reflects every update that was chosen before it began.
  *
  * Suppose the reader is at instance n. If n had been decided before the read began, a majority of its members would have accepted it. Any
  * other majority shares a member with that one, and this member would report that it has accepted something in n or is past n. So if a
  * majority answers and nobody reports this, the reader knows everything that was chosen before the read.
  *
- * A master need not ask, because nobody else can get anything chosen during its lease, or learn a decision before it does.
+ * A master skips the poll: during its lease no other node can get a value chosen, or learn a decision before it does.
  */
 export class Reads {
-  /** The key is the request ID. */
+  /** Pending reads by request ID. */
   #waiting = new Map<string, Read>();
   /** The open polls, the newest last, each with its reads. A poll serves only reads that arrived before it began. */
   #polls = new Map<Poll, Set<Read>>();
@@ -57,7 +57,7 @@ export class Reads {
     this.review();
   }
 
-  /** Answers every read that is possible now. Call it after a change. */
+  /** Answers the reads that are now safe, and starts a poll for those that need one. */
   review(): void {
     if (this.#waiting.size === 0) return;
     for (const [poll, reads] of this.#polls) this.#answer(reads, poll);
@@ -80,23 +80,23 @@ export class Reads {
     }
   }
 
-  /** If no majority answers this node, sends all readers to one that a majority answers. A master is not needed to read. */
+  /** If this node cannot reach a quorum, redirects its readers to a peer that can, master or not. */
   redirectAll(): void {
-    const elsewhere = this.#waiting.size === 0 ? null : redirection(this.node, this.node.reach.delegate);
-    if (elsewhere === null) return;
+    const redirect = this.#waiting.size === 0 ? null : redirection(this.node, this.node.reach.delegate);
+    if (redirect === null) return;
     for (const read of this.#waiting.values()) {
       this.#end(read);
-      respond(this.node, read.asker, elsewhere);
+      respond(this.node, read.asker, redirect);
     }
   }
 
-  /** Drops late reads, and drives the instance that a read waits for. Call it when time has passed. */
+  /** On each poll timer, drops expired reads and drives resolution of the instance that blocks a read. */
   timePasses(): void {
     const nowMs = this.node.env.now();
     for (const read of this.#waiting.values()) if (read.deadlineMs <= nowMs) this.#end(read);
     if (this.wantDecision) this.node.decisionWanted();
     if (this.#withoutPoll.size === 0) return;
-    // The open polls may be stuck on old answers. So the newest one makes room, and its reads join the next.
+    // Open polls may be stuck on stale responses. Cancel the newest and move its reads to a fresh poll.
     for (const read of [...this.#polls.values()][MAX_POLLS - 1] ?? []) {
       this.#leavePoll(read);
       this.#withoutPoll.add(read);
@@ -104,7 +104,7 @@ export class Reads {
     this.review();
   }
 
-  /** Whether a read waits for the current instance. Somebody has accepted a proposal there that may or may not be chosen. */
+  /** Whether a read is blocked by a proposal that was accepted in the current instance and may have been chosen. */
   get wantDecision(): boolean {
     const { instanceNumber } = this.node;
     return [...this.#polls.keys()].some(({ answers }) =>
@@ -116,11 +116,11 @@ export class Reads {
   protected isCurrent(poll: Poll | null): boolean {
     const { isMaster, state: { members }, instanceNumber } = this.node;
     if (isMaster) return true;
-    // These founders may yet hear of a cluster that has values, and enter that one.
+    // A bootstrapping node may still discover and join an existing cluster that has data.
     if (members.isFounding) return false;
     return poll !== null && members.hasQuorum((name) => {
       const position = poll.answers.get(name);
-      // The answer of a replaced memory does not count, even if it does not know yet that it was replaced.
+      // Ignore a replaced storage ID, whose node may not know yet that it lost its vote.
       if (position === undefined || !members.isVoter(name, position.voter)) return false;
       return position.instanceNumber < instanceNumber ||
         (position.instanceNumber === instanceNumber && !position.hasAccepted);

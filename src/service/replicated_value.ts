@@ -8,10 +8,10 @@ import { Watchers } from "./watchers.ts";
 export class ReplicatedValue extends Chain {
   /** Answers linearizable reads. */
   readonly reads: Reads = new Reads(this);
-  /** Tells clients about updates. */
+  /** Notifies watching clients of updates. */
   readonly watchers: Watchers = new Watchers(this);
   /** Reports the status of this node. */
   readonly health: Health = new Health(this);
-  /** Answers clients, with the help of these. */
+  /** Routes client requests to their handlers. */
   override readonly clients: Clients = new Clients(this);
 }

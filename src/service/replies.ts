@@ -10,7 +10,7 @@ export function respond({ out, name }: ChainView, { address, requestId }: Asker,
   out.respond(address, { ...result, requestId, node: name });
 }
 
-/** Answers a client with the node's own value. If the state machine cannot read it, refuses. */
+/** Responds with the local value of a key, or refuses if the read throws or its result is too large. */
 export function respondValue(node: ChainView, asker: Asker, key: string, read: ValueResult["read"]): void {
   const { instanceNumber, state: { sessions } } = node;
   let value: string | null;
@@ -40,7 +40,7 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
   });
 }
 
-/** Returns the value without a name and its instance, for a status; `null` if the state machine cannot read it. */
+/** Returns the local value of the empty key and the instance that set it. Both are `null` if the read throws. */
 export function standingValue(
   { state: { sessions } }: Pick<ChainView, "state">,
 ): Pick<ValueResult, "value" | "instanceNumber"> {
@@ -51,7 +51,7 @@ export function standingValue(
   }
 }
 
-/** Returns the answer that sends a client to another node; `null` without one. */
+/** Builds a redirect to a node; `null` if there is no target. */
 export function redirection({ state: { members } }: ChainView, to: string | null): RedirectedResult | null {
   return to === null ? null : { result: "redirected", master: to, address: members.find(to)?.address ?? "" };
 }

@@ -4,22 +4,22 @@ import type { UpdateResult } from "../node/state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";
 import { respond } from "./replies.ts";
 
-/** How many instances to remember for watching clients. */
+/** Maximum number of instances in the watch history. */
 export const MAX_RECENT = 1024;
 
-/** The total length of the values to remember, in UTF-16 units. Otherwise they would take much memory. */
+/** Maximum total length of the values in the watch history, in UTF-16 units. */
 export const MAX_RECENT_UNITS = 100_000;
 
-/** How many clients may watch a node. One more replaces the one that has waited longest. */
+/** Maximum number of watchers per node. Beyond it, the oldest is evicted. */
 export const MAX_WATCHERS = 1024;
 
-/** The total length of the values in one answer, in UTF-16 units. */
-const ENOUGH_UNITS = 8_000;
+/** Soft limit on the total length of the values in one response, in UTF-16 units. */
+const MAX_RESPONSE_UNITS = 8_000;
 
-/** What one instance has changed: a key, its value, the next key, and so on. Pairs would give the garbage collector far more to copy. */
+/** One instance's changes as alternating keys and values. A flat array costs the garbage collector less than pairs. */
 type Changes = readonly (string | null)[];
 
-const NOTHING: Changes = [];
+const NO_CHANGES: Changes = [];
 
 interface Watcher {
   readonly asker: Asker;
@@ -28,14 +28,14 @@ interface Watcher {
   readonly deadlineMs: number;
 }
 
-/** Tells clients about updates as soon as they are applied. It remembers only the recent ones. */
+/** Serves long-polling watch requests from a bounded history of updates. */
 export class Watchers {
-  /** A ring with the changes of each instance, from `#first` to the one before `#next`; `null` for one that was skipped. */
+  /** Ring buffer of the changes in instances [`#first`, `#next`). `null` marks an instance skipped by a snapshot. */
   #recent: (Changes | null)[] = [];
   #first = 0;
   #next = 0;
   #units = 0;
-  /** The key is the request ID. */
+  /** Pending watches by request ID. */
   #waiting = new Map<string, Watcher>();
 
   /** `node` is the node to watch. */
@@ -46,14 +46,14 @@ export class Watchers {
     return this.#waiting.size;
   }
 
-  /** Answers the client at once if it asks about the past, and otherwise when there is an update. */
+  /** Responds immediately if the history has matching updates, and otherwise when one is applied. */
   add(asker: Asker, { requestId, key = "", from, timeoutMs }: WatchRequest): void {
     const { instanceNumber, env } = this.node;
-    // A client that asks where to begin is answered at once. If that answer is lost, it misses no update.
+    // Give a new watcher its start position first, so that it can retry a lost notification without missing updates.
     if (from === null) return this.#answer(asker, key, instanceNumber);
     this.#waiting.delete(requestId);
     const watcher = { asker, key, from, deadlineMs: env.now() + timeoutMs };
-    if (this.#tells(watcher, from)) return;
+    if (this.#notifyIfDue(watcher, from)) return;
     this.#waiting.set(requestId, watcher);
     const [oldest] = this.#waiting.keys();
     if (this.#waiting.size > MAX_WATCHERS && oldest !== undefined) this.#waiting.delete(oldest);
@@ -61,26 +61,26 @@ export class Watchers {
 
   /** Call this when an instance was applied with these results. */
   applied(results: readonly UpdateResult[]): void {
-    const news = results.filter(({ applied, isNew }) => applied && isNew);
-    const changes = new Array<string | null>(2 * news.length);
-    news.forEach(({ update: { key = "", value } }, index) => {
+    const fresh = results.filter(({ applied, isNew }) => applied && isNew);
+    const changes = new Array<string | null>(2 * fresh.length);
+    fresh.forEach(({ update: { key = "", value } }, index) => {
       changes[2 * index] = key;
       changes[2 * index + 1] = value;
     });
     this.#append(changes);
-    if (this.#waiting.size > 0) this.#review();
+    if (this.#waiting.size > 0) this.#notifyAll();
   }
 
   #append(changes: Changes | null): void {
-    this.#units += unitsOf(changes ?? NOTHING);
+    this.#units += unitsOf(changes ?? NO_CHANGES);
     while (this.#first < this.#next && (this.#next - this.#first >= MAX_RECENT || this.#units > MAX_RECENT_UNITS)) {
-      this.#units -= unitsOf(this.#changesOf(this.#first) ?? NOTHING);
-      this.#recent[this.#first++ % MAX_RECENT] = NOTHING;
+      this.#units -= unitsOf(this.#changesOf(this.#first) ?? NO_CHANGES);
+      this.#recent[this.#first++ % MAX_RECENT] = NO_CHANGES;
     }
     this.#recent[this.#next++ % MAX_RECENT] = changes;
   }
 
-  /** Call this after catching up. The updates in between are unknown, so clients are told about a gap. */
+  /** Records the instances skipped by a snapshot, which watchers see as a gap. */
   skipped(): void {
     const { instanceNumber } = this.node;
     const count = instanceNumber - this.#next;
@@ -90,24 +90,24 @@ export class Watchers {
       this.#first = this.#next = instanceNumber;
     }
     while (this.#next < instanceNumber) this.#append(null);
-    this.#review();
+    this.#notifyAll();
   }
 
   #changesOf(instanceNumber: number): Changes | null {
-    return instanceNumber < this.#next ? this.#recent[instanceNumber % MAX_RECENT] ?? null : NOTHING;
+    return instanceNumber < this.#next ? this.#recent[instanceNumber % MAX_RECENT] ?? null : NO_CHANGES;
   }
 
-  /** Those who wait have seen all instances but the last. */
-  #review(): void {
+  /** Checks only the latest instance: pending watchers were already checked against the earlier ones. */
+  #notifyAll(): void {
     for (const [requestId, watcher] of this.#waiting) {
-      if (this.#tells(watcher, Math.max(watcher.from, this.#next - 1))) this.#waiting.delete(requestId);
+      if (this.#notifyIfDue(watcher, Math.max(watcher.from, this.#next - 1))) this.#waiting.delete(requestId);
     }
   }
 
-  /** Answers the watcher if there is news since the instance `unseen`. Returns whether its wait is over. */
-  #tells({ asker, key, from, deadlineMs }: Watcher, unseen: number): boolean {
-    // If a value has not changed for long, an empty answer moves the client forward. Otherwise it would later seem to have missed
-    // something.
+  /** Responds if there is an update or gap at or after instance `unseen`. Returns whether the watch is finished. */
+  #notifyIfDue({ asker, key, from, deadlineMs }: Watcher, unseen: number): boolean {
+    // Advance the watcher of an idle key with an empty response before its position leaves the history. Otherwise it
+    // would see a false gap.
     let isDue = from < this.#first || this.node.instanceNumber - from >= MAX_RECENT / 2;
     for (let at = unseen; !isDue && at < this.#next; at++) {
       const changes = this.#changesOf(at);
@@ -124,12 +124,12 @@ export class Watchers {
     let next = from;
     for (let units = 0; next < this.node.instanceNumber; next++) {
       const changes = this.#changesOf(next);
-      // The next answer tells of the gap.
+      // The next response reports the gap.
       if (changes === null) break;
       const values = valuesOf(changes, key);
       for (const value of values) units += value?.length ?? 0;
       // A single instance always fits.
-      if (updates.length > 0 && units > ENOUGH_UNITS) break;
+      if (updates.length > 0 && units > MAX_RESPONSE_UNITS) break;
       for (const value of values) updates.push([next, value]);
     }
     respond(this.node, asker, { result: "updates", from, next, updates });

@@ -1,5 +1,5 @@
-// The format of requests and responses. Nodes refuse requests with unknown keys, which helps their authors. Clients ignore unknown keys in
-// responses, so that later nodes can say more.
+// Schemas of client requests and responses. Unknown keys are rejected in requests, to expose typos, and ignored in
+// responses, for forward compatibility.
 import { listOf, oneOf, orNull, record, type Shape, text, tuple, typed, variant, whole } from "./shapes.ts";
 import { member, name, proposalId, update } from "./peer_shapes.ts";
 
@@ -10,7 +10,7 @@ const requestId = text(64, 1);
 export const clientRequest: Shape = variant("operation", {
   open: (operation) => record({ ...operation, requestId }),
   propose: (operation) => record({ ...operation, requestId, update: update("refuse"), timeoutMs }),
-  // The query of a state machine may have an argument.
+  // The key limit is higher here, because a state machine query encodes its argument in the key.
   get: (operation) => record({ ...operation, requestId, local: typed("boolean"), timeoutMs }, { key: text(4000) }),
   watch: (operation) => record({ ...operation, requestId, from: orNull(whole()), timeoutMs }, { key: text(200) }),
   status: (operation) => record({ ...operation, requestId, reach: typed("boolean") }),
@@ -18,28 +18,37 @@ export const clientRequest: Shape = variant("operation", {
   remove: (operation) => record({ ...operation, requestId, member: name, memory: orNull(name), timeoutMs }),
 });
 
-const part = (keys: Readonly<Record<string, Shape>>, later?: Readonly<Record<string, Shape>>): Shape =>
-  record(keys, later, "remove");
-const decision = part({
+const openRecord = (keys: Readonly<Record<string, Shape>>, optional?: Readonly<Record<string, Shape>>): Shape =>
+  record(keys, optional, "remove");
+const decision = openRecord({
   instanceNumber: whole(),
   proposalId,
   text: text(),
   acceptedBy: listOf(name),
-  promises: orNull(listOf(part({ acceptor: name, acceptedId: orNull(proposalId) }))),
+  promises: orNull(listOf(openRecord({ acceptor: name, acceptedId: orNull(proposalId) }))),
   promisedEarlier: typed("boolean"),
 });
-const peer = part({ name, heardMs: orNull(typed("number")), answers: orNull(typed("boolean")) });
-const trouble = part({ kind: text(), about: orNull(name), text: text() });
+const peer = openRecord({ name, heardMs: orNull(typed("number")), answers: orNull(typed("boolean")) });
+const diagnostic = openRecord({ kind: text(), about: orNull(name), text: text() });
 
 const versions = { version: whole(1), next: orNull(whole()), lacking: listOf(name) };
-const rules = part(versions);
-const machine = part({ name: text(100), ...versions });
-const straggler = part({ host: text(), fingerprint: text(), signs: typed("boolean"), heardMs: typed("number") });
-const secrets = part({ fingerprints: listOf(text()), allowsSigned: typed("boolean"), stragglers: listOf(straggler) });
+const rules = openRecord(versions);
+const machine = openRecord({ name: text(100), ...versions });
+const staleKeyClient = openRecord({
+  host: text(),
+  fingerprint: text(),
+  signs: typed("boolean"),
+  heardMs: typed("number"),
+});
+const secrets = openRecord({
+  fingerprints: listOf(text()),
+  allowsSigned: typed("boolean"),
+  stragglers: listOf(staleKeyClient),
+});
 
 const response =
-  (fields: Readonly<Record<string, Shape>>, later?: Readonly<Record<string, Shape>>) =>
-  (result: Record<string, Shape>): Shape => part({ ...result, requestId, node: name, ...fields }, later);
+  (fields: Readonly<Record<string, Shape>>, optional?: Readonly<Record<string, Shape>>) =>
+  (result: Record<string, Shape>): Shape => openRecord({ ...result, requestId, node: name, ...fields }, optional);
 const maybeText = orNull(text());
 const maybeWhole = orNull(whole());
 
@@ -71,7 +80,7 @@ export const clientResponse: Shape = variant("result", {
     votes: typed("boolean"),
     members: listOf(member("remove")),
     peers: listOf(peer),
-    troubles: listOf(trouble),
+    troubles: listOf(diagnostic),
   }, { rules, memory: name, secrets, machine, voters: listOf(name) }),
   explained: response({ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }),
   refused: response({ reason: text() }),

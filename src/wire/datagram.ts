@@ -11,7 +11,7 @@ export interface Sender {
   readonly cluster: string;
   /** The node's name. */
   readonly from: string;
-  /** The length of its leases, in milliseconds; 0 without leases. Nodes with different lengths ignore each other. */
+  /** The sender's lease duration; 0 without leases. Nodes with different durations ignore each other. */
   readonly leaseWindowMs: number;
 }
 
@@ -20,23 +20,23 @@ export type Decoded =
   | ({ readonly kind: "peer"; readonly message: PeerMessage } & Sender)
   | { readonly kind: "requests"; readonly cluster: string; readonly requests: readonly ClientRequest[] }
   | { readonly kind: "responses"; readonly cluster: string; readonly responses: readonly ClientResponse[] }
-  /** The datagram cannot be used. `requestId` is there if the client can be told. */
+  /** A malformed datagram. `requestId` is set if a refusal can be addressed to the request. */
   | { readonly kind: "bad"; readonly reason: string; readonly cluster?: string; readonly requestId?: string };
 
-/** The name with which a client asks nodes of any cluster. No cluster can have it. */
+/** A reserved cluster name that lets a client address any cluster. */
 export const ANY_CLUSTER = "";
 
-/** How many UTF-16 units of requests or responses to put into one datagram. A single longer one is sent alone. */
+/** Maximum size of a batch of requests or responses, in UTF-16 units. A longer item is sent alone. */
 export const MAX_PACKED_UNITS = 16_000;
-/** The same for datagrams to other machines, which must not be divided on their way. */
+/** Maximum size of a batch sent to another host, chosen to avoid IP fragmentation. */
 export const MAX_REMOTE_UNITS = 900;
 
-/** About the length of the answer to an update. */
-const SHORT_UNITS = 125;
-/** If so many of them fit into a datagram, it matters little whether one more would. */
-const MANY = 100;
+/** Approximate length of the response to an update. */
+const TYPICAL_RESPONSE_UNITS = 125;
+/** Minimum responses per datagram at which chunking by count, without measuring, wastes little space. */
+const MIN_CHUNK_COUNT = 100;
 
-/** Returns a message to a peer as text. */
+/** Serializes a peer message with its envelope. */
 export function encodePeerMessage(message: PeerMessage, { cluster, from, leaseWindowMs }: Sender): string {
   return JSON.stringify({ cluster, from, leaseWindowMs, message });
 }
@@ -78,16 +78,16 @@ export function decodeDatagram(text: string): Decoded {
     : "responses" in json
     ? ["responses", responsesDatagram]
     : ["requests", requestsDatagram];
-  const trouble = shape(json);
+  const problem = shape(json);
   // Every field has been checked.
-  if (trouble === null) {
+  if (problem === null) {
     (json as { kind: string }).kind = kind;
     return json as Decoded;
   }
   const requestId = Array.isArray(requests) && requests.length === 1 ? Object(requests[0]).requestId : undefined;
   return {
     kind: "bad",
-    reason: `the datagram${trouble}`,
+    reason: `the datagram${problem}`,
     ...(typeof cluster === "string" && { cluster }),
     ...(typeof requestId === "string" && { requestId }),
   };
@@ -108,9 +108,9 @@ function pack(
   cluster: string,
   maxUnits: number,
 ): string[] {
-  // Answers to updates usually fit into one datagram, and one call is faster than many.
-  const count = Math.floor(maxUnits / SHORT_UNITS);
-  if (Object(contents[0]).result === "proposed" && count >= MANY && contents.length > count) {
+  // Fast path: responses to updates are short, and one JSON.stringify call is faster than one per response.
+  const count = Math.floor(maxUnits / TYPICAL_RESPONSE_UNITS);
+  if (Object(contents[0]).result === "proposed" && count >= MIN_CHUNK_COUNT && contents.length > count) {
     const parts = Array.from({ length: Math.ceil(contents.length / count) }, (_, at) => at * count);
     return parts.flatMap((from) => pack(name, contents.slice(from, from + count), cluster, maxUnits));
   }

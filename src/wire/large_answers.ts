@@ -1,11 +1,11 @@
-// What a client gets by datagram if its answer fits into none.
+// Substitutes for responses that exceed the datagram size limit.
 import { excerptOf } from "../node/state/limits.ts";
 import { type ClientResponse, OPEN_ID } from "../node/requests.ts";
 
-/** The reason with which a node sends a client to its TCP port. Clients know these words. */
+/** Asks the client to retry over TCP. Older clients match this exact text. */
 export const ASK_OVER_TCP = "the answer is too large for a datagram: ask over TCP";
 
-/** Returns a short answer in place of a large one; `null` if there is none that is true. */
+/** Returns a substitute that fits in a datagram; `null` if any substitute would misreport the outcome. */
 export function shortAnswer(response: ClientResponse): ClientResponse | null {
   const { requestId, node } = response;
   // A refusal would say that the update was not chosen.

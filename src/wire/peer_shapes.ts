@@ -1,50 +1,50 @@
-// The format of the messages between nodes. Keys that this version does not know are ignored, so that later ones can say more.
+// Schemas of peer messages. Unknown keys are tolerated for forward compatibility.
 import {
   anything,
   listOf,
   oneOf,
   orNull,
-  type Others,
   record,
   type Shape,
   text,
   tuple,
   typed,
+  type UnknownKeys,
   variant,
   whole,
 } from "./shapes.ts";
 
-/** The longest name of a value, in UTF-16 units. */
+/** Maximum key length, in UTF-16 units. */
 export const MAX_KEY_UNITS = 200;
 
 type Keys = Readonly<Record<string, Shape>>;
 
-/** A part of a message. */
-const part = (required: Keys, optional?: Keys): Shape => record(required, optional, "remove");
-/** A part of the chain. All nodes must pass on the same, so it keeps even what this version does not know. */
-const kept = (required: Keys, optional?: Keys): Shape => record(required, optional, "keep");
+/** An object whose unknown keys are stripped. */
+const openRecord = (required: Keys, optional?: Keys): Shape => record(required, optional, "remove");
+/** An object whose unknown keys are preserved, because every node must forward replicated data unchanged. */
+const replicatedRecord = (required: Keys, optional?: Keys): Shape => record(required, optional, "keep");
 
-/** The name of a node or a memory. */
+/** A node name or storage ID. */
 export const name: Shape = text(64, 1);
 
 /** A proposal ID. */
-export const proposalId: Shape = part({ number: whole(), node: name });
+export const proposalId: Shape = openRecord({ number: whole(), node: name });
 
 /** An update with its session. */
-export function update(others: Others): Shape {
+export function update(unknownKeys: UnknownKeys): Shape {
   return record(
     { value: orNull(text()), session: tuple([whole(), text(16), whole()]) },
     { key: text(MAX_KEY_UNITS), expect: orNull(text()), expectInstance: whole() },
-    others,
+    unknownKeys,
   );
 }
 
 const change = variant("kind", {
-  admit: (kind) => kept({ ...kind, name, address: text(300), memory: name, instead: text(100) }),
-  remove: (kind) => kept({ ...kind, name, instead: text(100) }),
+  admit: (kind) => replicatedRecord({ ...kind, name, address: text(300), memory: name, instead: text(100) }),
+  remove: (kind) => replicatedRecord({ ...kind, name, instead: text(100) }),
 });
-const holder = kept({ node: name, memory: name });
-const entry = kept({}, {
+const holder = replicatedRecord({ node: name, memory: name });
+const entry = replicatedRecord({}, {
   members: listOf(change),
   lease: holder,
   idleUpTo: whole(),
@@ -54,23 +54,32 @@ const entry = kept({}, {
 });
 
 /** A member of the cluster. */
-export function member(others: Others): Shape {
-  return record({ name, address: text(300), memory: orNull(name), since: whole() }, {}, others);
+export function member(unknownKeys: UnknownKeys): Shape {
+  return record({ name, address: text(300), memory: orNull(name), since: whole() }, {}, unknownKeys);
 }
 
-const snapshot = kept(
+const snapshot = replicatedRecord(
   {
-    members: kept({ members: listOf(member("keep"), 64), removed: listOf(member("keep"), 64) }),
+    members: replicatedRecord({ members: listOf(member("keep"), 64), removed: listOf(member("keep"), 64) }),
     sessions: listOf(tuple([whole(), text(16), whole(), whole(), typed("boolean"), text()], 5)),
     watermark: whole(-1),
     machine: anything,
   },
-  { version: whole(1), now: whole(), closedUpTo: whole(), runs: kept({ name: text(100), version: whole(1) }) },
+  {
+    version: whole(1),
+    now: whole(),
+    closedUpTo: whole(),
+    runs: replicatedRecord({ name: text(100), version: whole(1) }),
+  },
 );
-const progress = part({ instanceNumber: whole(), promisedId: orNull(proposalId), acceptedId: orNull(proposalId) });
-/** A monotonic clock may begin anywhere. */
-const reading = typed("number");
-const hello = part(
+const progress = openRecord({
+  instanceNumber: whole(),
+  promisedId: orNull(proposalId),
+  acceptedId: orNull(proposalId),
+});
+/** A monotonic clock has an arbitrary origin, so readings may be negative. */
+const clockReading = typed("number");
+const hello = openRecord(
   { version: whole(1), memory: name, asks: typed("boolean") },
   {
     program: text(64),
@@ -79,12 +88,12 @@ const hello = part(
     follows: whole(1),
     leaseWindowMs: whole(),
     timeMs: whole(),
-    stampMs: reading,
-    echoMs: reading,
-    checksum: part({ instanceNumber: whole(), sum: whole() }),
-    machine: part({ name: text(100), oldest: whole(1), newest: whole(1) }),
+    stampMs: clockReading,
+    echoMs: clockReading,
+    checksum: openRecord({ instanceNumber: whole(), sum: whole() }),
+    machine: openRecord({ name: text(100), oldest: whole(1), newest: whole(1) }),
     progress,
-    recalls: part({ memory: name, progress: orNull(progress) }),
+    recalls: openRecord({ memory: name, progress: orNull(progress) }),
   },
 );
 const instance = { instanceNumber: whole() };
@@ -93,29 +102,29 @@ const decided = { decidedId: orNull(proposalId) };
 
 /** Any message between nodes. */
 export const peerMessage: Shape = variant("type", {
-  prepare: (type) => part({ ...type, ...proposal }, decided),
-  promise: (type) => part({ ...type, ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }),
-  nack: (type) => part({ ...type, ...proposal, promisedId: orNull(proposalId) }),
-  accept: (type) => part({ ...type, ...proposal, value: entry }, { ...decided, ticket: whole() }),
-  accepted: (type) => part({ ...type, ...proposal }),
-  sync: (type) => part({ ...type, ...instance }, { ...decided, hello }),
+  prepare: (type) => openRecord({ ...type, ...proposal }, decided),
+  promise: (type) => openRecord({ ...type, ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }),
+  nack: (type) => openRecord({ ...type, ...proposal, promisedId: orNull(proposalId) }),
+  accept: (type) => openRecord({ ...type, ...proposal, value: entry }, { ...decided, ticket: whole() }),
+  accepted: (type) => openRecord({ ...type, ...proposal }),
+  sync: (type) => openRecord({ ...type, ...instance }, { ...decided, hello }),
   snapshot: (type) =>
-    part({ ...type, ...instance, snapshot, lease: leaseView, answers: orNull(name) }, { memory: name }),
+    openRecord({ ...type, ...instance, snapshot, lease: leaseView, answers: orNull(name) }, { memory: name }),
   join: (type) =>
-    part(
+    openRecord(
       { ...type, memory: name, address: text(300), instead: orNull(text(100)) },
-      { for: part({ name, version: whole(1) }) },
+      { for: openRecord({ name, version: whole(1) }) },
     ),
-  position_request: (type) => part({ ...type, poll: whole() }, { wantsTicket: typed("boolean") }),
+  position_request: (type) => openRecord({ ...type, poll: whole() }, { wantsTicket: typed("boolean") }),
   position: (type) =>
-    part(
+    openRecord(
       { ...type, ...instance, poll: whole(), voter: orNull(name), hasAccepted: typed("boolean") },
       { hasQuorum: typed("boolean"), ticket: whole() },
     ),
 });
 
-const isSaid = oneOf("none", "unknown");
+const leaseKeyword = oneOf("none", "unknown");
 
 function leaseView(json: unknown): string | null {
-  return typeof json === "string" ? isSaid(json) : holder(json);
+  return typeof json === "string" ? leaseKeyword(json) : holder(json);
 }

@@ -1,33 +1,33 @@
-// Checks of JSON from an unknown sender. A check returns the path and the problem, or `null`.
+// Validators for untrusted JSON.
 
-/** Returns what is wrong with a value; `null` if it is valid. */
+/** Returns the path and description of the first error in a value; `null` if it is valid. */
 export type Shape = (json: unknown) => string | null;
 
 /** The highest allowed number. All integers up to it are exact. */
 const MAX_NUMBER = 2 ** 52;
 
-/** A text with a length in this range. */
+/** A string with a length in this range. */
 export function text(maxLength = Infinity, minLength = 0): Shape {
   const range = maxLength < Infinity ? ` of ${minLength} to ${maxLength} characters` : "";
   return (json) => {
-    const isOne = typeof json === "string" && json.length <= maxLength && json.length >= minLength;
-    return isOne ? null : ` must be a text${range}`;
+    const isValid = typeof json === "string" && json.length <= maxLength && json.length >= minLength;
+    return isValid ? null : ` must be a text${range}`;
   };
 }
 
 /** An integer in this range. */
-export function whole(least = 0, most: number = MAX_NUMBER): Shape {
+export function whole(min = 0, max: number = MAX_NUMBER): Shape {
   return (json) =>
-    Number.isInteger(json) && (json as number) >= least && (json as number) <= most
+    Number.isInteger(json) && (json as number) >= min && (json as number) <= max
       ? null
-      : ` must be a whole number from ${least} to ${most}`;
+      : ` must be a whole number from ${min} to ${max}`;
 }
 
 /** A finite number, or a boolean. */
 export function typed(type: "number" | "boolean"): Shape {
   return (json) => {
-    const isOne = type === "number" ? Number.isFinite(json) : typeof json === "boolean";
-    return isOne ? null : ` must be a ${type}`;
+    const isValid = type === "number" ? Number.isFinite(json) : typeof json === "boolean";
+    return isValid ? null : ` must be a ${type}`;
   };
 }
 
@@ -48,64 +48,64 @@ export function listOf(shape: Shape, maxLength = Infinity): Shape {
   return (json) => {
     if (!Array.isArray(json) || json.length > maxLength) return " must be a list";
     for (let index = 0; index < json.length; index++) {
-      const trouble = shape(json[index]);
-      if (trouble !== null) return `[${index}]${trouble}`;
+      const problem = shape(json[index]);
+      if (problem !== null) return `[${index}]${problem}`;
     }
     return null;
   };
 }
 
-/** A list with these elements in this order. The last ones may be missing. */
+/** A tuple whose elements after `minLength` are optional. */
 export function tuple(shapes: readonly Shape[], minLength: number = shapes.length): Shape {
   return (json) => {
-    const isOne = Array.isArray(json) && json.length >= minLength && json.length <= shapes.length;
-    return isOne ? firstTrouble(json, shapes) : ` must be a list of ${shapes.length}`;
+    const isValid = Array.isArray(json) && json.length >= minLength && json.length <= shapes.length;
+    return isValid ? firstProblem(json, shapes) : ` must be a list of ${shapes.length}`;
   };
 }
 
-function firstTrouble(json: readonly unknown[], shapes: readonly Shape[]): string | null {
+function firstProblem(json: readonly unknown[], shapes: readonly Shape[]): string | null {
   for (let index = 0; index < json.length; index++) {
-    const trouble = shapes[index]!(json[index]);
-    if (trouble !== null) return `[${index}]${trouble}`;
+    const problem = shapes[index]!(json[index]);
+    if (problem !== null) return `[${index}]${problem}`;
   }
   return null;
 }
 
 /**
- * What happens to the keys that a record does not list. A later version may have added them. `remove` deletes them from the object, so that
- * nobody takes them for checked ones.
+ * How a record treats unlisted keys, which a newer version may have added. `remove` deletes them in place, so they
+ * cannot be mistaken for validated data.
  */
-export type Others = "refuse" | "remove" | "keep";
+export type UnknownKeys = "refuse" | "remove" | "keep";
 
 /** An object with the required keys and any of the optional ones. */
 export function record(
   required: Readonly<Record<string, Shape>>,
   optional: Readonly<Record<string, Shape>> = {},
-  others: Others = "refuse",
+  unknownKeys: UnknownKeys = "refuse",
 ): Shape {
   const shapes = new Map(Object.entries({ ...required, ...optional }));
   const names = Object.keys(required);
-  // A sender repeats its keys in the same order, so those of the last valid object need not be looked up.
+  // Fast path: senders repeat the same key order, so cache the layout of the last valid object.
   let lastNames: readonly string[] = names;
   let lastShapes: readonly Shape[] = names.map((name) => shapes.get(name)!);
-  const isLikeLast = (json: Record<string, unknown>): boolean => {
+  const matchesLastLayout = (json: Record<string, unknown>): boolean => {
     let index = 0;
     for (const name in json) if (name !== lastNames[index] || lastShapes[index++]!(json[name]) !== null) return false;
     return index === lastNames.length;
   };
   return (json) => {
     if (typeof json !== "object" || json === null || Array.isArray(json)) return " must be an object";
-    if (isLikeLast(json as Record<string, unknown>)) return null;
+    if (matchesLastLayout(json as Record<string, unknown>)) return null;
     for (const name of names) if (!Object.hasOwn(json, name)) return `.${name} is missing`;
     for (const name of Object.keys(json)) {
       const shape = shapes.get(name);
       if (shape === undefined) {
-        if (others === "refuse") return `.${name} is unknown`;
-        if (others === "remove") delete (json as Record<string, unknown>)[name];
+        if (unknownKeys === "refuse") return `.${name} is unknown`;
+        if (unknownKeys === "remove") delete (json as Record<string, unknown>)[name];
         continue;
       }
-      const trouble = shape((json as Record<string, unknown>)[name]);
-      if (trouble !== null) return `.${name}${trouble}`;
+      const problem = shape((json as Record<string, unknown>)[name]);
+      if (problem !== null) return `.${name}${problem}`;
     }
     lastNames = Object.keys(json).filter((name) => shapes.has(name));
     lastShapes = lastNames.map((name) => shapes.get(name)!);
@@ -113,10 +113,10 @@ export function record(
   };
 }
 
-/** An object whose shape depends on the value of this key. The shapes need not list the key itself. */
+/** A union discriminated by `key`. Each factory receives the discriminator's shape to include in its record. */
 export function variant(
   key: string,
-  shapes: Readonly<Record<string, (others: Record<string, Shape>) => Shape>>,
+  shapes: Readonly<Record<string, (discriminator: Record<string, Shape>) => Shape>>,
 ): Shape {
   const byName = new Map(Object.entries(shapes).map(([name, make]) => [name, make({ [key]: anything })]));
   const names = [...byName.keys()].map((name) => `"${name}"`).join(", ");

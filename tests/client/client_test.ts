@@ -2,11 +2,11 @@ import { ConfigurationError } from "../../src/client/client.ts";
 import type { ProposeOutcome, StatusResult } from "../../src/client/client.ts";
 import type { ClientResult } from "../../src/node/requests.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
-import { CHOSEN, DOUBT, REFUSED, silent, toMaster, value, VirtualNetwork, withSessions } from "./virtual.ts";
+import { CHOSEN, REFUSED, silent, toMaster, UNKNOWN, value, VirtualNetwork, withSessions } from "./virtual.ts";
 
 const chosenBy = (node: string): ProposeOutcome => ({ outcome: "chosen", instanceNumber: 7, result: null, node });
 
-Deno.test("a question is sent again after 50 ms, then ever later, under one ID, until its deadline", async () => {
+Deno.test("a request is retried under one ID with exponential backoff until its deadline", async () => {
   using network = new VirtualNetwork({ A: silent });
   const client = await network.client();
   const outcome = await network.run(client.propose("hello", { timeoutMs: 1600 }));
@@ -20,7 +20,7 @@ Deno.test("a question is sent again after 50 ms, then ever later, under one ID, 
   assertEquals(network.nowMs, 1600);
 });
 
-Deno.test("an update has a session and a number in it; the next one has the next number", async () => {
+Deno.test("sequential updates share a session, and concurrent updates use separate ones", async () => {
   using network = new VirtualNetwork({ A: withSessions(() => CHOSEN) });
   const client = await network.client();
   for (let number = 0; number < 2; number++) assertEquals(await network.run(client.propose("x")), chosenBy("A"));
@@ -30,8 +30,8 @@ Deno.test("an update has a session and a number in it; the next one has the next
   assertEquals(network.tags("A").slice(2).sort(), ["s1 3", "s2 1"], "each session has one update under way");
 });
 
-Deno.test("a session is given up after an unknown outcome, and after 10 s without use", async () => {
-  let answer: ClientResult = DOUBT;
+Deno.test("a session is discarded after an unknown outcome or 10 s of idleness", async () => {
+  let answer: ClientResult = UNKNOWN;
   using network = new VirtualNetwork({ A: withSessions(() => answer) });
   const client = await network.client();
   assertEquals((await network.run(client.propose("x"))).outcome, "unknown");
@@ -44,18 +44,18 @@ Deno.test("a session is given up after an unknown outcome, and after 10 s withou
   assertEquals(network.tags("A"), ["s1 1", "s2 1", "s2 2", "s3 1"]);
 });
 
-Deno.test("each answer has one meaning: chosen with a result, not chosen for ever, or unknown", async () => {
-  const told = { result: "proposed", instanceNumber: 4, text: "42" } as const;
+Deno.test("propose maps each response to chosen, not chosen or unknown", async () => {
+  const result = { result: "proposed", instanceNumber: 4, text: "42" } as const;
   const cases: [ClientResult, ProposeOutcome][] = [
-    [{ ...told, outcome: "chosen" }, { outcome: "chosen", instanceNumber: 4, result: "42", node: "A" }],
-    [{ ...told, outcome: "not_chosen" }, {
+    [{ ...result, outcome: "chosen" }, { outcome: "chosen", instanceNumber: 4, result: "42", node: "A" }],
+    [{ ...result, outcome: "not_chosen" }, {
       outcome: "not_chosen",
       reason: "42",
       cause: "refused",
       instanceNumber: 4,
       node: "A",
     }],
-    [{ ...told, outcome: "unknown" }, { outcome: "unknown", reason: "42", node: "A" }],
+    [{ ...result, outcome: "unknown" }, { outcome: "unknown", reason: "42", node: "A" }],
     [REFUSED, { outcome: "not_chosen", reason: "busy", cause: "busy", node: "A" }],
   ];
   for (const [answer, expected] of cases) {
@@ -64,7 +64,7 @@ Deno.test("each answer has one meaning: chosen with a result, not chosen for eve
   }
 });
 
-Deno.test("while a node is silent the next one gets the same update, and the one that answers is asked first from then on", async () => {
+Deno.test("the client fails over with the same update and then prefers the node that responded", async () => {
   using network = new VirtualNetwork({ A: silent, B: withSessions(silent), C: () => CHOSEN });
   const client = await network.client();
   assertEquals(await network.run(client.propose("x")), chosenBy("C"));
@@ -74,7 +74,7 @@ Deno.test("while a node is silent the next one gets the same update, and the one
   assertEquals(network.asked.map(({ node }) => node), ["C"]);
 });
 
-Deno.test("a named node is asked alone, and the master that it names, though the configuration does not", async () => {
+Deno.test("a call to one node follows its redirect to a master outside the configuration", async () => {
   using network = new VirtualNetwork({ A: withSessions(() => toMaster("D")), B: silent, D: () => CHOSEN });
   const client = await network.client("A", "B");
   assertEquals(await network.run(client.propose("x", { node: "A" })), chosenBy("D"));
@@ -82,7 +82,7 @@ Deno.test("a named node is asked alone, and the master that it names, though the
   assertEquals(client.nodes, ["A", "B", "D"]);
 });
 
-Deno.test("if the master that a node names is silent, the node is asked again and may know a newer one", async () => {
+Deno.test("the client retries the redirecting node if the master does not respond", async () => {
   let master = "B";
   using network = new VirtualNetwork({
     A: withSessions(() => toMaster(master)),
@@ -96,17 +96,17 @@ Deno.test("if the master that a node names is silent, the node is asked again an
   assertEquals(await network.run(client.propose("x", { node: "A" })), chosenBy("C"));
 });
 
-Deno.test("two nodes that call each other the master are asked at a bounded rate, until the deadline", async () => {
+Deno.test("a redirect loop is retried at a bounded rate until the deadline", async () => {
   using network = new VirtualNetwork({ A: withSessions(() => toMaster("B")), B: () => toMaster("A") });
   const client = await network.client();
   assertEquals((await network.run(client.propose("x", { timeoutMs: 1000 }))).outcome, "unknown");
-  assert(network.asked.length <= 25, `${network.asked.length} questions in a second`);
+  assert(network.asked.length <= 25, `${network.asked.length} requests in a second`);
 });
 
-Deno.test("an unknown outcome is not the last word while another node may know better", async () => {
-  using network = new VirtualNetwork({ A: withSessions(() => DOUBT), B: () => CHOSEN });
+Deno.test("after an unknown outcome the client tries the other nodes for up to a second", async () => {
+  using network = new VirtualNetwork({ A: withSessions(() => UNKNOWN), B: () => CHOSEN });
   assertEquals(await network.run((await network.client()).propose("x")), chosenBy("B"));
-  network.nodes.B = () => DOUBT;
+  network.nodes.B = () => UNKNOWN;
   const unknown: ProposeOutcome = { outcome: "unknown", reason: "expired", node: "A" };
   const beganMs = network.nowMs;
   assertEquals(await network.run((await network.client()).propose("x")), unknown);
@@ -116,7 +116,7 @@ Deno.test("an unknown outcome is not the last word while another node may know b
   assertEquals(network.nowMs, beganMs + 1000);
 });
 
-Deno.test("what one node refuses is not chosen only if no other node may have taken it up", async () => {
+Deno.test("a refused update is not chosen only if every contacted node refused it", async () => {
   using network = new VirtualNetwork({ A: withSessions(silent), B: () => REFUSED });
   const client = await network.client();
   assertEquals((await network.run(client.propose("x"))).outcome, "unknown");
@@ -124,7 +124,7 @@ Deno.test("what one node refuses is not chosen only if no other node may have ta
   assertEquals((await network.run(client.propose("x"))).outcome, "not_chosen");
 });
 
-Deno.test("64 updates of a client may be outstanding; one more waits, and is not chosen if its turn does not come", async () => {
+Deno.test("updates beyond 64 in flight are queued, and are not chosen if no slot frees up in time", async () => {
   using network = new VirtualNetwork({ A: withSessions(silent) });
   const client = await network.client();
   const outstanding = Array.from({ length: 64 }, () => client.propose("x", { timeoutMs: 400 }));
@@ -139,20 +139,20 @@ Deno.test("64 updates of a client may be outstanding; one more waits, and is not
   assert(!JSON.stringify(network.asked).includes('"late"'));
 });
 
-Deno.test("a session that has found no room is not used again", async () => {
+Deno.test("a session refused by a full session table is not reused", async () => {
   const text = "too many clients are at work (the limit is 10000 sessions)";
   using network = new VirtualNetwork({
     A: withSessions(() => ({ result: "proposed", outcome: "not_chosen", instanceNumber: 4, text })),
   });
   const client = await network.client();
   for (const value of ["x", "y"]) {
-    const told = await network.run(client.propose(value));
-    assertEquals(told.outcome === "not_chosen" && told.cause, "busy");
+    const result = await network.run(client.propose(value));
+    assertEquals(result.outcome === "not_chosen" && result.cause, "busy");
   }
   assertEquals(network.tags("A"), ["s1 1", "s2 1"]);
 });
 
-Deno.test("what no node would take is refused before it leaves", async () => {
+Deno.test("the client refuses an oversized value or key without sending it", async () => {
   using network = new VirtualNetwork({ A: withSessions(() => CHOSEN) });
   const client = await network.client();
   const large = await network.run(client.propose("x".repeat(300_000)));
@@ -165,7 +165,7 @@ Deno.test("what no node would take is refused before it leaves", async () => {
   assertEquals(network.tags("A"), []);
 });
 
-Deno.test("a read asks one node after the other until one answers, and says who refuses or keeps silent", async () => {
+Deno.test("a read fails over until a node responds, and reports refusals and timeouts", async () => {
   using network = new VirtualNetwork({ A: silent, B: () => REFUSED, C: () => value("hello") });
   const client = await network.client();
   assertEquals(await network.run(client.get({ key: "k" })), {
@@ -192,16 +192,16 @@ const status = {
   ...{ members: [member("A"), member("D")], peers: [], troubles: [] },
 } satisfies StatusResult;
 
-Deno.test("a node that the configuration does not name is found in the list of members, or does not exist", async () => {
+Deno.test("a node missing from the configuration is looked up in the member list", async () => {
   using network = new VirtualNetwork({ A: () => status, D: () => value("there") });
   const client = await network.client("A");
   const found = await network.run(client.get({ node: "D" }));
   assertEquals(found.outcome === "value" && found.value, "there");
-  const says = 'There is no node "E": the nodes are A, D.';
-  await assertRejects(() => network.run(client.get({ node: "E" })), ConfigurationError, says);
+  const message = 'There is no node "E": the nodes are A, D.';
+  await assertRejects(() => network.run(client.get({ node: "E" })), ConfigurationError, message);
 });
 
-Deno.test("a member is removed by its memory, so that a request that comes late removes no later one", async () => {
+Deno.test("remove sends the member's storage ID, so a delayed request cannot remove its replacement", async () => {
   using network = new VirtualNetwork({ A: ({ operation }) => operation === "status" ? status : CHOSEN });
   const client = await network.client("A");
   assertEquals(await network.run(client.remove("D")), chosenBy("A"));

@@ -1,9 +1,9 @@
-// Programs written for the first version, commit 8854041.
+// The client's deprecated call signatures.
 import type { ClientResult } from "../../src/node/requests.ts";
 import { assertEquals, assertRejects } from "../assert.ts";
 import { CHOSEN, silent, value, VirtualNetwork, withSessions } from "./virtual.ts";
 
-Deno.test("calls that name the node first ask that node, and conditions may be objects", async () => {
+Deno.test("the deprecated propose and compareAndSet accept a leading node and a condition", async () => {
   using network = new VirtualNetwork({ A: silent, B: withSessions(() => CHOSEN) });
   const client = await network.client();
   assertEquals(client.uids, ["A", "B"]);
@@ -29,7 +29,7 @@ Deno.test("calls that name the node first ask that node, and conditions may be o
   ]);
 });
 
-Deno.test("a read and a watch may name the node first, or none", async () => {
+Deno.test("the deprecated get and watch accept a leading node argument", async () => {
   let answer: ClientResult = value("x");
   using network = new VirtualNetwork({ A: () => answer, B: () => answer });
   const client = await network.client();
@@ -43,7 +43,7 @@ Deno.test("a read and a watch may name the node first, or none", async () => {
   assertEquals(network.asked.map(({ node }) => node), ["B", "B", "A"]);
 });
 
-Deno.test("a value without an answer is sent, and the call ends though the node is silent", async () => {
+Deno.test("proposeWithoutAnswer sends the value and returns even if the node does not respond", async () => {
   using network = new VirtualNetwork({ A: withSessions(silent) });
   const client = await network.client();
   await network.run(client.proposeWithoutAnswer("A", "x"));

@@ -1,4 +1,4 @@
-// One file of JavaScript, made from the client, runs wherever Deno, Node or Bun is installed.
+// Runs the bundled client on each installed runtime.
 import { newSecret } from "../../src/security/secret.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -25,7 +25,7 @@ const RUNTIMES: readonly (readonly [command: string, ...args: string[]])[] = [
 ];
 
 systemTest(
-  "the client runs on Deno, Node and Bun, finds the cluster by its file, and proves itself with the secret",
+  "the bundled client loads its configuration and authenticates on Deno, Node and Bun",
   async () => {
     await using servers = new Servers();
     const { directory, nodes, cluster } = servers;
@@ -56,13 +56,13 @@ systemTest(
         assertEquals(new TextDecoder().decode(stdout), `chosen ${command}\n`, new TextDecoder().decode(stderr));
         ran.push(command);
       } catch (error) {
-        // Not installed here.
+        // Skip runtimes that are not installed.
         if (!(error instanceof Deno.errors.NotFound)) throw error;
       }
     }
     assert(ran.includes(Deno.execPath()));
-    // Whoever lacks the secret is not heard.
-    const stranger = await servers.client();
-    assertEquals(await stranger.status("A", { timeoutMs: 200 }), null);
+    // A client without the secret gets no status.
+    const unauthenticated = await servers.client();
+    assertEquals(await unauthenticated.status("A", { timeoutMs: 200 }), null);
   },
 );

@@ -1,31 +1,26 @@
-// A client on a network in memory, and on a clock that moves only when nothing else can happen.
+// An in-memory network for client tests, with a virtual clock that advances only when all tasks are blocked.
 import { PaxosClient } from "../../src/client/client.ts";
 import type { ClientRequest, ClientResult } from "../../src/node/requests.ts";
 import type { DatagramSocket } from "../../src/net/datagram_socket.ts";
 import { platform } from "../../src/platform/platform.ts";
 import { decodeDatagram, encodeResponses } from "../../src/wire/datagram.ts";
 
-/** What a node answers to a request; `null`: nothing. */
+/** A fake node: returns the response to a request, or `null` to drop it. */
 export type Script = (request: ClientRequest) => ClientResult | null;
 
-/** A request that has reached a node. */
-export interface Asked {
-  /** When, in milliseconds. */
+export interface ReceivedRequest {
   readonly atMs: number;
-  /** Whom. */
   readonly node: string;
-  /** What. */
   readonly request: ClientRequest;
 }
 
-/** Until it is disposed of, every timer and every socket of this process is part of it. */
+/** Replaces the process's timers and sockets until it is disposed. */
 export class VirtualNetwork implements Disposable {
-  /** The time, in milliseconds. */
   nowMs = 0;
-  /** How long an answer takes, in milliseconds. */
+  /** The response latency. */
   answerMs = 0;
-  /** All that nodes were asked, in order. */
-  readonly asked: Asked[] = [];
+  /** Every request that reached a node, in order. */
+  readonly asked: ReceivedRequest[] = [];
   readonly #timers = new Map<number, { readonly fire: () => void; readonly dueMs: number }>();
   #timerCount = 0;
   readonly #real = {
@@ -34,7 +29,7 @@ export class VirtualNetwork implements Disposable {
     now: performance.now,
     startTimer: platform.startTimer,
   };
-  readonly #turn = globalThis.setImmediate;
+  readonly #setImmediate = globalThis.setImmediate;
 
   /** The nodes by name: A at port 1, B at port 2, and so on. */
   constructor(readonly nodes: Record<string, Script>) {
@@ -48,25 +43,25 @@ export class VirtualNetwork implements Disposable {
     };
   }
 
-  /** A client that is configured with these nodes; with all of them, if none is named. */
+  /** Opens a client configured with the given nodes, or with all nodes by default. */
   async client(...names: string[]): Promise<PaxosClient> {
     const configured = names.length > 0 ? names : Object.keys(this.nodes);
     const nodes = Object.fromEntries(configured.map((name) => [name, { host: "127.0.0.1", port: portOf(name) }]));
     return await PaxosClient.open({ cluster: "test", nodes });
   }
 
-  /** Lets time pass until the promise is settled. */
+  /** Advances the virtual clock until the promise settles. */
   async run<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false;
     promise.then(() => isSettled = true, () => isSettled = true);
     while (true) {
-      await new Promise((resolve) => this.#turn(resolve));
+      await new Promise((resolve) => this.#setImmediate(resolve));
       if (isSettled) return await promise;
-      this.#passTime();
+      this.#fireNextTimer();
     }
   }
 
-  /** The sessions and numbers of the updates that a node was asked to propose, each once. */
+  /** Returns the distinct session IDs and sequence numbers of the updates sent to a node. */
   tags(node: string): string[] {
     const tags = this.asked.flatMap(({ node: asked, request }) =>
       asked === node && request.operation === "propose" ? [request.update.session.slice(1).join(" ")] : []
@@ -74,7 +69,7 @@ export class VirtualNetwork implements Disposable {
     return [...new Set(tags)];
   }
 
-  /** Gives the process its clock and its sockets back. */
+  /** Restores the real clock and sockets. */
   [Symbol.dispose](): void {
     const { connect, listen, now, startTimer } = this.#real;
     platform.connect = connect;
@@ -83,9 +78,9 @@ export class VirtualNetwork implements Disposable {
     platform.startTimer = startTimer;
   }
 
-  #passTime(): void {
+  #fireNextTimer(): void {
     const [next] = [...this.#timers].sort(([, a], [, b]) => a.dueMs - b.dueMs);
-    if (next === undefined) throw new Error("the promise waits for something that never happens");
+    if (next === undefined) throw new Error("deadlock: the promise is pending and no timer is set");
     const [id, { fire, dueMs }] = next;
     this.#timers.delete(id);
     this.nowMs = Math.max(this.nowMs, dueMs);
@@ -140,7 +135,7 @@ function portOf(name: string): number {
 export const silent: Script = () => null;
 
 export const CHOSEN: ClientResult = { result: "proposed", outcome: "chosen", instanceNumber: 7, text: null };
-export const DOUBT: ClientResult = { result: "proposed", outcome: "unknown", instanceNumber: null, text: "expired" };
+export const UNKNOWN: ClientResult = { result: "proposed", outcome: "unknown", instanceNumber: null, text: "expired" };
 export const REFUSED: ClientResult = { result: "refused", reason: "busy" };
 
 export const toMaster = (name: string): ClientResult => ({
@@ -153,7 +148,7 @@ export const value = (text: string | null): ClientResult => ({
   ...{ nodeInstanceNumber: 3, read: "linearizable" },
 });
 
-/** Opens session after session, and answers everything else like that. */
+/** Handles `open` requests with sequential session IDs, and delegates all others to `answer`. */
 export function withSessions(answer: Script): Script {
   const opened: string[] = [];
   return (request) => {

@@ -4,7 +4,7 @@ import { REFUSED, type Script, silent, VirtualNetwork } from "./virtual.ts";
 
 const update = (instanceNumber: number, value: string): WatchEvent => ({ kind: "update", instanceNumber, value });
 
-/** A node that still has these values, from the first instance on; it says nothing while there is nothing new. */
+/** A fake node whose history has these values from instance `first` on. It responds only if there are updates. */
 function chain(first: number, ...values: string[]): Script {
   const end = first + values.length;
   return (request) => {
@@ -15,14 +15,14 @@ function chain(first: number, ...values: string[]): Script {
   };
 }
 
-/** The first events of a watcher. */
+/** Collects the first `count` events of a watch. */
 async function take(watched: ReturnType<PaxosClient["watch"]>, count: number): Promise<WatchEvent[]> {
   const events: WatchEvent[] = [];
   for await (const event of watched) if (events.push(event) === count) break;
   return events;
 }
 
-Deno.test("a watcher is told each update once and in order, and what comes later as soon as it comes", async () => {
+Deno.test("watch yields past and new updates once and in order", async () => {
   using network = new VirtualNetwork({ A: chain(3, "a", "b") });
   const watched = (await network.client()).watch({ from: 3 });
   assertEquals((await network.run(watched.next())).value, update(3, "a"));
@@ -32,7 +32,7 @@ Deno.test("a watcher is told each update once and in order, and what comes later
   assertEquals((await network.run(next)).value, update(5, "c"));
 });
 
-Deno.test("a watcher without a beginning begins where the node is, and misses nothing from there on", async () => {
+Deno.test("watch without from starts at the node's current instance", async () => {
   using network = new VirtualNetwork({ A: chain(0, "old") });
   const next = (await network.client()).watch().next();
   await network.run(Promise.resolve());
@@ -40,7 +40,7 @@ Deno.test("a watcher without a beginning begins where the node is, and misses no
   assertEquals((await network.run(next)).value, update(1, "new"));
 });
 
-Deno.test("what one node no longer has another may have; if none has, there is a gap", async () => {
+Deno.test("watch reports a gap only if no contacted node has the missing history", async () => {
   using network = new VirtualNetwork({ A: chain(7, "h"), B: chain(6, "g", "h") });
   const client = await network.client();
   assertEquals(await network.run(take(client.watch({ from: 6 }), 2)), [update(6, "g"), update(7, "h")]);
@@ -50,7 +50,7 @@ Deno.test("what one node no longer has another may have; if none has, there is a
   ]);
 });
 
-Deno.test("watching ends by its signal, by close, and with an error if no node lets itself be watched", async () => {
+Deno.test("watch ends on abort or close, and throws if every node refuses", async () => {
   using network = new VirtualNetwork({ A: silent });
   const client = await network.client();
   const end = new AbortController();
@@ -59,8 +59,8 @@ Deno.test("watching ends by its signal, by close, and with an error if no node l
   end.abort();
   assertEquals(await network.run(aborted), { done: true, value: undefined });
   network.nodes.A = () => REFUSED;
-  const says = "The value cannot be watched: busy.";
-  await assertRejects(() => network.run(client.watch().next()), WatchRefusedError, says);
+  const message = "The value cannot be watched: busy.";
+  await assertRejects(() => network.run(client.watch().next()), WatchRefusedError, message);
   network.nodes.A = silent;
   const closed = client.watch().next();
   await network.run(Promise.resolve());

@@ -1,4 +1,3 @@
-// Machines that are made by `defineMachine`.
 import { judgeProposed, judgeValue } from "../../src/client/answers.ts";
 import { ComposedCalls } from "../../src/client/composed.ts";
 import type { GetOutcome, ProposeOutcome } from "../../src/client/outcomes.ts";
@@ -33,7 +32,7 @@ const Lottery = defineMachine({
   },
 });
 
-Deno.test("a machine works without a cluster, with the types of its definition", () => {
+Deno.test("a defined machine runs typed commands and queries without a cluster", () => {
   const lottery = new Lottery();
   const count: number = lottery.do("join", "ann");
   const isIn: boolean = lottery.ask("has", "ann");
@@ -49,30 +48,30 @@ Deno.test("a machine works without a cluster, with the types of its definition",
   assertThrows(() => lottery.do("leave"), Error, "with one of these names: join, draw, clear, wait");
 });
 
-function told([answer]: Answers): string | null {
+function outcome([answer]: Answers): string | null {
   return answer?.result === "proposed" ? `${answer.outcome}: ${answer.text}` : null;
 }
 
-function started() {
+function startCluster() {
   const cluster = new VirtualCluster({
     createMachine: () => new Lottery(),
     wallMs: (name) => name === "B" ? 9e12 : 1e12,
   });
   cluster.run(100);
-  const say = (value: string) => {
+  const propose = (value: string) => {
     const answers = cluster.propose("A", value);
     cluster.run(100);
-    return told(answers);
+    return outcome(answers);
   };
-  return { cluster, say };
+  return { cluster, propose };
 }
 
-Deno.test("chance and time are the same on every node, and a clock that is far ahead does not count", () => {
-  const { cluster: { nodes }, say } = started();
-  for (const name of ["ann", "bob", "cid"]) say(JSON.stringify(["join", name]));
+Deno.test("commands get the same random numbers and time on every node, despite one fast clock", () => {
+  const { cluster: { nodes }, propose } = startCluster();
+  for (const name of ["ann", "bob", "cid"]) propose(JSON.stringify(["join", name]));
   const winner = /^chosen: "(ann|bob|cid)"$/;
-  const winners = Array.from({ length: 9 }, () => say("draw")!);
-  assert(winners.every((told) => winner.test(told)) && new Set(winners).size > 1, String(winners));
+  const winners = Array.from({ length: 9 }, () => propose("draw")!);
+  assert(winners.every((outcome) => winner.test(outcome)) && new Set(winners).size > 1, String(winners));
   const [first, ...others] = nodes.map(({ state }) => JSON.stringify(state.save().machine));
   for (const other of others) assertEquals(other, first);
   const { drawn } = JSON.parse(first!) as { drawn: { at: number; id: string }[] };
@@ -82,33 +81,37 @@ Deno.test("chance and time are the same on every node, and a clock that is far a
   assert(times[0]! > 1e12 && times.at(-1)! < 1e12 + 10_000, String(times));
 });
 
-Deno.test("a list of commands is one command: if one of them is refused, none has run", () => {
-  const { cluster: { nodes }, say } = started();
-  assertEquals(say('[["join","ann"],["join","bob"]]'), "chosen: [1,2]");
-  assertEquals(say('[["join","cid"],["join","ann"]]'), "not_chosen: ann takes part already");
+Deno.test("a list of commands is applied atomically", () => {
+  const { cluster: { nodes }, propose } = startCluster();
+  assertEquals(propose('[["join","ann"],["join","bob"]]'), "chosen: [1,2]");
+  assertEquals(propose('[["join","cid"],["join","ann"]]'), "not_chosen: ann takes part already");
   assertEquals(nodes[1]!.state.sessions.read(""), '{"names":["ann","bob"],"drawn":[]}');
 });
 
-Deno.test("whatever else a client sends is refused, with the names of the commands", () => {
-  const { cluster, say } = started();
-  for (const odd of ["", "{", "5", "[]", "[[]]", '["constructor"]', '["__proto__",{}]', '["join","a","b"]', "null"]) {
+Deno.test("an invalid command or query is refused with the list of valid names", () => {
+  const { cluster, propose } = startCluster();
+  for (
+    const invalid of ["", "{", "5", "[]", "[[]]", '["constructor"]', '["__proto__",{}]', '["join","a","b"]', "null"]
+  ) {
     assertEquals(
-      say(odd),
-      `not_chosen: ${odd} is no command of this machine: use ["NAME", ARGUMENT] with one of these names: ` +
+      propose(invalid),
+      `not_chosen: ${invalid} is no command of this machine: use ["NAME", ARGUMENT] with one of these names: ` +
         "join, draw, clear, wait",
     );
   }
-  assertEquals(say("wait"), "not_chosen: wait must not be async: a command cannot wait");
+  assertEquals(propose("wait"), "not_chosen: wait must not be async: a command cannot wait");
   const deleted = cluster.propose("A", null);
   const conditional = cluster.propose("A", "draw", { expect: null });
   cluster.run(100);
-  assert(told(deleted)!.includes("deletes nothing") && told(conditional)!.includes("neither a key nor a condition"));
+  assert(
+    outcome(deleted)!.includes("deletes nothing") && outcome(conditional)!.includes("neither a key nor a condition"),
+  );
   const [answer] = cluster.get("A", { key: '["hass","ann"]', local: true });
   assert(answer?.result === "refused" && answer.reason.includes("with one of these names: has, age"));
   assertEquals(cluster.nodes.length, 3);
 });
 
-Deno.test("no argument reaches what all objects share, or overflows the stack", () => {
+Deno.test("arguments that could pollute prototypes or overflow the stack are rejected", () => {
   const Settings = defineMachine({
     name: "settings",
     initial: {} as Record<string, Record<string, unknown>>,
@@ -125,20 +128,20 @@ Deno.test("no argument reaches what all objects share, or overflows the stack", 
   assertEquals(settings.save(), { ann: { job: "a constructor" } });
 });
 
-Deno.test("a client has the types of the machine", async () => {
-  const cluster = started().cluster;
+Deno.test("client.machine() returns typed results for commands and queries", async () => {
+  const cluster = startCluster().cluster;
   class Client extends ComposedCalls {
     nodes = ["A"];
     async *watch() {}
     async propose(value: string | null): Promise<ProposeOutcome> {
       const answers = cluster.propose("A", value);
       cluster.run(100);
-      return await Promise.resolve(judgeProposed(answers[0]!).says);
+      return await Promise.resolve(judgeProposed(answers[0]!).value);
     }
     async get({ key = "" }: { key?: string } = {}): Promise<GetOutcome> {
       const answers = cluster.get("A", { key });
       cluster.run(100);
-      return await Promise.resolve(judgeValue(answers[0]!).says);
+      return await Promise.resolve(judgeValue(answers[0]!).value);
     }
   }
   const lottery = new Client().machine<typeof Lottery>();

@@ -1,4 +1,5 @@
-// Three machines that people want, each with its rehearsal and its storms.
+// Runs the example state machines directly, through the determinism check, and in storms.
+import { fromFileUrl } from "@std/path";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { loadSubject } from "../../src/cli/sim/job.ts";
 import { rehearse } from "../../src/cli/sim/rehearsal.ts";
@@ -8,14 +9,14 @@ import Flags from "./examples/flags.ts";
 import Jobs from "./examples/jobs.ts";
 import Stock from "./examples/stock.ts";
 
-Deno.test("a stock never goes below zero", () => {
+Deno.test("the stock example refuses to go below zero", () => {
   const stock = new Stock();
   assertEquals(stock.do("add", { item: "chair", count: 3 }), 3);
   assertThrows(() => stock.do("add", { item: "chair", count: -5 }), Error, "not enough of chair");
   assertEquals(stock.ask("left", "chair"), 3);
 });
 
-Deno.test("a job has one worker at a time", () => {
+Deno.test("the jobs example assigns a job to one worker at a time", () => {
   const jobs = new Jobs();
   const id = jobs.do("add", "paint the fence");
   assertEquals(jobs.do("take", "ann")?.id, id);
@@ -24,7 +25,7 @@ Deno.test("a job has one worker at a time", () => {
   assertEquals([jobs.do("finish", { id, worker: "ann" }), jobs.ask("waiting")], [1, 0]);
 });
 
-Deno.test("a flag has its history", () => {
+Deno.test("the flags example records who changed each flag", () => {
   const flags = new Flags();
   flags.do("set", { flag: "dark", on: true, by: "ann" });
   assertThrows(() => flags.do("set", { flag: "dark", on: true, by: "bob" }), Error, "dark is on already");
@@ -34,13 +35,13 @@ Deno.test("a flag has its history", () => {
 
 const job = (name: string) => ({
   bug: null,
-  nodeFile: new URL(`examples/${name}.ts`, import.meta.url).pathname,
+  nodeFile: fromFileUrl(new URL(`examples/${name}.ts`, import.meta.url)),
   master: false,
   nodes: 3,
   faults: [],
 });
 
-systemTest("the machines pass their rehearsal and their storms, and every command of theirs is tried", async () => {
+systemTest("the example machines pass the determinism check and storms, with every command exercised", async () => {
   for (const [name, Machine] of Object.entries({ flags: Flags, jobs: Jobs, stock: Stock })) {
     const { mistake, tallies } = rehearse(() => new Machine());
     assertEquals(mistake, null);
@@ -50,7 +51,7 @@ systemTest("the machines pass their rehearsal and their storms, and every comman
   }
 });
 
-systemTest("a storm reports a state that breaks the author's own rule", async () => {
+systemTest("a storm reports a state that fails the machine's check()", async () => {
   const subject = await loadSubject(job("stock"));
   const check = (state: unknown) => {
     if ((state as Record<string, number>).chair! > 3) throw new Error("too many chairs");

@@ -1,4 +1,4 @@
-// Machines with names and versions: the chain says what runs.
+// Rolling upgrades of state machines, and nodes with mismatched machines.
 import { summaryOf } from "../../src/cli/shared/summary.ts";
 import { rehearse } from "../../src/cli/sim/rehearsal.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
@@ -35,87 +35,87 @@ const Second = defineMachine({
 });
 const Third = defineMachine({ ...Second.definition, version: 3, previous: Second, upgrade: (old: never) => old });
 
-function told([answer]: Answers): string | null {
+function outcome([answer]: Answers): string | null {
   return answer?.result === "proposed" ? `${answer.outcome}: ${answer.text}` : null;
 }
 
 function clusterOf(Machine: new () => StateMachine) {
   const cluster = new VirtualCluster({ createMachine: () => new Machine() });
-  const say = (value: string, name = "A") => {
+  const propose = (value: string, name = "A") => {
     const answers = cluster.propose(name, value);
     cluster.run(200);
-    return told(answers);
+    return outcome(answers);
   };
   const replace = (name: string, Machine: new () => StateMachine) => {
     cluster.crash(name);
     cluster.start(name, { createMachine: () => new Machine() });
     cluster.run(3_000);
   };
-  return { cluster, say, replace };
+  return { cluster, propose, replace };
 }
 
 const reportsOf = ({ nodes }: VirtualCluster) =>
   nodes.map(({ name, health }) => ({ name, status: health.status(null) }));
 
-Deno.test("status names the nodes whose states differ, until the odd one has started anew", () => {
-  const { cluster, say, replace } = clusterOf(First);
-  const troublesLater = () => {
-    for (let count = 0; count < CHECKSUM_INSTANCES; count++) say('["add",1]');
+Deno.test("status reports diverged states until the diverged node is wiped", () => {
+  const { cluster, propose, replace } = clusterOf(First);
+  const diagnosticsAfterWrites = () => {
+    for (let count = 0; count < CHECKSUM_INSTANCES; count++) propose('["add",1]');
     cluster.run(10_000);
     return reportsOf(cluster).map(({ status }) => status.troubles.map(({ text }) => text.split(" have different")[0]));
   };
-  assertEquals(troublesLater(), [[], [], []]);
+  assertEquals(diagnosticsAfterWrites(), [[], [], []]);
   replace("C", defineMachine({ ...First.definition, commands: { add: (score) => score.points += 2 } }));
-  assertEquals(troublesLater(), [["A and C"], ["B and C"], ["A and C", "B and C"]]);
+  assertEquals(diagnosticsAfterWrites(), [["A and C"], ["B and C"], ["A and C", "B and C"]]);
   cluster.wipe("C");
   cluster.start("C", { createMachine: () => new First() });
-  assertEquals(troublesLater(), [[], [], []]);
+  assertEquals(diagnosticsAfterWrites(), [[], [], []]);
 });
 
-Deno.test("a new version arrives while the cluster runs, as soon as every member has it", () => {
+Deno.test("a new machine version activates once every member supports it", () => {
   for (const [Newest, version] of [[Second, 2], [Third, 3]] as const) {
-    const { cluster, say, replace } = clusterOf(First);
-    assertEquals(say('["add",5]'), "chosen: 5");
+    const { cluster, propose, replace } = clusterOf(First);
+    assertEquals(propose('["add",5]'), "chosen: 5");
     replace("A", Newest);
     replace("B", Newest);
-    assertStringIncludes(say("reset")!, "with one of these names: add");
+    assertStringIncludes(propose("reset")!, "with one of these names: add");
     const summary = () => summaryOf(reportsOf(cluster)).at(-1);
     assertEquals(summary(), "machine: score, version 1; version 2 counts as soon as C has its file, too");
     replace("C", Newest);
     cluster.run(10_000);
     assertEquals(cluster.nodes.map(({ state }) => state.save().runs), Array(3).fill({ name: "score", version }));
     assertEquals(summary(), `machine: score, version ${version}`);
-    assertEquals([say("reset"), say('["add",1]', "B")], ["chosen: 0", "chosen: 5"]);
+    assertEquals([propose("reset"), propose('["add",1]', "B")], ["chosen: 0", "chosen: 5"]);
     assertEquals(cluster.nodes.map(({ state }) => state.save().machine), Array(3).fill({ points: 1, best: 5 }));
     replace("B", Newest);
-    assertEquals(say('["add",7]', "B"), "chosen: 8");
+    assertEquals(propose('["add",7]', "B"), "chosen: 8");
   }
 });
 
-Deno.test("a node with an old version, with another machine or without one takes no part, says why, and does not end", () => {
+Deno.test("a node with an outdated or different machine stays up without a vote and reports why", () => {
   const Other = defineMachine({ name: "other", initial: {}, commands: {} });
   const cases = [
     [First, 'the cluster runs version 2 of the state machine "score", and the file of this node has 1'],
     [Other, 'runs the state machine "score", and this'],
     [null, 'runs the state machine "score", and this'],
   ] as const;
-  for (const [Machine, says] of cases) {
-    const { cluster, say } = clusterOf(Second);
+  for (const [Machine, expected] of cases) {
+    const { cluster, propose } = clusterOf(Second);
     cluster.run(10_000);
-    assertEquals(say("reset"), "chosen: 0");
+    assertEquals(propose("reset"), "chosen: 0");
     cluster.wipe("C");
     cluster.start("C", Machine === null ? { createMachine: undefined! } : { createMachine: () => new Machine() });
     cluster.run(10_000);
     const node = cluster.node("C");
     assertEquals([node.seat.hasVote, node.instanceNumber], [false, 0]);
-    assert(node.machines.troubles.some(({ text }) => text.includes(says)), JSON.stringify(node.machines.troubles));
-    assertEquals(say('["add",1]'), "chosen: 1");
+    assert(node.machines.troubles.some(({ text }) => text.includes(expected)), JSON.stringify(node.machines.troubles));
+    assertEquals(propose('["add",1]'), "chosen: 1");
   }
 });
 
-Deno.test("a state file of another machine is refused, and the reason names it", () => {
-  const { cluster, say } = clusterOf(First);
-  say('["add",5]');
+Deno.test("a state file from a different machine is refused with advice on --node", () => {
+  const { cluster, propose } = clusterOf(First);
+  propose('["add",5]');
   const { state, machines } = cluster.node("A");
   assertEquals(machines.refusalOf(state.save()), null);
   const values = new VirtualCluster();
@@ -123,13 +123,13 @@ Deno.test("a state file of another machine is refused, and the reason names it",
   assertStringIncludes(machines.refusalOf(values.node("A").state.save())!, "start all without --node");
 });
 
-Deno.test("a class of one's own gets a name and versions, and its state stays", () => {
+Deno.test("wrapping a custom class in defineMachine preserves its state", () => {
   const Named = defineMachine({ name: "counter", version: 2, class: Counter, previous: Counter });
-  const { cluster, say, replace } = clusterOf(Counter);
-  assertEquals(say("5"), "chosen: 5");
+  const { cluster, propose, replace } = clusterOf(Counter);
+  assertEquals(propose("5"), "chosen: 5");
   for (const name of ["A", "B", "C"]) replace(name, Named);
   cluster.run(10_000);
-  assertEquals(say("2"), "chosen: 7");
+  assertEquals(propose("2"), "chosen: 7");
   assertEquals(cluster.node("B").state.save().runs, { name: "counter", version: 2 });
   assertThrows(
     () => new (defineMachine({ name: "x", version: 4, class: Counter, previous: Named }))(),
@@ -138,8 +138,8 @@ Deno.test("a class of one's own gets a name and versions, and its state stays", 
   );
 });
 
-/** A machine that may begin with the first version, and has the second one after its first restart. */
-class LateHost extends Host {
+/** A host that, for a third of the seeds, runs machine version 1 until its first restart. */
+class LateUpgradeHost extends Host {
   constructor(options: HostOptions, outside: Outside) {
     let starts = 0;
     const isLate = options.seed % 3 === 0;
@@ -147,8 +147,8 @@ class LateHost extends Host {
   }
 }
 
-/** Does not wait until all members have the next version. */
-class HastyVersions extends MachineVersions {
+/** Planted bug: upgrades before all members support the next version. */
+class UngatedVersions extends MachineVersions {
   override get lacking(): readonly string[] {
     return [];
   }
@@ -156,44 +156,44 @@ class HastyVersions extends MachineVersions {
     return true;
   }
 }
-class HastyNode extends PlainNode {
-  override readonly machines: MachineVersions = new HastyVersions(this);
+class UngatedUpgradeNode extends PlainNode {
+  override readonly machines: MachineVersions = new UngatedVersions(this);
 }
 
-Deno.test("storms in which a third of the nodes begin with the old version break no rule, unless a node is hasty", () => {
+Deno.test("storms with mixed machine versions pass, and catch a node that upgrades too early", () => {
   const subject = {
     createMachine: () => new Second(),
-    hostClass: LateHost,
+    hostClass: LateUpgradeHost,
     sample: (random: () => number) => random() < 0.7 ? '["add",1]' : '["reset"]',
     stormMs: 6_000,
   };
   const seeds = Array.from({ length: 30 }, (_, seed) => seed);
   const search = new Search(subject);
   for (const seed of seeds) assertEquals(search.run(seed).violation, null, `seed ${seed}`);
-  const hasty = new Search({ ...subject, nodeClass: HastyNode });
-  assert(seeds.some((seed) => hasty.run(seed).violation !== null));
+  const ungated = new Search({ ...subject, nodeClass: UngatedUpgradeNode });
+  assert(seeds.some((seed) => ungated.run(seed).violation !== null));
 });
 
-Deno.test("an upgrade that throws is not tried for ever, and both the status and the rehearsal name it", () => {
+Deno.test("an upgrade that throws is not retried forever, and status and the determinism check report it", () => {
   const Faulty = defineMachine({ ...Second.definition, upgrade: () => JSON.parse("{") });
-  const { cluster, say } = clusterOf(Faulty);
+  const { cluster, propose } = clusterOf(Faulty);
   cluster.run(10_000);
   assert(cluster.chain.size <= 3, `${cluster.chain.size} instances`);
-  assertEquals(say('["add",5]'), "chosen: 5");
+  assertEquals(propose('["add",5]'), "chosen: 5");
   assertStringIncludes(reportsOf(cluster)[0]!.status.troubles[0]!.text, "cannot be upgraded to version 2");
   assertStringIncludes(rehearse(() => new Faulty()).mistake!.what, "cannot be upgraded to version 2");
 });
 
-Deno.test("the rehearsal tries the commands of the newest version", () => {
-  const Lucky = defineMachine({
+Deno.test("the determinism check runs the commands of the newest machine version", () => {
+  const Nondeterministic = defineMachine({
     ...Second.definition,
     commands: { roll: () => Math.random() },
     sample: () => ["roll"],
   });
-  assertStringIncludes(rehearse(() => new Lucky()).mistake!.why, "Math.random()");
+  assertStringIncludes(rehearse(() => new Nondeterministic()).mistake!.why, "Math.random()");
 });
 
-Deno.test("no reader sees what an earlier query has changed", () => {
+Deno.test("a query's mutations are invisible to later reads", () => {
   const { cluster } = clusterOf(defineMachine({ ...First.definition, queries: { sneak: (score) => ++score.points } }));
   const { sessions } = cluster.node("A").state;
   assertEquals(["sneak", "sneak", ""].map((key) => sessions.read(key)), ["1", "1", '{"points":0}']);

@@ -2,7 +2,7 @@ import { Acceptor } from "../../src/paxos/acceptor.ts";
 import { assertEquals } from "../assert.ts";
 import { accept, accepted, copy, id, nack, prepare, promise } from "./ids.ts";
 
-Deno.test("an acceptor that has promised refuses what is older, and names its promise", () => {
+Deno.test("an acceptor nacks IDs below its promise and reports the promised ID", () => {
   const acceptor = new Acceptor();
   assertEquals(acceptor.receivePrepare(prepare("5.B")), promise("5.B"));
   assertEquals(acceptor.receivePrepare(prepare("4.C")), nack("4.C", "5.B"));
@@ -11,13 +11,13 @@ Deno.test("an acceptor that has promised refuses what is older, and names its pr
   assertEquals(acceptor.save(), { promisedId: id("5.B"), acceptedId: null, acceptedValue: null });
 });
 
-Deno.test("an acceptor that is asked again gives the same answer again", () => {
+Deno.test("an acceptor repeats its reply to a duplicate prepare or accept", () => {
   const acceptor = new Acceptor();
   for (let i = 0; i < 2; i++) assertEquals(acceptor.receivePrepare(prepare("5.B")), promise("5.B"));
   for (let i = 0; i < 2; i++) assertEquals(acceptor.receiveAccept(accept("5.B", "x")), accepted("5.B"));
 });
 
-Deno.test("an acceptor accepts without having been asked for a promise, and that raises its promise (S2)", () => {
+Deno.test("an accept without a prior prepare succeeds and raises the promised ID (S2)", () => {
   const acceptor = new Acceptor();
   acceptor.receivePrepare(prepare("1.A"));
   assertEquals(acceptor.receiveAccept(accept("2.B", "y")), accepted("2.B"));
@@ -25,7 +25,7 @@ Deno.test("an acceptor accepts without having been asked for a promise, and that
   assertEquals(acceptor.receiveAccept(accept("1.A", "x")), nack("1.A", "2.B"), "the late accept must not replace y");
 });
 
-Deno.test("a promise reports the highest proposal that the acceptor has accepted, also after a crash", () => {
+Deno.test("a promise reports the highest accepted proposal, even after a restart", () => {
   const before = new Acceptor();
   before.receiveAccept(accept("1.A", "x"));
   before.receiveAccept(accept("2.B", "y"));

@@ -1,4 +1,4 @@
-// Proposal IDs and messages as short as in the titles of the tests.
+// Shorthand constructors for proposal IDs and Paxos messages.
 import type {
   AcceptedMessage,
   AcceptMessage,
@@ -40,7 +40,7 @@ export function accepted(proposalId: string): AcceptedMessage {
   return { type: "accepted", proposalId: id(proposalId) };
 }
 
-/** What a crash or a wire does to plain data: a copy of the same content. */
+/** Copies data through JSON, as saving or sending it would. */
 export function copy<T>(data: T): T {
   return JSON.parse(JSON.stringify(data));
 }

@@ -9,7 +9,7 @@ function threeNodes(): [PaxosInstance, PaxosInstance, PaxosInstance] {
   return [new PaxosInstance("A", 2), new PaxosInstance("B", 2), new PaxosInstance("C", 2)];
 }
 
-/** The node prepares, with the promises of these; returns the accept that it makes. */
+/** Runs phase 1 against the given acceptors and returns the resulting accept. */
 function acceptOf(node: PaxosInstance, promisedBy: Nodes): AcceptMessage {
   const request = node.prepare();
   const accepts = promisedBy.map((acceptor) => {
@@ -22,7 +22,7 @@ function acceptOf(node: PaxosInstance, promisedBy: Nodes): AcceptMessage {
   return made;
 }
 
-/** These accept; returns the value that the node has learned by then. */
+/** Runs phase 2 against the given acceptors and returns the value that `node` learned. */
 function vote(message: AcceptMessage, by: Nodes, node: PaxosInstance): string | undefined {
   const decisions = by.map((acceptor) => {
     const answer = acceptor.receiveAccept(message);
@@ -38,7 +38,7 @@ Deno.test("three nodes choose a value in two round trips", () => {
   assertEquals(vote(acceptOf(a, [a, b]), [a, b], a), "hello");
 });
 
-Deno.test("a value that was chosen stands: whoever prepares later adopts it, through either node of its quorum", () => {
+Deno.test("a later proposer adopts the chosen value from either member of its quorum", () => {
   for (const witness of [0, 1]) {
     const nodes = threeNodes();
     const [a, b, c] = nodes;
@@ -50,7 +50,7 @@ Deno.test("a value that was chosen stands: whoever prepares later adopts it, thr
   }
 });
 
-Deno.test("a value that one node alone has accepted may lose, and then never comes back", () => {
+Deno.test("a value accepted by a minority cannot return after another is chosen", () => {
   const [a, b, c] = threeNodes();
   a.proposeValue("x");
   vote(acceptOf(a, [a, b]), [a], a);
@@ -60,7 +60,7 @@ Deno.test("a value that one node alone has accepted may lose, and then never com
   assertEquals(acceptOf(c, [a, c]).value, "y", "2.B is above 1.A");
 });
 
-Deno.test("an accept that comes after a higher promise is refused, so an old proposal is not chosen behind a newer one", () => {
+Deno.test("a delayed accept is nacked after a higher promise", () => {
   const [a, b, c] = threeNodes();
   a.proposeValue("x");
   const late = acceptOf(a, [a, b]);
@@ -70,7 +70,7 @@ Deno.test("an accept that comes after a higher promise is refused, so an old pro
   assertEquals(b.receiveAccept(late), nack("1.A", "2.C"));
 });
 
-Deno.test("a vote leaves out the value: a node knows it if it has accepted that proposal or a later one", () => {
+Deno.test("a node knows the chosen value only if it accepted the chosen proposal or a later one", () => {
   for (const [own, value] of [["1.A", undefined], ["2.B", "x"], ["3.C", "x"]] as const) {
     const instance = new PaxosInstance("C", 2);
     instance.receiveAccept(accept(own, own === "1.A" ? "other" : "x"));
@@ -95,7 +95,7 @@ Deno.test("an instance that sees an ID in any message prepares above it (S3)", (
   }
 });
 
-Deno.test("an instance that is restored from what it saved goes on in the middle of a proposal", () => {
+Deno.test("a restored instance resumes a proposal in progress", () => {
   const [before, after] = [new PaxosInstance("A", 2), new PaxosInstance("A", 2)];
   before.proposeValue("mine");
   before.receivePrepare(before.prepare());

@@ -16,7 +16,7 @@ Deno.test("proposal IDs are ordered by number first, then by node, and null is b
   }
 });
 
-Deno.test("no two proposal IDs share a text", () => {
+Deno.test("distinct proposal IDs format to distinct strings", () => {
   assertEquals(formatProposalId(id("5.B")), "5.B");
   assertEquals(formatProposalId(null), "none");
   assertNotEquals(formatProposalId({ number: 1, node: "1.A" }), formatProposalId({ number: 11, node: "A" }));

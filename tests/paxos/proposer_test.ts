@@ -3,22 +3,22 @@ import { Proposer } from "../../src/paxos/proposer.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { accept, id, nack, prepare, promise } from "./ids.ts";
 
-/** Node A, of three, that has asked for promises under 1.A. */
-function preparing(wish: string | null = "mine"): Proposer {
+/** Returns proposer A of a three-node cluster after it has prepared 1.A. */
+function preparing(value: string | null = "mine"): Proposer {
   const proposer = new Proposer("A", 2);
-  proposer.propose(wish);
+  proposer.propose(value);
   assertEquals(proposer.prepare(), prepare("1.A"));
   return proposer;
 }
 
-Deno.test("a proposer proposes its own wish when a quorum has promised and reports nothing", () => {
+Deno.test("a proposer uses its own value when no promise in the quorum reports one", () => {
   const proposer = preparing();
   assertEquals(proposer.receivePromise("A", promise("1.A")), null);
   assertEquals(proposer.receivePromise("B", promise("1.A")), accept("1.A", "mine"));
   assert(proposer.free);
 });
 
-Deno.test("a proposer adopts the value reported under the highest ID, in whichever order the promises come", () => {
+Deno.test("a proposer adopts the value with the highest accepted ID regardless of promise order", () => {
   const reports = [promise("9.A", "3.C", "low"), promise("9.A", "5.B", "high"), promise("9.A")];
   for (const order of [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]]) {
     const proposer = new Proposer("A", 3);
@@ -46,30 +46,30 @@ Deno.test("a promise counts once for each acceptor (S8)", () => {
   for (let i = 0; i < 5; i++) assertEquals(proposer.receivePromise("B", promise("1.A")), null);
 });
 
-Deno.test("an accept is made once for an ID: neither a late promise nor another wish changes the value (S3)", () => {
+Deno.test("neither a late promise nor a new value changes the accept for an ID (S3)", () => {
   const proposer = preparing();
   proposer.receivePromise("A", promise("1.A"));
   proposer.receivePromise("B", promise("1.A"));
   assertEquals(proposer.receivePromise("C", promise("1.A", "0.C", "late")), null);
-  assertEquals(proposer.propose("another wish"), null);
+  assertEquals(proposer.propose("another value"), null);
   assertEquals(proposer.accept, accept("1.A", "mine"));
 });
 
-Deno.test("a proposer that leads with nothing to propose sends its accept when a value comes", () => {
+Deno.test("a proposer with a quorum of promises sends its accept as soon as it gets a value", () => {
   const proposer = preparing(null);
   proposer.receivePromise("A", promise("1.A"));
   assertEquals(proposer.receivePromise("B", promise("1.A")), null);
   assertEquals(proposer.propose("mine"), accept("1.A", "mine"));
 });
 
-Deno.test("a new ID is above every number that the proposer has seen, in a refusal too", () => {
+Deno.test("a proposer prepares above the ID reported in a nack", () => {
   const proposer = preparing();
   assertEquals(proposer.receiveNack(nack("1.A", "7.C")), true);
   assertEquals(proposer.prepare(), prepare("8.A"));
   assertEquals(proposer.receiveNack(nack("1.A", "7.C")), false, "an earlier ID was refused, not this one");
 });
 
-Deno.test("a proposer that has seen the highest number there is prepares no more", () => {
+Deno.test("prepare throws once proposal numbers are exhausted", () => {
   const proposer = new Proposer("A", 2);
   proposer.observe({ number: MAX_PROPOSAL_NUMBER - 1, node: "B" });
   assertEquals(proposer.exhausted, false);

@@ -1,4 +1,4 @@
-// What clients are told of their updates.
+// The responses that clients get to their updates.
 import type { ProposeRequest } from "../../src/node/requests.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { MAX_PROPOSALS } from "../../src/node/pending_updates.ts";
@@ -12,17 +12,17 @@ function textOf([answer]: Answers): string | null | undefined {
   return answer?.result === "proposed" ? answer.text : undefined;
 }
 
-Deno.test("a client is told which instance chose its update, or why the update changed nothing", () => {
+Deno.test("the response to an update has its instance and, if it was rejected, the reason", () => {
   const cluster = new VirtualCluster();
   const first = cluster.propose("A", "x");
   cluster.run(20);
   const second = cluster.propose("B", "y", { expect: "z" });
   cluster.run(20);
-  assertEquals([first, second].map((told) => told.map(formatResult)), [["chosen 1"], ["not_chosen 2"]]);
+  assertEquals([first, second].map((responses) => responses.map(formatResult)), [["chosen 1"], ["not_chosen 2"]]);
   assertEquals(textOf(second), 'the value is "x", not "z"');
 });
 
-Deno.test("an update that is sent again, to any node, is applied once and gets the same answer", () => {
+Deno.test("an update retried on any node is applied once and gets the same response", () => {
   const cluster = new VirtualCluster();
   const update = { value: "x", session: [1, "s", 1] } as const;
   const request: ProposeRequest = { operation: "propose", requestId: "r", update, timeoutMs: 1000 };
@@ -36,42 +36,42 @@ Deno.test("an update that is sent again, to any node, is applied once and gets t
   assertEquals(cluster.node("A").state.sessions.machine.read(""), "y");
 });
 
-Deno.test("without a quorum the outcome is unknown when the time is up, and the update may still be chosen", () => {
+Deno.test("an update that times out without a quorum is unknown, and may still be chosen", () => {
   const cluster = new VirtualCluster();
   cluster.isLost = (_from, _to, { type }) => type === "accepted";
-  const told = cluster.propose("A", "x", {}, 300);
+  const responses = cluster.propose("A", "x", {}, 300);
   cluster.run(299);
-  assertEquals(told, []);
+  assertEquals(responses, []);
   cluster.run(1);
-  assertEquals(told.map(formatResult), ["unknown"]);
+  assertEquals(responses.map(formatResult), ["unknown"]);
   cluster.heal();
   cluster.run(5000);
   assertEquals(cluster.node("B").state.sessions.machine.read(""), "x");
 });
 
-Deno.test("a client hears what became of its update also if its node learns that from a snapshot", () => {
+Deno.test("a client gets its outcome when the node learns it from a snapshot", () => {
   const cluster = new VirtualCluster();
   cluster.isLost = (_from, to, { type }) => to === "A" && (type === "accepted" || type === "snapshot");
-  const told = cluster.propose("A", "x");
+  const responses = cluster.propose("A", "x");
   cluster.run(20);
-  assertEquals([cluster.node("A").instanceNumber, cluster.node("B").instanceNumber, told.length], [1, 2, 0]);
+  assertEquals([cluster.node("A").instanceNumber, cluster.node("B").instanceNumber, responses.length], [1, 2, 0]);
   cluster.isLost = (_from, to, { type }) => to === "A" && type === "accepted";
   cluster.run(3000);
-  assertEquals(told.map(formatResult), ["chosen 1"]);
+  assertEquals(responses.map(formatResult), ["chosen 1"]);
 });
 
-Deno.test("an update that is too large is refused, and one that finds no room has an unknown outcome: a copy may find some", () => {
+Deno.test("an oversized update is refused, and an update to a full queue is unknown", () => {
   const cluster = new VirtualCluster();
   assertEquals(cluster.propose("A", "x".repeat(300_000)).map(formatResult), ["refused"]);
   cluster.isolate("A");
   for (let i = 0; i < MAX_PROPOSALS; i++) assertEquals(cluster.propose("A", `${i}`), []);
-  const told = cluster.propose("A", "one more");
-  assertEquals(told.map(formatResult), ["unknown"]);
-  assertStringIncludes(textOf(told)!, `too many updates waiting (${MAX_PROPOSALS})`);
+  const responses = cluster.propose("A", "one more");
+  assertEquals(responses.map(formatResult), ["unknown"]);
+  assertStringIncludes(textOf(responses)!, `too many updates waiting (${MAX_PROPOSALS})`);
   assertEquals(cluster.request("A", { operation: "open", requestId: "o" }).map(formatResult), ["refused"]);
 });
 
-Deno.test("an answer waits for the save of its node's own vote, which may be one of the quorum, and for no other save (S1)", () => {
+Deno.test("a response waits only for the save of the node's own vote (S1)", () => {
   for (const hasVotedBefore of [true, false]) {
     const node = begin(PlainNode);
     const { updates: [update] = [] } = entry("x");
@@ -82,7 +82,7 @@ Deno.test("an answer waits for the save of its node's own vote, which may be one
     });
     const message = { instanceNumber: 1, ...accept("9.B", entry("x")) };
     node.step({ kind: "message", from: "B", message });
-    // The vote was saved: a node whose effects were taken has saved.
+    // Taking the effects counts as saving the vote.
     if (hasVotedBefore) node.takeEffects();
     node.step({ kind: "message", from: "B", message: { instanceNumber: 1, ...accepted("9.B") } });
     const effects = node.takeEffects();

@@ -1,4 +1,4 @@
-// What a node says of itself and of its peers.
+// Status requests.
 import type { StatusResult } from "../../src/node/requests.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { prepare } from "../paxos/ids.ts";
@@ -13,7 +13,7 @@ function statusIn([answer]: Answers): StatusResult {
   return answer;
 }
 
-Deno.test("the status says what the node knows, has promised and has accepted, and who the members are", () => {
+Deno.test("status reports the node's value, acceptor state and members", () => {
   const cluster = new VirtualCluster();
   cluster.propose("A", "x");
   cluster.run(20);
@@ -24,27 +24,27 @@ Deno.test("the status says what the node knows, has promised and has accepted, a
   assertEquals([votes, members.map(({ name }) => name), troubles], [true, ["A", "B", "C"], []]);
 });
 
-Deno.test("a node that is asked who can be reached asks its peers, and answers as soon as all have answered", () => {
+Deno.test("status with reach responds as soon as all peers have answered the poll", () => {
   const cluster = new VirtualCluster();
   cluster.run(10);
-  const told = ask(cluster, "A", true);
+  const responses = ask(cluster, "A", true);
   cluster.run(2);
-  assertEquals(statusIn(told).peers, ["B", "C"].map((name) => ({ name, heardMs: 0, answers: true })));
+  assertEquals(statusIn(responses).peers, ["B", "C"].map((name) => ({ name, heardMs: 0, answers: true })));
 });
 
-Deno.test("a peer that does not answer is told apart after a while, with when it was last heard", () => {
+Deno.test("status reports an unreachable peer and its last contact after the poll times out", () => {
   const cluster = new VirtualCluster();
   cluster.run(10);
   cluster.crash("C");
-  const told = ask(cluster, "A", true);
+  const responses = ask(cluster, "A", true);
   cluster.run(390);
-  assertEquals(told, []);
+  assertEquals(responses, []);
   cluster.run(100);
-  const [, { answers, heardMs }] = statusIn(told).peers as [unknown, StatusResult["peers"][number]];
+  const [, { answers, heardMs }] = statusIn(responses).peers as [unknown, StatusResult["peers"][number]];
   assert(!answers && heardMs !== null && heardMs > 390);
 });
 
-Deno.test("a node that has seen the highest proposal number says that it can propose nothing, and goes on voting", () => {
+Deno.test("a node with exhausted proposal numbers reports it in status and keeps voting", () => {
   const cluster = new VirtualCluster();
   cluster.send("B", "A", { ...prepare(`${2 ** 52}.B`), instanceNumber: 1 });
   cluster.run(10);

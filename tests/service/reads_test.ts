@@ -1,4 +1,4 @@
-// Linearizable reads: the value is no older than the question.
+// Linearizable quorum reads.
 import type { Position } from "../../src/node/messages.ts";
 import { MAX_POLLS, MAX_READS } from "../../src/service/reads.ts";
 import { ReplicatedValue } from "../../src/service/replicated_value.ts";
@@ -8,17 +8,17 @@ import { answers, begin } from "../support/alone.ts";
 import { formatResult } from "../support/story.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 
-/** Node A, at instance 1, that is being read; and the number of its question to the others. */
-function reading(): { node: ReplicatedValue; poll: number } {
+/** Starts a read on node A at instance 1, and returns the node and its poll number. */
+function startRead(): { node: ReplicatedValue; poll: number } {
   const node = begin(ReplicatedValue);
   const request = { operation: "get", requestId: "r", local: false, timeoutMs: 1000 } as const;
   node.step({ kind: "request", from: "", request });
-  const [question] = node.takeEffects();
-  assert(question?.kind === "send" && question.message.type === "position_request");
-  return { node, poll: question.message.poll };
+  const [sent] = node.takeEffects();
+  assert(sent?.kind === "send" && sent.message.type === "position_request");
+  return { node, poll: sent.message.poll };
 }
 
-Deno.test("a read is answered once a majority has said that it has accepted nothing at the reader's instance, or is behind (M8)", () => {
+Deno.test("a read completes once a quorum is behind the reader or has accepted nothing in its instance (M8)", () => {
   const good: Position = { instanceNumber: 1, voter: "b0", hasAccepted: false };
   const cases: readonly [what: string, from: string, position: Position, isCurrent: boolean][] = [
     ["nothing accepted", "B", good, true],
@@ -26,22 +26,22 @@ Deno.test("a read is answered once a majority has said that it has accepted noth
     ["something accepted", "B", { ...good, hasAccepted: true }, false],
     ["a later instance", "B", { ...good, instanceNumber: 2 }, false],
     ["no vote", "B", { ...good, voter: null }, false],
-    ["a memory that was replaced", "B", { ...good, voter: "another" }, false],
+    ["a replaced storage ID", "B", { ...good, voter: "another" }, false],
     ["no member", "D", { ...good, voter: "d0" }, false],
   ];
   for (const [what, from, position, isCurrent] of cases) {
-    const { node, poll } = reading();
+    const { node, poll } = startRead();
     assertEquals(
       answers(node, from, { type: "position", poll: poll + 1, ...good }),
       [],
-      "an answer to another question",
+      "a response to another poll",
     );
     assertEquals(answers(node, from, { type: "position", poll, ...position }), isCurrent ? ["value null"] : [], what);
   }
 });
 
-Deno.test("a reader that has moved on judges by the new list, and waits for those who are missing (M8)", () => {
-  const { node, poll } = reading();
+Deno.test("a pending read needs a quorum of the new members after a membership change (M8)", () => {
+  const { node, poll } = startRead();
   answers(node, "C", { type: "position", poll, instanceNumber: 1, voter: "c0", hasAccepted: true });
   const change = { members: [{ kind: "remove", name: "C", instead: "c0" }] } as const;
   answers(node, "B", accept("1.B", change));
@@ -50,7 +50,7 @@ Deno.test("a reader that has moved on judges by the new list, and waits for thos
   assertEquals(answers(node, "B", { type: "position", poll, ...position }), ["value null"]);
 });
 
-Deno.test("a node that missed the last value catches up at once, and then answers", () => {
+Deno.test("a lagging node catches up before it answers a linearizable read", () => {
   const cluster = new VirtualCluster();
   cluster.isolate("C");
   cluster.propose("A", "x");
@@ -58,10 +58,10 @@ Deno.test("a node that missed the last value catches up at once, and then answer
   cluster.heal();
   const [read, local] = [cluster.get("C"), cluster.get("C", { local: true })];
   cluster.run(100);
-  assertEquals([read, local].map((told) => told.map(formatResult)), [["value x"], ["value null"]]);
+  assertEquals([read, local].map((responses) => responses.map(formatResult)), [["value x"], ["value null"]]);
 });
 
-Deno.test("a reader has an instance decided if somebody has accepted something there: it may have been chosen", () => {
+Deno.test("a read drives resolution of an instance that has an accepted value", () => {
   const cluster = new VirtualCluster();
   cluster.isLost = (_from, _to, { type }) => type === "accepted";
   cluster.propose("A", "x");
@@ -73,7 +73,7 @@ Deno.test("a reader has an instance decided if somebody has accepted something t
   assertEquals(read.map(formatResult), ["value x"]);
 });
 
-Deno.test("a read proposes nothing where nothing was accepted, and asks again those who have not answered", () => {
+Deno.test("a read retries its poll, and proposes nothing if nothing was accepted", () => {
   const cluster = new VirtualCluster();
   cluster.isLost = () => true;
   const read = cluster.get("A");
@@ -83,7 +83,7 @@ Deno.test("a read proposes nothing where nothing was accepted, and asks again th
   assertEquals([read.map(formatResult), cluster.chain.size], [["value null"], 0]);
 });
 
-Deno.test("a node that gets its vote while it reads counts itself", () => {
+Deno.test("a node that becomes a voter during a read counts itself in the quorum", () => {
   const cluster = new VirtualCluster();
   cluster.propose("B", "x");
   cluster.run(100);
@@ -95,25 +95,25 @@ Deno.test("a node that gets its vote while it reads counts itself", () => {
   assertEquals(read.map(formatResult), ["value x"]);
 });
 
-Deno.test("a read without a quorum is given up in time, and too many reads at once are refused", () => {
+Deno.test("reads without a quorum expire, and reads beyond the limit are refused", () => {
   const cluster = new VirtualCluster();
   cluster.isolate("A");
   const reads = Array.from({ length: MAX_READS + 1 }, () => cluster.get("A", { timeoutMs: 500 }));
-  assertEquals(reads.flatMap((told) => told.map(formatResult)), ["refused"]);
+  assertEquals(reads.flatMap((responses) => responses.map(formatResult)), ["refused"]);
   cluster.run(1000);
   cluster.heal();
   cluster.run(1000);
   assertEquals([reads[0], cluster.node("A").reads.size], [[], 0]);
 });
 
-Deno.test("a crowd of readers shares a few polls, and none gets a value from before its question (M8)", () => {
+Deno.test("concurrent reads share a bounded number of polls without returning stale values (M8)", () => {
   const cluster = new VirtualCluster();
   cluster.run(100);
-  // The first polls hear that nothing has happened. Their answers arrive after a write.
+  // Delay the responses to the first polls until after a write, which makes them stale.
   const late: Parameters<VirtualCluster["send"]>[] = [];
-  let questions = 0;
+  let polls = 0;
   cluster.isLost = (from, to, message) => {
-    if (from === "A" && to === "B" && message.type === "position_request") questions++;
+    if (from === "A" && to === "B" && message.type === "position_request") polls++;
     if (message.type === "position") late.push([from, to, message]);
     return to === "A";
   };
@@ -122,10 +122,10 @@ Deno.test("a crowd of readers shares a few polls, and none gets a value from bef
   cluster.propose("B", "x");
   cluster.run(10);
   const later = Array.from({ length: 500 }, () => cluster.get("A"));
-  assertEquals(questions, MAX_POLLS);
+  assertEquals(polls, MAX_POLLS);
   cluster.heal();
   for (const datagram of late) cluster.send(...datagram);
   cluster.run(20);
-  assert(early.every((told) => told.length === 1));
-  assertEquals(new Set(later.map(([told]) => told?.result === "value" && told.value)), new Set(["x"]));
+  assert(early.every((responses) => responses.length === 1));
+  assertEquals(new Set(later.map(([responses]) => responses?.result === "value" && responses.value)), new Set(["x"]));
 });

@@ -1,12 +1,12 @@
-// Members that go, and come back.
+// Removing members, and rejoining after removal.
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { formatResult } from "../support/story.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
 
-/** An operator has the member removed by the node that is asked. */
-function remove(cluster: VirtualCluster, asked: string, member: string): Answers {
-  const memory = cluster.node(asked).state.members.find(member)?.memory ?? null;
-  return cluster.request(asked, {
+/** Sends a request to remove `member` to node `via`. */
+function remove(cluster: VirtualCluster, via: string, member: string): Answers {
+  const memory = cluster.node(via).state.members.find(member)?.memory ?? null;
+  return cluster.request(via, {
     operation: "remove",
     requestId: `remove ${member}`,
     member,
@@ -15,11 +15,11 @@ function remove(cluster: VirtualCluster, asked: string, member: string): Answers
   });
 }
 
-Deno.test("a removed member ends, the others are told, and their majority is smaller (M7)", () => {
+Deno.test("a removed member shuts down and the quorum shrinks (M7)", () => {
   const cluster = new VirtualCluster({ nodes: ["A", "B", "C", "D"] });
-  const told = remove(cluster, "A", "D");
+  const responses = remove(cluster, "A", "D");
   assert(cluster.runUntil(() => !cluster.isUp("D"), 2000));
-  assertEquals(told.map(formatResult), ["chosen 1"]);
+  assertEquals(responses.map(formatResult), ["chosen 1"]);
   assertEquals(cluster.retired.get("D"), "node D was removed from the cluster by instance 1");
   cluster.crash("C");
   const value = cluster.propose("A", "x");
@@ -27,7 +27,7 @@ Deno.test("a removed member ends, the others are told, and their majority is sma
   assertEquals(value.map(formatResult), ["chosen 2"]);
 });
 
-Deno.test("a removed node stays until a majority of those that remain is past that instance: they may need it (M7)", () => {
+Deno.test("a removed node stays up until a quorum of the remaining members has learned the removal (M7)", () => {
   const cluster = new VirtualCluster();
   cluster.isLost = (_from, to, { type }) => to === "C" && type !== "position_request";
   remove(cluster, "B", "A");
@@ -41,7 +41,7 @@ Deno.test("a removed node stays until a majority of those that remain is past th
   assert(cluster.runUntil(() => !cluster.isUp("A"), 5000));
 });
 
-Deno.test("a removed node comes back only if its operator has it join, with a new memory (M7)", () => {
+Deno.test("a removed node rejoins only with --join and a new storage ID (M7)", () => {
   const cluster = new VirtualCluster();
   remove(cluster, "A", "C");
   assert(cluster.runUntil(() => !cluster.isUp("C"), 2000));
@@ -56,7 +56,7 @@ Deno.test("a removed node comes back only if its operator has it join, with a ne
   assertEquals(cluster.node("A").state.members.names, ["A", "B", "C"]);
 });
 
-Deno.test("a founder that never ran can be removed, but not the last member, nor a memory that has gone already (M7)", () => {
+Deno.test("removal accepts an initial member that never ran, but refuses the last member or a stale storage ID (M7)", () => {
   const cluster = new VirtualCluster({ nodes: ["A", "B", "C"], founded: false });
   cluster.start("A");
   cluster.start("B");
@@ -64,8 +64,8 @@ Deno.test("a founder that never ran can be removed, but not the last member, nor
   const late = { operation: "remove", member: "B", memory: "gone", timeoutMs: 1000 } as const;
   assertEquals(cluster.request("A", { ...late, requestId: "late" }).map(formatResult), ["refused"]);
   for (const member of ["C", "B"]) {
-    const told = remove(cluster, "A", member);
-    assert(cluster.runUntil(() => told.length > 0, 2000), member);
+    const responses = remove(cluster, "A", member);
+    assert(cluster.runUntil(() => responses.length > 0, 2000), member);
   }
   assertEquals(remove(cluster, "A", "A").map(formatResult), ["refused"]);
   assertEquals(cluster.node("A").state.members.names, ["A"]);

@@ -1,4 +1,4 @@
-// Clients that wait for updates.
+// Watch requests.
 import type { UpdatesResult } from "../../src/node/requests.ts";
 import { MAX_RECENT, MAX_WATCHERS } from "../../src/service/watchers.ts";
 import { assertEquals } from "../assert.ts";
@@ -11,12 +11,12 @@ function watch(cluster: VirtualCluster, name: string, from: number | null, key?:
   return cluster.request(name, { operation: "watch", requestId, from, timeoutMs, ...(key !== undefined && { key }) });
 }
 
-/** Where each answer begins, what it tells, and where the next question begins. */
-function told(answers: Answers): [from: number, updates: UpdatesResult["updates"], next: number][] {
+/** Extracts the instance range and updates of each response. */
+function batches(answers: Answers): [from: number, updates: UpdatesResult["updates"], next: number][] {
   return answers.flatMap((answer) => answer.result === "updates" ? [[answer.from, answer.updates, answer.next]] : []);
 }
 
-/** Has the values chosen one after the other, in an instance each. */
+/** Gets each value chosen in its own instance. */
 function choose(cluster: VirtualCluster, values: readonly (string | null)[], key?: string): void {
   for (const value of values) {
     cluster.propose("A", value, key === undefined ? {} : { key });
@@ -24,53 +24,53 @@ function choose(cluster: VirtualCluster, values: readonly (string | null)[], key
   }
 }
 
-Deno.test("whoever waits for a key is told of its updates as soon as the node learns them, and of no other key", () => {
+Deno.test("a watcher is notified of updates to its key only", () => {
   const cluster = new VirtualCluster();
   const [named, unnamed] = [watch(cluster, "B", 1, "k"), watch(cluster, "B", 1)];
   choose(cluster, ["x"]);
-  assertEquals([told(named), told(unnamed)], [[], [[1, [[1, "x"]], 2]]]);
+  assertEquals([batches(named), batches(unnamed)], [[], [[1, [[1, "x"]], 2]]]);
   choose(cluster, [null], "k");
-  assertEquals(told(named), [[1, [[2, null]], 3]]);
+  assertEquals(batches(named), [[1, [[2, null]], 3]]);
 });
 
-Deno.test("what has passed is told at once and in order, and an update that was void is not told", () => {
+Deno.test("a watch replays past updates in order and omits rejected ones", () => {
   const cluster = new VirtualCluster();
   choose(cluster, ["x", "y"]);
   cluster.propose("A", "void", { expect: "x" });
   cluster.run(10);
   choose(cluster, ["z"]);
-  assertEquals(told(watch(cluster, "C", 2)), [[2, [[2, "y"], [4, "z"]], 5]]);
-  assertEquals(told(watch(cluster, "C", null)), [[5, [], 5]], "whoever does not know where to begin is told where");
+  assertEquals(batches(watch(cluster, "C", 2)), [[2, [[2, "y"], [4, "z"]], 5]]);
+  assertEquals(batches(watch(cluster, "C", null)), [[5, [], 5]], "a new watcher gets the current instance");
 });
 
-Deno.test("a node that caught up from a snapshot does not know what it skipped, and tells that there is a gap", () => {
+Deno.test("a watcher sees a gap when its node catches up from a snapshot", () => {
   const cluster = new VirtualCluster();
   const waiting = watch(cluster, "C", 1);
   cluster.isolate("C");
   choose(cluster, ["x", "y"]);
   cluster.heal();
   cluster.run(2000);
-  assertEquals(told(waiting), [[3, [], 3]]);
+  assertEquals(batches(waiting), [[3, [], 3]]);
 });
 
-Deno.test("whoever watches an idle key is moved on, so that it never seems to have missed something", () => {
+Deno.test("the watcher of an idle key is advanced before its position leaves the history", () => {
   const cluster = new VirtualCluster();
   const idle = watch(cluster, "B", 1, "idle");
   choose(cluster, Array(MAX_RECENT / 2).fill("x"));
-  assertEquals(told(idle), [[1, [], 1 + MAX_RECENT / 2]]);
+  assertEquals(batches(idle), [[1, [], 1 + MAX_RECENT / 2]]);
   choose(cluster, Array(MAX_RECENT).fill("x"));
-  const [answer] = told(watch(cluster, "B", 1, "idle"));
-  assertEquals(answer?.[0], 1 + MAX_RECENT / 2, "what lies further back is forgotten, and a gap");
+  const [answer] = batches(watch(cluster, "B", 1, "idle"));
+  assertEquals(answer?.[0], 1 + MAX_RECENT / 2, "older instances are reported as a gap");
 });
 
-Deno.test("an answer fits its datagram: the rest is told to the next question", () => {
+Deno.test("large updates are split across watch responses", () => {
   const cluster = new VirtualCluster();
   choose(cluster, ["x".repeat(5000), "y".repeat(5000), "z".repeat(20_000)]);
-  const answers = [1, 2, 3].map((from) => told(watch(cluster, "A", from))[0]!);
+  const answers = [1, 2, 3].map((from) => batches(watch(cluster, "A", from))[0]!);
   assertEquals(answers.map(([, updates, next]) => [updates.length, next]), [[1, 2], [1, 3], [1, 4]]);
 });
 
-Deno.test("those who wait are bounded, and nobody is told after the deadline", () => {
+Deno.test("the oldest watcher is evicted at the limit, and expired watchers get no response", () => {
   const cluster = new VirtualCluster();
   const late = watch(cluster, "A", 1, undefined, 100);
   cluster.run(200);
@@ -80,7 +80,7 @@ Deno.test("those who wait are bounded, and nobody is told after the deadline", (
   assertEquals(cluster.node("A").watchers.size, 0);
 });
 
-Deno.test("a node that has skipped one instance still knows the updates before and after it", () => {
+Deno.test("the watch history keeps the updates before and after a skipped instance", () => {
   const cluster = new VirtualCluster();
   for (const value of ["before", "missed", "after"]) {
     if (value === "missed") cluster.isolate("C");
@@ -89,11 +89,11 @@ Deno.test("a node that has skipped one instance still knows the updates before a
     cluster.heal();
     cluster.run(3000);
   }
-  const told = [1, 2].map((from) => {
+  const batches = [1, 2].map((from) => {
     const answers = cluster.request("C", { operation: "watch", requestId: `from ${from}`, from, timeoutMs: 1000 });
     cluster.run(10);
     const answer = Object(answers[0]);
     return [answer.from, answer.next, answer.updates];
   });
-  assertEquals(told, [[1, 2, [[1, "before"]]], [3, 4, [[3, "after"]]]]);
+  assertEquals(batches, [[1, 2, [[1, "before"]]], [3, 4, [[3, "after"]]]]);
 });

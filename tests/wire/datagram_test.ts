@@ -17,13 +17,13 @@ const TEXTS = [
   ...Object.values(RESPONSES).flatMap((response) => encodeResponses([response], "test")),
 ];
 
-/** What is wrong with the datagram; an empty text if nothing is. */
-function troubleWith(text: string): string {
+/** Returns the decoding error, or an empty string for a valid datagram. */
+function decodeError(text: string): string {
   const decoded = decodeDatagram(text);
   return decoded.kind === "bad" ? decoded.reason : "";
 }
 
-Deno.test("every message, request and response passes the codec unchanged", () => {
+Deno.test("every message, request and response round-trips through the codec", () => {
   for (const message of Object.values(MESSAGES)) {
     assertEquals(decodeDatagram(encodePeerMessage(message, SENDER)), { kind: "peer", ...SENDER, message });
   }
@@ -35,7 +35,7 @@ Deno.test("every message, request and response passes the codec unchanged", () =
   ]);
 });
 
-Deno.test("several requests share a datagram, in their order, until it is full; one that is longer goes alone", () => {
+Deno.test("requests are batched in order up to the size limit, and an oversized one is sent alone", () => {
   const lengths = [10, 10, MAX_PACKED_UNITS - 10, 2 * MAX_PACKED_UNITS, 10];
   const requests = lengths.map((length, i) => ({
     ...REQUESTS.propose,
@@ -49,10 +49,10 @@ Deno.test("several requests share a datagram, in their order, until it is full; 
   assertEquals(packed, [["r0", "r1"], ["r2"], ["r3"], ["r4"]]);
 });
 
-Deno.test("what is malformed is refused with its path and a sentence", () => {
+Deno.test("a malformed datagram is rejected with the path of the invalid field", () => {
   const accept = encodePeerMessage(MESSAGES.accept, SENDER);
   const [propose] = encodeRequests([REQUESTS.propose], "test") as [string];
-  const cases: readonly [text: string, part: string, instead: string, reason: string][] = [
+  const cases: readonly [text: string, part: string, replacement: string, reason: string][] = [
     [accept, '"instanceNumber":7', '"instanceNumber":-1', "the datagram.message.instanceNumber must be a whole number"],
     [accept, '"instanceNumber":7,', "", "the datagram.message.instanceNumber is missing"],
     [accept, '"type":"accept"', '"type":"toString"', 'the datagram.message.type must be one of "prepare"'],
@@ -63,39 +63,42 @@ Deno.test("what is malformed is refused with its path and a sentence", () => {
     [propose, '"key":"k"', '"kez":"k"', "the datagram.requests[0].update.kez is unknown"],
     [propose, '"key":"k"', '"key":null', "the datagram.requests[0].update.key must be a text of 0 to 200 characters"],
   ];
-  for (const [text, part, instead, reason] of cases) {
+  for (const [text, part, replacement, reason] of cases) {
     assert(text.includes(part), part);
-    assertStringIncludes(troubleWith(text.replace(part, instead)), reason);
+    assertStringIncludes(decodeError(text.replace(part, replacement)), reason);
   }
 });
 
 /** Adds a key to every object in the data. */
-function withMore(data: unknown): unknown {
+function withUnknownKeys(data: unknown): unknown {
   if (typeof data !== "object" || data === null) return data;
-  if (Array.isArray(data)) return data.map(withMore);
-  return { ...Object.fromEntries(Object.entries(data).map(([key, value]) => [key, withMore(value)])), kind2: [1] };
+  if (Array.isArray(data)) return data.map(withUnknownKeys);
+  return {
+    ...Object.fromEntries(Object.entries(data).map(([key, value]) => [key, withUnknownKeys(value)])),
+    kind2: [1],
+  };
 }
 
-Deno.test("nodes ignore unknown keys of peers at every depth, and clients those of nodes", () => {
+Deno.test("unknown keys are tolerated at every depth of peer messages and responses", () => {
   for (const message of Object.values(MESSAGES)) {
-    const text = JSON.stringify({ ...SENDER, kind: "requests", message: withMore(message) });
+    const text = JSON.stringify({ ...SENDER, kind: "requests", message: withUnknownKeys(message) });
     const decoded = decodeDatagram(text);
     assert(decoded.kind === "peer", decoded.kind === "bad" ? decoded.reason : text);
-    // Only what belongs to the chain is passed on as it is.
+    // Only replicated data keeps its unknown keys.
     const { value: _, acceptedValue: _v, snapshot: _s, lease: _l, ...rest } = { ...decoded.message } as Record<
       string,
       unknown
     >;
     assert(!JSON.stringify(rest).includes("kind2"), JSON.stringify(rest));
-    if (decoded.message.type === "accept") assertEquals(decoded.message.value, withMore(MESSAGES.accept.value));
+    if (decoded.message.type === "accept") assertEquals(decoded.message.value, withUnknownKeys(MESSAGES.accept.value));
   }
   for (const response of Object.values(RESPONSES)) {
-    const decoded = decodeDatagram(JSON.stringify(withMore({ cluster: "test", responses: [response] })));
+    const decoded = decodeDatagram(JSON.stringify(withUnknownKeys({ cluster: "test", responses: [response] })));
     assertEquals(decoded, { kind: "responses", cluster: "test", responses: [response] });
   }
 });
 
-Deno.test("a client whose only request is malformed can be told", () => {
+Deno.test("decoding a single malformed request preserves its ID for the refusal", () => {
   const [text] = encodeRequests([REQUESTS.get], "test") as [string];
   const decoded = decodeDatagram(text.replace('"local":true', '"local":1'));
   assertEquals(decoded, {
@@ -106,9 +109,9 @@ Deno.test("a client whose only request is malformed can be told", () => {
   });
 });
 
-Deno.test("a datagram that is cut off, mixed up or nested deeply is refused, and nothing throws", () => {
+Deno.test("the decoder rejects truncated or deeply nested datagrams, and never throws on mutated ones", () => {
   for (const text of TEXTS) {
-    for (let length = 0; length < text.length; length++) assert(troubleWith(text.slice(0, length)) !== "");
+    for (let length = 0; length < text.length; length++) assert(decodeError(text.slice(0, length)) !== "");
   }
   for (
     const text of [
@@ -120,9 +123,9 @@ Deno.test("a datagram that is cut off, mixed up or nested deeply is refused, and
       `{"message":${'{"a":'.repeat(9000)}1${"}".repeat(9001)}`,
     ]
   ) {
-    assert(troubleWith(text) !== "", text.slice(0, 20));
+    assert(decodeError(text) !== "", text.slice(0, 20));
   }
-  // What stands in one datagram, in the place of what stands in another.
+  // Replace each field with a value taken from another datagram.
   const values = TEXTS.flatMap((text) =>
     [...text.matchAll(/:("[^"]*"|[\d.]+|null|\[\]|\{\})/g)].map(([, value]) => value!)
   );

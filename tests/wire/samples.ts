@@ -1,4 +1,4 @@
-// One of each message, request and response, with all that it may hold. The types see to it that none is missing.
+// A sample of each message, request and response. The mapped types enforce that none is missing.
 import type { Entry, Update } from "../../src/node/entry.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";

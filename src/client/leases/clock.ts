@@ -1,6 +1,6 @@
 /**
- * Notices when the machine has slept. A monotonic clock may stand still in that time. The uptime of the system does not, and nobody can set
- * it, but it has whole seconds only.
+ * Detects host suspension. The monotonic clock may stop during a suspend. System uptime keeps counting and cannot be
+ * set, but has a resolution of one second.
  */
 export class SleepClock {
   #monotonicMs: number;
@@ -14,7 +14,7 @@ export class SleepClock {
     this.#uptimeSeconds = uptime();
   }
 
-  /** How long the machine has slept since the last call, in milliseconds and rounded up; 0 if it was less than a second or two. */
+  /** Returns an upper bound on the time suspended since the last call. Less than two seconds may be reported as 0. */
   sleptMs(): number {
     const [monotonicMs, uptimeSeconds] = [this.monotonic(), this.uptime()];
     const sleptMs = (uptimeSeconds - this.#uptimeSeconds) * 1000 - (monotonicMs - this.#monotonicMs);
@@ -23,23 +23,23 @@ export class SleepClock {
   }
 }
 
-/** When a lease is over, on the monotonic clock. Time in which the machine sleeps counts as well. */
+/** A lease's expiry on the monotonic clock, corrected for host suspension. */
 export class Deadline {
   #atMs = -Infinity;
-  /** When the machine woke up, and how long it had slept. */
+  /** When the host last resumed, and how long it was suspended. */
   #woke = { atMs: -Infinity, sleptMs: 0 };
 
-  /** `leaseMs` is the time from before a write was sent to the deadline. */
+  /** `leaseMs` is the lease duration, measured from just before its write was sent. */
   constructor(readonly leaseMs: number, readonly clock: SleepClock = new SleepClock()) {}
 
-  /** Sets the deadline, as somebody has reckoned it who does not know that the machine has slept. */
+  /** Sets the deadline, subtracting a suspension that occurred after the renewal was sent. */
   extend(atMs: number): void {
     this.leftMs();
     const wasSentBefore = atMs - this.leaseMs < this.#woke.atMs;
     this.#atMs = wasSentBefore ? atMs - this.#woke.sleptMs : atMs;
   }
 
-  /** How much time is left, in milliseconds; negative if the lease is over. Call this often, to notice each sleep. */
+  /** Returns the remaining time, negative after expiry. Call it often, so that each suspension is detected. */
   leftMs(): number {
     const nowMs = this.clock.monotonic();
     const sleptMs = this.clock.sleptMs();

@@ -1,34 +1,34 @@
-// Decides who holds the lease. It only uses what was read, the results of writes, and the local clock.
+// Lease election logic without I/O. Its inputs are read results, write outcomes and the local clock.
 import type { ProposeOptions } from "../options.ts";
 import type { ProposeOutcome } from "../outcomes.ts";
 
 // The holder measures all times from before it sent its last successful write. A contender measures a full ttl from when it has read that
 // write, which is later. If each clock is wrong by at most 2.5 %, the contender takes over after at least 0.975 ttl, and the command was
-// killed after at most 0.82 ttl. The remaining 0.15 ttl allow for a slow machine.
+// killed after at most 0.82 ttl. The remaining 0.15 ttl allow for a slow host.
 
-/** The holder renews the lease after this part of the ttl. The time until it has to stop is for retries. */
+/** Fraction of the ttl after which the holder renews. The time until `STOP` is left for retries. */
 const RENEW = 1 / 3;
-/** On a slow network it renews earlier, so that time for so many writes remains. A write may have to wait for another instance. */
+/** On a slow network, renew early enough to fit this many writes, since one may queue behind another instance. */
 const RENEWAL_WRITES = 2.5;
-/** The command starts only if the last write took at most this part of the ttl. Otherwise its renewals would come too late. */
+/** Maximum write latency, as a fraction of the ttl, at which the command starts. Slower renewals would be too late. */
 const SLOWEST_WRITE = 1 / 4;
-/** After so many slow writes in a row, the network is slow, and not only the moment. */
+/** Consecutive slow writes that indicate a slow network rather than a spike. */
 const SLOW_WRITES = 3;
-/** A ttl should be so many times as long as a write. Some writes take twice as long as usual. */
+/** Recommended ttl as a multiple of the write latency, allowing for writes that take twice as long. */
 const ADVISED_WRITES = 8;
-/** Without a renewal, the command gets SIGTERM after this part of the ttl. */
+/** Fraction of the ttl without a renewal after which the command gets SIGTERM. */
 const STOP = 0.6;
-/** The command is killed after this part of the ttl. Until then it can end properly. */
+/** Fraction of the ttl without a renewal after which the command gets SIGKILL. */
 const KILL = 0.8;
-/** How often a contender reads, as a part of the ttl. It takes over at most this much later than necessary. */
-const LOOK = 0.1;
-const MAX_LOOK_MS = 1000;
-/** The first write of a client takes longer, because it opens a session. If it comes too late for a lease, the next one is quicker. */
+/** A contender's polling interval as a fraction of the ttl. It bounds the extra takeover delay. */
+const POLL = 0.1;
+const MAX_POLL_MS = 1000;
+/** Minimum timeout of a claim, which may first have to open a session. If it is too slow for a lease, the next is faster. */
 const MIN_CLAIM_MS = 5000;
 
-/** The ttl of a service, and its limits. With a shorter time, starting the work would take most of it. */
+/** Minimum, default and maximum ttl. Below the minimum, starting the work would use most of the lease. */
 export const TTL_MS = { least: 1000, usual: 10_000, most: 86_400_000 } as const;
-/** How long a holder that has ended tries to tell the others, in milliseconds. They notice it anyway, after a ttl. */
+/** Timeout for releasing a lease. If the release fails, contenders wait out the ttl. */
 export const RELEASE_MS = 5000;
 
 /** The length of a lease, in milliseconds from before its write was sent. */
@@ -38,7 +38,7 @@ export function leaseMs(ttlMs: number): { readonly stopMs: number; readonly kill
 
 /** Permission to run the command. */
 export interface Lease {
-  /** The instance that granted it. It is higher than that of any earlier holder, and renewals do not change it. */
+  /** The fencing token: the instance that granted the lease. It increases with each holder, but not on renewal. */
   readonly fence: number;
   /** The instance of the last renewal. */
   readonly instanceNumber: number;
@@ -60,15 +60,15 @@ export type ElectionStep =
   | { readonly kind: "try"; readonly condition: Condition; readonly timeoutMs: number };
 
 /**
- * The part of one machine in an election. It either contends for the lease or holds it. Times are in milliseconds on a monotonic clock that
- * is accurate to 2.5 %. A contender's ttl must not be shorter than that of the holder.
+ * One host's state in an election, as contender or holder. Times are milliseconds on a monotonic clock that drifts by
+ * at most 2.5 %. A contender's ttl must not be shorter than the holder's.
  */
 export class Election {
   #lease: Lease | null = null;
-  /** The current value, and when it may be taken if it does not change. */
+  /** The last observed write, and when the lease may be claimed if no other follows. */
   #seen: { readonly instanceNumber: number | null; readonly takeAtMs: number } | null = null;
   #nextAtMs = -Infinity;
-  /** How long the last writes took, if all of them were too slow. */
+  /** Latencies of the current run of slow writes. */
   #slowMs: number[] = [];
   #hasAdvised = false;
 
@@ -104,17 +104,17 @@ export class Election {
     else if (this.#seen === null || this.#seen.instanceNumber !== instanceNumber) {
       this.#seen = { instanceNumber, takeAtMs: nowMs + this.ttlMs };
     }
-    this.#nextAtMs = Math.min(nowMs + this.#lookMs, Math.max(nowMs, this.#seen.takeAtMs));
+    this.#nextAtMs = Math.min(nowMs + this.#pollMs, Math.max(nowMs, this.#seen.takeAtMs));
   }
 
   /** Call this if the value could not be read. It may be unchanged, and the condition of the next write will show that. */
   notObserved(nowMs: number): void {
-    this.#nextAtMs = nowMs + this.#lookMs;
+    this.#nextAtMs = nowMs + this.#pollMs;
   }
 
-  /** Call this with the time between two reads. While the cluster was slow, the holder may have waited for it too, so that is no silence. */
+  /** Postpones takeover after a long gap between reads, since a slow cluster may have delayed the holder too. */
   excuse(gapMs: number): void {
-    this.spare(this.takeAtMs + gapMs - 2 * this.#lookMs);
+    this.spare(this.takeAtMs + gapMs - 2 * this.#pollMs);
   }
 
   /** When the lease may be taken if the value does not change; `Infinity` if the value is unknown. */
@@ -122,17 +122,17 @@ export class Election {
     return this.#seen?.takeAtMs ?? Infinity;
   }
 
-  /** Gives the holder until this time at least. */
+  /** Postpones takeover until at least this time. */
   spare(untilMs: number): void {
     if (this.#seen !== null) this.#seen = { ...this.#seen, takeAtMs: Math.max(this.#seen.takeAtMs, untilMs) };
   }
 
-  /** Forgets how long the value has not changed. */
+  /** Resets the takeover timer. */
   forget(): void {
     this.#seen = null;
   }
 
-  /** Call this with the duration of each write. Says once which ttl would do, if several in a row are too slow for this one. */
+  /** Records a write's latency. After several slow writes in a row, returns a ttl recommendation, once. */
   adviceOn(tookMs: number): string | null {
     if (this.#hasAdvised) return null;
     if (tookMs <= SLOWEST_WRITE * this.ttlMs) this.#slowMs = [];
@@ -140,18 +140,20 @@ export class Election {
     if (this.#slowMs.length < SLOW_WRITES) return null;
     this.#hasAdvised = true;
     const longest = Math.max(...this.#slowMs) / 1000;
-    const better = Math.ceil(ADVISED_WRITES * longest);
-    return `a write takes ${longest.toFixed(1)} s, which is too long for this ttl: use --ttl ${better} on all machines`;
+    const advisedTtl = Math.ceil(ADVISED_WRITES * longest);
+    return `a write takes ${
+      longest.toFixed(1)
+    } s, which is too long for this ttl: use --ttl ${advisedTtl} on all machines`;
   }
 
   /** Call this with the result of a write. `sentAtMs` is a time before it was sent. */
   tried(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void {
     const { stopMs, killMs } = leaseMs(this.ttlMs);
-    const isOver = this.#lease !== null && nowMs >= this.#lease.stopAtMs;
+    const hasExpired = this.#lease !== null && nowMs >= this.#lease.stopAtMs;
     switch (outcome.outcome) {
       case "chosen": {
         const { instanceNumber } = outcome;
-        if (isOver || nowMs >= sentAtMs + stopMs) {
+        if (hasExpired || nowMs >= sentAtMs + stopMs) {
           // Nobody else has written since, so another write may follow at once.
           this.lose();
           return this.observed(instanceNumber, nowMs, true);
@@ -163,30 +165,30 @@ export class Election {
       }
       case "not_chosen":
         this.lose();
-        this.#nextAtMs = nowMs + this.#lookMs;
+        this.#nextAtMs = nowMs + this.#pollMs;
         return;
       case "unknown":
         // The write may still be chosen. Another one has the same condition, so at most one of them succeeds.
-        this.#nextAtMs = nowMs + this.#lookMs;
+        this.#nextAtMs = nowMs + this.#pollMs;
     }
   }
 
-  /** An earlier write of this holder was chosen after all. It does not extend the lease, so the next renewal comes at once. */
+  /** Adopts a write whose outcome was unknown but was chosen. It does not extend the lease, so renewal is due immediately. */
   follow(instanceNumber: number): void {
     if (this.#lease === null || this.#lease.instanceNumber === instanceNumber) return;
     this.#lease = { ...this.#lease, instanceNumber };
     this.#nextAtMs = -Infinity;
   }
 
-  /** The lease has ended, so the value must be read again. */
+  /** Drops the lease and returns to contending, starting with a read. */
   lose(): void {
     this.#lease = null;
     this.#seen = null;
     this.#nextAtMs = -Infinity;
   }
 
-  get #lookMs(): number {
-    return Math.min(LOOK * this.ttlMs, MAX_LOOK_MS);
+  get #pollMs(): number {
+    return Math.min(POLL * this.ttlMs, MAX_POLL_MS);
   }
 }
 

@@ -1,4 +1,4 @@
-// Leases, as programs see them.
+// The public types of client leases.
 import { ReportedError } from "../../platform/errors.ts";
 
 /** The options of a lease. */
@@ -16,7 +16,7 @@ export interface LeaseOptions {
 
 /** The right to do something that only one program may do at a time. The client renews it until it is released or lost. */
 export interface HeldLease {
-  /** A number that is higher for each new holder. What the holder writes to should refuse lower numbers than it has seen. */
+  /** The fencing token, which increases with each holder. Protected resources should reject tokens below the highest seen. */
   readonly fence: number;
   /** Aborts when the work must stop. If renewals fail, that is at least a third of the ttl before anybody else takes over. */
   readonly signal: AbortSignal;
@@ -26,5 +26,5 @@ export interface HeldLease {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** A lease cannot be had, or has ended. */
+/** A lease could not be acquired, or has ended. */
 export class LeaseError extends ReportedError {}

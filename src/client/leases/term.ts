@@ -1,4 +1,4 @@
-// Does for a program what an election decides: contends for a lease, renews it, and releases it.
+// Performs the I/O for an `Election`: acquires, renews and releases a lease.
 import { platform } from "../../platform/platform.ts";
 import { MAX_KEY_UNITS } from "../../wire/peer_shapes.ts";
 import { isRefusedByMachine } from "../answers.ts";
@@ -9,7 +9,7 @@ import { Deadline, SleepClock } from "./clock.ts";
 import { type Condition, Election, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
 import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
 
-/** How often a holder checks whether its machine has slept, in milliseconds. Timers stand still in that time. */
+/** How often a holder checks for host suspension, during which timers do not advance. */
 const CHECK_MS = 100;
 const NEEDS_VALUES = "a lease needs a named value, in a cluster that runs without --node";
 
@@ -19,7 +19,7 @@ interface Calls {
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
 }
 
-/** One wait for a lease, and the time for which the program holds it. */
+/** One lease from contention to release. */
 export class Term {
   readonly #value: string;
   readonly #election: Election;
@@ -37,18 +37,18 @@ export class Term {
   #wake = () => {};
   #stopTimer = () => {};
 
-  /** The term is in `open` until it has ended. */
+  /** The term adds itself to `open`, and removes itself when it ends. */
   constructor(readonly client: Calls, readonly key: string, options: LeaseOptions, readonly open: Set<Term>) {
     const { ttlMs = TTL_MS.usual, value = `client-${crypto.randomUUID().slice(0, 8)}` } = options;
     if (!(ttlMs >= TTL_MS.least && ttlMs <= TTL_MS.most)) {
       throw new RangeError(`ttlMs is ${ttlMs}: use ${TTL_MS.least} to ${TTL_MS.most} milliseconds`);
     }
     if (typeof key !== "string" || key.length > MAX_KEY_UNITS) {
-      throw new RangeError(`the key is ${JSON.stringify(key)}: use a text of at most ${MAX_KEY_UNITS} characters`);
+      throw new RangeError(`the key is ${JSON.stringify(key)}: use a string of at most ${MAX_KEY_UNITS} characters`);
     }
     this.#value = String(value);
     this.#election = new Election(ttlMs);
-    // The uptime would need a permission. A wall clock that is set forward looks like sleep, and only ends the lease early.
+    // Reading the uptime needs a permission. A forward jump of the wall clock only ends the lease early, which is safe.
     this.#deadline = new Deadline(leaseMs(ttlMs).stopMs, new SleepClock(undefined, () => Date.now() / 1000));
     open.add(this);
   }
@@ -74,14 +74,14 @@ export class Term {
     else this.#end(reason);
   }
 
-  /** Stops contending and renewing. The value stays, because the program may still be at work. */
-  giveUp(why: string): void {
+  /** Stops contending and renewing. The key is not deleted, because the program may still be working. */
+  abandon(reason: string): void {
     const what = this.#isHeld ? "has ended" : "cannot be acquired";
-    this.#end(new LeaseError(`The lease ${JSON.stringify(this.key)} ${what}: ${why}.`));
+    this.#end(new LeaseError(`The lease ${JSON.stringify(this.key)} ${what}: ${reason}.`));
   }
 
   release(): Promise<void> {
-    this.giveUp("it was released");
+    this.abandon("it was released");
     return this.#releasing ??= this.#delete();
   }
 
@@ -104,19 +104,19 @@ export class Term {
       const lease = this.#deadline.leftMs() > 0 ? election.lease : null;
       if (this.#isHeld && lease === null) return this.#expire();
       if (!this.#isHeld && lease !== null && election.isFresh(nowMs)) grant(this.#hold(lease.fence));
-      if (step.kind === "look") await this.#look();
+      if (step.kind === "look") await this.#poll();
       else if (step.kind === "try") await (this.#writing = this.#write(step.condition, step.timeoutMs));
       else await within(step.untilMs - nowMs, new Promise<void>((resolve) => this.#wake = resolve));
     }
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const found = await this.client.get({ key: this.key, timeoutMs: this.#election.ttlMs });
     if (this.#isOver) return;
-    if (isRefusedByMachine(found)) return this.giveUp(NEEDS_VALUES);
+    if (isRefusedByMachine(found)) return this.abandon(NEEDS_VALUES);
     if (found.outcome !== "value") return this.#election.notObserved(performance.now());
     const { value, instanceNumber, nodeInstanceNumber } = found;
-    if (value !== null && instanceNumber === null) return this.giveUp(NEEDS_VALUES);
+    if (value !== null && instanceNumber === null) return this.abandon(NEEDS_VALUES);
     this.#election.observed(instanceNumber, performance.now(), value === null);
     // If watching fails, the next read still shows a release.
     if (value !== null && this.#watching === null) this.#watch(nodeInstanceNumber).catch(() => {});
@@ -138,23 +138,23 @@ export class Term {
       this.#instanceNumber = outcome.instanceNumber;
       const { lease } = this.#election;
       if (lease !== null) this.#deadline.extend(lease.stopAtMs);
-      // Such a contender would keep the others out for ever, and never get a lease that is fresh enough.
+      // A contender this slow would block the others forever without ever getting a usable lease.
       if (!this.#isHeld && this.#election.adviceOn(performance.now() - sentAtMs) !== null) {
         const tookMs = Math.round(performance.now() - sentAtMs);
-        this.giveUp(`a write takes ${tookMs} ms, more than a quarter of ttlMs; raise it for all contenders`);
+        this.abandon(`a write takes ${tookMs} ms, more than a quarter of ttlMs; raise it for all contenders`);
       }
     } else if (outcome.outcome === "not_chosen") {
-      const mayPass = outcome.cause === "condition" || outcome.cause === "busy";
-      if (this.#isHeld || !mayPass) this.giveUp(outcome.reason);
+      const isTransient = outcome.cause === "condition" || outcome.cause === "busy";
+      if (this.#isHeld || !isTransient) this.abandon(outcome.reason);
     }
   }
 
   #hold(fence: number): HeldLease {
     this.#isHeld = true;
     this.#watching?.abort();
-    this.#guard();
+    this.#enforceDeadline();
     const release = () => this.release();
-    // A program that has kept the processor busy may ask before the timer fires.
+    // After blocking the event loop, a program may read the signal before the expiry timer fires.
     const checkedSignal = () => {
       if (!this.#isOver && this.#deadline.leftMs() <= 0) this.#expire();
       return this.#stop.signal;
@@ -170,19 +170,19 @@ export class Term {
   }
 
   /** The deadline has its own timer, so a renewal that hangs cannot delay it. */
-  #guard(): void {
+  #enforceDeadline(): void {
     const leftMs = this.#deadline.leftMs();
     if (leftMs <= 0) this.#expire();
-    else this.#stopTimer = platform.startTimer(Math.min(leftMs, CHECK_MS), () => this.#guard());
+    else this.#stopTimer = platform.startTimer(Math.min(leftMs, CHECK_MS), () => this.#enforceDeadline());
   }
 
   #expire(): void {
-    this.giveUp("it was not renewed in time");
+    this.abandon("it was not renewed in time");
   }
 
   async #delete(): Promise<void> {
     const timeoutMs = Math.min(RELEASE_MS, this.#election.ttlMs);
-    // A write that is under way changes the instance that the deletion must name. `#run` reports its error.
+    // An in-flight write changes the instance that the deletion must expect. `#run` reports its error.
     await within(timeoutMs, this.#writing.catch(() => {}));
     if (this.#instanceNumber === null) return;
     await this.client.propose(null, { key: this.key, expectInstance: this.#instanceNumber, timeoutMs });

@@ -5,27 +5,27 @@ import { rulesOf } from "../versions/rules.ts";
 import type { RunningMachine } from "./state_machine.ts";
 import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
 
-/** The result of the chain before an instance, as plain data. It fits into one message. */
+/** The replicated state at the start of an instance, as plain data. It fits in one message. */
 export interface Snapshot extends SessionsState {
   /** The members that decide the instance. */
   readonly members: MemberList;
-  /** The version of the rules. Without it, the first. */
+  /** The protocol version. Defaults to 1. */
   readonly version?: number;
-  /** The time of the cluster, in milliseconds since 1970. Without it, no entry has told a time. */
+  /** The cluster time in Unix milliseconds. Absent until an entry carries a timestamp. */
   readonly now?: number;
-  /** The state machine with its version. Without it, the usual values. */
+  /** The state machine's name and version. Absent for the built-in `Values`. */
   readonly runs?: RunningMachine;
 }
 
-/** The result of the chain: members, sessions, state machine and the version of its rules. It is the same on every node at the same instance. */
+/** The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it. */
 export class ChainState {
   #saved: Snapshot | null = null;
   #version = 1;
 
-  /** Takes the parts as they are before the first instance. */
+  /** Takes the members and sessions in their initial state. */
   constructor(readonly members: Members, readonly sessions: Sessions) {}
 
-  /** The version of the rules by which the next entry is applied. */
+  /** The protocol version under which the next entry is applied. */
   get version(): number {
     return this.#version;
   }
@@ -42,21 +42,21 @@ export class ChainState {
     const before = this.save();
     this.#saved = null;
     for (const change of members) this.members.apply(change, instanceNumber);
-    // The next proposer may know less of the clocks than the last one.
+    // Proposers estimate the time independently, and cluster time must not go backwards.
     this.sessions.now = Math.max(now, this.sessions.now);
     const results = this.sessions.apply(updates, instanceNumber, before);
-    this.#follow(Math.max(version, this.#version));
+    this.#setVersion(Math.max(version, this.#version));
     if (machineVersion === this.sessions.machineVersion + 1) this.sessions.upgradeMachine();
     return results;
   }
 
-  /** Returns everything as plain data. Until the next `apply` it is the same object. */
+  /** Returns a snapshot, which is cached until the next `apply`. */
   save(): Snapshot {
     if (this.#saved !== null) return this.#saved;
     const { now, runs: { runs } } = this.sessions;
     const { sessions, watermark, machine, closedUpTo } = this.sessions.save();
     const saved: Draft<Snapshot> = { members: this.members.save(), sessions, watermark, machine };
-    // The first release reads the state as long as its own version counts.
+    // Omit default values, so that protocol version 1 nodes can read the snapshot until the cluster upgrades.
     if (closedUpTo !== undefined) saved.closedUpTo = closedUpTo;
     if (this.#version > 1) saved.version = this.#version;
     if (now > 0) saved.now = now;
@@ -69,11 +69,11 @@ export class ChainState {
     this.members.restore(snapshot.members);
     this.sessions.now = snapshot.now ?? 0;
     this.sessions.restore(snapshot, snapshot.runs?.version);
-    this.#follow(snapshot.version ?? 1);
+    this.#setVersion(snapshot.version ?? 1);
     this.#saved = snapshot;
   }
 
-  #follow(version: number): void {
+  #setVersion(version: number): void {
     this.sessions.rules = rulesOf(version);
     this.#version = version;
   }

@@ -3,21 +3,21 @@ import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { NodeView } from "../node_view.ts";
 import { rulesOf } from "../versions/rules.ts";
 
-/** What the time needs from its node. */
+/** The part of a node that `ClusterTime` uses. */
 export interface TimedNode extends NodeView {
-  /** Knows the clocks of the peers. */
+  /** Provides estimates of the peers' wall clocks. */
   readonly introductions: Heartbeats;
 }
 
 /**
- * Tells entries the time, for state machines that want to know it. It is the median of the members' clocks, so a single wrong clock does no
- * harm.
+ * Adds the cluster timestamp to proposed entries, for state machines that use it. Taking the median of the members'
+ * clocks tolerates one faulty clock.
  */
 export class ClusterTime {
   /** `node` is the node that proposes the entries. */
   constructor(readonly node: TimedNode) {}
 
-  /** Adds the time to an entry with updates. As long as no majority has told its time, the time of the cluster stands still. */
+  /** Timestamps an entry that has updates. Cluster time advances only while a quorum of clocks is known. */
   addTo(entry: Entry | null): Entry | null {
     const { sessions, version } = this.node.state;
     if (entry?.updates === undefined || !sessions.wantsTime || !rulesOf(version).tellsTime) return entry;
@@ -31,7 +31,7 @@ export class ClusterTime {
       .map((name) => name === self ? env.wallNow?.() ?? null : introductions.timeOf(name))
       .filter((time) => time !== null)
       .sort((a, b) => a - b);
-    // Of two clocks in the middle, the earlier one: with two of three, one that is far ahead does not count.
+    // Take the lower median, so that a clock far in the future is ignored even if only two are known.
     return times.length < members.quorumSize ? null : Math.round(times[Math.floor((times.length - 1) / 2)]!);
   }
 }

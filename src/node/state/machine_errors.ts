@@ -1,6 +1,6 @@
-// What a state machine has thrown, in words.
+// Converts exceptions from a state machine into refusal reasons and log messages.
 
-/** The errors of JavaScript itself. Each version of an engine words them differently. */
+/** Built-in error types. Their messages vary between engines, so they must stay out of the replicated state. */
 const BUILT_IN: readonly unknown[] = [
   AggregateError,
   EvalError,
@@ -23,7 +23,7 @@ export function refusalOf(error: unknown): string {
   return reason.length <= MAX_REASON ? reason.toWellFormed() : `${reason.slice(0, MAX_REASON).toWellFormed()}...`;
 }
 
-/** Returns the whole error and its place; `null` if the machine has thrown it on purpose. */
+/** Returns the message and top stack frame of a built-in error; `null` for a deliberate refusal. */
 export function describeMistake(error: unknown): string | null {
   if (!isBuiltIn(error)) return null;
   const place = error.stack?.split("\n").find((line) => line.trimStart().startsWith("at "))?.trim();

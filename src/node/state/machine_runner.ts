@@ -21,48 +21,47 @@ import { Values } from "./values.ts";
 type Call = readonly [command: Command, place: CommandPlace];
 
 /**
- * Runs a state machine, so that no command and no mistake in the machine can end a node or make nodes differ.
+ * Runs a state machine and contains its failures, so that a bad command or an exception cannot crash the node.
  *
- * It keeps the state as JSON. After each entry the machine restores that, as it does in a node that starts again. So a node that has run for
- * long and one that has just started go on from the same state, whatever `save` forgets or JSON changes.
+ * The machine is restored from a JSON checkpoint after each entry, as it is after a restart. Long-running and restarted
+ * nodes therefore agree even if `save` omits a field or JSON alters a value.
  */
 export class MachineRunner {
   /** The state after the last entry, as JSON. */
-  #text: string;
-  /** Takes the place of the JSON for the usual values, which never change what they have saved. */
+  #checkpoint: string;
+  /** Replaces the JSON checkpoint for the built-in `Values`, whose saved tuples are immutable. */
   #values: MeasuredList | null = null;
-  /** What the machine has applied since then, to repeat it. */
+  /** Commands applied since the checkpoint, kept for replay. */
   #calls: Call[] = [];
-  /** Whether the machine is as `restore` has left it. */
+  /** Whether the machine's state is known to match the checkpoint. */
   #isRestored = false;
-  /** Whether the machine has returned a promise. Then it may change at any time. */
+  /** Whether the machine ever returned a promise, in which case it may mutate its state at any time. */
   #isAsync = false;
-  /** Whether the machine is known to restore exactly what it saves. */
-  readonly #isSound: boolean;
+  /** The built-in `Values` restores exactly what it saves, so it skips the JSON round trip. */
+  readonly #isBuiltIn: boolean;
   readonly #versions: VersionedMachine[typeof VERSIONS] | null;
-  #mistakes: string[] = [];
+  #errors: string[] = [];
   #failedUpgrade: { readonly from: number; readonly text: string } | null = null;
 
-  /** `machine` applies the commands. */
   constructor(readonly machine: StateMachine) {
-    this.#isSound = machine.constructor === Values;
+    this.#isBuiltIn = machine.constructor === Values;
     this.#versions = (machine as Partial<VersionedMachine>)[VERSIONS] ?? null;
-    // All nodes must begin alike. The chain says when the next version comes.
+    // All nodes start at the oldest version, and upgrade only through the chain.
     if (this.#versions !== null) this.#versions.current = this.#versions.oldest;
-    this.#text = JSON.stringify(machine.save());
+    this.#checkpoint = JSON.stringify(machine.save());
   }
 
-  /** An entry or a read begins. */
+  /** Discards changes made outside of commands. Call it before each entry or read. */
   begin(rules: Rules): void {
-    if (rules.restoresState && !this.#isSound && (!this.#isRestored || this.#isAsync)) this.#restore();
+    if (rules.restoresState && !this.#isBuiltIn && (!this.#isRestored || this.#isAsync)) this.#restore();
   }
 
-  /** Applies a command. If the machine fails or refuses with an exception, nothing has changed. */
+  /** Applies a command, and undoes it if the machine throws or returns an invalid result. */
   apply(command: Command, place: CommandPlace, rules: Rules): Applied {
     try {
       const outcome = this.#call(command, place);
-      this.#watch(outcome);
-      const checked = this.#isSound ? outcome : checkedResult(outcome, rules);
+      this.#catchRejection(outcome);
+      const checked = this.#isBuiltIn ? outcome : checkedResult(outcome, rules);
       if (checked !== null) {
         this.#calls.push([command, place]);
         return checked;
@@ -70,34 +69,34 @@ export class MachineRunner {
     } catch (error) {
       return this.#refuse(error);
     }
-    this.undo();
+    this.#undoLastCommand();
     return { applied: false, result: "the state machine has returned no result" };
   }
 
   #refuse(error: unknown): Applied {
-    const mistake = describeMistake(error);
-    if (mistake !== null) this.#mistakes.push(mistake);
-    this.undo();
+    const description = describeMistake(error);
+    if (description !== null) this.#errors.push(description);
+    this.#undoLastCommand();
     return { applied: false, result: refusalOf(error) };
   }
 
-  /** Undoes the last command: restores the state, and repeats the commands since then. */
-  undo(): void {
+  /** Restores the checkpoint and replays the successful commands since then. */
+  #undoLastCommand(): void {
     this.#restore();
     for (const [command, place] of this.#calls) {
       try {
         this.#call(command, place);
       } catch (error) {
-        this.#mistakes.push(`a command that it had applied fails when it is repeated: ${describeMistake(error)}`);
+        this.#errors.push(`a previously applied command failed on replay: ${describeMistake(error)}`);
       }
     }
   }
 
-  /** Keeps the state. Returns why that is not possible; `null` if it was. */
+  /** Takes a checkpoint. Returns the reason on failure, otherwise `null`. */
   keep({ maxStateBytes, restoresState }: Rules): string | null {
-    if (this.#isSound) {
+    if (this.#isBuiltIn) {
       const values = measureList((this.machine as Values).save(), this.#values);
-      if (values.bytes > maxStateBytes) return noRoom(values.bytes, maxStateBytes);
+      if (values.bytes > maxStateBytes) return stateTooLarge(values.bytes, maxStateBytes);
       this.#values = values;
       this.#calls = [];
       return null;
@@ -106,19 +105,19 @@ export class MachineRunner {
       const text: string | undefined = JSON.stringify(this.machine.save());
       if (text === undefined) throw new TypeError("save() has returned nothing");
       const bytes = utf8Bytes(text);
-      if (bytes > maxStateBytes) return noRoom(bytes, maxStateBytes);
+      if (bytes > maxStateBytes) return stateTooLarge(bytes, maxStateBytes);
       if (restoresState) this.machine.restore(JSON.parse(text));
       this.#isRestored = restoresState;
-      this.#text = text;
+      this.#checkpoint = text;
     } catch (error) {
-      this.#mistakes.push(`its state cannot be saved and restored: ${describeMistake(error) ?? refusalOf(error)}`);
+      this.#errors.push(`its state cannot be saved and restored: ${describeMistake(error) ?? refusalOf(error)}`);
       return `the state cannot be saved: ${refusalOf(error)}`;
     }
     this.#calls = [];
     return null;
   }
 
-  /** Drops everything since the state was last kept. */
+  /** Reverts to the last checkpoint. */
   drop(): void {
     this.#calls = [];
     this.#restore();
@@ -127,9 +126,9 @@ export class MachineRunner {
   /** Returns the value for a key. Throws if the machine cannot read it. */
   read(key: string, place: CommandPlace): string | null {
     this.#isRestored = false;
-    this.#tell(place);
+    this.#setPlace(place);
     const value: unknown = this.machine.read(key);
-    this.#watch(value);
+    this.#catchRejection(value);
     if (value === undefined || value === null) return null;
     if (typeof value === "object" || typeof value === "function") throw new TypeError("read() has returned no text");
     return String(value);
@@ -137,22 +136,22 @@ export class MachineRunner {
 
   /** Returns the state as plain data. */
   save({ restoresState }: Rules): unknown {
-    return restoresState && !this.#isSound ? JSON.parse(this.#text) : this.machine.save();
+    return restoresState && !this.#isBuiltIn ? JSON.parse(this.#checkpoint) : this.machine.save();
   }
 
-  /** What this node can run. */
+  /** The machine's name and the versions that this node supports. */
   get identity(): MachineIdentity {
     if (this.#versions === null) return this.machine instanceof Values ? USUAL_MACHINE : NAMELESS_MACHINE;
     const { name, oldest, newest } = this.#versions;
     return { name, oldest, newest };
   }
 
-  /** The version whose commands the machine runs. */
+  /** The active version of the machine. */
   get version(): number {
     return this.#versions?.current ?? 1;
   }
 
-  /** Goes on with the next version. If its state cannot be made or kept, the old version remains. */
+  /** Migrates to the next version, or stays on the current one if the migration or its checkpoint fails. */
   upgrade(rules: Rules): void {
     const versions = this.#versions;
     if (versions === null) return;
@@ -167,12 +166,12 @@ export class MachineRunner {
     }
     if (reason === null) return;
     this.#failedUpgrade = { from: current, text: `cannot be upgraded to version ${current + 1}: ${reason}` };
-    this.#mistakes.push(`it ${this.#failedUpgrade.text}`);
+    this.#errors.push(`it ${this.#failedUpgrade.text}`);
     versions.current = current;
     this.drop();
   }
 
-  /** Why the next version has failed; `null` if it has not been tried. */
+  /** Why the upgrade from the active version failed; `null` if it has not failed. */
   get upgradeFailure(): string | null {
     return this.#failedUpgrade?.from === this.version ? this.#failedUpgrade.text : null;
   }
@@ -180,50 +179,50 @@ export class MachineRunner {
   /** Restores what `save` returned, for this version of the machine. */
   restore(state: unknown, version: number = this.version): void {
     if (this.#versions !== null) this.#versions.current = version;
-    this.#text = JSON.stringify(state);
+    this.#checkpoint = JSON.stringify(state);
     this.#values = null;
     this.#calls = [];
-    // The machine may change what it gets.
-    this.machine.restore(this.#isSound ? state : JSON.parse(this.#text));
+    // Pass a copy, because a custom machine may mutate it.
+    this.machine.restore(this.#isBuiltIn ? state : JSON.parse(this.#checkpoint));
     this.#isRestored = true;
   }
 
-  /** Returns the mistakes since the last call, for the log. */
+  /** Returns and clears the errors collected for the log. */
   takeMistakes(): readonly string[] {
-    return this.#mistakes.splice(0);
+    return this.#errors.splice(0);
   }
 
-  /** Whether the machine wants to know the time. */
+  /** Whether the machine uses the cluster time. */
   get wantsTime(): boolean {
     return PLACE in this.machine;
   }
 
   #call(command: Command, place: CommandPlace): Applied {
-    this.#tell(place);
+    this.#setPlace(place);
     return this.machine.apply(command, place.instanceNumber);
   }
 
-  #tell(place: CommandPlace): void {
+  #setPlace(place: CommandPlace): void {
     if (this.wantsTime) (this.machine as PlacedMachine)[PLACE] = place;
   }
 
   #restore(): void {
     try {
-      this.machine.restore(this.#values?.list ?? JSON.parse(this.#text));
+      this.machine.restore(this.#values?.list ?? JSON.parse(this.#checkpoint));
       this.#isRestored = true;
     } catch (error) {
-      this.#mistakes.push(`it cannot restore its own state: ${describeMistake(error) ?? refusalOf(error)}`);
+      this.#errors.push(`it cannot restore its own state: ${describeMistake(error) ?? refusalOf(error)}`);
     }
   }
 
-  /** A promise that fails would end the process. */
-  #watch(answer: unknown): void {
-    if (!(answer instanceof Promise)) return;
+  /** An unhandled rejection would terminate the process. */
+  #catchRejection(result: unknown): void {
+    if (!(result instanceof Promise)) return;
     this.#isAsync = true;
-    answer.catch(() => {});
+    result.catch(() => {});
   }
 }
 
-function noRoom(bytes: number, maxBytes: number): string {
+function stateTooLarge(bytes: number, maxBytes: number): string {
   return `all values together would take ${bytes} bytes, and ${maxBytes} is the limit`;
 }

@@ -3,8 +3,8 @@ import type { Rules } from "../versions/rules.ts";
 import type { Applied } from "./state_machine.ts";
 
 /**
- * Returns what a state machine has answered, with the result as text. Returns `null` if it has answered nothing useful, such as a promise:
- * then nobody can tell what it did.
+ * Validates the return value of `apply` and converts its result to a string. Returns `null` if it is invalid, for
+ * example a promise.
  */
 export function checkedResult(outcome: Applied | null | undefined, { checksResults }: Rules): Applied | null {
   if (outcome === undefined || outcome === null) return null;
@@ -14,12 +14,12 @@ export function checkedResult(outcome: Applied | null | undefined, { checksResul
   return { applied, ...(result !== undefined && result !== null && { result: String(result) }) };
 }
 
-/** Returns as much of the result as a session may remember. */
+/** Truncates a result to the size that a session may cache. */
 export function rememberedResult(result: string, { maxResultBytes }: Pick<Rules, "maxResultBytes">): string {
   if (maxResultBytes === Infinity || utf8Bytes(result) <= maxResultBytes) return result;
   const mark = "...";
   let text = result.slice(0, maxResultBytes - mark.length);
-  // A unit has at most three bytes, so this never removes too much.
+  // A UTF-16 unit takes at most three bytes, so this never removes too much.
   for (let over = 1; over > 0; text = text.slice(0, text.length - Math.ceil(Math.max(over, 0) / 3))) {
     over = utf8Bytes(text) + mark.length - maxResultBytes;
   }

@@ -15,7 +15,7 @@ import {
 
 export { MAX_SESSIONS } from "./limits.ts";
 
-/** The result of an update for which the table of sessions has no room. It is short, because a session may have to remember it. */
+/** The result of an update refused by a full session table. It is short because sessions may cache it. */
 export const NO_ROOM = "too many clients";
 
 /** The last update of a session, with its result and its instance. */
@@ -32,9 +32,9 @@ export type SessionState = readonly [
 export interface SessionsState {
   /** The sessions, in the order in which they were first used. */
   readonly sessions: readonly SessionState[];
-  /** Of all dropped sessions, the last instance in which one was used; -1 if there are none. */
+  /** The last instance in which any evicted session was used; -1 if none was evicted. */
   readonly watermark: number;
-  /** A session that was opened in this instance or earlier can no longer enter the table. Without it, the table has never been full. */
+  /** New sessions opened at or before this instance are refused. Absent if the table has never been full. */
   readonly closedUpTo?: number;
   /** The state of the state machine. */
   readonly machine: unknown;
@@ -46,9 +46,9 @@ export interface UpdateResult extends Applied {
   readonly update: Update;
   /** The instance that applied it. */
   readonly instanceNumber: number;
-  /** Whether its session was dropped. Then nobody knows whether it has been applied before. */
+  /** Whether its session expired, in which case it may or may not have been applied earlier. */
   readonly expired: boolean;
-  /** Whether the update was applied now, and not earlier. */
+  /** False for a duplicate of an update that was already processed. */
   readonly isNew: boolean;
 }
 
@@ -60,37 +60,37 @@ export class Sessions {
   readonly #maxSessions: number | undefined;
   #watermark = -1;
   #closedUpTo = -1;
-  /** The last use of the session that has been idle longest; `null` until somebody asks. */
+  /** Cached last use of the least recently used session; `null` when invalidated. */
   #oldestUse: number | null = null;
   /** The rules by which entries are applied. The chain sets them. */
   rules: Rules = rulesOf(1);
   /** The time of the cluster, in milliseconds since 1970. The chain sets it. */
   now = 0;
-  readonly #guard: MachineRunner;
+  readonly #runner: MachineRunner;
 
   /** `machine` applies the commands. `maxSessions` must be the same on all nodes, and is only changed in simulations. */
   constructor(readonly machine: StateMachine, maxSessions?: number) {
     this.#maxSessions = maxSessions;
-    this.#guard = new MachineRunner(machine);
+    this.#runner = new MachineRunner(machine);
   }
 
-  /** How many sessions to keep. */
+  /** The base size of the table: up to this many sessions are kept even when idle. */
   get maxSessions(): number {
     return this.#maxSessions ?? this.rules.maxSessions;
   }
 
-  /** Whether the table grows beyond `maxSessions` for sessions at work. It does not if the constructor was given a size. */
+  /** Whether active sessions may exceed `maxSessions`. False if the constructor fixed the size. */
   get grows(): boolean {
     return this.#maxSessions === undefined && this.rules.maxSessionsAtWork > this.rules.maxSessions;
   }
 
-  /** The used part of the room for sessions at work. From 1 on, new sessions are refused. */
+  /** Table utilization. At 1 or above, new sessions are refused. */
   get fullness(): number {
     const { maxSessionsAtWork, maxBytesAtWork } = this.rules;
     return this.grows ? Math.max(this.#sessions.size / maxSessionsAtWork, this.#sessionBytes / maxBytesAtWork) : 0;
   }
 
-  get #hasGrown(): boolean {
+  get #exceedsBaseSize(): boolean {
     return this.#sessions.size > this.maxSessions || this.#sessionBytes >= this.rules.maxSessionBytes;
   }
 
@@ -99,15 +99,15 @@ export class Sessions {
     return this.#sessions.get(id)?.state[3] ?? openedAt;
   }
 
-  /** Returns whether `forget` would drop a session. */
+  /** Returns whether `forget` would evict a session. */
   canForget(idleUpTo: number): boolean {
-    return this.#hasGrown && (this.#oldestUse ??= this.#idlest()[3]) <= idleUpTo;
+    return this.#exceedsBaseSize && (this.#oldestUse ??= this.#leastRecentlyUsed()[3]) <= idleUpTo;
   }
 
-  /** Drops sessions that were not used after this instance, the idlest first, until the table has its usual size. */
+  /** Evicts sessions unused since this instance, least recently used first, until the table is back at its base size. */
   forget(idleUpTo: number): void {
     for (const session of this.#states().filter((state) => state[3] <= idleUpTo).sort((a, b) => a[3] - b[3])) {
-      if (this.#hasGrown) this.#drop(session);
+      if (this.#exceedsBaseSize) this.#evict(session);
     }
   }
 
@@ -118,29 +118,29 @@ export class Sessions {
     // IDs are random. If two sessions share one anyway, the later one replaces the other.
     if (known === undefined || openedAt > known[0]) {
       if (openedAt <= this.#watermark) return expired(update, instanceNumber);
-      // Above the watermark it has never been in the table, and now it never will be.
+      // A session above the watermark was never evicted, so none of its updates can have been applied.
       return openedAt <= this.#closedUpTo ? refused(update, instanceNumber) : null;
     }
     if (openedAt < known[0] || sequence < known[2]) return expired(update, instanceNumber);
     if (sequence > known[2]) return null;
     const [, , , appliedAt, applied, result] = known;
-    const told = { update, instanceNumber: appliedAt, applied, expired: false, isNew: false };
-    return result === undefined ? told : { ...told, result };
+    const cached = { update, instanceNumber: appliedAt, applied, expired: false, isNew: false };
+    return result === undefined ? cached : { ...cached, result };
   }
 
   /**
    * Applies the updates of an entry, unless they were applied before. `before` is the result of `save`.
    *
-   * The state is only measured at the end. If it is too large for a snapshot, all is undone, and then measured after each update.
+   * The state size is checked once per batch. If that fails, the batch is rolled back and replayed with a check per update.
    */
   apply(updates: readonly Update[], instanceNumber: number, before: SessionsState = this.save()): UpdateResult[] {
     if (updates.length === 0) return [];
-    this.#guard.begin(this.rules);
+    this.#runner.begin(this.rules);
     const results = updates.map((update, position) =>
       this.#apply(update, this.#placeOf(instanceNumber, position), false)
     );
-    if (this.#guard.keep(this.rules) === null) return results;
-    this.#guard.drop();
+    if (this.#runner.keep(this.rules) === null) return results;
+    this.#runner.drop();
     this.#restoreSessions(before);
     return updates.map((update, position) => this.#apply(update, this.#placeOf(instanceNumber, position), true));
   }
@@ -149,97 +149,97 @@ export class Sessions {
     return { instanceNumber, position, now: this.now };
   }
 
-  #apply(update: Update, place: CommandPlace, measures: boolean): UpdateResult {
+  #apply(update: Update, place: CommandPlace, commitsEach: boolean): UpdateResult {
     const { instanceNumber } = place;
     const known = this.resultOf(update, instanceNumber);
     if (known !== null) return known;
     const [openedAt, id, sequence] = update.session;
-    // A correct client never does this. The answer must not depend on when the update arrives.
+    // Only a faulty client claims a future instance. A later copy could be applied, so the outcome is unknown.
     if (openedAt > instanceNumber) return { update, instanceNumber, applied: false, expired: true, isNew: true };
     if (this.fullness >= 1 && !this.#sessions.has(id)) {
-      // "Not chosen" is final, so a copy of this update must also be refused when there is room again.
+      // "Not chosen" is final, so duplicates must still be refused after space is freed.
       this.#closedUpTo = openedAt;
       return refused(update, instanceNumber);
     }
     const { applied, result } = this.grows && this.#sessionBytes >= this.rules.maxBytesAtWork
       ? refused(update, instanceNumber)
-      : this.#run(update, place, measures);
+      : this.#run(update, place, commitsEach);
     if (result === undefined) {
-      this.#remember([openedAt, id, sequence, instanceNumber, applied]);
+      this.#record([openedAt, id, sequence, instanceNumber, applied]);
       return { applied, update, instanceNumber, expired: false, isNew: true };
     }
-    this.#remember([openedAt, id, sequence, instanceNumber, applied, rememberedResult(result, this.rules)]);
+    this.#record([openedAt, id, sequence, instanceNumber, applied, rememberedResult(result, this.rules)]);
     return { applied, result, update, instanceNumber, expired: false, isNew: true };
   }
 
-  /** Runs the command. If it `measures` the new state, it undoes a command after which the state cannot be kept. */
-  #run(update: Update, place: CommandPlace, measures: boolean): Applied {
-    const outcome = this.#guard.apply(update, place, this.rules);
-    const reason = measures ? this.#guard.keep(this.rules) : null;
+  /** Runs a command. With `commitsEach`, rolls it back if the resulting state cannot be saved. */
+  #run(update: Update, place: CommandPlace, commitsEach: boolean): Applied {
+    const outcome = this.#runner.apply(update, place, this.rules);
+    const reason = commitsEach ? this.#runner.keep(this.rules) : null;
     if (reason === null) return outcome;
-    this.#guard.drop();
+    this.#runner.drop();
     return { applied: false, result: reason };
   }
 
   /** Returns the value for a key before this instance. Throws if the state machine cannot read it. */
   read(key: string, instanceNumber = 0): string | null {
-    // The last query may have changed the state, on this node only.
-    this.#guard.begin(this.rules);
-    return this.#guard.read(key, this.#placeOf(instanceNumber, 0));
+    // An earlier query may have mutated the state on this node only.
+    this.#runner.begin(this.rules);
+    return this.#runner.read(key, this.#placeOf(instanceNumber, 0));
   }
 
-  /** The state machine that this node can run. */
+  /** The state machine's name and the versions that this node supports. */
   get identity(): MachineIdentity {
-    return this.#guard.identity;
+    return this.#runner.identity;
   }
 
-  /** The version of the state machine whose commands run. */
+  /** The active version of the state machine. */
   get machineVersion(): number {
-    return this.#guard.version;
+    return this.#runner.version;
   }
 
-  /** What the chain runs, for a snapshot. Nothing stands for the usual values. */
+  /** The snapshot field that identifies the state machine. Empty for the built-in `Values`. */
   get runs(): { readonly runs?: RunningMachine } {
     const { identity: { name }, machineVersion: version, rules: { namesMachine } } = this;
     return namesMachine && name !== USUAL_MACHINE.name ? { runs: { name, version } } : {};
   }
 
-  /** Goes on with the next version of the state machine. */
+  /** Migrates the state machine to its next version. */
   upgradeMachine(): void {
-    this.#guard.upgrade(this.rules);
+    this.#runner.upgrade(this.rules);
   }
 
-  /** Why the next version of the state machine has failed; `null` if it has not been tried. */
+  /** Why the state machine's upgrade failed; `null` if it has not failed. */
   get upgradeFailure(): string | null {
-    return this.#guard.upgradeFailure;
+    return this.#runner.upgradeFailure;
   }
 
-  /** Whether the state machine wants to know the time. */
+  /** Whether the state machine uses the cluster time. */
   get wantsTime(): boolean {
-    return this.#guard.wantsTime;
+    return this.#runner.wantsTime;
   }
 
-  /** Returns the mistakes of the state machine since the last call, for the log. */
+  /** Returns and clears the state machine errors collected for the log. */
   takeMistakes(): readonly string[] {
-    return this.#guard.takeMistakes();
+    return this.#runner.takeMistakes();
   }
 
-  /** Returns the new watermark after a session was dropped. */
+  /** Returns the new watermark after a session is evicted. */
   protected raise(watermark: number, dropped: SessionState): number {
     return Math.max(watermark, dropped[3]);
   }
 
-  /** A table that cannot grow drops the sessions that have been idle for the longest time. */
-  #remember(session: SessionState): void {
+  /** Stores a session. A fixed-size table then evicts the least recently used ones. */
+  #record(session: SessionState): void {
     this.#put(session);
-    while (!this.grows && this.#hasGrown) this.#drop(this.#idlest());
+    while (!this.grows && this.#exceedsBaseSize) this.#evict(this.#leastRecentlyUsed());
   }
 
-  #idlest(): SessionState {
+  #leastRecentlyUsed(): SessionState {
     return this.#states().reduce((idle, state) => state[3] < idle[3] ? state : idle);
   }
 
-  #drop(state: SessionState): void {
+  #evict(state: SessionState): void {
     this.#sessionBytes -= this.#sessions.get(state[1])!.bytes;
     this.#sessions.delete(state[1]);
     this.#watermark = this.raise(this.#watermark, state);
@@ -263,16 +263,16 @@ export class Sessions {
     return states;
   }
 
-  /** All of it, as plain data. */
+  /** Returns the sessions and the state machine's state as plain data. */
   save(): SessionsState {
-    const state = { sessions: this.#states(), watermark: this.#watermark, machine: this.#guard.save(this.rules) };
+    const state = { sessions: this.#states(), watermark: this.#watermark, machine: this.#runner.save(this.rules) };
     return this.#closedUpTo < 0 ? state : { ...state, closedUpTo: this.#closedUpTo };
   }
 
   /** Restores what `save` returned, for this version of the state machine. */
   restore(state: SessionsState, machineVersion?: number): void {
     this.#restoreSessions(state);
-    this.#guard.restore(state.machine, machineVersion);
+    this.#runner.restore(state.machine, machineVersion);
   }
 
   #restoreSessions({ sessions, watermark, closedUpTo = -1 }: SessionsState): void {

@@ -1,11 +1,11 @@
-// Sizes as JSON without making the JSON. They must be exact, because they decide which sessions every node drops.
+// Computes JSON sizes without serializing. They must be exact, because all nodes evict sessions based on them.
 import type { Update } from "../entry.ts";
 import { jsonBytes } from "./limits.ts";
 
 /** A character that JSON escapes, or that takes several bytes. */
 const SPECIAL = /[^ !#-[\]-~]/;
 
-/** Returns the size of a value as JSON, in bytes. It is fast for plain texts, whole numbers and lists of them. */
+/** Returns the JSON size of a value, with fast paths for ASCII strings, integers and arrays. */
 export function valueBytes(value: unknown): number {
   if (typeof value === "string" && !SPECIAL.test(value)) return value.length + 2;
   if (typeof value === "boolean") return value ? 4 : 5;
@@ -26,7 +26,7 @@ export interface MeasuredList {
   readonly bytes: number;
 }
 
-/** Measures a list. It skips the elements that an earlier list has at the same place. */
+/** Measures a list incrementally, skipping elements that `earlier` has at the same index. */
 export function measureList(list: readonly unknown[], earlier: MeasuredList | null): MeasuredList {
   if (earlier === null || earlier.list.length === 0 || list.length < earlier.list.length) {
     return { list, bytes: jsonBytes(list) };

@@ -2,7 +2,7 @@
 export interface Command {
   /** The new value; `null` deletes it. */
   readonly value: string | null;
-  /** The name of the value. Without it, the value without a name. */
+  /** The key. Defaults to the empty key. */
   readonly key?: string;
   /** Apply the command only if this is the current value. `null` means that there must be no value. */
   readonly expect?: string | null;
@@ -51,66 +51,66 @@ export interface StateMachine {
   restore(state: unknown): void;
 }
 
-/** Where a command stands in the chain, and when. It is the same on every node. */
+/** A command's position in the chain and its timestamp. Identical on every node. */
 export interface CommandPlace {
   /** The instance that chose the command. */
   readonly instanceNumber: number;
   /** The position of the command in that instance, counted from 0. */
   readonly position: number;
-  /** The time of the cluster, in milliseconds since 1970. It never goes back. It is 0 until a majority of the members has told its time. */
+  /** The cluster time in Unix milliseconds. It never decreases, and is 0 until a quorum of clocks is known. */
   readonly now: number;
 }
 
-/** The key of a property that the node sets before each `apply` and `read`. Machines without it do not care where they are. */
+/** If a machine has this property, the node sets it to a `CommandPlace` before each `apply` and `read`. */
 export const PLACE: unique symbol = Symbol.for("paxos.place") as never;
 
-/** A state machine that wants to know the place of each command. */
+/** A state machine that receives the position and timestamp of each command. */
 export interface PlacedMachine extends StateMachine {
-  /** The place of the next command, or of the last one before a `read`. */
+  /** The position and timestamp of the command or read that is about to run. */
   [PLACE]: CommandPlace;
 }
 
-/** What a node can run. */
+/** A state machine's name and the range of versions that a node supports. */
 export interface MachineIdentity {
   /** The name of the machine. */
   readonly name: string;
-  /** The oldest version that it can run. */
+  /** The oldest supported version. */
   readonly oldest: number;
-  /** The newest one. */
+  /** The newest supported version. */
   readonly newest: number;
 }
 
-/** What the chain runs. */
+/** The state machine that is active in the cluster. */
 export interface RunningMachine {
   /** The name of the machine. */
   readonly name: string;
-  /** Its version. */
+  /** The active version. */
   readonly version: number;
 }
 
-/** The values of `paxos serve`. */
+/** Identifies `Values`, the built-in key-value store. */
 export const USUAL_MACHINE: MachineIdentity = { name: "values", oldest: 1, newest: 1 };
 
-/** A class that has no name. */
+/** Identifies a custom class that was not named with `defineMachine`. */
 export const NAMELESS_MACHINE: MachineIdentity = { name: "own", oldest: 1, newest: 1 };
 
-/** Returns whether these are different machines. A class without a name may have got one since. */
+/** Returns whether two machine names conflict. An unnamed class matches any custom machine, since it may be named later. */
 export function isOther(one: string, other: string): boolean {
   if (one === other) return false;
   const names = [one, other];
   return names.includes(USUAL_MACHINE.name) || !names.includes(NAMELESS_MACHINE.name);
 }
 
-/** The key of a property that machines with a name have. */
+/** The property through which a named machine exposes its versions. */
 export const VERSIONS: unique symbol = Symbol.for("paxos.versions") as never;
 
 /** A state machine with a name and versions. */
 export interface VersionedMachine extends StateMachine {
-  /** Its versions. */
+  /** The supported versions, and the means to switch between them. */
   readonly [VERSIONS]: MachineIdentity & {
-    /** The version whose commands it runs. The chain decides that. */
+    /** The active version, as decided by the chain. */
     current: number;
-    /** Turns the state into that of the next version, whose commands it runs from then on. */
+    /** Migrates the state to the next version and activates that version. */
     upgrade(): void;
   };
 }

@@ -3,13 +3,13 @@ import type { Applied, Command, StateMachine } from "./state_machine.ts";
 /** A value with its key and the instance that set it. */
 export type NamedValue = readonly [key: string, value: string, instanceNumber: number];
 
-/** Reading this key returns all named values as a JSON object. No value can have this name. */
+/** A reserved key. Reading it returns all non-empty keys and their values as a JSON object. */
 export const ALL_VALUES = "*";
 
-/** The longest part of a value shown in a reason, in characters. The whole value might not fit into the answer. */
+/** Maximum characters of a value quoted in a refusal, which must fit in a datagram. */
 const MAX_QUOTED = 60;
 
-/** The state machine of `paxos serve`: a few small named values. A write can have a condition. */
+/** The default state machine: a small key-value store with conditional writes. */
 export class Values implements StateMachine {
   #values = new Map<string, NamedValue>();
 
@@ -43,8 +43,8 @@ export class Values implements StateMachine {
     if (expect !== undefined && expect !== value) return `the value is ${quote(value)}, not ${quote(expect)}`;
     const decidedBy = this.decidedBy(key);
     if (expectInstance === undefined || expectInstance === decidedBy) return null;
-    const instead = decidedBy === null ? "there is no value" : `instance ${decidedBy} decided the value`;
-    return `${instead}, not instance ${expectInstance}`;
+    const actual = decidedBy === null ? "there is no value" : `instance ${decidedBy} decided the value`;
+    return `${actual}, not instance ${expectInstance}`;
   }
 
   save(): readonly NamedValue[] {

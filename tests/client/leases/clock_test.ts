@@ -1,7 +1,7 @@
 import { Deadline, SleepClock } from "../../../src/client/leases/clock.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
-Deno.test("a sleep of two seconds or more is noticed, and counted for at least its length", () => {
+Deno.test("a host suspension of two seconds or more is detected and never underestimated", () => {
   for (let startMs = 0; startMs < 1000; startMs += 50) {
     let [awakeMs, sleptMs] = [startMs, 0];
     const clock = new SleepClock(() => awakeMs, () => Math.floor((awakeMs + sleptMs) / 1000));
@@ -9,17 +9,17 @@ Deno.test("a sleep of two seconds or more is noticed, and counted for at least i
       awakeMs += 250;
       assertEquals(clock.sleptMs(), 0);
     }
-    for (const nightMs of [2000, 61_300]) {
+    for (const suspendMs of [2000, 61_300]) {
       awakeMs += 10;
-      sleptMs += nightMs;
+      sleptMs += suspendMs;
       const seenMs = clock.sleptMs();
-      assert(seenMs >= nightMs && seenMs <= nightMs + 2000, `${seenMs} for ${nightMs}`);
+      assert(seenMs >= suspendMs && seenMs <= suspendMs + 2000, `${seenMs} for ${suspendMs}`);
       assertEquals(clock.sleptMs(), 0, "once");
     }
   }
 });
 
-Deno.test("a machine that wakes up: its command ends if the lease is over, whatever a renewal of before says", () => {
+Deno.test("a renewal sent before a host suspension does not revive an expired lease", () => {
   let [awakeMs, sleptMs] = [5000, 0];
   const deadline = new Deadline(6000, new SleepClock(() => awakeMs, () => Math.floor((awakeMs + sleptMs) / 1000)));
   deadline.extend(awakeMs + 6000);
@@ -27,9 +27,9 @@ Deno.test("a machine that wakes up: its command ends if the lease is over, whate
   awakeMs += 1000;
   sleptMs += 60_000;
   assert(deadline.leftMs() < 0);
-  // The renewal was sent before the machine slept, and its answer has come now.
+  // The renewal was sent before the suspension, and its response arrives after it.
   deadline.extend(awakeMs - 500 + 6000);
   assert(deadline.leftMs() < 0);
   deadline.extend(awakeMs + 100 + 6000);
-  assertEquals(deadline.leftMs(), 6100, "the next one counts");
+  assertEquals(deadline.leftMs(), 6100, "a renewal sent after resuming extends the lease");
 });

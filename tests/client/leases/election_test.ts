@@ -13,7 +13,7 @@ const chosen = (instanceNumber: number): ProposeOutcome => ({
 const notChosen: ProposeOutcome = { outcome: "not_chosen", reason: "", node: "A" };
 const unknown: ProposeOutcome = { outcome: "unknown", reason: "", node: "A" };
 
-function taking(instanceNumber: number): ElectionStep {
+function claim(instanceNumber: number): ElectionStep {
   return { kind: "try", condition: { expectInstance: instanceNumber }, timeoutMs: 5000 };
 }
 
@@ -29,7 +29,7 @@ Deno.test("a holder keeps a ttl of 2 s although its writes take two or three rou
   }
 });
 
-Deno.test("a contender looks, and takes what it has seen unchanged for a ttl, from the first time that it saw it", () => {
+Deno.test("a contender claims the lease one ttl after it first observed the last write", () => {
   const election = new Election(TTL_MS);
   assertEquals(election.next(50), { kind: "look" });
   election.observed(7, 60);
@@ -39,34 +39,34 @@ Deno.test("a contender looks, and takes what it has seen unchanged for a ttl, fr
     election.observed(7, nowMs);
   }
   assertEquals(election.next(1059), { kind: "wait", untilMs: 1060 });
-  assertEquals(election.next(1060), taking(7));
+  assertEquals(election.next(1060), claim(7));
 });
 
-Deno.test("a change starts a contender's ttl anew, whoever has written and whatever", () => {
+Deno.test("any write to the key restarts a contender's takeover timer", () => {
   const election = new Election(TTL_MS);
   election.observed(7, 0);
   election.observed(8, 900);
   assertEquals(election.next(1000), { kind: "look" });
   election.observed(8, 1880);
   assertEquals(election.next(1899), { kind: "wait", untilMs: 1900 });
-  assertEquals(election.next(1900), taking(8));
+  assertEquals(election.next(1900), claim(8));
 });
 
-Deno.test("a value that cannot be read may be taken all the same: the condition finds out whether it has changed", () => {
+Deno.test("a contender still makes its conditional claim after a failed read", () => {
   const election = new Election(TTL_MS);
   election.observed(7, 0);
   election.notObserved(950);
   assertEquals(election.next(1000), { kind: "wait", untilMs: 1050 });
-  assertEquals(election.next(1050), taking(7));
+  assertEquals(election.next(1050), claim(7));
 });
 
-Deno.test("where there is no value it is taken at once", () => {
+Deno.test("a contender claims a missing key immediately", () => {
   const election = new Election(TTL_MS);
   election.observed(null, 5);
   assertEquals(election.next(5), { kind: "try", condition: { expect: null }, timeoutMs: 5000 });
 });
 
-Deno.test("a lease counts from before its write was sent, is renewed after a third of the ttl, and keeps its fence", () => {
+Deno.test("a lease runs from when its write was sent, renews after a third of the ttl, and keeps its fencing token", () => {
   const election = new Election(TTL_MS);
   election.observed(null, 0);
   election.tried(chosen(3), 10, 90);
@@ -79,7 +79,7 @@ Deno.test("a lease counts from before its write was sent, is renewed after a thi
   assertEquals(election.lease, { fence: 3, instanceNumber: 5, stopAtMs: 950, killAtMs: 1150 });
 });
 
-Deno.test("a renewal of which nobody knows is tried again under the same condition until the lease is over", () => {
+Deno.test("a renewal with an unknown outcome is retried until the lease expires", () => {
   const election = new Election(TTL_MS);
   election.tried(chosen(3), 0, 0);
   election.tried(unknown, 340, 350);
@@ -92,7 +92,7 @@ Deno.test("a renewal of which nobody knows is tried again under the same conditi
   assertEquals(election.lease, null);
 });
 
-Deno.test("a lease is lost by a condition that failed, by a renewal that arrives too late, and by a write that took too long", () => {
+Deno.test("a lease is lost after a failed condition, a late renewal or a slow claim", () => {
   const overtaken = new Election(TTL_MS);
   overtaken.tried(chosen(3), 0, 0);
   overtaken.tried(notChosen, 400, 410);
@@ -107,49 +107,52 @@ Deno.test("a lease is lost by a condition that failed, by a renewal that arrives
 
   const slow = new Election(TTL_MS);
   slow.tried(chosen(3), 0, 600);
-  assertEquals([slow.lease, slow.next(600)], [null, taking(3)], "it writes again before it starts anything");
+  assertEquals([slow.lease, slow.next(600)], [null, claim(3)], "it writes again before it starts anything");
 });
 
-Deno.test("a virtual machine that was paused: its command goes on for 0.8 ttl at most, with a lower fence than the next one", () => {
+Deno.test("a resumed VM runs its command for at most 0.8 ttl, with a stale fencing token", () => {
   const [paused, other] = [new Election(TTL_MS), new Election(TTL_MS)];
   paused.tried(chosen(3), 0, 10);
   other.observed(3, 20);
-  assertEquals(other.next(20 + TTL_MS), taking(3));
+  assertEquals(other.next(20 + TTL_MS), claim(3));
   other.tried(chosen(9), 20 + TTL_MS, 30 + TTL_MS);
-  // Its own clock stood still from 10 to 5,000.
-  assertEquals(paused.next(10).kind, "wait", "it knows nothing");
+  // The paused VM's clock did not advance during the takeover.
+  assertEquals(paused.next(10).kind, "wait", "the paused holder is unaware of the takeover");
   assert(paused.lease!.killAtMs - 10 <= 0.8 * TTL_MS && paused.lease!.fence < other.lease!.fence);
 });
 
-const CALM: StormOptions = { seed: 0, ttlMs: TTL_MS, rates: [0.975, 1, 1.025] };
+const DEFAULT_STORM: StormOptions = { seed: 0, ttlMs: TTL_MS, rates: [0.975, 1, 1.025] };
 
-Deno.test("no two machines run the command at one moment, with clocks off by 2.5 %, pauses, and writes that are late or lost", () => {
+Deno.test("terms never overlap under 2.5 % clock drift, pauses, delay and loss", () => {
   let takeovers = 0;
   let narrowestMs = Infinity;
   for (let seed = 1; seed <= 300; seed++) {
-    const { violations, terms, gapsMs } = electionStorm({ ...CALM, seed });
+    const { violations, terms, gapsMs } = electionStorm({ ...DEFAULT_STORM, seed });
     assertEquals(violations, [], `seed ${seed}`);
     takeovers += terms - 1;
     narrowestMs = Math.min(narrowestMs, ...gapsMs);
   }
   assert(takeovers > 1000, `${takeovers} takeovers`);
-  // The margin that is left for slow machines: 1 / 1.025 - 0.8 / 0.975 of the ttl.
+  // The margin left for slow hosts is 1 / 1.025 - 0.8 / 0.975 of the ttl.
   assert(narrowestMs > 0.155 * TTL_MS && narrowestMs < 0.2 * TTL_MS, `${narrowestMs} ms`);
 });
 
-Deno.test("the storm sees clocks that are too far off, leases that count from an answer, and machines with ttls of their own", () => {
+Deno.test("election storms detect excessive drift, leases measured from the response, and mismatched ttls", () => {
   const defects: Record<string, Partial<StormOptions>> = {
     "clocks off by 15 %": { rates: [0.85, 1, 1.15] },
     "leases from the answer": { leaseFromAnswer: true },
     "two ttls": { ttlsMs: [TTL_MS, 0.7 * TTL_MS, TTL_MS] },
   };
   for (const [name, defect] of Object.entries(defects)) {
-    const seen = Array.from({ length: 300 }, (_, seed) => electionStorm({ ...CALM, ...defect, seed }).violations);
+    const seen = Array.from(
+      { length: 300 },
+      (_, seed) => electionStorm({ ...DEFAULT_STORM, ...defect, seed }).violations,
+    );
     assert(seen.some((violations) => violations.length > 0), name);
   }
 });
 
-Deno.test("time in which reads were slow does not count as silence of the holder", () => {
+Deno.test("slow reads postpone a contender's takeover", () => {
   const stepAfter = (gapMs: number, nowMs: number) => {
     const election = new Election(10_000);
     election.observed(7, 0);

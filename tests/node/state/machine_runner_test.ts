@@ -1,4 +1,4 @@
-// State machines with mistakes: no node ends, and no two nodes differ.
+// Faulty state machines must neither crash a node nor make nodes diverge.
 import type { Applied, Command, StateMachine } from "../../../src/node/state/state_machine.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import Counter from "../../support/counter.ts";
@@ -19,19 +19,19 @@ abstract class Simple<State> implements StateMachine {
   }
 }
 
-/** Gives these commands to node A, one after the other, starts node C again, and gives it one more. */
-function tried(createMachine: () => StateMachine, ...values: readonly string[]) {
+/** Proposes the commands in order, restarts node C before the last one, and asserts that all nodes agree. */
+function runWithRestart(createMachine: () => StateMachine, ...values: readonly string[]) {
   const cluster = new VirtualCluster({ createMachine });
-  const say = (value: string) => {
+  const propose = (value: string) => {
     const answers = cluster.propose("A", value);
     cluster.run(100);
-    return told(answers);
+    return outcome(answers);
   };
-  const answers = values.slice(0, -1).map(say);
+  const answers = values.slice(0, -1).map(propose);
   cluster.crash("C");
   cluster.start("C");
   cluster.run(2_000);
-  answers.push(say(values.at(-1)!));
+  answers.push(propose(values.at(-1)!));
   cluster.run(2_000);
   assertEquals(cluster.nodes.length, 3, "all nodes run");
   const [first, ...others] = cluster.nodes.map((node) => ({
@@ -42,11 +42,11 @@ function tried(createMachine: () => StateMachine, ...values: readonly string[]) 
   return { cluster, answers, read: first!.read };
 }
 
-function told([answer]: Answers): string {
+function outcome([answer]: Answers): string {
   return answer?.result === "proposed" ? `${answer.outcome}: ${answer.text}` : `${answer?.result}`;
 }
 
-Deno.test("a command that apply cannot parse is refused, and the text does not depend on the engine", () => {
+Deno.test("an exception in apply refuses the command with an engine-independent reason", () => {
   class Parser extends Simple<unknown[]> {
     apply({ value }: Command) {
       this.state.push("begun");
@@ -54,7 +54,7 @@ Deno.test("a command that apply cannot parse is refused, and the text does not d
       return { applied: true };
     }
   }
-  const { cluster, answers, read } = tried(() => new Parser([]), "1", "{garbage", "2");
+  const { cluster, answers, read } = runWithRestart(() => new Parser([]), "1", "{garbage", "2");
   assertEquals(answers, [
     "chosen: null",
     "not_chosen: the state machine has failed with a SyntaxError",
@@ -64,7 +64,7 @@ Deno.test("a command that apply cannot parse is refused, and the text does not d
   assert(cluster.trace.some((line) => line.includes("SyntaxError: ")), "the log has the whole error");
 });
 
-Deno.test("a cluster that the first release has left with such a command starts again, by the old rules too", () => {
+Deno.test("a cluster restarts with an accepted command that throws, in protocol versions 1 and 2", () => {
   class Parser extends Simple<unknown[]> {
     apply({ value }: Command) {
       this.state.push(JSON.parse(value!));
@@ -91,15 +91,15 @@ Deno.test("a cluster that the first release has left with such a command starts 
   }
 });
 
-Deno.test("a key that read cannot parse is refused, and a promise that fails ends nothing", async () => {
-  class Picky extends Simple<number> {
+Deno.test("a read that throws or rejects is refused without crashing the node", async () => {
+  class ThrowingRead extends Simple<number> {
     apply = () => ({ applied: true });
     override read(key: string): string | null {
       if (key === "later") return Promise.reject(new Error("too late")) as unknown as string;
       return key === "" ? "whole" : JSON.parse(key);
     }
   }
-  const cluster = new VirtualCluster({ createMachine: () => new Picky(0) });
+  const cluster = new VirtualCluster({ createMachine: () => new ThrowingRead(0) });
   const answers = ["{odd", "later", "5"].map((key) =>
     cluster.request("A", { operation: "get", requestId: key, key, local: false, timeoutMs: 1_000 })
   );
@@ -112,27 +112,27 @@ Deno.test("a key that read cannot parse is refused, and a promise that fails end
   assertEquals([five.value, cluster.nodes.length], ["5", 3]);
 });
 
-Deno.test("a state that is no JSON is refused, and the commands beside it count", () => {
-  class Big extends Simple<unknown[]> {
+Deno.test("a command that makes the state unserializable is refused without affecting other commands", () => {
+  class BigIntState extends Simple<unknown[]> {
     apply({ value }: Command) {
       this.state.push(value === "big" ? 10n : value);
       return { applied: true };
     }
     override read = () => String(this.state);
   }
-  const { answers, read } = tried(() => new Big([]), "a", "big", "b");
+  const { answers, read } = runWithRestart(() => new BigIntState([]), "a", "big", "b");
   assertEquals(answers[1], "not_chosen: the state cannot be saved: the state machine has failed with a TypeError");
   assertEquals(read, "a,b");
 });
 
-Deno.test("an apply that returns nothing, or a promise, has changed nothing", async () => {
-  class Silent extends Simple<number> {
+Deno.test("a command is rolled back if apply returns undefined or a promise", async () => {
+  class NoResult extends Simple<number> {
     apply() {
       this.state++;
       return undefined as unknown as Applied;
     }
   }
-  class Later extends Simple<number> {
+  class AsyncApply extends Simple<number> {
     apply = () => this.#apply() as unknown as Applied;
     async #apply() {
       this.state++;
@@ -141,8 +141,8 @@ Deno.test("an apply that returns nothing, or a promise, has changed nothing", as
       throw new Error("nobody waits for this");
     }
   }
-  for (const create of [() => new Silent(0), () => new Later(0)]) {
-    const { cluster, answers } = tried(create, "x", "y");
+  for (const create of [() => new NoResult(0), () => new AsyncApply(0)]) {
+    const { cluster, answers } = runWithRestart(create, "x", "y");
     assertEquals(answers, Array(2).fill("not_chosen: the state machine has returned no result"));
     await new Promise((resolve) => setTimeout(resolve));
     cluster.propose("B", "z");
@@ -151,8 +151,8 @@ Deno.test("an apply that returns nothing, or a promise, has changed nothing", as
   }
 });
 
-Deno.test("a state that JSON changes, and a field that save forgets, are on every node as after a restart", () => {
-  class Odd extends Simple<Map<string, number>> {
+Deno.test("running and restarted nodes agree even if save() loses information", () => {
+  class LossySave extends Simple<Map<string, number>> {
     #forgotten = 0;
     apply({ value }: Command) {
       this.state.set(value!, Number(value));
@@ -165,41 +165,41 @@ Deno.test("a state that JSON changes, and a field that save forgets, are on ever
       this.#forgotten = 0;
     }
   }
-  const { answers, read } = tried(() => new Odd(new Map()), "10", "9", "x", "1");
+  const { answers, read } = runWithRestart(() => new LossySave(new Map()), "10", "9", "x", "1");
   assertEquals(answers, ["chosen: 1 10", "chosen: 1 10,9", "chosen: 1 9,10,x", "chosen: 1 9,10,x,1"]);
   assertEquals(read, '[["1",1],["9",9],["10",10],["x",null]]');
 });
 
-Deno.test("a read that changes the state changes nothing for the next command", () => {
-  class Nosy extends Simple<{ count: number }> {
+Deno.test("a read's mutations are invisible to the next command", () => {
+  class MutatingRead extends Simple<{ count: number }> {
     apply = () => ({ applied: true, result: String(++this.state.count) });
     override read = () => String(this.state.count += 10);
   }
-  const cluster = new VirtualCluster({ createMachine: () => new Nosy({ count: 0 }) });
+  const cluster = new VirtualCluster({ createMachine: () => new MutatingRead({ count: 0 }) });
   cluster.propose("A", "x");
   cluster.run(100);
   cluster.node("B").state.sessions.read("");
   const answers = cluster.propose("B", "y");
   cluster.run(100);
-  assertEquals(told(answers), "chosen: 2");
+  assertEquals(outcome(answers), "chosen: 2");
   assertEquals(cluster.nodes.map((node) => node.state.save().machine), Array(3).fill({ count: 2 }));
 });
 
-Deno.test("long results do not push out the sessions of others, and the longest still reach their client", () => {
-  class Wordy extends Simple<number> {
+Deno.test("long results reach the client in full unless they exceed a datagram", () => {
+  class LongResult extends Simple<number> {
     apply = ({ value }: Command) => ({ applied: true, result: "x".repeat(Number(value)) });
   }
-  const cluster = new VirtualCluster({ createMachine: () => new Wordy(0) });
+  const cluster = new VirtualCluster({ createMachine: () => new LongResult(0) });
   const answers = ["12000", "12000", "1", "70000"].map((value) => {
-    const told = cluster.propose("A", value);
+    const outcome = cluster.propose("A", value);
     cluster.run(100);
-    return told[0];
+    return outcome[0];
   });
   const lengths = answers.map((answer) => answer?.result === "proposed" ? answer.text?.length : null);
   assertEquals(lengths, [12_000, 12_000, 1, 9_000]);
 });
 
-Deno.test("the documents' counter, given a word, is the same on every node", () => {
-  const { answers } = tried(() => new Counter(), "5", "abc", "2");
+Deno.test("the documented counter stays consistent across nodes after non-numeric input", () => {
+  const { answers } = runWithRestart(() => new Counter(), "5", "abc", "2");
   assertEquals(answers, ["chosen: 5", "chosen: NaN", "chosen: 2"]);
 });

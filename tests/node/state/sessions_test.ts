@@ -10,37 +10,37 @@ function update(value: string, sequence: number, openedAt = 0, id = "s"): Update
   return { value, session: [openedAt, id, sequence] };
 }
 
-/** Applies the update in this instance: `applied 3`, `void 3` or `expired`; the number is that of the instance that counts. */
+/** Applies an update and returns `applied N`, `rejected N` or `expired`, where N is the instance that first processed it. */
 function apply(sessions: Sessions, instanceNumber: number, update: Update): string {
   const result = sessions.apply([update], instanceNumber)[0]!;
   if (result.expired) return "expired";
-  return `${result.applied ? "applied" : "void"} ${result.instanceNumber}`;
+  return `${result.applied ? "applied" : "rejected"} ${result.instanceNumber}`;
 }
 
-Deno.test("an update is applied once, however often it reaches the chain", () => {
+Deno.test("an update chosen in several instances is applied once", () => {
   const sessions = new Sessions(new Values());
   assertEquals(apply(sessions, 1, update("x", 1)), "applied 1");
   assertEquals(apply(sessions, 2, update("y", 1, 0, "other")), "applied 2");
-  assertEquals(apply(sessions, 3, update("x", 1)), "applied 1", "the result of the first time");
+  assertEquals(apply(sessions, 3, update("x", 1)), "applied 1", "the cached result");
   assertEquals(sessions.machine.read(""), "y");
 });
 
-Deno.test("a condition that failed is the update's result for ever, even if it would hold now", () => {
+Deno.test("a retry of a failed conditional update fails even if the condition now holds", () => {
   const sessions = new Sessions(new Values());
   const conditional = { ...update("x", 1), expect: "right" };
-  assertEquals(apply(sessions, 1, conditional), "void 1");
+  assertEquals(apply(sessions, 1, conditional), "rejected 1");
   apply(sessions, 2, update("right", 1, 0, "other"));
-  assertEquals(apply(sessions, 3, conditional), "void 1");
+  assertEquals(apply(sessions, 3, conditional), "rejected 1");
 });
 
-Deno.test("an update that comes after a later one of its session is not applied: nobody knows whether it was before", () => {
+Deno.test("an update with an outdated sequence number is reported as expired", () => {
   const sessions = new Sessions(new Values());
   apply(sessions, 1, update("x", 5));
   assertEquals(apply(sessions, 2, update("late", 4)), "expired");
   assertEquals(apply(sessions, 2, update("y", 9)), "applied 2", "a sequence may have gaps");
 });
 
-Deno.test("a session that is not known is new only if it was opened after the watermark, and not in the future", () => {
+Deno.test("an unknown session is admitted only if it was opened after the watermark and not in the future", () => {
   for (const [openedAt, result] of [[3, "expired"], [4, "applied 6"], [6, "applied 6"], [7, "expired"]] as const) {
     const sessions = new Sessions(new Values());
     sessions.restore({ sessions: [], watermark: 3, machine: [] });
@@ -48,7 +48,7 @@ Deno.test("a session that is not known is new only if it was opened after the wa
   }
 });
 
-Deno.test("the session that was idle longest is dropped, and the watermark keeps its updates from being applied again", () => {
+Deno.test("the least recently used session is evicted, and the watermark blocks its retries", () => {
   const sessions = new Sessions(new Values(), 2);
   apply(sessions, 1, update("a", 1, 0, "a"));
   apply(sessions, 2, update("b", 1, 0, "b"));
@@ -59,13 +59,13 @@ Deno.test("the session that was idle longest is dropped, and the watermark keeps
   assertEquals(apply(sessions, 5, update("a", 3, 0, "a")), "applied 5");
 });
 
-Deno.test("512 sessions are kept", () => {
+Deno.test("the session table holds 512 sessions in protocol version 1", () => {
   const sessions = new Sessions(new Values());
   for (let i = 0; i < 600; i++) apply(sessions, 10_000 + i, update("x", 1, 10_000 + i, `1a2b3c4d${i}`));
   assertEquals(sessions.save().sessions.length, 512);
 });
 
-Deno.test("the sessions fit their part of a snapshot, whatever their IDs are made of", () => {
+Deno.test("the session table stays within its byte limit with escaped or multibyte IDs", () => {
   for (const character of ["s", "\u0001", "\u20ac"]) {
     const sessions = new Sessions(new Values());
     for (let i = 0; i < MAX_SESSIONS + 100; i++) {
@@ -76,7 +76,7 @@ Deno.test("the sessions fit their part of a snapshot, whatever their IDs are mad
   }
 });
 
-Deno.test("an update that makes the state too large is void, and changes nothing", () => {
+Deno.test("an update that exceeds the state size limit is rolled back", () => {
   const sessions = new Sessions(new Values());
   const large = "x".repeat(sessions.rules.maxStateBytes / 2);
   apply(sessions, 1, { ...update(large, 1), key: "a" });
@@ -91,7 +91,7 @@ Deno.test("an update that makes the state too large is void, and changes nothing
   assertEquals(apply(sessions, 3, { ...update("short", 3), key: "b" }), "applied 3");
 });
 
-Deno.test("of several updates in an entry only those are void that make the state too large", () => {
+Deno.test("only the updates in a batch that exceed the state size limit are rejected", () => {
   const sessions = new Sessions(new Values());
   const large = "x".repeat(sessions.rules.maxStateBytes / 2);
   const updates = ["a", "b", "c"].map((key, i) => ({ ...update(i === 2 ? "short" : large, 1, 0, key), key }));
@@ -110,14 +110,14 @@ Deno.test("of several updates in an entry only those are void that make the stat
   ]);
 });
 
-Deno.test("a session with the ID of another replaces it, and the updates of the older one are not applied again", () => {
+Deno.test("on a session ID collision, the newer session replaces the older, whose updates expire", () => {
   const sessions = new Sessions(new Values());
   assertEquals(apply(sessions, 3, update("x", 1, 1)), "applied 3");
   assertEquals(apply(sessions, 4, update("y", 1, 2)), "applied 4");
   assertEquals(apply(sessions, 5, update("x", 1, 1)), "expired");
 });
 
-Deno.test("nodes that are restored from a snapshot apply and drop the same as those that saw every instance", () => {
+Deno.test("sessions restored from a snapshot apply and evict exactly like the originals", () => {
   const [before, after] = [new Sessions(new Values(), 3), new Sessions(new Values(), 3)];
   for (let i = 0; i < 5; i++) apply(before, i, update(`v${i}`, 1, i, `s${i}`));
   after.restore(copy(before.save()));

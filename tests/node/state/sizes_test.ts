@@ -4,7 +4,7 @@ import { assertEquals } from "../../assert.ts";
 
 const bytesOf = (data: unknown) => new TextEncoder().encode(JSON.stringify(data)).length;
 
-Deno.test("computed sizes are those of the JSON, for every character and every number of digits", () => {
+Deno.test("computed sizes match JSON.stringify for every character and digit count", () => {
   const texts = Array.from({ length: 2 ** 16 }, (_, unit) => `a${String.fromCharCode(unit)}`);
   const numbers = Array.from({ length: 23 }, (_, power) => [10 ** power - 1, 10 ** power]).flat();
   const others = ["", "\u{1f600}", -1, -0, 0.5, NaN, true, false, null, [], [[], undefined], { a: 1 }];
@@ -20,7 +20,7 @@ Deno.test("computed sizes are those of the JSON, for every character and every n
   }
 });
 
-Deno.test("a list that is measured step by step has the size of its JSON", () => {
+Deno.test("an incrementally measured list matches its JSON size", () => {
   const random = new Random(1);
   let measured = measureList([], null);
   for (let i = 0; i < 2000; i++) {

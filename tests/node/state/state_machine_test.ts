@@ -1,4 +1,4 @@
-// A state machine of one's own, as the documentation of `StateMachine` shows it.
+// Replicates the custom state machine from the documentation of `StateMachine`.
 import { MasterNode, PlainNode } from "../../../src/mod.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import Counter from "../../support/counter.ts";

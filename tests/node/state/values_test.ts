@@ -3,12 +3,12 @@ import { Values } from "../../../src/node/state/values.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { copy } from "../../paxos/ids.ts";
 
-/** What becomes of a command: nothing if it was applied, else the reason. */
+/** Returns the reason why the command was refused, or `undefined` if it was applied. */
 function apply(values: Values, instanceNumber: number, command: Command): string | undefined {
   return values.apply(command, instanceNumber).result;
 }
 
-Deno.test("each key has a value of its own, and the instance that decided it", () => {
+Deno.test("each key stores its value and the instance that set it", () => {
   const values = new Values();
   apply(values, 1, { value: "x" });
   apply(values, 2, { key: "colour", value: "red" });
@@ -16,7 +16,7 @@ Deno.test("each key has a value of its own, and the instance that decided it", (
   assertEquals([values.decidedBy(""), values.decidedBy("colour"), values.decidedBy("size")], [1, 2, null]);
 });
 
-Deno.test("a value that is deleted is gone, and its key can be set again", () => {
+Deno.test("a deleted key reads as null and can be set again", () => {
   const values = new Values();
   apply(values, 1, { key: "k", value: "x" });
   apply(values, 2, { key: "k", value: null });
@@ -24,7 +24,7 @@ Deno.test("a value that is deleted is gone, and its key can be set again", () =>
   assertEquals(apply(values, 3, { key: "k", value: "y", expect: null }), undefined);
 });
 
-Deno.test("a condition on the value holds for that value of that key alone, and null for none", () => {
+Deno.test("expect compares with the key's current value, and null matches a missing key", () => {
   const values = new Values();
   assertEquals(apply(values, 1, { value: "x", expect: "a" }), 'the value is none, not "a"');
   assertEquals(apply(values, 2, { value: "", expect: null }), undefined);
@@ -33,7 +33,7 @@ Deno.test("a condition on the value holds for that value of that key alone, and 
   assertEquals(apply(values, 5, { key: "k", value: "z", expect: "y" }), 'the value is none, not "y"');
 });
 
-Deno.test("a condition on the instance holds while the value that it decided stands", () => {
+Deno.test("expectInstance matches only the instance that last set the key", () => {
   const values = new Values();
   assertEquals(apply(values, 1, { value: "x", expectInstance: 0 }), "there is no value, not instance 0");
   apply(values, 2, { value: "x" });
@@ -41,13 +41,13 @@ Deno.test("a condition on the instance holds while the value that it decided sta
   assertEquals(apply(values, 4, { value: "z", expectInstance: 2 }), "instance 3 decided the value, not instance 2");
 });
 
-Deno.test("a reason shows no more of a long value than fits every answer", () => {
+Deno.test("the reason for a failed condition truncates long values", () => {
   const values = new Values();
   apply(values, 1, { value: "x".repeat(20_000) });
   assert(apply(values, 2, { value: "y", expect: "z".repeat(20_000) })!.length < 200);
 });
 
-Deno.test("values that are restored are the same values", () => {
+Deno.test("values and their instances survive save and restore", () => {
   const [before, after] = [new Values(), new Values()];
   apply(before, 1, { key: "k", value: "x" });
   after.restore(copy(before.save()));

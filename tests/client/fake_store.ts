@@ -1,15 +1,15 @@
-// The real values behind a scripted node, for calls that consist of several requests.
+// A scripted node backed by the real `Values`, for client calls that make several requests.
 import type { ClientRequest, ClientResult } from "../../src/node/requests.ts";
 import type { Command } from "../../src/node/state/state_machine.ts";
 import { Values } from "../../src/node/state/values.ts";
 import { type Script, withSessions } from "./virtual.ts";
 
-export class KeptValues {
+export class FakeStore {
   readonly values: Values = new Values();
   readonly answer: Script = withSessions((request) => this.#answer(request));
-  /** What each instance has applied. */
+  /** The command applied in each instance; `null` if it was rejected. */
   readonly #applied: (Command | null)[] = [];
-  readonly #told = new Map<string, ClientResult>();
+  readonly #results = new Map<string, ClientResult>();
 
   apply(command: Command): ClientResult {
     const instanceNumber = this.#applied.length;
@@ -22,8 +22,8 @@ export class KeptValues {
     const next = this.#applied.length;
     if (request.operation === "propose") {
       const tag = request.update.session.join();
-      if (!this.#told.has(tag)) this.#told.set(tag, this.apply(request.update));
-      return this.#told.get(tag)!;
+      if (!this.#results.has(tag)) this.#results.set(tag, this.apply(request.update));
+      return this.#results.get(tag)!;
     }
     if (request.operation === "get") {
       const { key = "" } = request;

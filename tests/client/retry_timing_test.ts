@@ -2,9 +2,9 @@ import type { PaxosClient } from "../../src/client/client.ts";
 import { assertEquals } from "../assert.ts";
 import { CHOSEN, silent, VirtualNetwork, withSessions } from "./virtual.ts";
 
-const willing = () => withSessions(() => CHOSEN);
+const accepting = () => withSessions(() => CHOSEN);
 
-/** Writes so many times, and returns who was asked when for the last write. */
+/** Performs `times` writes, and returns the target and time of each transmission of the last one. */
 async function write(network: VirtualNetwork, client: PaxosClient, times = 1, timeoutMs = 5000): Promise<string[]> {
   let beganMs = 0;
   for (let time = 0; time < times; time++) {
@@ -15,16 +15,16 @@ async function write(network: VirtualNetwork, client: PaxosClient, times = 1, ti
   return network.asked.map(({ node, atMs }) => `${node} ${Math.round(atMs - beganMs)}`);
 }
 
-Deno.test("a client sends each write once and to one node, however long answers take", async () => {
+Deno.test("after measuring the latency, a client sends a write once and to one node", async () => {
   for (const answerMs of [0.1, 20, 80, 300, 900]) {
-    using network = new VirtualNetwork({ A: willing(), B: willing() });
+    using network = new VirtualNetwork({ A: accepting(), B: accepting() });
     network.answerMs = answerMs;
     assertEquals(await write(network, await network.client(), 2), ["A 0"], `${answerMs} ms`);
   }
 });
 
-Deno.test("a client follows a cluster that becomes slow, and fast again", async () => {
-  using network = new VirtualNetwork({ A: willing(), B: willing() });
+Deno.test("retry delays adapt when latency rises and falls", async () => {
+  using network = new VirtualNetwork({ A: accepting(), B: accepting() });
   const client = await network.client();
   await write(network, client, 5);
   network.answerMs = 400;
@@ -35,14 +35,14 @@ Deno.test("a client follows a cluster that becomes slow, and fast again", async 
   assertEquals(await write(network, client), ["A 0", "A 50", "B 100"]);
 });
 
-Deno.test("lost datagrams do not make a client slower", async () => {
+Deno.test("packet loss does not increase the retry delay", async () => {
   let copies = 0;
   using network = new VirtualNetwork({ A: withSessions(() => ++copies % 3 === 2 ? null : CHOSEN) });
   assertEquals(await write(network, await network.client(), 20), ["A 0", "A 50"]);
 });
 
-Deno.test("a far node that has died does not use up the time of one call after the other", async () => {
-  using network = new VirtualNetwork({ A: willing(), B: willing() });
+Deno.test("after a distant node times out, the next call fails over quickly", async () => {
+  using network = new VirtualNetwork({ A: accepting(), B: accepting() });
   network.answerMs = 300;
   const client = await network.client();
   await write(network, client, 3);

@@ -1,0 +1,124 @@
+// Hedged requests: tries one node after another while earlier requests stay open. The first final response wins.
+import type { ClientResponse, RedirectedResult } from "../node/requests.ts";
+import { platform } from "../platform/platform.ts";
+import type { Exchange, Question } from "./exchange.ts";
+import { workOf } from "./retry_timing.ts";
+
+/** How long to wait for a final response after an inconclusive one. */
+const GRACE_MS = 1000;
+
+/** An interpreted response. */
+export interface Verdict<T> {
+  readonly value: T;
+  /** `final` ends the call. After `inconclusive` or `refusal`, another node may know more or accept the request. */
+  readonly kind: "final" | "inconclusive" | "refusal";
+}
+
+/** The most conclusive response received. */
+export interface BestResponse<T> extends Verdict<T> {
+  /** The responding node. */
+  readonly node: string;
+  /** Whether every node that was asked has refused. Then no node is still working on the request. */
+  readonly allRefused: boolean;
+}
+
+/** The nodes to ask, and how long to wait. */
+export interface FailoverOptions {
+  /** The nodes, in the order in which to ask them. */
+  readonly nodes: readonly string[];
+  /** How long to wait in total, in milliseconds. */
+  readonly timeoutMs: number;
+  /** Ends the wait. */
+  readonly signal?: AbortSignal;
+  /** Called on a redirect, before its target is contacted. */
+  readonly redirected: (master: RedirectedResult) => void;
+}
+
+/** Prefers a final response to an inconclusive one, and that to a refusal. Returns `null` if no node responds in time. */
+export function askWithFailover<T>(
+  exchange: Exchange,
+  request: Question,
+  { nodes, timeoutMs, signal, redirected }: FailoverOptions,
+  judge: (response: ClientResponse) => Verdict<T>,
+): Promise<BestResponse<T> | null> {
+  const deadlineMs = performance.now() + timeoutMs;
+  const done = new AbortController();
+  const asked = new Set<string>();
+  const inFlight = new Set<string>();
+  const refused = new Set<string>();
+  const answered = new Set<string>();
+  let best: BestResponse<T> | null = null;
+  let stopNextTimer = () => {};
+  let stopGraceTimer: (() => void) | undefined;
+  /** Nodes that have redirected the request since the last failover. */
+  const redirecting = new Set<string>();
+  let lastAsked = "";
+
+  return new Promise((resolve, reject) => {
+    const finish = () => {
+      stopNextTimer();
+      stopGraceTimer?.();
+      signal?.removeEventListener("abort", finish);
+      resolve(best && { ...best, allRefused: refused.size === asked.size });
+      // Passing a reason avoids allocating a DOMException with a stack trace on every call.
+      done.abort("answered");
+    };
+    const ask = (node: string) => {
+      if (inFlight.has(node) || answered.has(node)) return;
+      lastAsked = node;
+      asked.add(node);
+      inFlight.add(node);
+      exchange.ask(node, request, { timeoutMs: deadlineMs - performance.now(), signal: done.signal })
+        .then((response) => onResponse(node, response)).catch((error) => {
+          reject(error);
+          finish();
+        });
+    };
+    const onResponse = (node: string, response: ClientResponse | null) => {
+      inFlight.delete(node);
+      if (done.signal.aborted) return;
+      // All requests share one deadline, so one timeout ends the call.
+      if (response === null) {
+        // A watch is not answered while nothing changes.
+        const isLate = request.operation !== "watch" && !signal?.aborted;
+        for (const name of isLate ? [node, ...inFlight] : []) exchange.timing.unanswered(name);
+        return finish();
+      }
+      if (response.result === "redirected" && !answered.has(response.master)) {
+        redirected(response);
+        redirecting.add(node);
+        // If two nodes each name the other as master, do not ask them in a tight loop.
+        if (redirecting.has(response.master)) return;
+        ask(response.master);
+        return scheduleNext();
+      }
+      const found = { ...judge(response), node: response.node, allRefused: false };
+      answered.add(node);
+      if (found.kind === "refusal") refused.add(node);
+      if (best === null || found.kind === "final" || (best.kind === "refusal" && found.kind === "inconclusive")) {
+        best = found;
+      }
+      if (found.kind === "final" || nodes.every((name) => answered.has(name))) return finish();
+      if (found.kind === "inconclusive") stopGraceTimer ??= platform.startTimer(GRACE_MS, finish);
+      askNext();
+    };
+    /** Tries a new node, or else retries one that redirected, because the master may have changed. */
+    const askNext = () => {
+      redirecting.clear();
+      const next = nodes.find((node) => !asked.has(node)) ??
+        nodes.find((node) => !inFlight.has(node) && !answered.has(node));
+      if (next !== undefined) ask(next);
+      scheduleNext();
+    };
+    const scheduleNext = () => {
+      stopNextTimer();
+      const work = inFlight.has(lastAsked) ? workOf(request) : "nothing";
+      const delayMs = exchange.timing.failoverDelayMs(lastAsked, work, deadlineMs - performance.now());
+      stopNextTimer = platform.startTimer(delayMs, askNext);
+    };
+    // Node.js 20.0 has no `AbortSignal.any`.
+    signal?.addEventListener("abort", finish);
+    if (signal?.aborted) finish();
+    else askNext();
+  });
+}
