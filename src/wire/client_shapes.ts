@@ -86,9 +86,3 @@ export const clientResponse: Shape = variant("result", {
   refused: response({ reason: text() }),
   redirected: response({ master: name, address: text(300) }),
 });
-
-/** The keys of responses that only clients with an `OPEN_ID` get, by result. Those of the first release drop a response with other keys. */
-export const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
-  status: ["rules", "memory", "secrets", "machine", "voters"],
-  explained: ["members"],
-};

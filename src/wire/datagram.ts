@@ -1,8 +1,9 @@
 // A datagram is one JSON object. It contains the name of the cluster, so that messages from other clusters are ignored.
 import type { PeerMessage } from "../node/messages.ts";
-import { type ClientRequest, type ClientResponse, OPEN_ID } from "../node/requests.ts";
-import { clientRequest, clientResponse, LATER_KEYS } from "./client_shapes.ts";
+import type { ClientRequest, ClientResponse } from "../node/requests.ts";
+import { clientRequest, clientResponse } from "./client_shapes.ts";
 import { peerMessage } from "./peer_shapes.ts";
+import { withoutLaterKeys } from "./protocol_v1.ts";
 import { listOf, record, type Shape, text, whole } from "./shapes.ts";
 
 /** The first fields of every datagram from a node. */
@@ -91,15 +92,6 @@ export function decodeDatagram(text: string): Decoded {
     ...(typeof cluster === "string" && { cluster }),
     ...(typeof requestId === "string" && { requestId }),
   };
-}
-
-function withoutLaterKeys(response: ClientResponse): ClientResponse {
-  const later = LATER_KEYS[response.result];
-  if (later === undefined || response.requestId.startsWith(OPEN_ID)) return response;
-  // What is left is a response of the first release.
-  return Object.fromEntries(
-    Object.entries(response).filter(([key]) => !later.includes(key)),
-  ) as unknown as ClientResponse;
 }
 
 function pack(

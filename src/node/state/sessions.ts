@@ -1,17 +1,11 @@
 // Applies updates exactly once, for any state machine.
 import type { Update } from "../entry.ts";
+import { MachineContext } from "./machine_context.ts";
 import { MachineRunner } from "./machine_runner.ts";
 import { rememberedResult } from "./results.ts";
 import { type Rules, rulesOf } from "../versions/rules.ts";
 import { valueBytes } from "./sizes.ts";
-import {
-  type Applied,
-  type CommandPlace,
-  type MachineIdentity,
-  type RunningMachine,
-  type StateMachine,
-  USUAL_MACHINE,
-} from "./state_machine.ts";
+import type { Applied, MachineIdentity, RunningMachine, StateMachine } from "./state_machine.ts";
 
 export { MAX_SESSIONS } from "./limits.ts";
 
@@ -67,11 +61,13 @@ export class Sessions {
   /** The time of the cluster, in milliseconds since 1970. The chain sets it. */
   now = 0;
   readonly #runner: MachineRunner;
+  readonly #context: MachineContext;
 
   /** `machine` applies the commands. `maxSessions` must be the same on all nodes, and is only changed in simulations. */
   constructor(readonly machine: StateMachine, maxSessions?: number) {
     this.#maxSessions = maxSessions;
     this.#runner = new MachineRunner(machine);
+    this.#context = new MachineContext(this.#runner, this);
   }
 
   /** The base size of the table: up to this many sessions are kept even when idle. */
@@ -136,21 +132,14 @@ export class Sessions {
   apply(updates: readonly Update[], instanceNumber: number, before: SessionsState = this.save()): UpdateResult[] {
     if (updates.length === 0) return [];
     this.#runner.begin(this.rules);
-    const results = updates.map((update, position) =>
-      this.#apply(update, this.#placeOf(instanceNumber, position), false)
-    );
+    const results = updates.map((update, position) => this.#apply(update, instanceNumber, position, false));
     if (this.#runner.keep(this.rules) === null) return results;
     this.#runner.drop();
     this.#restoreSessions(before);
-    return updates.map((update, position) => this.#apply(update, this.#placeOf(instanceNumber, position), true));
+    return updates.map((update, position) => this.#apply(update, instanceNumber, position, true));
   }
 
-  #placeOf(instanceNumber: number, position: number): CommandPlace {
-    return { instanceNumber, position, now: this.now };
-  }
-
-  #apply(update: Update, place: CommandPlace, commitsEach: boolean): UpdateResult {
-    const { instanceNumber } = place;
+  #apply(update: Update, instanceNumber: number, position: number, commits: boolean): UpdateResult {
     const known = this.resultOf(update, instanceNumber);
     if (known !== null) return known;
     const [openedAt, id, sequence] = update.session;
@@ -163,7 +152,7 @@ export class Sessions {
     }
     const { applied, result } = this.grows && this.#sessionBytes >= this.rules.maxBytesAtWork
       ? refused(update, instanceNumber)
-      : this.#run(update, place, commitsEach);
+      : this.#context.apply(update, instanceNumber, position, commits);
     if (result === undefined) {
       this.#record([openedAt, id, sequence, instanceNumber, applied]);
       return { applied, update, instanceNumber, expired: false, isNew: true };
@@ -172,20 +161,9 @@ export class Sessions {
     return { applied, result, update, instanceNumber, expired: false, isNew: true };
   }
 
-  /** Runs a command. With `commitsEach`, rolls it back if the resulting state cannot be saved. */
-  #run(update: Update, place: CommandPlace, commitsEach: boolean): Applied {
-    const outcome = this.#runner.apply(update, place, this.rules);
-    const reason = commitsEach ? this.#runner.keep(this.rules) : null;
-    if (reason === null) return outcome;
-    this.#runner.drop();
-    return { applied: false, result: reason };
-  }
-
   /** Returns the value for a key before this instance. Throws if the state machine cannot read it. */
   read(key: string, instanceNumber = 0): string | null {
-    // An earlier query may have mutated the state on this node only.
-    this.#runner.begin(this.rules);
-    return this.#runner.read(key, this.#placeOf(instanceNumber, 0));
+    return this.#context.read(key, instanceNumber);
   }
 
   /** The state machine's name and the versions that this node supports. */
@@ -200,8 +178,7 @@ export class Sessions {
 
   /** The snapshot field that identifies the state machine. Empty for the built-in `Values`. */
   get runs(): { readonly runs?: RunningMachine } {
-    const { identity: { name }, machineVersion: version, rules: { namesMachine } } = this;
-    return namesMachine && name !== USUAL_MACHINE.name ? { runs: { name, version } } : {};
+    return this.#context.runs;
   }
 
   /** Migrates the state machine to its next version. */

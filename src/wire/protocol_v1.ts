@@ -1,0 +1,23 @@
+// Responses for protocol version 1 clients, which reject unknown keys and cannot use TCP.
+import { type ClientResponse, OPEN_ID } from "../node/requests.ts";
+import { excerptOf } from "../node/state/limits.ts";
+
+/** The response keys added after protocol version 1, by result type. */
+const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
+  status: ["rules", "memory", "secrets", "machine", "voters"],
+  explained: ["members"],
+};
+
+/** Strips the newer keys, unless the request ID shows that the client tolerates them. */
+export function withoutLaterKeys(response: ClientResponse): ClientResponse {
+  const later = LATER_KEYS[response.result];
+  if (response.requestId.startsWith(OPEN_ID) || !later?.some((key) => key in response)) return response;
+  const entries = Object.entries(response).filter(([key]) => !later.includes(key));
+  return Object.fromEntries(entries) as unknown as ClientResponse;
+}
+
+/** Truncates an oversized status for a version 1 client, which would otherwise report the node as down. */
+export function truncatedV1Status(response: ClientResponse): ClientResponse | null {
+  if (response.result !== "status" || response.requestId.startsWith(OPEN_ID)) return null;
+  return { ...response, value: response.value && excerptOf(response.value) };
+}
