@@ -1,20 +1,19 @@
-// The commands for a state machine of the user's own.
+// Workload for a user-defined state machine.
 import { Random } from "../machine/random.ts";
 import type { ClientOperation } from "./checkers/history.ts";
 import type { Subject } from "./subject.ts";
 import type { World } from "./world/world.ts";
 
-/** Makes the commands of a storm. They have their own random numbers, so the rest of a storm stays the same. */
-export class OwnCommands {
+/** Generates commands from a separate random stream, so that they do not perturb the rest of the storm. */
+export class CustomCommands {
   readonly #random: Random;
 
-  /** `seed` is that of the storm. */
   constructor(readonly world: World, readonly subject: Subject, seed: number) {
     this.#random = new Random(seed, 78);
   }
 
-  /** Returns the request of a client, with a command that fits the newest state. */
-  instead(operation: ClientOperation): ClientOperation {
+  /** Replaces a planned write with a command sampled for the latest state, if the subject has a sampler. */
+  substitute(operation: ClientOperation): ClientOperation {
     const { sample } = this.subject;
     if (sample === undefined) return operation;
     if (operation.type === "read") return { type: "read" };

@@ -5,49 +5,48 @@ import type { Host } from "./world/host.ts";
 import { Random } from "../machine/random.ts";
 import { type Genes, Storm, type StormResult, type Subject } from "./storm.ts";
 
-/** Lets storms learn from each other. */
+/** Parameters of the coverage-guided search. */
 interface Guidance {
   /** The number of seeds in a block. A storm depends only on earlier seeds of its block. */
   readonly block: number;
-  /** The number of storms in a block that start from nothing. Most of the others continue from an earlier storm. */
+  /** Number of storms at the start of a block that run from scratch. Most later ones fork an earlier storm. */
   readonly fresh: number;
-  /** How many states to compare. The storm continues from the most promising one. */
-  readonly tensestOf: number;
+  /** Number of corpus entries to sample. The one with the highest score is forked. */
+  readonly tournamentSize: number;
 }
 
-const GUIDANCE: Guidance = { block: 50, fresh: 10, tensestOf: 1 };
+const GUIDANCE: Guidance = { block: 50, fresh: 10, tournamentSize: 1 };
 
-/** Two masters need several rare steps. Storms reach them by continuing from others that have made some of the steps. */
-const AIMED_GUIDANCE: Guidance = { block: 1000, fresh: 30, tensestOf: 8 };
+/** Electing two masters takes several rare steps, so lease storms need longer chains of forks. */
+const LEASE_GUIDANCE: Guidance = { block: 1000, fresh: 30, tournamentSize: 8 };
 
 function guidanceOf({ aimed }: Subject): Guidance {
-  return aimed ? AIMED_GUIDANCE : GUIDANCE;
+  return aimed ? LEASE_GUIDANCE : GUIDANCE;
 }
 
-/** Returns the number of seeds that learn from each other. */
+/** Returns the number of consecutive seeds that share a corpus. */
 export function blockOf(subject: Subject): number {
   return guidanceOf(subject).block;
 }
 
 interface Seen {
   readonly state: number;
-  readonly tension: number;
+  readonly score: number;
   readonly event: number;
 }
 
 /**
- * Guides the storms. If a storm reaches a new state of the cluster, it is kept. Later storms of the block repeat it up to that state, and
- * then continue with other random numbers.
+ * Coverage-guided search over storms. A storm that reaches a new abstract state joins the corpus. Later storms in the
+ * same block of seeds replay it up to that state, then continue with different random numbers.
  *
- * A state is simplified: which nodes are down or behind, and how promises and accepted values compare. So a run that was halfway to a
- * disagreement can continue from there.
+ * The abstract state records which nodes are down or behind, and how their promises and accepted values compare.
  */
 export class Search {
   readonly #guidance: Guidance;
   #block = -1;
   #next = 0;
   #seen = new Set<number>();
-  #kept: { readonly genes: Genes; readonly tension: number }[] = [];
+  #corpus: { readonly genes: Genes; readonly score: number }[] = [];
 
   /** `subject` is the cluster to test. */
   constructor(readonly subject: Subject = {}) {
@@ -62,7 +61,7 @@ export class Search {
       this.#block = block;
       this.#next = block * size;
       this.#seen.clear();
-      this.#kept = [];
+      this.#corpus = [];
     }
     while (this.#next < seed) this.#runNext();
     return this.#runNext();
@@ -72,11 +71,11 @@ export class Search {
     const seed = this.#next++;
     const seen = new Map<number, Seen>();
     const storm: Storm = new Storm(this.#genesFor(seed), this.subject, (event, atMs) => {
-      // The calm has no random events.
+      // The liveness phase uses no randomness, so forking there gains nothing.
       if (atMs >= storm.stormMs) return;
       if (event.kind !== "saved" && event.kind !== "crash" && event.kind !== "restart") return;
-      const { state, tension } = abstractState([...storm.world.hosts.values()]);
-      if (!seen.has(state)) seen.set(state, { state, tension, event: storm.world.events });
+      const { state, score } = abstractState([...storm.world.hosts.values()]);
+      if (!seen.has(state)) seen.set(state, { state, score, event: storm.world.events });
     });
     const result = storm.run();
     this.#keep(storm.genes, [...seen.values()]);
@@ -85,30 +84,30 @@ export class Search {
 
   #genesFor(seed: number): Genes {
     const random = new Random(seed, 3);
-    const { block, fresh, tensestOf } = this.#guidance;
-    if (seed % block < fresh || this.#kept.length === 0 || random.chance(0.1)) return { seed, forks: [] };
-    let kept = random.pick(this.#kept);
-    for (let more = tensestOf - 1; more > 0; more--) {
-      const other = random.pick(this.#kept);
-      if (other.tension > kept.tension) kept = other;
+    const { block, fresh, tournamentSize } = this.#guidance;
+    if (seed % block < fresh || this.#corpus.length === 0 || random.chance(0.1)) return { seed, forks: [] };
+    let parent = random.pick(this.#corpus);
+    for (let more = tournamentSize - 1; more > 0; more--) {
+      const other = random.pick(this.#corpus);
+      if (other.score > parent.score) parent = other;
     }
-    return fork(kept.genes, seed);
+    return fork(parent.genes, seed);
   }
 
-  /** Among the new states, continue from the most promising one. */
+  /** Adds the storm to the corpus, truncated at its highest-scoring new state. */
   #keep(genes: Genes, seen: readonly Seen[]): void {
     let best: Seen | undefined;
     for (const candidate of seen) {
       if (this.#seen.has(candidate.state)) continue;
       this.#seen.add(candidate.state);
-      if (candidate.tension > (best?.tension ?? 0)) best = candidate;
+      if (candidate.score > (best?.score ?? 0)) best = candidate;
     }
-    if (best !== undefined) this.#kept.push({ genes: cut(genes, best.event), tension: best.tension });
+    if (best !== undefined) this.#corpus.push({ genes: truncate(genes, best.event), score: best.score });
   }
 }
 
 /** Returns the storm up to this event, so that another can continue from there. */
-function cut({ seed, forks }: Genes, atEvent: number): Genes {
+function truncate({ seed, forks }: Genes, atEvent: number): Genes {
   return { seed, forks: [...forks.filter((fork) => fork.atEvent < atEvent), { atEvent, seed }] };
 }
 
@@ -116,8 +115,8 @@ function fork({ seed, forks }: Genes, chance: number): Genes {
   return { seed, forks: [...forks.slice(0, -1), { atEvent: forks.at(-1)!.atEvent, seed: chance }] };
 }
 
-/** Returns the simplified state as a number, and how close the nodes are to a contradiction. */
-export function abstractState(hosts: readonly Host[]): { readonly state: number; readonly tension: number } {
+/** Hashes the cluster's abstract state, and scores how close it is to a safety violation. */
+export function abstractState(hosts: readonly Host[]): { readonly state: number; readonly score: number } {
   const instances = hosts.map(({ node }) => node?.instanceNumber ?? -1);
   const top = Math.max(...instances);
   const values: string[] = [];
@@ -149,18 +148,18 @@ export function abstractState(hosts: readonly Host[]): { readonly state: number;
   });
   const leases = abstractLeases(hosts);
   if (leases !== null) state = mix(state, leases.state);
-  const tension = values.length < 2 ? 0 : 2 * values.length + Math.min(missing, 1);
-  return { state, tension: tension + (leases?.tension ?? 0) };
+  const score = values.length < 2 ? 0 : 2 * values.length + Math.min(missing, 1);
+  return { state, score: score + (leases?.score ?? 0) };
 }
 
-/** The master, the waiting nodes, and whom each node votes for. A state is promising if others can elect a second master. */
-function abstractLeases(hosts: readonly Host[]): { readonly state: number; readonly tension: number } | null {
-  let [state, isAny, masterAt, waiting] = [0, false, Infinity, 0];
+/** Hashes each node's view of the lease. The score grows with the nodes that are free to elect a second master. */
+function abstractLeases(hosts: readonly Host[]): { readonly state: number; readonly score: number } | null {
+  let [state, hasLeases, masterAt, waiting] = [0, false, Infinity, 0];
   const freeAt: number[] = [];
   for (const { name, node } of hosts) {
     const lease = leaseOf(node);
     if (node === null || lease === null) continue;
-    isAny = true;
+    hasLeases = true;
     const nowMs = node.env.now();
     const [holder, waits, isMaster] = [
       lease.holder(nowMs)?.node ?? null,
@@ -173,11 +172,11 @@ function abstractLeases(hosts: readonly Host[]): { readonly state: number; reado
     if (waits) waiting++;
     else if (holder === null || (holder === name && !isMaster)) freeAt.push(node.instanceNumber);
   }
-  if (!isAny) return null;
+  if (!hasLeases) return null;
   // A node that has passed the instance of the lease should know the lease. If it does not, a second master is likely.
-  const loose = freeAt.filter((instanceNumber) => instanceNumber >= masterAt).length;
-  state = mix(state, loose);
-  return { state, tension: masterAt < Infinity ? 16 * loose + 4 * freeAt.length + waiting : 0 };
+  const unbound = freeAt.filter((instanceNumber) => instanceNumber >= masterAt).length;
+  state = mix(state, unbound);
+  return { state, score: masterAt < Infinity ? 16 * unbound + 4 * freeAt.length + waiting : 0 };
 }
 
 function mix(state: number, token: number): number {

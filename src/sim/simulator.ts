@@ -44,7 +44,7 @@
  * console.log(search.run(1).violation); // null
  * ```
  *
- * This example switches off a rule, searches for a violation, and shortens the run to the events that matter:
+ * This example disables a rule, searches for a violation, and shortens the run to the events that matter:
  *
  * ```ts
  * import { findBug, record, Search, shrink, tellStory } from "@paxos/paxos/simulator";
@@ -69,13 +69,13 @@
  * import { Learner } from "@paxos/paxos/core";
  * import { nodeWith, Search, traceStorm } from "@paxos/paxos/simulator";
  *
- * class HastyLearner extends Learner {
+ * class MixesIdsLearner extends Learner {
  *   override acceptedBy(): string[] {
  *     return [...this.votes.keys()];
  *   }
  * }
  *
- * const subject = { nodeClass: nodeWith({ learner: HastyLearner })(PlainNode), nodes: 3 };
+ * const subject = { nodeClass: nodeWith({ learner: MixesIdsLearner })(PlainNode), nodes: 3 };
  * const search = new Search(subject);
  * let seed = 0;
  * let result = search.run(seed);

@@ -8,29 +8,32 @@ import type { Host, NodeClass } from "./world/host.ts";
 export interface Subject {
   /** The class of the nodes. */
   readonly nodeClass?: NodeClass;
-  /** The class of the machines. */
+  /** The class of the hosts. */
   readonly hostClass?: typeof Host;
   /** How long the faults last, in virtual milliseconds. The default is `STORM_MS`. */
   readonly stormMs?: number;
-  /** Whether to aim the storms at leases: clocks are as wrong as allowed, and faults follow grants. */
+  /** Whether to target leases: clocks drift as far as allowed, and faults follow grants. */
   readonly aimed?: boolean;
   /** Whether every storm has many lost disks and changes of members. */
   readonly restless?: boolean;
-  /** Faults that storms have only on request. */
+  /** Opt-in fault kinds. */
   readonly faults?: readonly ExtraFault[];
-  /** Whether connections may stay lost when the other faults are over. By default they may. Simple strategies need all of them. */
+  /**
+   * Whether a partial partition may persist into the liveness phase (default: true). Disable this for strategies that
+   * need full connectivity.
+   */
   readonly losesForGood?: boolean;
-  /** The number of founders. By default the seed selects 3 to 7. */
+  /** The number of initial members. By default the seed selects 3 to 7. */
   readonly nodes?: number;
-  /** The number of nodes that ask to join at the start. The seed selects it if it also selects the founders. */
+  /** The number of nodes that join at the start. The default is random if `nodes` is omitted, and 0 otherwise. */
   readonly joining?: number;
-  /** Whether the cluster is already founded. By default the seed decides. */
+  /** Whether the cluster is already bootstrapped. By default the seed decides. */
   readonly founded?: boolean;
   /** Creates the state machine. The default is `Values`. */
   readonly createMachine?: () => StateMachine;
-  /** Returns a command that somebody may send to the state machine in this state. By default clients set numbers. */
+  /** Generates a command for the state machine in the given state. By default clients write numbers. */
   readonly sample?: (random: () => number, state: unknown) => string;
-  /** Throws if the state of the state machine breaks a rule of its author. */
+  /** Throws if the state violates an invariant of the state machine. */
   readonly check?: (state: unknown) => void;
   /** Violations to ignore, so that a worse one can follow. */
   readonly tolerates?: readonly Violation["kind"][];
@@ -46,11 +49,11 @@ export interface Genes {
 
 /** The result of a storm. */
 export interface StormResult {
-  /** The storm. */
+  /** The seeds that reproduce the storm. */
   readonly genes: Genes;
   /** The number of events. */
   readonly events: number;
-  /** Its duration, in virtual milliseconds. */
+  /** The storm's duration, in virtual milliseconds. */
   readonly virtualMs: number;
   /** The violation, if there is one. */
   readonly violation: Violation | null;

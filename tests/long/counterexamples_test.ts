@@ -4,7 +4,7 @@ import { BUGS } from "../../src/sim/bugs/index.ts";
 import { replay } from "../../src/sim/shrink/replay.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
-import { mostEvents, parseGenes, PIN_AGAIN, readPins, shortStory } from "../sim/pins.ts";
+import { mostEvents, parseGenes, PIN_AGAIN, readPins, shortStory } from "../sim/bugs/pins.ts";
 
 for (const bug of BUGS) {
   const most = mostEvents(bug.name);

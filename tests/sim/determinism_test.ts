@@ -17,7 +17,7 @@ function traceOf(genes: Genes): string[] {
   return lines;
 }
 
-Deno.test("the same seed gives the same trace, byte for byte, and another seed another one", () => {
+Deno.test("traces are byte-identical for the same seed and differ between seeds", () => {
   const seen = new Set<string>();
   for (const seed of [0, 1, 2, 3, 12345, 2 ** 40]) {
     const trace = traceOf({ seed, forks: [] }).join("\n");
@@ -27,7 +27,7 @@ Deno.test("the same seed gives the same trace, byte for byte, and another seed a
   assertEquals(seen.size, 6);
 });
 
-Deno.test("a forked storm is its parent up to the fork, byte for byte, and another one from there", () => {
+Deno.test("a forked storm's trace matches its parent's up to the fork, then diverges", () => {
   const parent = traceOf({ seed: 5, forks: [] });
   const forks = [{ atEvent: 300, seed: 99 }];
   const child = traceOf({ seed: 5, forks });
@@ -39,15 +39,15 @@ Deno.test("a forked storm is its parent up to the fork, byte for byte, and anoth
 Deno.test("the storm of a seed does not depend on which seeds were run before it", () => {
   const inOrder = new Search();
   const results = Array.from({ length: 16 }, (_, seed) => inOrder.run(seed));
-  assert(results.some(({ genes }) => genes.forks.length > 0), "no storm went on from another one");
-  const anyhow = new Search();
+  assert(results.some(({ genes }) => genes.forks.length > 0), "no storm was forked");
+  const outOfOrder = new Search();
   for (const seed of [52, 15, 3, 12]) {
-    const result = anyhow.run(seed);
+    const result = outOfOrder.run(seed);
     assertEquals(result, results[seed] ?? new Search().run(seed));
   }
 });
 
-Deno.test("a trace has a line for what was run, one for each event, and one for what came of it", () => {
+Deno.test("a trace consists of a header, one line per event and a verdict", () => {
   const trace = traceOf({ seed: 4, forks: [] }).map((line) => JSON.parse(line));
   const [head, verdict] = [trace[0], trace.at(-1)];
   const events: Line[] = trace.slice(1, -1);
@@ -56,7 +56,7 @@ Deno.test("a trace has a line for what was run, one for each event, and one for 
   let last = 0;
   for (const [index, { event, at_ms: atMs, datagram }] of events.entries()) {
     assertEquals(event, index + 1);
-    assert(atMs! >= last, `event ${event} is before its time`);
+    assert(atMs! >= last, `event ${event} goes back in time`);
     last = atMs!;
     if (datagram !== undefined) assert(datagram.sent_at < event! && datagram.text.startsWith("{"), datagram.text);
   }

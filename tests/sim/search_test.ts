@@ -2,7 +2,7 @@ import { blockOf, Search } from "../../src/sim/search.ts";
 import { Storm } from "../../src/sim/storm.ts";
 import { assert, assertEquals, assertNotEquals } from "../assert.ts";
 
-Deno.test("a seed gives the same storm whether it is run alone or after those before it", () => {
+Deno.test("Search gives the same result for a seed alone, in order or in reverse order", () => {
   const inOrder = new Search();
   const results = Array.from({ length: 25 }, (_, seed) => inOrder.run(seed));
   assertEquals(new Search().run(24), results[24]!);
@@ -10,7 +10,7 @@ Deno.test("a seed gives the same storm whether it is run alone or after those be
   assertEquals([24, 12, 3].map((seed) => backwards.run(seed)), [results[24]!, results[12]!, results[3]!]);
 });
 
-Deno.test("a block varies storms that it has kept: up to the fork they are the same, from there on they are not", () => {
+Deno.test("Search forks earlier storms of a block, which diverge only after the fork", () => {
   const search = new Search();
   const results = Array.from({ length: blockOf({}) }, (_, seed) => search.run(seed));
   const forked = results.find(({ genes }) => genes.forks.length > 0);

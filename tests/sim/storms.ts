@@ -1,9 +1,8 @@
-// Storms that must break no rule.
 import { Search } from "../../src/sim/search.ts";
 import type { Subject } from "../../src/sim/subject.ts";
 import { assertEquals } from "../assert.ts";
 
-/** Runs storms, none of which may break a rule; returns how many events there were. */
+/** Asserts that the first `seeds` storms have no violation. Returns their total number of events. */
 export function rage(subject: Subject, seeds: number): number {
   const search = new Search(subject);
   let events = 0;

@@ -1,4 +1,4 @@
-// Few storms of each kind; tests/long has more, and `paxos sim` as many as you like.
+// A small sample of each kind of storm. tests/long runs more.
 import { FollowingNode, MasterNode, PlainNode } from "../../src/mod.ts";
 import type { Entry } from "../../src/node/entry.ts";
 import { PLAIN, RESTLESS, type Slip, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
@@ -9,30 +9,30 @@ import { assert } from "../assert.ts";
 import Counter from "../support/counter.ts";
 import { rage } from "./storms.ts";
 
-Deno.test("storms over the real node break no rule, and each ends in a calm in which all is well", () => {
-  assert(rage({}, 100) > 100 * 500, "storms in which nothing happens show nothing");
+Deno.test("the default node is safe and live in storms", () => {
+  assert(rage({}, 100) > 100 * 500, "the storms had too few events");
 });
 
-Deno.test("storms over nodes with a master break no rule", () => {
+Deno.test("nodes with a master are safe and live in storms", () => {
   rage({ nodeClass: MasterNode, stormMs: MASTER_STORM_MS }, 100);
 });
 
-Deno.test("storms that are aimed at leases, like those over their bugs, break no rule", () => {
+Deno.test("nodes with a master are safe and live in storms that target leases", () => {
   rage(WITH_MASTER, 100);
 });
 
-Deno.test("storms over nodes that may become master and others that only follow it break no rule", () => {
+Deno.test("a mix of master candidates and followers is safe and live in storms", () => {
   rage({ ...WITH_MASTER, nodeClass: mixed(FollowingNode) }, 100);
   rage({ nodeClass: mixed(FollowingNode), stormMs: MASTER_STORM_MS }, 40);
 });
 
-Deno.test("storms in which members come and go and disks are lost break no rule", () => {
+Deno.test("clusters are safe and live in storms with membership changes and disk losses", () => {
   rage(RESTLESS, 60);
   rage({ ...RESTLESS, founded: false, nodes: 4 }, 40);
   rage({ ...RESTLESS, nodeClass: MasterNode }, 60);
 });
 
-Deno.test("nodes of the first release and new ones work together, in either direction, and most clusters change their rules", () => {
+Deno.test("mixed-version clusters survive upgrades and downgrades, and raise their protocol version", () => {
   let changes = 0;
   const counting: Slip = (Base) =>
     class extends Base {
@@ -43,14 +43,14 @@ Deno.test("nodes of the first release and new ones work together, in either dire
     };
   rage({ nodeClass: counting(PlainNode), faults: ["versions"] }, 60);
   rage({ nodeClass: counting(MasterNode), stormMs: MASTER_STORM_MS, faults: ["versions"] }, 60);
-  assert(changes > 60, `${changes} nodes have learned of new rules`);
+  assert(changes > 60, `${changes} nodes have learned a protocol upgrade`);
 });
 
-Deno.test("clusters of one and of two nodes work", () => {
+Deno.test("clusters of one and two nodes are safe and live in storms", () => {
   for (const nodes of [1, 2]) rage({ ...PLAIN, founded: false, nodes }, 40);
 });
 
-Deno.test("nodes replicate a state machine of your own", () => {
+Deno.test("a user-defined state machine is replicated correctly in storms", () => {
   const machines: Counter[] = [];
   const createMachine = () => {
     machines.push(new Counter());
@@ -60,11 +60,11 @@ Deno.test("nodes replicate a state machine of your own", () => {
   assert(machines.some((machine) => machine.save() > 10_000), "nothing was counted");
 });
 
-Deno.test("with clocks that are off by far more than the bound nodes still agree, and come to an end", () => {
+Deno.test("agreement and liveness hold under excessive clock drift", () => {
   rage({ ...findBug("clocks-beyond-bound")!.subject, tolerates: ["mastership", "linearizability"] }, 60);
 });
 
-Deno.test("in the storms entries carry several updates, too", () => {
+Deno.test("storms exercise entries that batch several updates", () => {
   const sizes = new Map<number, number>();
   class Counting extends PlainNode {
     override learn(entry: Entry): void {

@@ -8,7 +8,7 @@ import type { Proposer } from "../../paxos/proposer.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
 import type { Violation } from "../world/events.ts";
 import type { Subject } from "../subject.ts";
-import { AIMED_STORM_MS, BRIEF_STORM_MS } from "../faults/fault_profile.ts";
+import { BRIEF_STORM_MS, LEASE_STORM_MS } from "../faults/fault_profile.ts";
 
 /** A mixin that plants a bug in any node class. */
 export type Slip = <B extends Constructor<ReplicatedValue>>(Base: B) => B;
@@ -55,9 +55,8 @@ export const RESTLESS: Subject = { ...PLAIN, restless: true };
 export const REPLACING: Subject = { ...RESTLESS, joining: 1, stormMs: 1500 };
 
 /** A correct cluster with a master. */
-export const WITH_MASTER: Subject = { nodeClass: MasterNode, nodes: 3, stormMs: AIMED_STORM_MS, aimed: true };
+export const WITH_MASTER: Subject = { nodeClass: MasterNode, nodes: 3, stormMs: LEASE_STORM_MS, aimed: true };
 
-/** The changes that make up a bug. */
 export type Change = Pick<Subject, "nodeClass" | "hostClass" | "tolerates">;
 
 /** Pairs a correct cluster with its buggy variant. */

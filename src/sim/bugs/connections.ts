@@ -58,7 +58,7 @@ export const CONNECTION_BUGS: readonly Bug[] = [
   {
     // A is master. C has lost its disk, and reaches only B.
     name: "master-admits-whom-it-hears",
-    rule: "a member passes the request for a seat on to the master, which may not reach the node that asks",
+    rule: "a member passes a join request on to the master, which may not reach the node that asks",
     ruleRef: "M5",
     source: SOURCES.safety,
     ...withChange({ nodeClass: DropsForwardedJoinNode }, { ...WITH_MASTER, aimed: false }),

@@ -197,7 +197,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     // A and B accept x. B loses its disk and starts from a copy of C's file, which lacks x. C prepares at B and C.
     name: "starts-from-copy",
-    rule: "a node that has lost its disk is admitted anew, and never starts from a copy of another node's file",
+    rule: "a node that has lost its disk is admitted again, and never starts from a copy of another node's file",
     ruleRef: "M1",
     source: SOURCES.live,
     ...withChange({ hostClass: ClonesPeerStateHost, tolerates: ["promises", "proposals", "chain", "exactly-once"] }),

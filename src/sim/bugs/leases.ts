@@ -277,7 +277,7 @@ export const LEASE_BUGS: readonly Bug[] = [
   {
     // A's wall clock jumps forward by more than a lease window. Each later lease of A appears expired from the start.
     name: "clock-jump-lasts",
-    rule: "a clock that is set forward ends the lease under way, and no later one",
+    rule: "a clock that is set forward ends the current lease, and no later one",
     ruleRef: "L4",
     source: SOURCES.safety,
     ...withChange({ nodeClass: MixesClocksNode }, { ...WITH_MASTER, faults: ["clocks"] }),

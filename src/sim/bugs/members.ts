@@ -116,7 +116,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     // A and B choose x in instance 0, where C has accepted A's y. All learn x. B loses its disk and bootstraps again.
     // A's delayed accept of y reaches B, so B and C have accepted y.
     name: "founds-unasked",
-    rule: "a founder votes only after a majority has told it that its seat is still open",
+    rule: "an initial member votes only after a majority confirms that it has not been admitted before",
     ruleRef: "M4",
     source: SOURCES.safety,
     ...withChange({ nodeClass: UnconfirmedBootstrapNode, tolerates: ["promises", "chain"] }, {
@@ -128,7 +128,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
   {
     // A and B accept x. B loses its disk, and votes for C's y before it is admitted.
     name: "votes-before-admission",
-    rule: "a node promises and accepts only in instances whose list of members names its memory",
+    rule: "a node promises and accepts only in instances whose member list has its storage ID",
     ruleRef: "M3",
     source: SOURCES.safety,
     ...withChange({ nodeClass: VotesBeforeAdmissionNode }, RESTLESS),
@@ -137,7 +137,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
   {
     // A sends an accept of x under 1.A and loses its disk. It begins at number 1 again, and sends an accept of y under 1.A.
     name: "proposes-before-admission",
-    rule: "a node proposes only in instances whose list of members names its memory",
+    rule: "a node proposes only in instances whose member list has its storage ID",
     ruleRef: "M3",
     source: SOURCES.safety,
     ...withChange({ nodeClass: ProposesBeforeAdmissionNode }, RESTLESS),
@@ -156,7 +156,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     // A has promises for 1.A from A and C, and C promises 1.B as well. One entry replaces C by D. A and B both go on without a prepare: A and D
     // accept 1.A, and A and B accept 1.B.
     name: "prepare-outlives-members",
-    rule: "after a change of the members a proposer prepares anew: another list has other quorums",
+    rule: "after a change of the members a proposer prepares again, because the quorums have changed",
     ruleRef: "M6",
     source: SOURCES.safety,
     ...withChange({ nodeClass: KeepsOldQuorumNode }, { ...REPLACING, nodeClass: SingleRoundTripNode }),
@@ -166,7 +166,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     // A asks to join, loses its disk, asks again and is admitted. Then the first request is chosen, which gives A's
     // vote to a storage ID that no longer exists.
     name: "late-request-evicts",
-    rule: "a request for a seat is void unless the seat is still what the request says",
+    rule: "a join request is ignored if the member that it replaces has changed since it was sent",
     ruleRef: "M5",
     source: SOURCES.safety,
     ...withChange({ nodeClass: AdmitsStaleJoinNode }, RESTLESS),
@@ -175,7 +175,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
   {
     // A and B bootstrap with members A, B and C; C bootstraps with all five. C's vote counts in the wrong cluster.
     name: "mixes-foundings",
-    rule: "nothing counts that comes from a node of another founding",
+    rule: "messages from a separately bootstrapped cluster are ignored",
     ruleRef: "M12",
     source: SOURCES.safety,
     ...withChange({ nodeClass: NoClusterCheckNode }, { ...PLAIN, nodes: 5, founded: false, faults: ["files"] }),
@@ -196,7 +196,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
   {
     // A and B choose their own removal, learn it and exit. C can no longer learn it from either.
     name: "removed-node-ends-at-once",
-    rule: "a removed node ends only when a majority of the new members knows that it was removed",
+    rule: "a removed node exits only when a majority of the new members knows that it was removed",
     ruleRef: "M7",
     source: SOURCES.safety,
     ...withChange({ nodeClass: RetiresEarlyNode }, RESTLESS),

@@ -98,7 +98,7 @@ export const READ_BUGS: readonly Bug[] = [
   {
     // A and B choose x. A loses its disk. C reads, and A, which has no vote yet, answers that it has accepted nothing.
     name: "read-counts-any-memory",
-    rule: "an answer to a read counts only if it comes from the memory that the list of members names",
+    rule: "an answer to a read counts only if it comes from the storage ID in the member list",
     ruleRef: "M3",
     source: SOURCES.safety,
     ...withChange({ nodeClass: AnyStorageIdReadNode }, RESTLESS),
@@ -108,7 +108,7 @@ export const READ_BUGS: readonly Bug[] = [
     // A's host is replaced but keeps running. The new host and B choose x. C reads, and the old host reports that it
     // has accepted nothing.
     name: "read-counts-old-memory",
-    rule: "a memory that was replaced answers no reads for its replacement, though it may not know yet",
+    rule: "a replaced node's responses do not count towards a read quorum, even if it is still running",
     ruleRef: "M3",
     source: SOURCES.safety,
     ...withChange({ nodeClass: SkipAdmissionChecks(ReplacedStorageIdReadNode) }, {

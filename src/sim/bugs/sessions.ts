@@ -129,7 +129,7 @@ export const SESSION_BUGS: readonly Bug[] = [
   {
     // A node checks the condition against a stale value and reports "not chosen". A retry at another node is applied.
     name: "condition-checked-early",
-    rule: "a condition is judged when the entry is applied, never earlier",
+    rule: "a condition is checked when the entry is applied, never earlier",
     ruleRef: "section 6",
     source: SOURCES.safety,
     ...withChange({ nodeClass: nodeWithWrites(EarlyConditionWrites) }),
@@ -138,7 +138,7 @@ export const SESSION_BUGS: readonly Bug[] = [
   {
     // The default key holds x, and key a is unset. A write to a that expects no value is wrongly rejected.
     name: "condition-on-another-key",
-    rule: "a condition is judged by the value that the update names",
+    rule: "a condition is checked against the update's own key",
     ruleRef: "section 6",
     source: SOURCES.safety,
     ...withChange({ nodeClass: nodeWithSessions(Sessions, WrongKeyConditionValues), tolerates: ["chain"] }),

@@ -18,7 +18,7 @@ export const VERSION_BUGS: readonly Bug[] = [
   {
     // A and B run the new release. A write at A raises the protocol version. C cannot parse that entry and stalls.
     name: "upgrade-leaves-behind",
-    rule: "the chain takes the next version of its rules only when every member is known to have it",
+    rule: "the protocol version rises only when every member is known to support it",
     ruleRef: "M11",
     source: SOURCES.safety,
     ...withChange({ nodeClass: PrematureUpgradeNode }, { ...PLAIN, faults: ["versions"] }),

@@ -23,10 +23,8 @@ interface Ballot {
 export class AgreementChecker implements Checker {
   #ballots = new Map<number, Map<string, Ballot>>();
 
-  /** `chain` knows the members of each instance, and is told about decisions. */
   constructor(readonly chain: TrueChain) {}
 
-  /** Counts a vote. */
   sent(name: string, message: PeerMessage): Violation | null {
     if (message.type !== "accept" && message.type !== "accepted") return null;
     const ballot = this.#ballot(message.instanceNumber, message.proposalId);
@@ -41,7 +39,7 @@ export class AgreementChecker implements Checker {
     return this.saved(name, state);
   }
 
-  /** Counts a vote that was saved. A proposer need not send its own one. */
+  /** Counts a saved vote, since a proposer need not send its own. */
   saved(name: string, { instanceNumber, acceptor: { acceptedId, acceptedValue } }: NodeState): Violation | null {
     if (acceptedId === null) return null;
     const ballot = this.#ballot(instanceNumber, acceptedId);
@@ -50,7 +48,6 @@ export class AgreementChecker implements Checker {
     return this.#count(instanceNumber, ballot);
   }
 
-  /** Checks a decision that a node has learned. */
   announced({ name }: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen") return null;
     const { instanceNumber, entry } = effect;

@@ -10,7 +10,7 @@ import type { TrueChain } from "./true_chain.ts";
 import { ValidityChecker } from "./validity.ts";
 import { VersionChecker } from "./versions.ts";
 
-/** Returns the checkers that judge every step. `chain` collects the decisions. `repeats` says whether two clients may send the same value. */
+/** Returns the checkers that run on every step. `repeats` allows two clients to send the same value. */
 export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
   return [
     new AgreementChecker(chain),

@@ -7,25 +7,25 @@ import type { Checker, Running, Witness } from "./checker.ts";
 import { textOf } from "./true_chain.ts";
 
 /**
- * Judges several clusters in one network, each by its own checkers. Nodes whose configuration files name other founders may found such
- * clusters while they do not hear each other. Nothing from one of them may count in another.
+ * Checks several clusters on one network, each with its own checkers. Nodes configured with different initial members
+ * may bootstrap separately during a partition. No vote or state may cross between their clusters.
  */
 export class ApartChecker implements Checker {
-  /** The cluster to which each node belongs, named by its founders. */
+  /** The cluster to which each node belongs, named by its initial members. */
   #clusters = new Map<string, string>();
-  /** The first founded cluster that each node has saved. It must never enter another. */
+  /** The first bootstrapped cluster that each node has saved. It must never enter another. */
   #entered = new Map<string, string>();
-  /** The cluster from which each list of members was sent, by its text. */
+  /** Maps each serialized member list to the cluster that sent it. */
   #origins = new Map<string, string>();
-  /** The list that each node had at the last moment. */
+  /** Each node's member list after the previous event. */
   #lists = new Map<string, MemberList>();
   #checkers = new Map<string, readonly Checker[]>();
-  /** What clients have proposed, and how nodes have introduced themselves. That concerns all clusters, also later ones. */
+  /** Client proposals and heartbeats, which are replayed to the checkers of clusters that appear later. */
   #common: ((checker: Checker) => unknown)[] = [];
   /** The clusters that have decided something. */
   readonly founded: Set<string> = new Set();
 
-  /** `files` has the founders that each node begins with. `createCheckers` returns the checkers of a cluster with these founders. */
+  /** `files` has the initial members that each node begins with. `createCheckers` returns the checkers of a cluster with these initial members. */
   constructor(
     files: ReadonlyMap<string, readonly string[]>,
     readonly createCheckers: (founders: readonly string[]) => readonly Checker[],
@@ -33,13 +33,13 @@ export class ApartChecker implements Checker {
     for (const [name, founders] of files) this.#clusters.set(name, founders.join());
   }
 
-  /** Judges a message by the cluster of its sender. */
+  /** Passes a message to the checkers of its sender's cluster. */
   sent(name: string, message: PeerMessage): Violation | null {
     if (message.type === "snapshot" && message.instanceNumber > 0) {
       this.#origins.set(textOf(message.snapshot.members), this.#clusters.get(name)!);
     }
-    if (!("hello" in message)) return this.#ask(name, (checker) => checker.sent?.(name, message));
-    this.#tellAll((checker) => checker.sent?.(name, message));
+    if (!("hello" in message)) return this.#check(name, (checker) => checker.sent?.(name, message));
+    this.#notifyAll((checker) => checker.sent?.(name, message));
     return null;
   }
 
@@ -57,23 +57,23 @@ export class ApartChecker implements Checker {
       this.#clusters.set(name, other);
     }
     if (effect.kind === "chosen") this.founded.add(this.#clusters.get(name)!);
-    return this.#ask(name, (checker) => checker.announced?.(witness, effect));
+    return this.#check(name, (checker) => checker.announced?.(witness, effect));
   }
 
-  /** Judges a state that has become durable. */
+  /** Checks a state that has become durable. */
   saved(name: string, state: NodeState): Violation | null {
-    this.#place(name, state);
-    return this.#ask(name, (checker) => checker.saved?.(name, state));
+    this.#assignCluster(name, state);
+    return this.#check(name, (checker) => checker.saved?.(name, state));
   }
 
-  /** Judges a state that was saved before a crash. */
+  /** Checks a state that was saved before a crash. */
   survived(name: string, state: NodeState): Violation | null {
-    this.#place(name, state);
-    return this.#ask(name, (checker) => checker.survived?.(name, state));
+    this.#assignCluster(name, state);
+    return this.#check(name, (checker) => checker.survived?.(name, state));
   }
 
   /** A node may crash after it has saved a decision or a snapshot, and before it announces that. */
-  #place(name: string, { instanceNumber, snapshot }: NodeState): void {
+  #assignCluster(name: string, { instanceNumber, snapshot }: NodeState): void {
     if (instanceNumber === 0) return;
     const cluster = this.#origins.get(textOf(snapshot.members)) ?? this.#clusters.get(name)!;
     this.#clusters.set(name, cluster);
@@ -81,10 +81,10 @@ export class ApartChecker implements Checker {
     if (!this.#entered.has(name)) this.#entered.set(name, cluster);
   }
 
-  /** Judges the machines of each cluster by themselves: each may have a master. */
-  moment(machines: Iterable<Running>): Violation | null {
-    const all = [...machines];
-    for (const machine of all) this.#followFile(machine);
+  /** Checks each cluster's hosts separately, since each cluster may have a master. */
+  moment(hosts: Iterable<Running>): Violation | null {
+    const all = [...hosts];
+    for (const host of all) this.#followConfiguration(host);
     for (const [cluster, checkers] of this.#checkers) {
       const own = all.filter(({ name }) => this.#clusters.get(name) === cluster);
       for (const checker of checkers) {
@@ -95,33 +95,33 @@ export class ApartChecker implements Checker {
     return null;
   }
 
-  /** A node that has decided nothing belongs to the cluster that its file names, also after a restart. */
-  #followFile({ name, node }: Running): void {
+  /** Until it learns a decision, a node belongs to the cluster in its configuration. */
+  #followConfiguration({ name, node }: Running): void {
     const members = node?.state.members;
     if (members === undefined || members.save() === this.#lists.get(name)) return;
     this.#lists.set(name, members.save());
     if (members.isFounding) this.#clusters.set(name, members.names.join());
   }
 
-  /** A client may ask any node. */
+  /** Records a proposal in every cluster, since a client may contact any node. */
   proposed(value: string): void {
-    this.#tellAll((checker) => checker.proposed?.(value));
+    this.#notifyAll((checker) => checker.proposed?.(value));
   }
 
-  #tellAll(tell: (checker: Checker) => unknown): void {
-    this.#common.push(tell);
-    for (const checkers of this.#checkers.values()) checkers.forEach(tell);
+  #notifyAll(notify: (checker: Checker) => unknown): void {
+    this.#common.push(notify);
+    for (const checkers of this.#checkers.values()) checkers.forEach(notify);
   }
 
-  #ask(name: string, ask: (checker: Checker) => Violation | null | void): Violation | null {
+  #check(name: string, check: (checker: Checker) => Violation | null | void): Violation | null {
     const cluster = this.#clusters.get(name)!;
     let checkers = this.#checkers.get(cluster);
     if (checkers === undefined) {
       this.#checkers.set(cluster, checkers = this.createCheckers(cluster.split(",")));
-      for (const tell of this.#common) checkers.forEach(tell);
+      for (const notify of this.#common) checkers.forEach(notify);
     }
     for (const checker of checkers) {
-      const violation = ask(checker);
+      const violation = check(checker);
       if (violation) return violation;
     }
     return null;

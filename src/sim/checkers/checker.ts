@@ -9,21 +9,21 @@ import type { Violation } from "../world/events.ts";
 export interface Witness {
   /** The node's name. */
   readonly name: string;
-  /** Its current instance. */
+  /** The node's current instance. */
   readonly instanceNumber: number;
-  /** The result of the chain before it, according to the node. */
+  /** The node's replicated state before that instance. */
   readonly snapshot: Snapshot;
 }
 
-/** The state of a machine, as a checker sees it. */
+/** The state of a host, as a checker sees it. */
 export interface Running {
-  /** The name of its node. */
+  /** The name of the host's node. */
   readonly name: string;
-  /** The node; `null` if the machine is down. */
+  /** The node; `null` if the host is down. */
   readonly node: ReplicatedValue | null;
 }
 
-/** Judges a run while it happens, without changing it. */
+/** Checks a run while it happens, without changing it. */
 export interface Checker {
   /** Called when a node sends a message. Everything that the message reveals must be durable. */
   sent?(name: string, message: PeerMessage): Violation | null;
@@ -33,7 +33,7 @@ export interface Checker {
   saved?(name: string, state: NodeState): Violation | null;
   /** Called when a node has crashed after a save, before it could send anything. */
   survived?(name: string, state: NodeState): Violation | null;
-  /** Called after each event, with all machines at the same moment. */
+  /** Called after each event, with all hosts at the same moment. */
   moment?(machines: Iterable<Running>): Violation | null;
   /** Called when a node has lost its disk. Its earlier promises no longer bind it. */
   lost?(name: string): void;

@@ -2,11 +2,13 @@ import type { Effect } from "../../node/ports.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 
-/** Exactly once: no value is applied by two instances. Simulated writes have different values, unless a machine makes its own commands. */
+/**
+ * No write is applied in two instances. Writes are identified by their values, which the default workload keeps unique.
+ */
 export class ExactlyOnceChecker implements Checker {
   #instances = new Map<string, number>();
 
-  /** `repeats` says whether two clients may send the same value. Then only their sessions tell them apart. */
+  /** With `repeats`, values need not be unique, and writes are identified by session and sequence number. */
   constructor(readonly repeats = false) {}
 
   /** Compares the new values of an instance with earlier ones. A repeated update must have no effect. */

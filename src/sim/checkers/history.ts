@@ -9,7 +9,7 @@ export type RegisterValue = string | null;
 
 /** What every request contains. */
 export interface KeyedOperation {
-  /** The name of the value. Without it, the value without a name. */
+  /** The key. Omit it for the default key. */
   readonly key?: string;
 }
 
@@ -81,7 +81,7 @@ export type OperationOutcome = ChosenOutcome | NotChosenOutcome | ReadOutcome | 
  * with equal times count as concurrent.
  */
 export interface RecordedOperation {
-  /** The client. This is only for the reader. */
+  /** The client's number, used only in reports. */
   readonly client: number;
   /** The time of the request. */
   readonly call: number;
@@ -98,16 +98,16 @@ export type History = readonly RecordedOperation[];
 
 /** Describes an operation with its times, such as `client 2 [30, 41] write "x": chosen`. */
 export function describeOperation({ client, call, return: end, operation, outcome }: RecordedOperation): string {
-  const asked = operation.type === "read"
+  const request = operation.type === "read"
     ? "read"
     : operation.type === "write"
     ? `write ${describeValue(operation.value)}`
     : `compare-and-set ${describeValue(operation.expected)} to ${describeValue(operation.value)}`;
-  const told = outcome.type === "ok" ? describeValue(outcome.value) : outcome.type.replace("_", " ");
+  const response = outcome.type === "ok" ? describeValue(outcome.value) : outcome.type.replace("_", " ");
   const instance = "instanceNumber" in outcome ? outcome.instanceNumber ?? null : null;
   const where = instance === null ? "" : ` (instance ${instance})`;
   const named = operation.key === undefined ? "" : ` under ${describeValue(operation.key)}`;
-  return `client ${client} [${call}, ${end ?? "..."}] ${asked}${named}: ${told}${where}`;
+  return `client ${client} [${call}, ${end ?? "..."}] ${request}${named}: ${response}${where}`;
 }
 
 function describeValue(value: RegisterValue): string {

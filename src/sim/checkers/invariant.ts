@@ -2,12 +2,11 @@ import type { Effect } from "../../node/ports.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 
-/** The rule that the author of a state machine has written for its state. */
+/** Checks the invariant of a user-defined state machine. */
 export class InvariantChecker implements Checker {
   /** `check` throws if the state breaks the rule. */
   constructor(readonly check: (state: unknown) => void) {}
 
-  /** Checks the state after each instance. */
   announced({ name, instanceNumber, snapshot: { machine } }: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen" && effect.kind !== "caught_up") return null;
     const state = JSON.stringify(machine);

@@ -1,5 +1,5 @@
 /**
- * Checks that clients cannot tell the cluster from a single machine: all operations can be put in one order, in which each takes effect
+ * Checks that clients cannot tell the cluster from a single server: all operations can be put in one order, in which each takes effect
  * between its call and its return, and every answer is right (Herlihy and Wing, "Linearizability: A Correctness Condition for Concurrent
  * Objects", 1990).
  *
@@ -10,15 +10,13 @@ import type { Violation } from "../world/events.ts";
 import { describeOperation, type History, type RecordedOperation } from "./history.ts";
 import { couldExplain, precedes, search, seesOneValue, type Step, toSteps } from "./linearizability_search.ts";
 
-/** Such an order exists. */
+/** The history has a valid linearization. */
 export interface Linearizable {
-  /** The kind of verdict. */
   readonly verdict: "LINEARIZABLE";
 }
 
-/** There is no such order. */
+/** The history has no valid linearization. */
 export interface LinearizabilityViolation {
-  /** The kind of verdict. */
   readonly verdict: "VIOLATION";
   /** The broken rule. `order`: no order explains all answers. `instances`: a later operation reports an earlier instance. */
   readonly rule: "order" | "instances";
@@ -36,7 +34,6 @@ export interface LinearizabilityViolation {
 
 /** The limit was reached before there was a result. */
 export interface LinearizabilityUnknown {
-  /** The kind of verdict. */
   readonly verdict: "UNKNOWN";
   /** The number of visited states, which is the limit. */
   readonly states: number;
@@ -49,7 +46,7 @@ export type LinearizabilityVerdict = Linearizable | LinearizabilityViolation | L
  * Checks a history. There are no values at the start. An update with an unknown outcome may take effect at any time after its call, or
  * never. Known instance numbers must grow with time, too.
  *
- * Each named value is checked alone. This is enough, because a history is linearizable if those of all its objects are.
+ * Each key is checked separately. This is enough, because a history is linearizable if those of all its objects are.
  *
  * @param history The operations, in any order.
  * @param maxStates How many states to visit for each value. Each takes some microseconds and up to a few hundred bytes. The search for the
@@ -60,14 +57,14 @@ export type LinearizabilityVerdict = Linearizable | LinearizabilityViolation | L
 export function checkLinearizability(history: History, maxStates: number = 100_000): LinearizabilityVerdict {
   const verdicts: LinearizabilityVerdict[] = [];
   for (const records of Map.groupBy(history, ({ operation }) => operation.key).values()) {
-    const verdict = checkValue(records, maxStates);
+    const verdict = checkKey(records, maxStates);
     if (verdict.verdict === "VIOLATION") return verdict;
     verdicts.push(verdict);
   }
   return verdicts.find(({ verdict }) => verdict === "UNKNOWN") ?? { verdict: "LINEARIZABLE" };
 }
 
-function checkValue(history: History, maxStates: number): LinearizabilityVerdict {
+function checkKey(history: History, maxStates: number): LinearizabilityVerdict {
   const steps = toSteps(history);
   const pair = findInstanceViolation(steps);
   if (pair !== undefined) return { verdict: "VIOLATION", rule: "instances", part: pair };
@@ -78,18 +75,17 @@ function checkValue(history: History, maxStates: number): LinearizabilityVerdict
   return { verdict: "VIOLATION", rule: "order", part: [...new Set(part)] };
 }
 
-/** Describes the verdict in a sentence. */
-export function explainLinearizability(judged: LinearizabilityVerdict): string {
-  if (judged.verdict === "LINEARIZABLE") {
+export function explainLinearizability(result: LinearizabilityVerdict): string {
+  if (result.verdict === "LINEARIZABLE") {
     return "linearizable: the operations have an order, true to their calls and returns, in which every answer is right";
   }
-  if (judged.verdict === "UNKNOWN") {
-    return `unknown whether linearizable: gave up after ${judged.states} states; a higher bound may decide it`;
+  if (result.verdict === "UNKNOWN") {
+    return `unknown whether linearizable: gave up after ${result.states} states; a higher bound may decide it`;
   }
-  const why = judged.rule === "order"
+  const why = result.rule === "order"
     ? "these operations have no order, true to their calls and returns, in which every answer is right"
     : "the second of these operations was called when the first was over, but names too early an instance";
-  return `not linearizable: ${why}: ${judged.part.map(describeOperation).join("; ")}`;
+  return `not linearizable: ${why}: ${result.part.map(describeOperation).join("; ")}`;
 }
 
 /** Removes steps while the rest still shows the violation: first many at once and then fewer, the latest first. */
@@ -119,11 +115,11 @@ function smallestPart(steps: readonly Step[], maxStates: number): readonly Step[
  */
 function isClosed(part: readonly Step[], writers: ReadonlyMap<Step, readonly Step[]>): boolean {
   const held = new Set(part);
-  const isHeldOrOver = (update: Step, reader: Step) =>
+  const isHeldOrOverwritten = (update: Step, reader: Step) =>
     held.has(update) || part.some((between) => precedes(update, between) && precedes(between, reader));
   return part.every((reader) => {
     const itsWriters = writers.get(reader) ?? [];
-    return itsWriters.every((update) => isHeldOrOver(update, reader)) &&
+    return itsWriters.every((update) => isHeldOrOverwritten(update, reader)) &&
       (!seesOneValue(reader) || itsWriters.length === 0 || itsWriters.some((update) => held.has(update)));
   });
 }
@@ -154,7 +150,7 @@ function findInstanceViolation(steps: readonly Step[]): [RecordedOperation, Reco
 }
 
 /** Returns the violation that the history shows; `null` if there is none. */
-export function judgeHistory(history: History): Violation | null {
+export function historyViolation(history: History): Violation | null {
   const verdict = checkLinearizability(history);
   if (verdict.verdict !== "VIOLATION") return null;
   return { kind: "linearizability", message: explainLinearizability(verdict) };

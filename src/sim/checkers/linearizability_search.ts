@@ -1,6 +1,6 @@
 /**
- * The search for a linearization: Wing and Gong, "Testing and Verifying Concurrent Objects" (1993), with the memory of
- * dead ends of Lowe, "Testing for Linearizability" (2017).
+ * Searches for a linearization as in Wing and Gong, "Testing and Verifying Concurrent Objects" (1993), memoizing dead
+ * ends as in Lowe, "Testing for Linearizability" (2017).
  *
  * @module
  */
@@ -16,13 +16,13 @@ const IMPOSSIBLE = -2;
 export interface Step {
   /** When it was called. */
   readonly call: number;
-  /** When it was answered; Infinity: its outcome is open, it may take effect late or never. */
+  /** The response time. `Infinity` means an unknown outcome: the step may take effect late or never. */
   readonly return: number;
-  /** The value that must stand where it takes effect. */
+  /** The value that the register must hold at the linearization point. */
   readonly needs: number;
-  /** The value that must not stand there. */
+  /** The value that the register must not hold at that point. */
   readonly avoids: number;
-  /** The value that stands afterwards. */
+  /** The register's value afterwards. */
   readonly sets: number;
   /** What was recorded. A refused compare-and-set gives two steps: what it saw, and the update that must not happen. */
   readonly source: RecordedOperation;
@@ -61,7 +61,7 @@ export function toSteps(history: History): Step[] {
   const steps: Step[] = [];
   for (const source of history) {
     const { call, operation, outcome } = source;
-    refuseNonsense(source);
+    validateRecord(source);
     const add = (end: number | null, needs: number, avoids: number, sets: number) =>
       steps.push({ call, return: end ?? Infinity, needs, avoids, sets, source });
     if (operation.type === "read") {
@@ -80,17 +80,17 @@ export function toSteps(history: History): Step[] {
   return steps.sort((a, b) => a.call - b.call);
 }
 
-function refuseNonsense(record: RecordedOperation): void {
-  const why = nonsenseOf(record);
+function validateRecord(record: RecordedOperation): void {
+  const why = findInconsistency(record);
   if (why === null) return;
   const { client, call, return: end, operation, outcome } = record;
   throw new RangeError(
     `Cannot check the history: client ${client}, ${operation.type}, called at ${call}, returned at ${end}, outcome ` +
-      `"${outcome.type}": ${why}. Correct what recorded it.`,
+      `"${outcome.type}": ${why}. Fix the code that recorded it.`,
   );
 }
 
-function nonsenseOf({ call, return: end, operation, outcome }: RecordedOperation): string | null {
+function findInconsistency({ call, return: end, operation, outcome }: RecordedOperation): string | null {
   if (end !== null && !(end >= call)) return "it returns before its call";
   if (outcome.type === "unknown") return null;
   if (end === null) return "it has an outcome but no time of return";
@@ -130,7 +130,7 @@ export function search(steps: readonly Step[], maxStates: number): SearchResult 
     if (sets >= 0) writersLeft[sets] = (writersLeft[sets] ?? 0) + change;
   };
 
-  // The list is a ring that its head, an entry without a step, closes.
+  // A circular doubly linked list with a sentinel head.
   const head = { index: -1, before: NONE } as Entry;
   let last = head;
   for (const step of steps) {
@@ -176,7 +176,7 @@ export function search(steps: readonly Step[], maxStates: number): SearchResult 
     }
   };
 
-  // A read that fits can take effect at once: it was possible now, it hinders nothing, so no other order need be tried.
+  // Linearize matching reads greedily: they do not change the register, so no other order needs to be tried.
   const takeReads = (): void => {
     for (let again = true; again;) {
       findOpen();
@@ -190,12 +190,12 @@ export function search(steps: readonly Step[], maxStates: number): SearchResult 
     }
   };
 
-  // An open update is worth a try only if a step that is possible now depends on its value. If in some linearization
-  // nothing, or a write without condition, comes right after it, then that linearization is as good without it.
+  // Try an update with an unknown outcome only if an enabled step depends on its value. If it came last, or just before
+  // an unconditional write, the linearization would also be valid without it.
   const isWorthTrying = ({ step }: Entry): boolean =>
     step.return < Infinity || open.some((other) => isConditional(other.step) && fits(other.step, step.sets));
 
-  // A value that some step left has to see must not go if no step left could write it again.
+  // Never overwrite a value that a remaining step must read, unless another remaining step can write it again.
   const losesValue = ({ step }: Entry): boolean => {
     if (step.sets === value || writersLeft[value]) return false;
     const readsItself = step.needs === value && step.return < Infinity;
@@ -208,8 +208,8 @@ export function search(steps: readonly Step[], maxStates: number): SearchResult 
       isWorthTrying(entry)
     );
 
-  // The open steps tell the whole state apart: what was called up to the first return among them and is not open has
-  // taken effect, what was called later has not, since the first return only ever moves on.
+  // The value and the open steps identify the state. Any other step has taken effect exactly if it was called before
+  // the earliest return among the open steps, since that time only increases.
   const stateKey = (): string => {
     let key = `${value}`;
     for (const { index } of open) key += `,${index}`;

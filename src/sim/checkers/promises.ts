@@ -3,16 +3,15 @@ import type { PeerMessage } from "../../node/messages.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker } from "./checker.ts";
 
-/** Promises are kept, over crashes and over instances: an acceptor never answers below an ID that it has promised or accepted. */
+/** An acceptor never promises or accepts below an ID that it has promised, even across crashes and instances. */
 export class PromiseChecker implements Checker {
   #promised = new Map<string, ProposalId>();
 
-  /** Another memory now speaks for the node, and is bound only by its own promises. */
+  /** After a disk loss the node has a new storage ID, which earlier promises do not bind. */
   lost(name: string): void {
     this.#promised.delete(name);
   }
 
-  /** Compares an answer of an acceptor with its earlier ones. */
   sent(name: string, message: PeerMessage): Violation | null {
     if (message.type !== "promise" && message.type !== "accepted") return null;
     const { proposalId } = message;

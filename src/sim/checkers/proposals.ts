@@ -10,7 +10,6 @@ import { textOf } from "./true_chain.ts";
 export class ProposalChecker implements Checker {
   #values = new Map<string, string>();
 
-  /** Compares the value of an accept with earlier ones. */
   sent(_name: string, message: PeerMessage): Violation | null {
     if (message.type !== "accept") return null;
     return this.#compare(message.instanceNumber, message.proposalId, message.value);

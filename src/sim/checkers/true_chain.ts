@@ -11,7 +11,7 @@ export interface Decision {
   readonly acceptors: readonly string[];
 }
 
-/** All decisions and their result. It uses the classes of the nodes, but only the decisions as input. */
+/** The reference chain: the state that results from applying every decision in order. */
 export class TrueChain {
   /** The decisions, by instance. */
   readonly decisions: Map<number, Decision> = new Map();
@@ -53,7 +53,7 @@ export class TrueChain {
 
 const texts = new WeakMap<object, string>();
 
-/** Returns plain data as text. The text of each object is cached. */
+/** `JSON.stringify`, memoized by object identity. */
 export function textOf(data: object): string {
   let text = texts.get(data);
   if (text === undefined) texts.set(data, text = JSON.stringify(data));

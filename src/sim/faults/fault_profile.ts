@@ -5,22 +5,19 @@ import type { Program } from "../world/protocol_v1.ts";
 import type { Clock } from "../world/host.ts";
 import type { Random } from "../../machine/random.ts";
 
-/** The virtual length of a storm, before the calm, in milliseconds. */
+/** Default duration of the fault phase, in virtual time. */
 export const STORM_MS = 30_000;
 
-/** The length of a storm for a single bug. It has as many faults in less time. */
+/** Duration for finding a planted bug: the same number of faults in less time. */
 export const BRIEF_STORM_MS = 4_000;
 
 /** The length of a storm with a master. Leases create many events, so it is shorter. */
 export const MASTER_STORM_MS = 6_000;
 
-/** The length of a storm that is aimed at leases. */
-export const AIMED_STORM_MS = 12_000;
+/** The length of a storm that targets leases. */
+export const LEASE_STORM_MS = 12_000;
 
-/**
- * The settings of the nodes. They rarely tell each other their position, so that nodes stay behind for a while. Leases are short compared
- * to the faults.
- */
+/** Synchronization is infrequent so that nodes stay behind for a while, and leases are short relative to faults. */
 export const STORM_SETTINGS: Settings = {
   ...DEFAULT_SETTINGS,
   syncIntervalMs: 4000,
@@ -28,8 +25,8 @@ export const STORM_SETTINGS: Settings = {
   foundingMs: 200,
 };
 
-/** The settings for storms that are aimed at leases. Leases last far longer than anything else, so that much can go wrong during one. */
-export const AIMED_SETTINGS: Settings = { ...STORM_SETTINGS, leaseWindowMs: 2000 };
+/** Storms that target leases use a long window, so that many faults fit into one lease. */
+export const LEASE_STORM_SETTINGS: Settings = { ...STORM_SETTINGS, leaseWindowMs: 2000 };
 
 /** The behaviour of the network and the disks. */
 export interface FaultProfile {
@@ -39,7 +36,7 @@ export interface FaultProfile {
   readonly duplicateRate: number;
   /** The probability that it is delayed. */
   readonly lateRate: number;
-  /** The length of that delay, in milliseconds. */
+  /** The factor by which a delayed datagram's mean latency grows. */
   readonly lateFactor: number;
   /** The mean latency of each connection, in milliseconds. */
   readonly delayMs: (from: string, to: string) => number;
@@ -60,27 +57,28 @@ export type Fault =
     readonly names: readonly string[];
     readonly forMs: number;
   }
-  /** Somebody installs another program, which takes this long. */
+  /** Installs another release, with `forMs` of downtime. */
   | { readonly kind: "install"; readonly names: readonly string[]; readonly program: Program; readonly forMs: number }
-  /** The operator stops nodes, and starts them with a file that names the right founders. */
+  /** Restarts nodes with the correct initial members. */
   | { readonly kind: "configure"; readonly names: readonly string[]; readonly forMs: number }
-  /** This one lasts. */
+  /** A wall-clock jump, which is never undone. */
   | { readonly kind: "set_clock"; readonly names: readonly string[]; readonly byMs: number; readonly forMs: 0 };
+
+/** The part of the fault phase that remains to be planned. */
+export type Span = { readonly fromMs: number; readonly stormMs: number };
 
 /** The planned requests and faults of a storm. */
 export interface Plan {
-  /** What clients ask. */
   readonly calls: readonly { readonly atMs: number; readonly node: string; readonly operation: ClientOperation }[];
   readonly faults: readonly { readonly atMs: number; readonly fault: Fault }[];
 }
 
-/** Draws the network and the disks. */
-export function drawWeather(random: Random): FaultProfile {
+export function drawProfile(random: Random): FaultProfile {
   const base = random.pick([0.5, 2, 10, 40]);
-  const paces = new Map<string, Map<string, number>>();
+  const latencies = new Map<string, Map<string, number>>();
   const delayMs = (from: string, to: string) => {
-    let byReceiver = paces.get(from);
-    if (byReceiver === undefined) paces.set(from, byReceiver = new Map());
+    let byReceiver = latencies.get(from);
+    if (byReceiver === undefined) latencies.set(from, byReceiver = new Map());
     let mean = byReceiver.get(to);
     // Connections have different latencies, so that messages arrive in different orders.
     if (mean === undefined) byReceiver.set(to, mean = base * random.pick([0.5, 1, 1, 4]));
@@ -96,7 +94,7 @@ export function drawWeather(random: Random): FaultProfile {
   };
 }
 
-/** Draws the clocks. Each is wrong by up to 2.5 %, and starts at a random time. */
+/** Draws clocks with up to 2.5 % drift and a random offset. */
 export function drawClocks(random: Random, count: number): Clock[] {
   return Array.from({ length: count }, () => (
     { rate: random.between(0.975, 1.025), offsetMs: Math.floor(random.between(0, 1e9)) }
@@ -104,29 +102,28 @@ export function drawClocks(random: Random, count: number): Clock[] {
 }
 
 /**
- * Draws the requests and faults from this time to the end. Most of them come in busy moments. Clients set numbers starting with
- * `firstValue`, so that other state machines can use them too. `naming` chooses the names of the values.
+ * Draws the requests and faults for the rest of the storm, mostly in bursts. Clients write numbers counting up from
+ * `firstValue`, which other state machines can also interpret.
  */
 export function drawPlan(
   random: Random,
   nodes: readonly string[],
-  { fromMs, stormMs }: { readonly fromMs: number; readonly stormMs: number },
+  { fromMs, stormMs }: Span,
   firstValue: number,
-  naming: Random,
+  keyRandom: Random,
 ): Plan {
-  // Half of the storms have only one value, because some bugs need many requests for the same one.
-  const keys = naming.pick([[{}], [{}], [{}, { key: "a" }], [{ key: "a" }, { key: "b" }, { key: "c" }]]);
+  // Half of the storms use a single key, because some bugs need contention.
+  const keys = keyRandom.pick([[{}], [{}], [{}, { key: "a" }], [{ key: "a" }, { key: "b" }, { key: "c" }]]);
   const share = (stormMs - fromMs) / stormMs;
-  const moments = Array.from({ length: 8 }, () => random.between(fromMs, stormMs - 1000));
+  const bursts = Array.from({ length: 8 }, () => random.between(fromMs, stormMs - 1000));
   const spreadMs = random.pick([2, 10, 50, 200]);
-  // A new cluster and a fork both begin with a busy moment.
-  moments.fill(fromMs, 0, fromMs === 0 ? 1 : 3);
-  const when = () =>
-    random.chance(0.1) ? random.between(fromMs, stormMs) : random.pick(moments) + random.wait(spreadMs);
+  // Both a new storm and a fork begin with a burst.
+  bursts.fill(fromMs, 0, fromMs === 0 ? 1 : 3);
+  const when = () => random.chance(0.1) ? random.between(fromMs, stormMs) : random.pick(bursts) + random.wait(spreadMs);
   const calls = Array.from({ length: Math.ceil((20 + random.below(8)) * share) }, (_, index) => ({
     atMs: when(),
     node: random.pick(nodes),
-    operation: { ...drawOperation(random, `${firstValue + index}`), ...naming.pick(keys) },
+    operation: { ...drawOperation(random, `${firstValue + index}`), ...keyRandom.pick(keys) },
   }));
   const faults = Array.from({ length: Math.ceil((8 + random.below(8)) * share) }, () => ({
     atMs: when(),
@@ -135,20 +132,17 @@ export function drawPlan(
   return { calls, faults };
 }
 
-/**
- * Draws lost disks, and members that are removed and join again. Half of the storms have some. These use a separate stream of random
- * numbers.
- */
-export function drawChanges(
+/** Draws disk losses and member removals. Without `highChurn`, half of the storms have none. */
+export function drawChurn(
   random: Random,
   nodes: readonly string[],
-  { fromMs, stormMs }: { readonly fromMs: number; readonly stormMs: number },
-  restless: boolean,
+  { fromMs, stormMs }: Span,
+  highChurn: boolean,
 ): Plan["faults"] {
-  const count = restless ? 4 + random.below(12) : random.chance(0.5) ? 0 : 1 + random.below(4);
+  const count = highChurn ? 4 + random.below(12) : random.chance(0.5) ? 0 : 1 + random.below(4);
   return Array.from({ length: count }, (_, index) => {
-    // While others may ask to join, so that one entry can replace a member.
-    if (restless && fromMs === 0 && index === 0) {
+    // Remove a member while others are joining, so that one entry can do both.
+    if (highChurn && fromMs === 0 && index === 0) {
       return { atMs: random.wait(20), fault: { kind: "remove", names: [random.pick(nodes)], forMs: stormMs } };
     }
     // Soon after the fork, because the nodes quickly leave that state.
@@ -156,17 +150,13 @@ export function drawChanges(
     const atMs = isSoon ? fromMs + random.wait(random.pick([5, 50, 500])) : random.between(fromMs, stormMs);
     const forMs = random.pick([1, 5, 50, 500, 4000]) * random.between(0.5, 1.5);
     const kind = random.pick(["wipe", "wipe", "wipe", "remove"] as const);
-    const names = restless ? random.shuffled(nodes).slice(0, 1 + random.below(2)) : [random.pick(nodes)];
+    const names = highChurn ? random.shuffled(nodes).slice(0, 1 + random.below(2)) : [random.pick(nodes)];
     return { atMs, fault: { kind, names, forMs } };
   });
 }
 
-/** Draws power cuts that leave one copy of a state damaged. Half of the storms have some. These use a separate stream, too. */
-export function drawPowerCuts(
-  random: Random,
-  nodes: readonly string[],
-  { fromMs, stormMs }: { readonly fromMs: number; readonly stormMs: number },
-): Plan["faults"] {
+/** Draws power failures that corrupt one copy of the state. Half of the storms have none. */
+export function drawPowerCuts(random: Random, nodes: readonly string[], { fromMs, stormMs }: Span): Plan["faults"] {
   const count = random.chance(0.5) ? 0 : 1 + random.below(4);
   return Array.from({ length: count }, () => ({
     atMs: random.chance(0.5) ? fromMs + random.wait(random.pick([5, 50, 500])) : random.between(fromMs, stormMs),
@@ -174,12 +164,8 @@ export function drawPowerCuts(
   }));
 }
 
-/** Draws nodes that are stopped in good order. Half of the storms have some. These use a separate stream, too. */
-export function drawStops(
-  random: Random,
-  nodes: readonly string[],
-  { fromMs, stormMs }: { readonly fromMs: number; readonly stormMs: number },
-): Plan["faults"] {
+/** Draws graceful shutdowns. Half of the storms have none. */
+export function drawShutdowns(random: Random, nodes: readonly string[], { fromMs, stormMs }: Span): Plan["faults"] {
   const count = random.chance(0.5) ? 0 : 1 + random.below(4);
   return Array.from({ length: count }, () => ({
     atMs: random.between(fromMs, stormMs),

@@ -1,60 +1,57 @@
-// Decides which disks may be lost without harm, according to the guarantee of the protocol.
+// Keeps disk losses, rollbacks and removals within the protocol's fault model.
 import type { Member } from "../../node/membership/members.ts";
 import { decodeState, type NodeState } from "../../node/node_state.ts";
 import { isBehind } from "../../node/membership/rollback_detector.ts";
 import type { Host } from "../world/host.ts";
 import type { World } from "../world/world.ts";
 
-type List = readonly Member[];
+type MemberList = readonly Member[];
 
 /** The last state read from each disk. Most states are needed several times. */
-const read = new WeakMap<Host, { readonly text: string; readonly state: NodeState }>();
+const decodedStates = new WeakMap<Host, { readonly text: string; readonly state: NodeState }>();
 
-/** Returns the state with which the machine would start. */
-function stateOf(host: Host): NodeState | null {
+/** Returns the state with which the host would start. */
+function durableState(host: Host): NodeState | null {
   const { disk: { durable, rotten }, owner } = host;
   if (durable === null || rotten) return null;
-  const known = read.get(host);
+  const known = decodedStates.get(host);
   if (known?.text === durable) return known.state;
   const state = decodeState(durable, owner);
-  read.set(host, { text: durable, state });
+  decodedStates.set(host, { text: durable, state });
   return state;
 }
 
-/** Returns the current state of the machine. */
-function knownTo(host: Host): NodeState | null {
-  return host.node?.save() ?? stateOf(host);
+function currentState(host: Host): NodeState | null {
+  return host.node?.save() ?? durableState(host);
 }
 
-/** Returns the members after the last decision. Perhaps no machine knows them, because the one that learned it has crashed. */
+/** Returns the members after the latest decision, even if no running node has learned it. */
 export function newestMembers(world: World): readonly Member[] {
-  return listsOf(world).at(-1)!;
+  return activeMemberLists(world).at(-1)!;
 }
 
 /**
- * Returns all lists of members that may count, the newest last. A machine that is behind needs a quorum of its own list. And a machine may
- * forget a decision that needed its own vote.
+ * Returns every member list that may still define a quorum, newest last. A lagging node needs a quorum of its own list,
+ * and a crash can lose a decision that depended on an unsaved vote.
  */
-function listsOf({ hosts, options: { chain } }: World): readonly List[] {
-  const states = [...hosts.values()].map(knownTo).filter((state) => state !== null);
+function activeMemberLists({ hosts, options: { chain } }: World): readonly MemberList[] {
+  const states = [...hosts.values()].map(currentState).filter((state) => state !== null);
   const known = [...states, ...(chain ? [chain.latest] : [])].sort((a, b) => a.instanceNumber - b.instanceNumber);
   return known.length === 0 ? [[]] : known.map(({ snapshot }) => snapshot.members.members);
 }
 
-/**
- * Returns whether the disk contains the memories of all members, including its own. An older copy of a state is no better than a lost disk.
- */
+/** Whether the disk records every member's storage ID, including its own. A rolled-back disk counts as lost. */
 function isSettled(host: Host): boolean {
-  if (isOldCopy(host)) return false;
-  const state = stateOf(host);
+  if (isRolledBack(host)) return false;
+  const state = durableState(host);
   const members = state?.snapshot.members.members ?? [];
   return members.every(({ memory }) => memory !== null) && members.some(({ memory }) => memory === state?.memory);
 }
 
-/** Returns whether a majority has a working disk, without the machines that are lost in another way. */
-export function canDoWithout(world: World, isLost: (host: Host) => boolean = () => false): boolean {
-  return listsOf(world).every((members) => {
-    // A configuration file may name a machine that does not exist.
+/** Whether a majority has working disks, not counting the hosts that `isLost` selects. */
+export function hasHealthyQuorum(world: World, isLost: (host: Host) => boolean = () => false): boolean {
+  return activeMemberLists(world).every((members) => {
+    // A configuration file may name a host that does not exist.
     const missing = members.map(({ name }) => world.hosts.get(name)).filter((host) =>
       host === undefined || host.disk.hung || !isSettled(host) || isLost(host)
     );
@@ -67,36 +64,36 @@ export function isConnected(world: World, a: string, b: string): boolean {
   return !world.isCut(a, b) && !world.isCut(b, a);
 }
 
-/** Returns the machines that one voter reaches in both directions, if they are enough to go on; otherwise `null`. */
+/** Returns the largest quorum that one voter reaches in both directions, or `null`. */
 export function connectedMajority(world: World): ReadonlySet<string> | null {
   const names = [...world.hosts.keys()];
   const groups = names.filter((hub) => isSettled(world.hosts.get(hub)!))
     .map((hub) => new Set(names.filter((name) => isConnected(world, hub, name))))
     .sort((a, b) => b.size - a.size);
-  return groups.find((group) => canDoWithout(world, ({ name }) => !group.has(name))) ?? null;
+  return groups.find((group) => hasHealthyQuorum(world, ({ name }) => !group.has(name))) ?? null;
 }
 
-/** Returns whether the machine would help to found the cluster again. */
-function mayFound(host: Host): boolean {
+/** Whether the host would take part in a second bootstrap. */
+function mayBootstrap(host: Host): boolean {
   if (host.joins || !host.options.founders.has(host.name)) return false;
-  const state = stateOf(host);
+  const state = durableState(host);
   return state === null ||
     state.snapshot.members.members.some(({ name, memory }) => name === host.name && memory === null);
 }
 
 /**
- * Returns whether the cluster survives the loss of this disk. Open founders must remain a minority, and so must members that have lost
- * their disks and not yet recovered. The memories in `leaving` may be removed at any time. A node that asks to join may be admitted at any
- * time, so it must not lose its disk.
+ * Whether the cluster tolerates losing this disk. Nodes that would bootstrap again must remain a minority, as must
+ * members still recovering from a disk loss. The storage IDs in `leaving` may be removed at any time. A joining node
+ * may be admitted at any time, so it must keep its disk.
  */
-export function mayLose(name: string, world: World, leaving: ReadonlySet<string>): boolean {
+export function mayLoseDisk(name: string, world: World, leaving: ReadonlySet<string>): boolean {
   const hosts = [...world.hosts.values()];
-  const founding = hosts.filter((host) => host.name === name ? !host.joins : mayFound(host));
-  if (2 * founding.length > world.hosts.get(name)!.options.founders.size) return false;
-  return listsOf(world).every((members) => {
+  const bootstrapping = hosts.filter((host) => host.name === name ? !host.joins : mayBootstrap(host));
+  if (2 * bootstrapping.length > world.hosts.get(name)!.options.founders.size) return false;
+  return activeMemberLists(world).every((members) => {
     const memberOf = (host: Host) => members.find((member) => member.name === host.name);
-    // A former member was removed, and ends soon.
-    const isJoining = (host: Host) => host.joins && !host.retired && !knownTo(host)?.wasMember;
+    // A former member is about to exit, not to join.
+    const isJoining = (host: Host) => host.joins && !host.retired && !currentState(host)?.wasMember;
     const isMissing = (host: Host) => host.name === name || !isSettled(host);
     // Assume the worst: available members are removed, and missing ones are not.
     const counted = hosts.filter((host) => {
@@ -107,36 +104,36 @@ export function mayLose(name: string, world: World, leaving: ReadonlySet<string>
   });
 }
 
-/** Returns whether the machine still has the memory of an older copy that was put back. */
-function isOldCopy(host: Host): boolean {
+/** Whether the host still uses the storage ID of a restored backup. */
+function isRolledBack(host: Host): boolean {
   const { forgetfulMemory } = host.disk;
-  return forgetfulMemory !== null && knownTo(host)?.memory === forgetfulMemory;
+  return forgetfulMemory !== null && currentState(host)?.memory === forgetfulMemory;
 }
 
 /**
- * Returns whether an older copy of the machine's state may come back: the cluster must survive the loss of that disk, and all other members
- * must remember durably that the machine had come further. Then any one of them can say so.
+ * Whether the host may be rolled back to its backup. The cluster must tolerate losing that disk, and every other member
+ * must have durably recorded later progress, so that any of them can detect the rollback.
  */
-export function mayGoBack(name: string, world: World, leaving: ReadonlySet<string>): boolean {
+export function mayRollBack(name: string, world: World, leaving: ReadonlySet<string>): boolean {
   const host = world.hosts.get(name)!;
   const { backup } = host.disk;
-  const [newest, old] = [knownTo(host), backup === null ? null : decodeState(backup, host.owner)];
-  if (old === null || newest?.memory !== old.memory || !mayLose(name, world, leaving)) return false;
+  const [newest, old] = [currentState(host), backup === null ? null : decodeState(backup, host.owner)];
+  if (old === null || newest?.memory !== old.memory || !mayLoseDisk(name, world, leaving)) return false;
   const { instanceNumber, acceptor: { promisedId, acceptedId } } = old;
   return newestMembers(world).every((member) => {
-    const known = stateOf(world.hosts.get(member.name)!)?.peers?.find((peer) => peer.name === name);
+    const known = durableState(world.hosts.get(member.name)!)?.peers?.find((peer) => peer.name === name);
     return member.name === name ||
       (known?.memory === old.memory && isBehind({ instanceNumber, promisedId, acceptedId }, known.progress));
   });
 }
 
 /**
- * Returns the memory of a member that can safely be removed; otherwise `null`. All members must have their seats, and one founder must
- * stay, because its address leads to the others.
+ * Returns the member's storage ID if removing it is safe, otherwise `null`. All members must be admitted, and one
+ * initial member must remain, because nodes discover the cluster through its address.
  */
 export function removable(name: string, world: World, leaving: ReadonlySet<string>): string | null {
   const { hosts } = world;
-  const lists = listsOf(world);
+  const lists = activeMemberLists(world);
   const members = lists.at(-1)!;
   if (members.length < 3 || !lists.flat().every((member) => isSettled(hosts.get(member.name)!))) return null;
   const stays = (member: Member) =>

@@ -1,20 +1,26 @@
-// Storms that are aimed at leases. They cause faults when a node learns of a grant.
+// Faults that target leases, triggered when a node learns of a grant.
 import { Lease } from "../../strategies/lease/lease.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Clock, Host } from "../world/host.ts";
 import type { Random } from "../../machine/random.ts";
-import { AIMED_SETTINGS, drawClocks, drawWeather, type Fault, type FaultProfile, type Plan } from "./fault_profile.ts";
+import {
+  drawClocks,
+  drawProfile,
+  type Fault,
+  type FaultProfile,
+  LEASE_STORM_SETTINGS,
+  type Plan,
+} from "./fault_profile.ts";
 
-const WINDOW_MS = AIMED_SETTINGS.leaseWindowMs;
+const WINDOW_MS = LEASE_STORM_SETTINGS.leaseWindowMs;
 
-/** The possible mean latencies of a datagram, in milliseconds. */
-const MOST_DELAYS_MS = [0.3, 5];
+/** Possible caps on a link's mean latency. */
+const LATENCY_CAPS_MS = [0.3, 5];
 
-/** The part of the other faults that remains. */
-const OTHER_FAULTS = 0.3;
+/** Fraction of the untargeted faults that is kept. */
+const UNTARGETED_FAULT_RATE = 0.3;
 
-/** Messages that influence an election. */
-const TYPES = ["prepare", "promise", "accept", "accepted", "snapshot", "sync"];
+const ELECTION_MESSAGES = ["prepare", "promise", "accept", "accepted", "snapshot", "sync"];
 
 /** Returns what a node knows about the lease, if it has leases. */
 export function leaseOf(node: object | null): Lease | null {
@@ -22,27 +28,34 @@ export function leaseOf(node: object | null): Lease | null {
 }
 
 /** Returns a node that believes that it is master. */
-export function findMaster(machines: Iterable<Host>): string | null {
-  for (const { name, node } of machines) if (node?.isMaster) return name;
+export function findMaster(hosts: Iterable<Host>): string | null {
+  for (const { name, node } of hosts) if (node?.isMaster) return name;
   return null;
 }
 
+/** Redirects half of the eligible faults to the master, which exercises leases best. */
+export function preferMaster(random: Random, fault: Fault, hosts: ReadonlyMap<string, Host>): Fault {
+  if (fault.kind === "cut" || ["configure", "install", "rot", "spoil", "put_back"].includes(fault.kind)) return fault;
+  const master = findMaster(hosts.values());
+  if (master === null || fault.names.includes(master) || random.chance(0.5)) return fault;
+  return { ...fault, names: [master, ...fault.names.slice(1)] };
+}
+
 /** Decides which faults follow when a node learns who is master, and which messages are lost for a while. */
-export class Aim {
+export class LeaseTargeting {
   /** How often a fault follows when a node learns of a lease. */
   #rate: number;
-  /** Until then, most messages of this type are lost on this connection. */
-  #lost = new Map<string, number>();
-  /** For the length of a lease nobody asks this node for its vote, so it learns from snapshots who is master. */
+  /** For each link and message type, the time until which most such messages are dropped. */
+  #lossyUntilMs = new Map<string, number>();
+  /** Receives no prepare or accept during the first lease window, so it learns the master from snapshots. */
   #spectator: string | null;
   #known = new Map<string, string>();
 
-  /** Draws the properties of the storm. */
   constructor(random: Random, names: readonly string[]) {
     this.#rate = random.pick([0.3, 0.7, 1]);
     for (let count = random.below(8); count > 0; count--) {
       const [from, to] = random.shuffled(names);
-      this.#lost.set(`${from}>${to} ${random.pick(TYPES)}`, random.wait(2 * WINDOW_MS));
+      this.#lossyUntilMs.set(`${from}>${to} ${random.pick(ELECTION_MESSAGES)}`, random.wait(2 * WINDOW_MS));
     }
     this.#spectator = random.chance(0.3) ? random.pick(names) : null;
   }
@@ -52,21 +65,19 @@ export class Aim {
     return type === "snapshot" && random.chance(0.3) ? random.wait(WINDOW_MS) : 0;
   }
 
-  /** How often a datagram is duplicated. */
   duplicateRate({ type }: Datagram, usual: number): number {
     return type === "snapshot" ? 0.5 : usual;
   }
 
-  /** Returns whether this storm loses the datagram. */
   loses(random: Random, { from, to, type }: Datagram, nowMs: number): boolean {
     if (to === this.#spectator && nowMs < WINDOW_MS && (type === "prepare" || type === "accept")) return true;
-    const untilMs = this.#lost.get(`${from}>${to} ${type}`);
+    const untilMs = this.#lossyUntilMs.get(`${from}>${to} ${type}`);
     return untilMs !== undefined && nowMs < untilMs && random.chance(0.9);
   }
 
   /** Drops most other faults, so that elections can finish. */
   thinned(random: Random, { calls, faults }: Plan): Plan {
-    return { calls, faults: faults.filter(() => random.chance(OTHER_FAULTS)) };
+    return { calls, faults: faults.filter(() => random.chance(UNTARGETED_FAULT_RATE)) };
   }
 
   /** Returns the faults that follow an event. Usually there are none. */
@@ -85,7 +96,7 @@ export class Aim {
   }
 }
 
-/** The master falls silent, and a node that has just learned of it forgets it. */
+/** Draws outages of the master, and crashes of the node that has just learned its lease. */
 function drawFaults(random: Random, master: string, learner: string, names: readonly string[]): Fault[] {
   if (master !== learner && random.chance(0.2)) {
     // The master restarts before it has learned of its lease, and hears of it from others.
@@ -96,15 +107,15 @@ function drawFaults(random: Random, master: string, learner: string, names: read
     ];
   }
   const faults: Fault[] = [];
-  if (random.chance(0.5)) faults.push(drawSilence(random, master, names));
+  if (random.chance(0.5)) faults.push(drawOutage(random, master, names));
   if (random.chance(0.4)) {
     faults.push({ kind: "crash", names: [learner], forMs: drawMs(random, [0.005, 0.005, 0.1, 1]) });
   }
-  if (random.chance(0.2)) faults.push(drawSilence(random, random.pick(names), names));
+  if (random.chance(0.2)) faults.push(drawOutage(random, random.pick(names), names));
   return faults;
 }
 
-function drawSilence(random: Random, name: string, names: readonly string[]): Fault {
+function drawOutage(random: Random, name: string, names: readonly string[]): Fault {
   const forMs = drawMs(random, [0.5, 1, 1.5, 2.5]);
   const kind = random.pick(["crash", "pause", "cut", "cut"] as const);
   if (kind !== "cut") return { kind, names: [name], forMs };
@@ -123,13 +134,13 @@ function drawMs(random: Random, windows: readonly number[]): number {
 }
 
 /** Draws a network in which an election takes only a small part of a lease. */
-export function drawMildWeather(random: Random): FaultProfile {
-  const weather = drawWeather(random);
-  const mostDelayMs = random.pick(MOST_DELAYS_MS);
+export function drawMildProfile(random: Random): FaultProfile {
+  const profile = drawProfile(random);
+  const capMs = random.pick(LATENCY_CAPS_MS);
   return {
-    ...weather,
+    ...profile,
     lossRate: random.pick([0, 0.05, 0.2]),
-    delayMs: (from, to) => Math.min(weather.delayMs(from, to), mostDelayMs),
+    delayMs: (from, to) => Math.min(profile.delayMs(from, to), capMs),
     lateFactor: random.pick([5, 30, 150]),
     saveMs: random.pick([0.1, 1]),
   };

@@ -12,11 +12,11 @@ import type { Host } from "../world/host.ts";
 import type { Act } from "../shrink/schedule.ts";
 
 /** The longest value that is shown whole, in characters. */
-const VALUE_LENGTH = 24;
-/** The longest part of a command or state of the user's own machine, in characters. */
-const WORDS_LENGTH = 60;
+const MAX_VALUE_LENGTH = 24;
+/** Maximum displayed length of a user-defined command or state, in characters. */
+const MAX_EXCERPT_LENGTH = 60;
 
-/** What a datagram says: `promise 2.C @0, accepted 1.A "x"`; `@0` is instance 0. */
+/** Example: `promise 2.C @0, accepted 1.A "x"`, where `@0` is instance 0. */
 export function describeDatagram(text: string): string {
   const decoded = decodeDatagram(text);
   switch (decoded.kind) {
@@ -31,7 +31,7 @@ export function describeDatagram(text: string): string {
   }
 }
 
-/** What happens: `B crashes`. */
+/** Example: `B crashes`. */
 export function describeAct(act: Act): string {
   switch (act.kind) {
     case "deliver":
@@ -47,7 +47,7 @@ export function describeAct(act: Act): string {
     case "pause":
       return `${act.node} is paused`;
     case "suspend":
-      return `${act.node}'s machine is suspended`;
+      return `${act.node}'s host is suspended`;
     case "resume":
       return `${act.node} goes on`;
     case "cut":
@@ -98,13 +98,13 @@ function describeOperation(operation: ClientOperation): string {
     case "read":
       return `for ${operation.key ?? "the value"}`;
     case "write":
-      return `to ${isOwnCommand(operation.value) ? "run" : "set"} ${describeSetting(operation)}`;
+      return `to ${isCustomCommand(operation.value) ? "run" : "set"} ${describeWrite(operation)}`;
     case "compareAndSet":
-      return `to set ${describeSetting(operation)} if it is ${describeValue(operation.expected)}`;
+      return `to set ${describeWrite(operation)} if it is ${describeValue(operation.expected)}`;
   }
 }
 
-/** Where a machine stands: `@0, promised 2.C, accepted 1.A "x"`. */
+/** Example: `@0, promised 2.C, accepted 1.A "x"`. */
 export function describeHost({ node, refusal, paused, retired }: Host): string {
   if (node === null && retired) return "has left the cluster";
   if (node === null) return refusal === null ? "down" : `refuses to start: ${refusal}`;
@@ -137,12 +137,12 @@ export function describeChange(name: string, before: NodeState, after: NodeState
   return changes;
 }
 
-/** What an entry does: `admit B, "x"`. */
+/** Example: `admit B, "x"`. */
 export function describeEntry({ members = [], lease, updates = [], version, machineVersion }: Entry): string {
   return [
     ...members.map(({ kind, name }) => `${kind} ${name}`),
     ...(lease ? [`lease for ${lease.node}`] : []),
-    ...updates.map(describeSetting),
+    ...updates.map(describeWrite),
     ...(version ? [`version ${version}`] : []),
     ...(machineVersion ? [`machine version ${machineVersion}`] : []),
   ].join(", ");
@@ -176,7 +176,7 @@ function describeMessage(message: PeerMessage): string {
       if (message.hello !== undefined) return `hello, knows version ${message.hello.version}`;
       return `sync, is at @${message.instanceNumber}${describeDecided(message)}`;
     case "join":
-      return message.instead === null ? "asks for a snapshot" : "asks for a snapshot and a seat";
+      return message.instead === null ? "asks for a snapshot" : "asks for a snapshot and admission";
     case "position_request":
       return "asks where it is";
     case "position": {
@@ -196,7 +196,7 @@ function describeLease(view: LeaseView): string {
 function describeRequest(request: ClientRequest): string {
   switch (request.operation) {
     case "propose":
-      return `request to set ${describeSetting(request.update)}`;
+      return `request to set ${describeWrite(request.update)}`;
     case "remove":
       return `request to remove ${request.member}`;
     default:
@@ -221,7 +221,7 @@ function describeAccepted(id: ProposalId | null, entry: Entry | null): string {
   return id === null || entry === null ? "accepted none" : `accepted ${formatProposalId(id)} ${describeEntry(entry)}`;
 }
 
-/** What a state machine holds: `value "x"`; one that is not the usual one is shown as it is. */
+/** Example: `value "x"`. A user-defined state is shown as JSON. */
 function describeMachine(machine: unknown): string {
   const values = Array.isArray(machine) ? machine as NamedValue[] : null;
   if (values?.every((value) => Array.isArray(value) && value.length === 3)) {
@@ -231,23 +231,25 @@ function describeMachine(machine: unknown): string {
   return `state ${excerpt(JSON.stringify(machine))}`;
 }
 
-/** The new value with its name: `owner = "x"`. */
-function describeSetting({ key, value }: { readonly key?: string; readonly value: string | null }): string {
-  if (value !== null && isOwnCommand(value)) return excerpt(wordsOf(value));
+/** Example: `owner = "x"`. */
+function describeWrite({ key, value }: { readonly key?: string; readonly value: string | null }): string {
+  if (value !== null && isCustomCommand(value)) return excerpt(wordsOf(value));
   return `${key ? `${key} = ` : ""}${describeValue(value)}`;
 }
 
-/** Whether the value is a command of a machine that `defineMachine` has made. */
-function isOwnCommand(value: string): boolean {
+/** Whether the value encodes a command for a state machine from `defineMachine`. */
+function isCustomCommand(value: string): boolean {
   return value.startsWith("[") && wordsOf(value) !== value;
 }
 
 function excerpt(text: string): string {
-  return text.length <= WORDS_LENGTH ? text : `${text.slice(0, WORDS_LENGTH)}...`;
+  return text.length <= MAX_EXCERPT_LENGTH ? text : `${text.slice(0, MAX_EXCERPT_LENGTH)}...`;
 }
 
-/** A value as JSON writes it, cut off if it is long. */
+/** Quotes a value as JSON, truncating a long one. */
 export function describeValue(value: string | null): string {
   if (value === null) return "none";
-  return value.length <= VALUE_LENGTH ? JSON.stringify(value) : `${JSON.stringify(value.slice(0, VALUE_LENGTH))}...`;
+  return value.length <= MAX_VALUE_LENGTH
+    ? JSON.stringify(value)
+    : `${JSON.stringify(value.slice(0, MAX_VALUE_LENGTH))}...`;
 }

@@ -17,7 +17,7 @@ export interface Style {
   dim(text: string): string;
 }
 
-/** Changes nothing. */
+/** No colours and no escaping. */
 export const PLAIN_STYLE: Style = { escape: (text) => text, red: (text) => text, dim: (text) => text };
 
 /** The width of a column in small and in large diagrams. */
@@ -33,11 +33,9 @@ const MARKS: Readonly<Partial<Record<Act["kind"], string>>> = {
 };
 
 export interface DrawnEvent {
-  /** Its number in the schedule. */
+  /** The event's number in the schedule. */
   readonly id: number;
-  /** Its time, in milliseconds. */
   readonly atMs: number;
-  /** What happened. */
   readonly act: Act;
   /** A description, including its effect. */
   readonly text: string;
@@ -60,7 +58,7 @@ export function* tellEvents(schedule: Schedule, subject: Subject): Generator<Dra
     const before = snapshot(run.world);
     const happened = run.step(event) ?? event;
     const { act, atMs } = happened;
-    const text = [describeAct(act) + sentLongAgo(happened, touched), ...changes(before, run.world, act)].join("; ");
+    const text = [describeAct(act) + sentAtSuffix(happened, touched), ...changes(before, run.world, act)].join("; ");
     const down = new Set([...run.world.hosts.values()].filter(({ up }) => !up).map(({ name }) => name));
     yield { id: event.id, atMs, act, text, isViolation: run.world.violation !== null, down };
     for (const name of namesOf(act)) touched.set(name, event.id);
@@ -93,7 +91,6 @@ function snapshot({ hosts, clients }: World): Snapshot {
   return { states, answers: clients.map(({ history }) => answered(history).length) };
 }
 
-/** Describes the effect of the event. */
 function changes(before: Snapshot, world: World, act: Act): string[] {
   const lines: string[] = [];
   for (const host of world.hosts.values()) {
@@ -104,8 +101,10 @@ function changes(before: Snapshot, world: World, act: Act): string[] {
   for (const { number, history } of world.clients) {
     const { outcome } = answered(history)[before.answers[number]!] ?? {};
     if (outcome === undefined) continue;
-    const told = outcome.type === "ok" ? `the value ${describeValue(outcome.value)}` : outcome.type.replace("_", " ");
-    lines.push(`client ${number} is told: ${told}`);
+    const response = outcome.type === "ok"
+      ? `the value ${describeValue(outcome.value)}`
+      : outcome.type.replace("_", " ");
+    lines.push(`client ${number} is told: ${response}`);
   }
   return lines;
 }
@@ -115,7 +114,7 @@ function answered(history: History): History {
 }
 
 /** If the sender has done something else since it sent the datagram, name the event in which it was sent. */
-function sentLongAgo({ act }: ScheduledEvent, touched: ReadonlyMap<string, number>): string {
+function sentAtSuffix({ act }: ScheduledEvent, touched: ReadonlyMap<string, number>): string {
   if (act.kind !== "deliver") return "";
   const { from, sentBy } = act.letter;
   if ((touched.get(from) ?? 0) === sentBy) return "";

@@ -27,7 +27,7 @@ interface Ballot {
   /** For each acceptor that promised, what it had accepted before. */
   readonly promises: Map<string, ProposalId | null>;
   /** The receivers of the accept. After the first one, further promises change nothing. */
-  readonly asked: Set<string>;
+  readonly recipients: Set<string>;
 }
 
 /** The state of a node in a trace. */
@@ -48,7 +48,7 @@ const isState = record({
   accepted_value: anything,
 });
 const isNode = record({ node: isName, joins: typed("boolean"), clock_rate: anything, clock_offset_ms: anything });
-const isLetter = record({ from: text(), to: text(), type: text(), text: text(), sent_at: whole() });
+const isDatagram = record({ from: text(), to: text(), type: text(), text: text(), sent_at: whole() });
 
 /** Reads a trace, as written by `traceStorm`. */
 export function explainTrace(lines: Iterable<string>, instanceNumber: number): TracedDecision {
@@ -60,11 +60,11 @@ export function explainTrace(lines: Iterable<string>, instanceNumber: number): T
     const json = parse(line);
     if (json === null) return { kind: "damaged", line: number, reason: "it is not a JSON object" };
     if (reader === null) {
-      const founders = foundersOf(json);
-      if (founders === null) {
+      const initialMembers = initialMembersOf(json);
+      if (initialMembers === null) {
         return { kind: "damaged", line: number, reason: `it is not the head of a trace of version ${TRACE_FORMAT}` };
       }
-      reader = new Reader(founders, instanceNumber);
+      reader = new Reader(initialMembers, instanceNumber);
     } else {
       const decision = reader.read(json);
       if (decision !== null) return { kind: "decided", members: reader.members, decision };
@@ -85,9 +85,9 @@ class Reader {
 
   /** Adds an event. Returns the decision if it completes a quorum. */
   read(json: Json): Decision | null {
-    const letter = letterOf(json);
-    if (letter !== null) this.#delivered(letter.from, letter.to, letter.message);
-    for (const [node, state] of Object.entries(Object(json.nodes))) this.#changed(node, state, letter);
+    const delivery = deliveryOf(json);
+    if (delivery !== null) this.#delivered(delivery.from, delivery.to, delivery.message);
+    for (const [node, state] of Object.entries(Object(json.nodes))) this.#changed(node, state, delivery);
     // A node that has reached the instance knows its members.
     if (this.reached < this.instanceNumber) return null;
     for (const ballot of this.#ballots.values()) if (this.#isQuorum(ballot.acceptedBy)) return this.#decision(ballot);
@@ -115,10 +115,12 @@ class Reader {
     const ballot = this.#ballot(message.proposalId);
     switch (message.type) {
       case "promise":
-        if (to === message.proposalId.node && ballot.asked.size === 0) ballot.promises.set(from, message.acceptedId);
+        if (to === message.proposalId.node && ballot.recipients.size === 0) {
+          ballot.promises.set(from, message.acceptedId);
+        }
         break;
       case "accept":
-        ballot.asked.add(from).add(to);
+        ballot.recipients.add(from).add(to);
         ballot.entry = message.value;
         break;
       case "accepted":
@@ -127,7 +129,7 @@ class Reader {
   }
 
   /** A node sends no datagrams to itself. Its own promise and vote are visible in its state. */
-  #changed(name: string, json: unknown, letter: ReturnType<typeof letterOf>): void {
+  #changed(name: string, json: unknown, delivery: ReturnType<typeof deliveryOf>): void {
     const before = this.#states.get(name);
     if (isState(json) !== null) return void this.#states.delete(name);
     const state = json as State;
@@ -146,38 +148,38 @@ class Reader {
         const ballot = this.#ballot(accepted_id);
         ballot.entry = accepted_value;
         ballot.acceptedBy.add(name);
-        if (accepted_id.node === name) ballot.asked.add(name);
+        if (accepted_id.node === name) ballot.recipients.add(name);
       }
     }
     // If it accepted and learned in one step, its state never showed the vote.
     if (before?.instance_number !== this.instanceNumber || instance_number !== this.instanceNumber + 1) return;
-    if (letter?.message.type === "snapshot") return;
-    const asked = [...this.#ballots.values()].filter((ballot) =>
-      ballot.asked.has(name) && compareProposalIds(ballot.id, before.promised_id) >= 0
+    if (delivery?.message.type === "snapshot") return;
+    const recipients = [...this.#ballots.values()].filter((ballot) =>
+      ballot.recipients.has(name) && compareProposalIds(ballot.id, before.promised_id) >= 0
     );
-    asked.sort((a, b) => compareProposalIds(b.id, a.id))[0]?.acceptedBy.add(name);
+    recipients.sort((a, b) => compareProposalIds(b.id, a.id))[0]?.acceptedBy.add(name);
   }
 
   #ballot(id: ProposalId): Ballot {
     const key = formatProposalId(id);
     const ballot = this.#ballots.get(key) ??
-      { id, entry: null, acceptedBy: new Set(), promises: new Map(), asked: new Set() };
+      { id, entry: null, acceptedBy: new Set(), promises: new Map(), recipients: new Set() };
     this.#ballots.set(key, ballot);
     return ballot;
   }
 }
 
-function letterOf({ kind, datagram }: Json) {
-  if ((kind !== "deliver" && kind !== "duplicate") || isLetter(datagram) !== null) return null;
+function deliveryOf({ kind, datagram }: Json) {
+  if ((kind !== "deliver" && kind !== "duplicate") || isDatagram(datagram) !== null) return null;
   const { from, to, text } = datagram as Readonly<Record<"from" | "to" | "text", string>>;
   const decoded = decodeDatagram(text);
   return decoded.kind === "peer" ? { from, to, message: decoded.message } : null;
 }
 
-function foundersOf({ trace, nodes }: Json): string[] | null {
+function initialMembersOf({ trace, nodes }: Json): string[] | null {
   if (trace !== TRACE_FORMAT || listOf(isNode)(nodes) !== null) return null;
-  const machines = nodes as readonly { readonly node: string; readonly joins: boolean }[];
-  return machines.filter(({ joins }) => !joins).map(({ node }) => node);
+  const hosts = nodes as readonly { readonly node: string; readonly joins: boolean }[];
+  return hosts.filter(({ joins }) => !joins).map(({ node }) => node);
 }
 
 function parse(line: string): Json | null {

@@ -10,12 +10,12 @@
  *
  * - `trace`: the version of this schema;
  * - `seed`: what `paxos sim --seed` takes;
- * - `bug`: the rule that was off, by its name in the gallery;
- * - `chance`: after which event chance began from which number; a seed may go on from where another one has been;
- * - `founded`: whether instance 0 had founded the cluster before the run began;
- * - `joins`: whether the node did not found the cluster, but asked to join it.
+ * - `bug`: the name of the planted bug, if any;
+ * - `chance`: `[event, seed]` pairs, one for the start and one for each fork;
+ * - `founded`: whether instance 0 had bootstrapped the cluster before the run began;
+ * - `joins`: whether the node joins later instead of being an initial member.
  *
- * A run that `paxos check` has found names its model instead, and what takes no event:
+ * A run that `paxos check` has found names its model instead, and the steps that complete without events:
  *
  * ```json
  * {"trace":1,"check":"decision","bug":"own-value-wins","shortcuts":["saves"],"founded":true,"nodes":[...]}
@@ -41,7 +41,7 @@
  * {"verdict":"ok","message":null,"events":1655,"virtual_ms":30012.5}
  * ```
  *
- * - `verdict`: `ok`, or the checker that has something against the run; `message` is what it says.
+ * - `verdict`: `ok`, or the kind of violation, which `message` describes.
  *
  * @module
  */
@@ -59,9 +59,9 @@ export const TRACE_FORMAT = 1;
 
 /** The description of a storm in its trace. */
 export interface TraceTitle {
-  /** Its seed. */
+  /** The storm's seed. */
   readonly seed: number;
-  /** The name of the rule that is switched off. */
+  /** The name of the planted bug, if any. */
   readonly bug: string | null;
 }
 
@@ -74,11 +74,11 @@ export function traceStorm(
 ): StormResult {
   let count = 0;
   const storm: Storm = new Storm(genes, subject, (event, atMs) => {
-    const what = "datagram" in event ? { ...event, datagram: letterToJson(book.get(event.datagram)) } : event;
-    book.update(++count, event.kind === "duplicate" ? event.datagram : null);
+    const what = "datagram" in event ? { ...event, datagram: datagramToJson(log.get(event.datagram)) } : event;
+    log.update(++count, event.kind === "duplicate" ? event.datagram : null);
     write(JSON.stringify({ event: count, at_ms: atMs, ...what, nodes: states.changed() }));
   });
-  const book = new LetterBook(storm.world);
+  const log = new LetterBook(storm.world);
   const states = new States(storm.world);
   const chance = [[0, genes.seed], ...genes.forks.map((fork) => [fork.atEvent, fork.seed])];
   write(JSON.stringify({ trace: TRACE_FORMAT, seed, bug, chance, ...clusterToJson(storm.cluster) }));
@@ -120,10 +120,10 @@ function lastLine(violation: Violation | null, events: number, virtualMs: number
 
 function actToJson(act: Act): Readonly<Record<string, unknown>> {
   if (act.kind !== "deliver") return act;
-  return { kind: act.kind, datagram: letterToJson(act.letter), ...(act.again && { again: true }) };
+  return { kind: act.kind, datagram: datagramToJson(act.letter), ...(act.again && { again: true }) };
 }
 
-function letterToJson({ from, to, type, text, sentBy }: Letter): Readonly<Record<string, unknown>> {
+function datagramToJson({ from, to, type, text, sentBy }: Letter): Readonly<Record<string, unknown>> {
   return { from, to, type, text, sent_at: sentBy };
 }
 

@@ -1,5 +1,5 @@
-import { CALM_CLIENTS, LivenessPhase } from "../liveness.ts";
-import { judgeHistory } from "../checkers/linearizability.ts";
+import { LIVENESS_CLIENTS, LivenessPhase } from "../liveness.ts";
+import { historyViolation } from "../checkers/linearizability.ts";
 import { worldOf } from "../world/cluster.ts";
 import type { Violation } from "../world/events.ts";
 import { type Act, type Letter, letterOf, type Schedule, type ScheduledEvent } from "./schedule.ts";
@@ -19,15 +19,15 @@ export class Replay implements Scheduler {
   readonly world: World;
   /** The datagrams that the last event has sent. */
   sent: Letter[] = [];
-  #lanes = new Map<string, Sent[]>();
-  #current = 0;
-  #calm: LivenessPhase | null = null;
+  #channels = new Map<string, Sent[]>();
+  #currentEventId = 0;
+  #liveness: LivenessPhase | null = null;
 
-  /** Starts the machines. */
+  /** Starts the hosts. */
   constructor(readonly schedule: Schedule, readonly subject: Subject) {
     this.world = new World({
       ...worldOf(schedule, subject),
-      clients: schedule.clients + CALM_CLIENTS,
+      clients: schedule.clients + LIVENESS_CLIENTS,
       scheduler: this,
       shortcuts: new Set(schedule.shortcuts),
     });
@@ -36,84 +36,84 @@ export class Replay implements Scheduler {
 
   /** Applies an event. Returns it as it happened; `null` if it was not possible. */
   step({ id, atMs, act }: ScheduledEvent): ScheduledEvent | null {
-    this.#current = id;
+    this.#currentEventId = id;
     this.sent = [];
-    const happened = act.kind === "deliver" ? this.#deliver(act, atMs) : this.#other(act, atMs);
+    const happened = act.kind === "deliver" ? this.#deliver(act, atMs) : this.#apply(act, atMs);
     return happened === null ? null : { id, atMs: this.world.nowMs, act: happened };
   }
 
-  /** Checks what can only be checked at the end. */
+  /** Runs the final liveness or linearizability check, if the schedule asks for one. */
   finish(): Violation | null {
     const { world, schedule } = this;
     if (world.violation === null && schedule.judge === "liveness") {
       world.nowMs = Math.max(world.nowMs, schedule.calmFromMs);
-      this.#calm = new LivenessPhase(world, this.subject);
-      this.#calm.run();
+      this.#liveness = new LivenessPhase(world, this.subject);
+      this.#liveness.run();
     }
     if (world.violation === null && schedule.judge === "linearizability") {
-      world.blame(judgeHistory(world.history));
+      world.blame(historyViolation(world.history));
     }
     return world.violation;
   }
 
-  /** Remembers a datagram. Only the schedule delivers it. */
+  /** Records a datagram. Only the schedule delivers it. */
   datagram(datagram: Datagram): void {
-    if (this.#calm !== null) return this.#calm.datagram(datagram);
-    const letter = letterOf(datagram, this.#current);
+    if (this.#liveness !== null) return this.#liveness.datagram(datagram);
+    const letter = letterOf(datagram, this.#currentEventId);
     this.sent.push(letter);
-    this.#file({ number: datagram.id, letter });
+    this.#enqueue({ number: datagram.id, letter });
   }
 
   /** Timers fire only when the schedule says so. */
   timer(node: string, name: string, dueMs: number, ticket: number): void {
-    this.#calm?.timer(node, name, dueMs, ticket);
+    this.#liveness?.timer(node, name, dueMs, ticket);
   }
 
   /** Saves finish only when the schedule says so. */
   saving(node: string): void {
-    this.#calm?.saving(node);
+    this.#liveness?.saving(node);
   }
 
-  #file(sent: Sent): void {
-    const lane = laneOf(sent.letter);
-    const waiting = this.#lanes.get(lane);
-    if (waiting === undefined) this.#lanes.set(lane, [sent]);
+  #enqueue(sent: Sent): void {
+    const channel = channelOf(sent.letter);
+    const waiting = this.#channels.get(channel);
+    if (waiting === undefined) this.#channels.set(channel, [sent]);
     else waiting.push(sent);
   }
 
   #deliver(act: Extract<Act, { kind: "deliver" }>, atMs: number): Act | null {
-    const waiting = this.#lanes.get(laneOf(act.letter)) ?? [];
-    const index = find(waiting, act.letter);
+    const waiting = this.#channels.get(channelOf(act.letter)) ?? [];
+    const index = bestMatch(waiting, act.letter);
     const sent = waiting[index];
     if (sent === undefined) return null;
     waiting.splice(index, 1);
-    if (act.again) this.#copy(sent, atMs);
+    if (act.again) this.#duplicate(sent, atMs);
     this.world.step({ kind: "deliver", datagram: sent.number }, atMs);
     return { ...act, letter: sent.letter };
   }
 
-  /** The copy for later is in flight before this one is gone, and represents the same letter. */
-  #copy({ number, letter }: Sent, atMs: number): void {
-    const before = this.#current;
-    this.#current = letter.sentBy;
+  /** Duplicates a datagram for a later delivery. The copy keeps the original's `sentBy`. */
+  #duplicate({ number, letter }: Sent, atMs: number): void {
+    const before = this.#currentEventId;
+    this.#currentEventId = letter.sentBy;
     this.world.step({ kind: "duplicate", datagram: number }, atMs);
-    this.#current = before;
+    this.#currentEventId = before;
     this.sent = [];
   }
 
-  #other(act: Exclude<Act, { kind: "deliver" }>, atMs: number): Act | null {
+  #apply(act: Exclude<Act, { kind: "deliver" }>, atMs: number): Act | null {
     // No timer fires early.
     const dueMs = act.kind === "timer" ? this.world.timers(act.node).get(act.name)?.dueMs ?? 0 : 0;
     return this.world.step(act, Math.max(atMs, dueMs)) ? act : null;
   }
 }
 
-function laneOf({ from, to, type }: Letter): string {
+function channelOf({ from, to, type }: Letter): string {
   return `${from}>${to} ${type}`;
 }
 
 /** Prefer the datagram with this text, then one from the same event, then the latest one of its type. */
-function find(waiting: readonly Sent[], { text, sentBy }: Letter): number {
+function bestMatch(waiting: readonly Sent[], { text, sentBy }: Letter): number {
   const same = waiting.findIndex(({ letter }) => letter.text === text);
   if (same >= 0) return same;
   const cause = waiting.findIndex(({ letter }) => letter.sentBy === sentBy);
@@ -126,7 +126,7 @@ export interface ReplayResult {
   readonly violation: Violation | null;
   /** The schedule as it was played, up to the violation. */
   readonly schedule: Schedule;
-  /** The number of events, including those of a calm. */
+  /** The number of events, including those of a liveness phase. */
   readonly events: number;
 }
 

@@ -34,41 +34,40 @@ export interface ScheduledEvent {
 export interface Schedule extends Cluster {
   /** The number of clients. */
   readonly clients: number;
-  /** What happens automatically. */
+  /** Steps that complete immediately, without events. */
   readonly shortcuts: readonly Shortcut[];
-  /** The kind of violation to look for. Liveness is checked by a calm after the last event. */
+  /** The kind of violation to look for. Liveness is checked by a liveness phase after the last event. */
   readonly judge: Violation["kind"];
-  /** The earliest start of the calm, in milliseconds. */
+  /** The earliest start of the liveness phase, in milliseconds. */
   readonly calmFromMs: number;
   /** The events. */
   readonly events: readonly ScheduledEvent[];
 }
 
-/** Identifies the datagrams of a running world. */
+/** Records the content and origin of each datagram in a running world, by ID. */
 export class LetterBook {
-  #letters = new Map<number, Letter>();
+  #datagrams = new Map<number, Letter>();
 
-  /** The world may already be running. */
+  /** Also records the datagrams that are already in flight. */
   constructor(readonly world: World) {
     this.update(0);
   }
 
-  /** Remembers the datagrams of an event. `copied` is the original if the event duplicated one. */
+  /** Records the datagrams of an event. `copied` is the original if the event duplicated one. */
   update(sentBy: number, copied: number | null = null): void {
     for (const [number, datagram] of this.world.inFlight) {
-      if (this.#letters.has(number)) continue;
-      const original = copied === null ? undefined : this.#letters.get(copied);
-      this.#letters.set(number, original ?? letterOf(datagram, sentBy));
+      if (this.#datagrams.has(number)) continue;
+      const original = copied === null ? undefined : this.#datagrams.get(copied);
+      this.#datagrams.set(number, original ?? letterOf(datagram, sentBy));
     }
   }
 
-  /** Returns the letter of a datagram. Copies share the same object. */
+  /** Duplicates of a datagram return the same object. */
   get(number: number): Letter {
-    return this.#letters.get(number)!;
+    return this.#datagrams.get(number)!;
   }
 }
 
-/** The properties of a datagram. */
 export function letterOf({ from, to, type, text }: Datagram, sentBy: number): Letter {
   return { from, to, type, text, sentBy };
 }
@@ -76,15 +75,15 @@ export function letterOf({ from, to, type, text }: Datagram, sentBy: number): Le
 /** Runs a storm and records it. */
 export function record(genes: Genes, subject: Subject): { readonly result: StormResult; readonly schedule: Schedule } {
   const events: ScheduledEvent[] = [];
-  let stormy = 0;
+  let faultPhaseLength = 0;
   const storm: Storm = new Storm(genes, subject, (event, atMs) => {
     const id = events.length + 1;
-    const act = actOf(event, book);
+    const act = actOf(event, log);
     if (act !== null) events.push({ id, atMs, act });
-    if (storm.raging) stormy = events.length;
-    book.update(act === null ? id - 1 : id, event.kind === "duplicate" ? event.datagram : null);
+    if (storm.raging) faultPhaseLength = events.length;
+    log.update(act === null ? id - 1 : id, event.kind === "duplicate" ? event.datagram : null);
   });
-  const book = new LetterBook(storm.world);
+  const log = new LetterBook(storm.world);
   const result = storm.run();
   const judge = result.violation?.kind ?? "agreement";
   return {
@@ -95,21 +94,21 @@ export function record(genes: Genes, subject: Subject): { readonly result: Storm
       shortcuts: [],
       judge,
       calmFromMs: storm.stormMs,
-      // A replay has its own calm if it needs one.
-      events: markRepeated(judge === "liveness" ? events.slice(0, stormy) : events),
+      // A replay has its own liveness phase if it needs one.
+      events: markRepeated(judge === "liveness" ? events.slice(0, faultPhaseLength) : events),
     },
   };
 }
 
-function actOf(event: WorldEvent, book: LetterBook): Act | null {
+function actOf(event: WorldEvent, log: LetterBook): Act | null {
   switch (event.kind) {
     case "drop":
     case "duplicate":
       return null;
     case "deliver":
-      return { kind: "deliver", letter: book.get(event.datagram), again: false };
+      return { kind: "deliver", letter: log.get(event.datagram), again: false };
     case "crash":
-      return { ...event, saved: book.world.hosts.get(event.node)!.disk.torn === null };
+      return { ...event, saved: log.world.hosts.get(event.node)!.disk.torn === null };
     default:
       return event;
   }

@@ -3,7 +3,7 @@
 import type { Violation } from "../world/events.ts";
 import { replay } from "./replay.ts";
 import type { Schedule } from "./schedule.ts";
-import { cuts, tidyings, type Variant } from "./simplify.ts";
+import { NORMALIZATIONS, REDUCTIONS, type Variant } from "./simplify.ts";
 import type { Subject } from "../subject.ts";
 
 /** The result of shortening a run. */
@@ -24,7 +24,7 @@ export const MAX_REPLAYED_EVENTS = 1_500_000;
 /** The cost of starting a world, in events. */
 const START_COST = 20;
 
-/** In shorter schedules, try to remove any two events together. */
+/** Maximum schedule length for the quadratic pass that removes pairs of events. */
 const PAIRS_UP_TO = 40;
 
 /**
@@ -45,34 +45,34 @@ export function shrink(
 
 class Shrinker {
   #replays = 0;
-  #left: number;
+  #budget: number;
   #best: Schedule;
   #violation: Violation | null = null;
 
   constructor(readonly subject: Subject, recorded: Schedule, maxReplayedEvents: number, readonly control?: Subject) {
     this.#best = recorded;
-    this.#left = maxReplayedEvents;
+    this.#budget = maxReplayedEvents;
   }
 
   run(): Shrunk | null {
     if (!this.#try(this.#best)) return null;
-    for (let before = Infinity; this.#best.events.length < before && this.#left > 0;) {
+    for (let before = Infinity; this.#best.events.length < before && this.#budget > 0;) {
       before = this.#best.events.length;
-      for (const cut of cuts) this.#tryAll(cut);
+      for (const reduction of REDUCTIONS) this.#tryAll(reduction);
       this.#dropChunks();
       if (this.#best.events.length <= PAIRS_UP_TO) this.#dropPairs();
     }
-    for (const tidy of tidyings) this.#tryAll(tidy);
+    for (const normalization of NORMALIZATIONS) this.#tryAll(normalization);
     const [schedule, violation, replays] = [this.#best, this.#violation!, this.#replays];
-    return { schedule, violation, replays, cutShort: this.#left <= 0 };
+    return { schedule, violation, replays, cutShort: this.#budget <= 0 };
   }
 
   /** Keeps the candidate if it still shows the violation. */
   #try(candidate: Schedule): boolean {
-    if (this.#left <= 0) return false;
+    if (this.#budget <= 0) return false;
     this.#replays++;
     const { violation, schedule, events } = replay(candidate, this.subject);
-    this.#left -= events + START_COST;
+    this.#budget -= events + START_COST;
     if (violation?.kind !== candidate.judge || schedule.events.length > this.#best.events.length) return false;
     if (this.control !== undefined && replay(schedule, this.control).violation !== null) return false;
     this.#best = schedule;
@@ -98,12 +98,12 @@ class Shrinker {
         if (!this.#tryWithout((index) => index >= start && index < start + size)) start += size;
       }
       const { length } = this.#best.events;
-      if (this.#left <= 0 || length === 0 || (size === 1 && length === before)) return;
+      if (this.#budget <= 0 || length === 0 || (size === 1 && length === before)) return;
       size = length === before ? Math.ceil(size / 2) : Math.min(size, Math.ceil(length / 2));
     }
   }
 
-  /** Events that belong together, such as a crash and its restart. */
+  /** Some events can be removed only together, such as a crash and its restart. */
   #dropPairs(): void {
     for (let first = 0; first < this.#best.events.length; first++) {
       for (let second = first + 1; second < this.#best.events.length; second++) {

@@ -1,6 +1,6 @@
 // Large simplifications of a run. The shrinker keeps those that still show the violation.
 import type { Act, Letter, Schedule } from "./schedule.ts";
-import { askAnew, askWhenHeard, clientForEachCall, nobodyAsks } from "./simplify_clients.ts";
+import { callOnArrival, clientForEachCall, retriesAsCalls, withoutClients } from "./simplify_clients.ts";
 import { type Shortcut, shortcutFor } from "../world/world_options.ts";
 
 /** Returns a simpler schedule; `null` if nothing changes. */
@@ -8,44 +8,44 @@ export type Variant = (schedule: Schedule) => Schedule | null;
 
 const SHORTCUTS: readonly Shortcut[] = ["saves", "joins", "clients"];
 
-/** Keep at least three nodes, because readers know such clusters. */
-const FEWEST_NODES = 3;
+/** Counterexamples are easiest to follow in the familiar three-node cluster. */
+const MIN_NODES = 3;
 
 /** Simplifications that remove many events at once. */
-export const cuts: readonly ((schedule: Schedule) => readonly Variant[])[] = [
-  // If the calm alone shows the violation, nothing else is needed.
+export const REDUCTIONS: readonly ((schedule: Schedule) => readonly Variant[])[] = [
+  // If the liveness phase alone shows the violation, nothing else is needed.
   () => [(schedule) => ({ ...schedule, events: [] })],
   () => [(schedule) => takeShortcuts(schedule, SHORTCUTS), ...SHORTCUTS.map(takeShortcut)],
-  () => [allFounded, founded],
-  // A table that holds one session overflows with the second.
+  () => [skipBootstrapAndJoins, skipBootstrap],
+  // With room for one session, two clients are enough to cause an eviction.
   () => [(schedule) => schedule.maxSessions === 1 ? null : { ...schedule, maxSessions: 1 }],
-  () => [clientForEachCall, ...(["last", "first", "each", "apart"] as const).map(askWhenHeard)],
-  askAnew,
-  nobodyAsks,
+  () => [clientForEachCall, ...(["last", "first", "each", "apart"] as const).map(callOnArrival)],
+  retriesAsCalls,
+  withoutClients,
   (schedule) => clustersWithin(schedule).map((names) => (current) => onlyNodes(current, names)),
   (schedule) =>
     distinct(schedule.events.map(({ act }) => labelOf(act))).map((label) => (current) =>
       without(current, (act) => labelOf(act) === label)
     ),
   (schedule) => schedule.hosts.map(({ name }) => (current) => without(current, (act) => namesOf(act).includes(name))),
-  () => [onlyOnce],
+  () => [withoutDuplicates],
 ];
 
 /** Changes that make a short schedule easier to read. */
-export const tidyings: readonly ((schedule: Schedule) => readonly Variant[])[] = [
-  () => [trueClocks, (schedule) => ({ ...schedule, calmFromMs: 0 })],
-  () => [(schedule) => everyMs(schedule, 100), (schedule) => everyMs(schedule, 1)],
-  () => [plainWrites],
+export const NORMALIZATIONS: readonly ((schedule: Schedule) => readonly Variant[])[] = [
+  () => [withoutDrift, (schedule) => ({ ...schedule, calmFromMs: 0 })],
+  () => [(schedule) => spaceEvenly(schedule, 100), (schedule) => spaceEvenly(schedule, 1)],
+  () => [withoutConditions],
   () => [shortValues],
-  () => [fewestClients, firstNames],
-  () => [renumbered],
+  () => [renumberClients, renameNodes],
+  () => [renumberEvents],
 ];
 
 function takeShortcut(shortcut: Shortcut): Variant {
   return (schedule) => takeShortcuts(schedule, [shortcut]);
 }
 
-/** Lets some things happen automatically. */
+/** Enables shortcuts and removes the events that they replace. */
 function takeShortcuts(schedule: Schedule, wanted: readonly Shortcut[]): Schedule | null {
   const taken = wanted.filter((shortcut) => !schedule.shortcuts.includes(shortcut));
   if (taken.length === 0) return null;
@@ -59,13 +59,11 @@ function shortcutOf(act: Act): Shortcut | null {
   return act.kind === "deliver" ? shortcutFor(act.letter.type) : null;
 }
 
-/** Begins with a cluster that has been founded. */
-function founded(schedule: Schedule): Schedule | null {
+function skipBootstrap(schedule: Schedule): Schedule | null {
   return schedule.founded ? null : { ...schedule, founded: true };
 }
 
-/** Does the same with members that joined later. */
-function allFounded(schedule: Schedule): Schedule | null {
+function skipBootstrapAndJoins(schedule: Schedule): Schedule | null {
   const { hosts } = schedule;
   if (schedule.founded && !hosts.some(({ joins }) => joins)) return null;
   return { ...schedule, founded: true, hosts: hosts.map((host) => ({ ...host, joins: false })) };
@@ -75,7 +73,7 @@ function allFounded(schedule: Schedule): Schedule | null {
 function clustersWithin({ hosts }: Schedule): string[][] {
   let all: string[][] = [[]];
   for (const { name } of hosts) all = [...all, ...all.map((names) => [...names, name])];
-  const smaller = all.filter(({ length }) => length >= FEWEST_NODES && length < hosts.length);
+  const smaller = all.filter(({ length }) => length >= MIN_NODES && length < hosts.length);
   return smaller.sort((a, b) => a.length - b.length);
 }
 
@@ -87,28 +85,28 @@ function onlyNodes(schedule: Schedule, names: readonly string[]): Schedule | nul
   return { ...(rest ?? schedule), hosts: hosts.filter(({ name }) => names.includes(name)) };
 }
 
-function onlyOnce(schedule: Schedule): Schedule | null {
+function withoutDuplicates(schedule: Schedule): Schedule | null {
   if (!schedule.events.some(({ act }) => act.kind === "deliver" && act.again)) return null;
-  return changedAll(schedule, (act) => act.kind === "deliver" ? { ...act, again: false } : act);
+  return mapActs(schedule, (act) => act.kind === "deliver" ? { ...act, again: false } : act);
 }
 
-function trueClocks(schedule: Schedule): Schedule {
+function withoutDrift(schedule: Schedule): Schedule {
   return { ...schedule, hosts: schedule.hosts.map((host) => ({ ...host, clock: { rate: 1, offsetMs: 0 } })) };
 }
 
 /** Spaces the events evenly. Only timers may need more time. */
-function everyMs(schedule: Schedule, stepMs: number): Schedule {
+function spaceEvenly(schedule: Schedule, stepMs: number): Schedule {
   return { ...schedule, events: schedule.events.map((event, index) => ({ ...event, atMs: index * stepMs })) };
 }
 
-/** `x`, `y` and so on in place of the values that clients set. */
+/** Renames the written values to `x`, `y` and so on. */
 function shortValues(schedule: Schedule): Schedule {
   const names = new Map<string, string>();
   const short = (value: string): string => {
     if (!names.has(value)) names.set(value, ["x", "y", "z", "u", "v", "w"][names.size] ?? `v${names.size}`);
     return names.get(value)!;
   };
-  return changedAll(schedule, (act) => {
+  return mapActs(schedule, (act) => {
     if (act.kind !== "call" || act.operation.type === "read") return act;
     const { operation } = act;
     const value = short(operation.value);
@@ -118,25 +116,24 @@ function shortValues(schedule: Schedule): Schedule {
   });
 }
 
-/** Writes without a condition. */
-function plainWrites(schedule: Schedule): Schedule {
-  return changedAll(schedule, (act) => {
+function withoutConditions(schedule: Schedule): Schedule {
+  return mapActs(schedule, (act) => {
     if (act.kind !== "call" || act.operation.type !== "compareAndSet") return act;
     const { expected: _, ...operation } = act.operation;
     return { ...act, operation: { ...operation, type: "write" } };
   });
 }
 
-/** The clients that ask something, numbered from 0. */
-function fewestClients(schedule: Schedule): Schedule {
+/** Drops unused clients and numbers the rest from 0. */
+function renumberClients(schedule: Schedule): Schedule {
   const used = distinct(schedule.events.flatMap(({ act }) => act.kind === "call" ? [act.client] : []));
-  const renamed = changedAll(schedule, (act) => "client" in act ? { ...act, client: used.indexOf(act.client) } : act);
+  const renamed = mapActs(schedule, (act) => "client" in act ? { ...act, client: used.indexOf(act.client) } : act);
   return { ...renamed, clients: used.length };
 }
 
-/** The nodes named from A on, in the order in which they were. */
-function firstNames(schedule: Schedule): Schedule {
-  // Files may also name nodes that are not there.
+/** Renames the nodes to A, B, C and so on, preserving their order. */
+function renameNodes(schedule: Schedule): Schedule {
+  // A configuration may name nodes that shrinking has removed.
   const old = distinct([
     ...schedule.hosts.map(({ name }) => name),
     ...schedule.hosts.flatMap(({ file = [] }) => file),
@@ -149,7 +146,7 @@ function firstNames(schedule: Schedule): Schedule {
     name: rename(host.name),
     ...(host.file && { file: host.file.map(rename) }),
   }));
-  return changedAll({ ...schedule, hosts }, (act) => {
+  return mapActs({ ...schedule, hosts }, (act) => {
     if (act.kind === "deliver") {
       return { ...act, letter: { ...act.letter, from: rename(act.letter.from), to: rename(act.letter.to) } };
     }
@@ -160,16 +157,14 @@ function firstNames(schedule: Schedule): Schedule {
   });
 }
 
-/** Event IDs from 1 on. */
-function renumbered(schedule: Schedule): Schedule {
+function renumberEvents(schedule: Schedule): Schedule {
   const ids = new Map(schedule.events.map(({ id }, index) => [id, index + 1]));
   const letter = (of: Letter): Letter => ({ ...of, sentBy: ids.get(of.sentBy) ?? 0 });
   const events =
-    changedAll(schedule, (act) => act.kind === "deliver" ? { ...act, letter: letter(act.letter) } : act).events;
+    mapActs(schedule, (act) => act.kind === "deliver" ? { ...act, letter: letter(act.letter) } : act).events;
   return { ...schedule, events: events.map((event, index) => ({ ...event, id: index + 1 })) };
 }
 
-/** Returns the kind of an event. */
 function labelOf(act: Act): string {
   if (act.kind === "deliver") return `deliver ${act.letter.type}`;
   if (act.kind === "timer") return `timer ${act.name}`;
@@ -188,7 +183,7 @@ function without(schedule: Schedule, dropped: (act: Act) => boolean): Schedule |
   return events.length === schedule.events.length ? null : { ...schedule, events };
 }
 
-function changedAll(schedule: Schedule, change: (act: Act) => Act): Schedule {
+function mapActs(schedule: Schedule, change: (act: Act) => Act): Schedule {
   return { ...schedule, events: schedule.events.map((event) => ({ ...event, act: change(event.act) })) };
 }
 

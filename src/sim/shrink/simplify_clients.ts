@@ -3,14 +3,14 @@ import type { Act, Schedule, ScheduledEvent } from "./schedule.ts";
 import { shortcutFor } from "../world/world_options.ts";
 
 /** How many other seeds to try for a node. */
-const OTHER_CHANCES = 12;
+const ALTERNATIVE_SEEDS = 12;
 
 type Call = Extract<Act, { kind: "call" }>;
 
-/** The requests of a client, and when nodes received them. */
-interface Question {
+/** A client call and each of its arrivals at a node. */
+interface TrackedCall {
   readonly call: Call;
-  readonly heard: { readonly event: ScheduledEvent; readonly node: string }[];
+  readonly arrivals: { readonly event: ScheduledEvent; readonly node: string }[];
 }
 
 /** Uses a new client for each request, so that none has to give up. */
@@ -31,25 +31,27 @@ export function clientForEachCall(schedule: Schedule): Schedule | null {
  * Makes requests arrive immediately. Variants: at the last arrival of each request, at the first, at each of them, or at each of them from
  * a new client.
  */
-export function askWhenHeard(which: "last" | "first" | "each" | "apart"): (schedule: Schedule) => Schedule | null {
+export function callOnArrival(which: "last" | "first" | "each" | "apart"): (schedule: Schedule) => Schedule | null {
   return (schedule) => {
     if (schedule.shortcuts.includes("clients")) return null;
     const moved = new Map<ScheduledEvent, Act>();
-    for (const { call, heard } of questionsOf(schedule)) {
-      const kept = which === "each" || which === "apart" ? heard : heard.slice(which === "last" ? -1 : 0).slice(0, 1);
-      kept.forEach(({ event, node }, index) => moved.set(event, askedAs(call, node, index, which === "apart")));
+    for (const { call, arrivals } of trackCalls(schedule)) {
+      const kept = which === "each" || which === "apart"
+        ? arrivals
+        : arrivals.slice(which === "last" ? -1 : 0).slice(0, 1);
+      kept.forEach(({ event, node }, index) => moved.set(event, actForArrival(call, node, index, which === "apart")));
     }
     const events = schedule.events.flatMap((event) => {
       const act = moved.get(event);
       if (act !== undefined) return [{ ...event, act }];
-      return isOfClient(event.act) ? [] : [event];
+      return isClientAct(event.act) ? [] : [event];
     });
     return clientForEachCall({ ...schedule, events, shortcuts: [...schedule.shortcuts, "clients"] });
   };
 }
 
-/** The first arrival is a new request. Later ones are repetitions, or requests of another client. */
-function askedAs(call: Call, node: string, index: number, apart: boolean): Act {
+/** The first arrival becomes a call. Later ones become retries or, with `apart`, separate calls. */
+function actForArrival(call: Call, node: string, index: number, apart: boolean): Act {
   if (index === 0) return { ...call, node };
   const { client, operation } = call;
   if (!apart) return { kind: "retry", client, node };
@@ -57,8 +59,8 @@ function askedAs(call: Call, node: string, index: number, apart: boolean): Act {
   return { ...call, node, operation: { ...operation, value: `${operation.value}.${index}` } };
 }
 
-/** Treats every repetition as a new request. */
-export function askAnew({ shortcuts, events }: Schedule): ((schedule: Schedule) => Schedule | null)[] {
+/** Returns one variant per retry, in which that retry replaces the original call. */
+export function retriesAsCalls({ shortcuts, events }: Schedule): ((schedule: Schedule) => Schedule | null)[] {
   if (!shortcuts.includes("clients")) return [];
   return events.filter(({ act }) => act.kind === "retry").map(({ id }) => (schedule) => {
     const retry = schedule.events.find((event) => event.id === id);
@@ -73,15 +75,15 @@ export function askAnew({ shortcuts, events }: Schedule): ((schedule: Schedule) 
 }
 
 /**
- * Removes all requests, and changes the random numbers of one node instead. Names of sessions use random numbers, so requests influence
- * later delays.
+ * Removes all requests and reseeds one node. Session IDs consume random numbers, so removing requests alone would
+ * change the later delays that the violation may depend on.
  */
-export function nobodyAsks({ hosts, events }: Schedule): ((schedule: Schedule) => Schedule | null)[] {
-  if (!events.some(({ act }) => isOfClient(act))) return [];
-  const seeds = Array.from({ length: OTHER_CHANCES }, (_, seed) => seed);
+export function withoutClients({ hosts, events }: Schedule): ((schedule: Schedule) => Schedule | null)[] {
+  if (!events.some(({ act }) => isClientAct(act))) return [];
+  const seeds = Array.from({ length: ALTERNATIVE_SEEDS }, (_, seed) => seed);
   return hosts.flatMap(({ name }) =>
     seeds.map((seed) => (schedule: Schedule) => {
-      const rest = schedule.events.filter(({ act }) => !isOfClient(act));
+      const rest = schedule.events.filter(({ act }) => !isClientAct(act));
       if (rest.length === schedule.events.length) return null;
       return {
         ...schedule,
@@ -92,24 +94,24 @@ export function nobodyAsks({ hosts, events }: Schedule): ((schedule: Schedule) =
   );
 }
 
-/** Returns the requests of clients. Opening a session does not count. */
-function questionsOf({ events }: Schedule): Question[] {
-  const questions: Question[] = [];
-  const open = new Map<string, Question>();
+/** Groups request deliveries by client call. Opening a session does not count. */
+function trackCalls({ events }: Schedule): TrackedCall[] {
+  const calls: TrackedCall[] = [];
+  const open = new Map<string, TrackedCall>();
   for (const event of events) {
     const { act } = event;
     if (act.kind === "call") {
-      const question = { call: act, heard: [] };
-      questions.push(question);
-      open.set(`client${act.client}`, question);
+      const tracked = { call: act, arrivals: [] };
+      calls.push(tracked);
+      open.set(`client${act.client}`, tracked);
     }
     if (act.kind !== "deliver" || act.letter.type !== "requests") continue;
     if (act.letter.text.includes(`"operation":"open"`)) continue;
-    open.get(act.letter.from)?.heard.push({ event, node: act.letter.to });
+    open.get(act.letter.from)?.arrivals.push({ event, node: act.letter.to });
   }
-  return questions;
+  return calls;
 }
 
-function isOfClient(act: Act): boolean {
+function isClientAct(act: Act): boolean {
   return act.kind === "deliver" ? shortcutFor(act.letter.type) === "clients" : "client" in act;
 }

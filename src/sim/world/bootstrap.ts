@@ -1,4 +1,4 @@
-// The state of a cluster that has just been founded, so that a run need not begin with that.
+// Lets a run skip bootstrap.
 import { Members } from "../../node/membership/members.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import { rulesOf } from "../../node/versions/rules.ts";
@@ -6,7 +6,7 @@ import { Sessions } from "../../node/state/sessions.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { Values } from "../../node/state/values.ts";
 
-/** Returns the state of each founder after instance 0 has admitted them all, and has chosen this version of the rules. */
+/** Returns each initial member's state after instance 0 has admitted them all and chosen the protocol version. */
 export function foundedStates(
   names: readonly string[],
   createMachine?: () => StateMachine,
@@ -14,7 +14,7 @@ export function foundedStates(
 ): Map<string, NodeState> {
   const members = new Members(names.map((name) => [name, name]));
   for (const name of names) {
-    members.apply({ kind: "admit", name, address: name, memory: memoryOf(name), instead: members.seatOf(name) }, 0);
+    members.apply({ kind: "admit", name, address: name, memory: storageIdOf(name), instead: members.seatOf(name) }, 0);
   }
   const sessions = new Sessions(createMachine?.() ?? new Values());
   sessions.rules = rulesOf(version);
@@ -26,11 +26,18 @@ export function foundedStates(
   };
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   return new Map(names.map((name): [string, NodeState] => {
-    const state = { memory: memoryOf(name), wasMember: true, instanceNumber: 1, snapshot, acceptor, leaseWindowMs: 0 };
+    const state = {
+      memory: storageIdOf(name),
+      wasMember: true,
+      instanceNumber: 1,
+      snapshot,
+      acceptor,
+      leaseWindowMs: 0,
+    };
     return [name, state];
   }));
 }
 
-function memoryOf(name: string): string {
+function storageIdOf(name: string): string {
   return `${name.toLowerCase()}0`;
 }

@@ -1,11 +1,11 @@
 import type { ClientRequest, ClientResponse, ProposedResult } from "../../node/requests.ts";
 import type { ClientOperation, OperationOutcome, RecordedOperation } from "../checkers/history.ts";
 
-/** How long a node may try for a simulated client, in milliseconds. */
+/** The server-side timeout of a simulated request. */
 export const NODE_TIMEOUT_MS = 5000;
 
-/** After this many updates a client opens a new session, so that the nodes have to drop some. */
-const UPDATES_A_SESSION = 3;
+/** Clients open new sessions often, to force evictions from the session table. */
+const UPDATES_PER_SESSION = 3;
 
 interface Pending {
   readonly operation: ClientOperation;
@@ -14,8 +14,8 @@ interface Pending {
 }
 
 /**
- * A client with one request at a time. It records its requests and answers. It can resend an update to any node at any time, because the
- * session prevents that it is applied twice.
+ * A client that issues one request at a time and records its history. It may retry at any node, because its session
+ * deduplicates updates.
  */
 export class SimClient {
   #finished: RecordedOperation[] = [];
@@ -25,30 +25,30 @@ export class SimClient {
   #lastSeen = new Map<string | undefined, string | null>();
   #requests = 0;
   #calls = 0;
-  /** The nodes that redirections have led it through since it last sent the request by itself. */
+  /** Nodes visited through redirects since the last call or retry. */
   #visited = new Set<string>();
 
   /** `number` identifies the client. */
   constructor(readonly number: number) {}
 
-  /** Its address. */
+  /** The client's network address. */
   get address(): string {
     return `client${this.number}`;
   }
 
-  /** Its requests and answers so far. */
+  /** All operations so far, including a pending one. */
   get history(): readonly RecordedOperation[] {
     if (this.#pending === null) return this.#finished;
     const { operation, call } = this.#pending;
     return [...this.#finished, { client: this.number, call, return: null, operation, outcome: { type: "unknown" } }];
   }
 
-  /** The number of its requests. */
+  /** The number of operations started. */
   get calls(): number {
     return this.#calls;
   }
 
-  /** Whether it is waiting for an answer. */
+  /** Whether an operation is pending. */
   get busy(): boolean {
     return this.#pending !== null;
   }
@@ -83,7 +83,7 @@ export class SimClient {
     return this.#pending!.request;
   }
 
-  /** Takes a response. Returns the next request and its receiver, if there is one. */
+  /** Handles a response. Returns the follow-up request and its destination, if any. */
   receive(response: ClientResponse, now: number): { readonly to: string; readonly request: ClientRequest } | null {
     if (response.result === "redirected") return this.#follow(response, response.master);
     const request = this.#next(response, now);
@@ -144,7 +144,7 @@ export class SimClient {
       return this.#finish({ type: "unknown" }, null);
     }
     if (outcome === "chosen" && operation.type !== "read") this.#lastSeen.set(operation.key, operation.value);
-    if (this.#sequence >= UPDATES_A_SESSION) this.#session = null;
+    if (this.#sequence >= UPDATES_PER_SESSION) this.#session = null;
     this.#finish(outcome === "chosen" ? { type: "chosen", instanceNumber } : { type: "not_chosen" }, now);
   }
 

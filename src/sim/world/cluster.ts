@@ -1,4 +1,4 @@
-// The machines of a simulated cluster.
+// The hosts of a simulated cluster.
 import { ChainState } from "../../node/state/chain_state.ts";
 import { Members } from "../../node/membership/members.ts";
 import { NEWEST_VERSION } from "../../node/versions/rules.ts";
@@ -12,34 +12,34 @@ import type { Program } from "./protocol_v1.ts";
 import { foundedStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
 import type { Subject } from "../subject.ts";
-import { AIMED_SETTINGS, STORM_SETTINGS } from "../faults/fault_profile.ts";
+import { LEASE_STORM_SETTINGS, STORM_SETTINGS } from "../faults/fault_profile.ts";
 import type { WorldOptions } from "./world_options.ts";
 
-/** A machine of a cluster, as plain data. */
+/** A host of a cluster, as plain data. */
 export interface Machine {
-  /** The name of its node. */
+  /** The name of the host's node. */
   readonly name: string;
-  /** Its clock. */
+  /** The host's clock drift and offset. */
   readonly clock: Clock;
-  /** The seed of its random numbers. */
+  /** The seed of the host's random generator. */
   readonly seed: number;
-  /** Whether its node joins the cluster instead of founding it. */
+  /** Whether the node joins an existing cluster instead of bootstrapping. */
   readonly joins: boolean;
-  /** Its first program. The default is the newest. */
+  /** The release that the host runs initially. The default is the newest. */
   readonly program?: Program;
-  /** The founders that its configuration file names first. The default is the right file, with all founders. */
+  /** The initial members according to this host's configuration, if it is misconfigured. */
   readonly file?: readonly string[];
 }
 
 /** A cluster, as plain data. */
 export interface Cluster {
-  /** The machines. */
+  /** The hosts. */
   readonly hosts: readonly Machine[];
   /** How many sessions the nodes keep. */
   readonly maxSessions: number;
-  /** Whether the founders have already admitted each other. */
+  /** Whether the run begins after bootstrap. */
   readonly founded: boolean;
-  /** The only version of the rules that the nodes know. By default they know all, and a founded cluster follows the newest. */
+  /** Pins the protocol version. By default nodes support all versions, and a bootstrapped cluster uses the newest. */
   readonly version?: number;
 }
 
@@ -69,7 +69,7 @@ export function worldOf(
       address: name,
       founders: file ? listOf(file) : founders,
       join: joins,
-      settings: subject.aimed ? AIMED_SETTINGS : STORM_SETTINGS,
+      settings: subject.aimed ? LEASE_STORM_SETTINGS : STORM_SETTINGS,
       nodeClass: subject.nodeClass ?? DEFAULT_NODE,
       clock,
       seed,
@@ -91,7 +91,7 @@ export function worldOf(
   };
 }
 
-/** Returns the founders with their addresses, as a configuration names them. */
+/** Maps node names to addresses. In the simulator a node's address is its name. */
 export function listOf(names: readonly string[]): ReadonlyMap<string, string> {
   return new Map(names.map((name) => [name, name]));
 }

@@ -6,16 +6,16 @@ import {
   encodeResponses,
 } from "../../wire/datagram.ts";
 
-/** What a datagram says. */
+/** A decoded payload. */
 export type Content = Exclude<Decoded, { readonly kind: "bad" }>;
 
 /**
- * Writing and reading a datagram takes longer than all that a node does with it. One in 64 is enough to test the format, and to catch a
- * node that modifies its messages.
+ * Encoding and decoding cost more than handling a datagram. A sample is enough to exercise the codec and to catch a
+ * node that mutates a message after sending it.
  */
-const WRITTEN_ONE_IN = 64;
+const ENCODE_EVERY = 64;
 
-/** A datagram on its way. */
+/** A datagram in flight. */
 export class Datagram {
   #sent: string | null = null;
 
@@ -30,15 +30,15 @@ export class Datagram {
     readonly type: string,
     readonly content: Content,
   ) {
-    if (id % WRITTEN_ONE_IN === 0) this.#sent = this.text;
+    if (id % ENCODE_EVERY === 0) this.#sent = this.text;
   }
 
-  /** Its text on the real network. */
+  /** The wire encoding. */
   get text(): string {
-    return write(this.content);
+    return encode(this.content);
   }
 
-  /** Returns what the receiver reads. Usually that is the same object. */
+  /** Returns the payload. Sampled datagrams make a round trip through the codec. */
   read(): Decoded {
     if (this.#sent === null) return this.content;
     if (this.#sent !== this.text) throw new Error(`a node has modified a message that was sent: ${this.#sent}`);
@@ -46,7 +46,7 @@ export class Datagram {
   }
 }
 
-function write(content: Content): string {
+function encode(content: Content): string {
   switch (content.kind) {
     case "peer":
       return encodePeerMessage(content.message, content);

@@ -2,9 +2,9 @@
 import { newestSave, pairOf } from "../../node/state_copies.ts";
 import type { Random } from "../../machine/random.ts";
 
-/** A save that is under way. */
+/** A pending save. */
 export interface Writing {
-  /** The whole text. */
+  /** The encoded state. */
   readonly text: string;
   /** Called when it is durable. */
   readonly done: (error: Error | null) => void;
@@ -18,7 +18,7 @@ interface Copy {
 
 /** A state file with several copies. */
 export class SimDisk {
-  /** The save that is under way. */
+  /** The pending save, if any. */
   writing: Writing | null = null;
   /** How much of the last save was written before a crash; `null` if all of it was. */
   torn: string | null = null;
@@ -26,9 +26,9 @@ export class SimDisk {
   hung = false;
   /** The original content of a damaged file. */
   beforeRot: string | null = null;
-  /** An older copy of the file, somewhere else. */
+  /** A backup of the file, kept off this disk. */
   backup: string | null = null;
-  /** The memory that has forgotten something, because an older copy was put back. */
+  /** The storage ID whose state was rolled back by restoring the backup. */
   forgetfulMemory: string | null = null;
   #copies: (Copy | null)[] = [];
   #lastSave = 0;
@@ -38,7 +38,7 @@ export class SimDisk {
   /** `placesOf` says which copies a save overwrites. */
   constructor(readonly placesOf: (save: number) => readonly number[] = pairOf) {}
 
-  /** The durable content. To set it makes a new file. */
+  /** The durable content. Assigning it creates a new file. */
   get durable(): string | null {
     return this.#durable;
   }
@@ -56,7 +56,7 @@ export class SimDisk {
     this.durable = this.#durable;
   }
 
-  /** Puts the older copy in the place of the file. */
+  /** Replaces the file with its backup. */
   putBack(): void {
     this.durable = this.backup;
     this.beforeRot = null;
@@ -76,7 +76,7 @@ export class SimDisk {
     writing.done(null);
   }
 
-  /** Crashes the machine. The current save becomes durable or is lost. Usually chance decides, unless `saved` is given. */
+  /** Simulates power loss. `saved` decides whether the pending save survives; by default that is random. */
   crash(random: Random, saved?: boolean): void {
     const { writing } = this;
     this.writing = null;

@@ -28,7 +28,6 @@ export class EventQueue<T> {
     heap[index] = entry;
   }
 
-  /** Keeps only these items. */
   keep(isKept: (item: T) => boolean): void {
     // A sorted list is a heap.
     this.#heap = this.#heap.filter(({ item }) => isKept(item)).sort((a, b) => before(a, b) ? -1 : 1);

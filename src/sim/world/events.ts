@@ -1,4 +1,4 @@
-// The events of a simulated world. A run is a list of events: storms draw it, the shrinker shortens it, and a page plays it.
+// A run is a list of these events. Storms generate it, the shrinker minimizes it, and the lab replays it.
 import type { ClientOperation } from "../checkers/history.ts";
 import type { Program } from "./protocol_v1.ts";
 
@@ -14,17 +14,17 @@ export type WorldEvent =
   | { readonly kind: "timer"; readonly node: string; readonly name: string }
   /** The save that a node waits for becomes durable. */
   | { readonly kind: "saved"; readonly node: string }
-  /** A node crashes and loses what is not durable. `saved` says whether the current save becomes durable; otherwise chance decides. */
+  /** A node crashes. `saved` decides whether its pending save survives; by default that is random. */
   | { readonly kind: "crash"; readonly node: string; readonly saved?: boolean }
   /** A crashed node restarts from its disk. */
   | { readonly kind: "restart"; readonly node: string }
-  /** A node is told that it will stop soon. */
+  /** A node begins a graceful shutdown. */
   | { readonly kind: "leave"; readonly node: string }
-  /** A node pauses. It keeps its memory, and incoming messages wait. */
+  /** A process pauses. It keeps its state, and incoming messages queue up. */
   | { readonly kind: "pause"; readonly node: string }
-  /** A machine is suspended. Only its wall clock goes on. */
+  /** A host is suspended. Only its wall clock advances. */
   | { readonly kind: "suspend"; readonly node: string }
-  /** A paused or suspended node goes on. */
+  /** A paused or suspended node resumes. */
   | { readonly kind: "resume"; readonly node: string }
   /** A connection is cut in one direction. */
   | { readonly kind: "cut"; readonly from: string; readonly to: string }
@@ -38,23 +38,23 @@ export type WorldEvent =
   | { readonly kind: "rot"; readonly node: string }
   /** One copy of the newest state on a disk is damaged. The other copies are not. */
   | { readonly kind: "spoil"; readonly node: string }
-  /** Somebody copies the state file of a node. */
+  /** A node's state file is backed up. */
   | { readonly kind: "back_up"; readonly node: string }
-  /** The node is down, and its state file is replaced by that older copy. */
+  /** A stopped node's state file is replaced with its backup. */
   | { readonly kind: "put_back"; readonly node: string }
   /** A node crashes and loses its disk. It restarts with an empty one. */
   | { readonly kind: "wipe"; readonly node: string }
   /** The clock of a node changes its speed. */
   | { readonly kind: "skew"; readonly node: string; readonly rate: number }
-  /** Somebody sets the wall clock of a node forward, or back if `byMs` is negative. */
+  /** A wall clock jumps forward, or back if `byMs` is negative. */
   | { readonly kind: "set_clock"; readonly node: string; readonly byMs: number }
-  /** A node that was stopped starts with another program. */
+  /** A stopped node restarts with another release. */
   | { readonly kind: "install"; readonly node: string; readonly program: Program }
-  /** A node that was stopped starts with a configuration file that names these founders. */
+  /** A stopped node restarts with these initial members in its configuration. */
   | { readonly kind: "configure"; readonly node: string; readonly founders: readonly string[] }
   /** A node is asked to remove a member. */
   | { readonly kind: "remove"; readonly node: string; readonly member: string }
-  /** A machine with an empty disk joins under the name of the node. */
+  /** A host with an empty disk joins under the name of the node. */
   | { readonly kind: "join"; readonly node: string }
   /** An idle client sends a request to a node. */
   | { readonly kind: "call"; readonly client: number; readonly operation: ClientOperation; readonly node: string }
@@ -80,6 +80,6 @@ export interface Violation {
     | "error";
   /** A description. */
   readonly message: string;
-  /** The rule that is broken, if it is not the usual one of this kind. */
+  /** The violated rule, if it differs from the default for this kind. */
   readonly rule?: string;
 }

@@ -20,25 +20,25 @@ export type NodeClass = new (options: NodeOptions) => ReplicatedValue;
 
 /** How a clock differs from true time. */
 export interface Clock {
-  /** Its speed: 1 is correct. */
+  /** The speed relative to true time. */
   readonly rate: number;
-  /** Its first reading, in milliseconds. */
+  /** The reading at time 0, in milliseconds. */
   readonly offsetMs: number;
 }
 
-/** The options of a machine. */
+/** The options of a host. */
 export interface HostOptions extends Omit<NodeOptions, "env" | "pid"> {
-  /** The class of its node. */
+  /** The class of the host's node. */
   readonly nodeClass: NodeClass;
-  /** Its clock. */
+  /** The host's clock drift and offset. */
   readonly clock: Clock;
-  /** The seed of its random numbers. */
+  /** The seed of the host's random generator. */
   readonly seed: number;
-  /** The initial content of its disk. */
+  /** The initial content of the host's disk. */
   readonly initial?: NodeState;
-  /** The time, in milliseconds. */
+  /** Returns the true simulated time, in milliseconds. */
   readonly trueNow: () => number;
-  /** Its first program. The default is the newest. */
+  /** The release that the host runs initially. The default is the newest. */
   readonly program?: Program;
   /** Called when a save begins. */
   readonly saving: () => void;
@@ -49,25 +49,25 @@ export interface HostOptions extends Omit<NodeOptions, "env" | "pid"> {
 /** The name of the simulated cluster. */
 export const CLUSTER = "sim";
 
-/** A simulated machine with a disk, a clock and, while it is up, the real node and effect loop. */
+/** A simulated host with a disk, a clock and, while it is up, the real node and effect loop. */
 export class Host {
-  /** Its disk. */
+  /** The simulated disk. */
   readonly disk: SimDisk = this.createDisk();
   /** The random numbers for the node and its faults. */
   readonly random: Random;
-  /** The node; `null` while the machine is down. */
+  /** The node; `null` while the host is down. */
   node: ReplicatedValue | null = null;
   /** Why the node refuses to start, if it does. */
   refusal: string | null = null;
-  /** Whether it is paused. */
+  /** Whether the process is paused. */
   paused = false;
   /** Whether the node was removed. It returns only if the operator lets it join. */
   retired = false;
   /** Whether the node joins an existing cluster. */
   joins: boolean;
-  /** The founders that its configuration names. */
+  /** The initial members that its configuration names. */
   founders: ReadonlyMap<string, string>;
-  /** The program that it runs. */
+  /** The installed release. */
   program: Program;
   /** Performs the effects of the node. */
   readonly outside: Outside;
@@ -77,7 +77,7 @@ export class Host {
   /** The reading and the time when the clock last changed its speed. */
   #clock: Clock & { readonly sinceMs: number };
   #wallAheadMs = 0;
-  /** When the machine was suspended; `null` if it is awake. */
+  /** When the host was suspended; `null` if it is awake. */
   #asleepFromMs: number | null = null;
 
   /** `outside` performs the effects of the node. */
@@ -95,7 +95,7 @@ export class Host {
     if (options.initial !== undefined) this.disk.durable = encodeState(options.initial, this.owner);
   }
 
-  /** Its node's name. */
+  /** The node's name. */
   get name(): string {
     return this.options.name;
   }
@@ -105,28 +105,28 @@ export class Host {
     return { name: this.name, cluster: CLUSTER };
   }
 
-  /** The speed of its clock. */
+  /** The speed of the host's clock. */
   get clockRate(): number {
     return this.#clock.rate;
   }
 
-  /** The reading of its monotonic clock, in milliseconds. */
+  /** The reading of the host's monotonic clock, in milliseconds. */
   get clockMs(): number {
     const { offsetMs, rate, sinceMs } = this.#clock;
     return offsetMs + rate * (this.options.trueNow() - this.#asleepMs - sinceMs);
   }
 
-  /** The reading of its wall clock, in milliseconds. */
+  /** The reading of the host's wall clock, in milliseconds. */
   get wallMs(): number {
     return this.clockMs + this.clockRate * this.#asleepMs + this.#wallAheadMs;
   }
 
-  /** Whether its monotonic clock stands still. */
+  /** Whether the host is suspended, which stops its monotonic clock. */
   get isSuspended(): boolean {
     return this.#asleepFromMs !== null;
   }
 
-  /** For how long the machine has been suspended, in milliseconds; 0 if it is awake. */
+  /** For how long the host has been suspended, in milliseconds; 0 if it is awake. */
   get #asleepMs(): number {
     return this.#asleepFromMs === null ? 0 : this.options.trueNow() - this.#asleepFromMs;
   }
@@ -169,7 +169,7 @@ export class Host {
     else {
       this.node.restore(state);
       this.disk.renew();
-      // The server saves before it speaks for the first time.
+      // Like the real server, save a new storage ID before sending anything.
       if (this.node.seat.memory !== state.memory) this.disk.durable = encodeState(this.node.save(), this.owner);
     }
     this.#loop = this.createLoop(this.node, this.store());
@@ -195,7 +195,7 @@ export class Host {
     this.#asleepFromMs = this.options.trueNow();
   }
 
-  /** Returns for how long the machine was suspended, in milliseconds. Its wall clock has gone on. */
+  /** Ends a suspension and returns its duration in milliseconds. Only the wall clock has advanced. */
   wake(): number {
     const sleptMs = this.#asleepMs;
     this.#clock = { ...this.#clock, sinceMs: this.#clock.sinceMs + sleptMs };
@@ -204,7 +204,7 @@ export class Host {
     return sleptMs;
   }
 
-  /** Continues the node. All waiting inputs arrive at once. */
+  /** Resumes the node and delivers its queued inputs in one batch. */
   resume(): void {
     this.paused = false;
     const backlog = this.#backlog;
@@ -212,7 +212,7 @@ export class Host {
     if (backlog.length > 0) this.#loop?.push(...backlog);
   }
 
-  /** Crashes the machine. `saved` says whether the current save becomes durable; otherwise chance decides. */
+  /** Crashes the host. `saved` decides whether the pending save survives; by default that is random. */
   crash(saved?: boolean): void {
     this.#loop?.stop();
     this.#loop = null;
@@ -223,7 +223,7 @@ export class Host {
     this.disk.crash(this.random, saved);
   }
 
-  /** Crashes the machine and clears its disk. */
+  /** Crashes the host and clears its disk. */
   wipe(): void {
     this.crash(false);
     this.disk.durable = null;
@@ -231,7 +231,7 @@ export class Host {
     this.refusal = null;
   }
 
-  /** The disk of the machine. */
+  /** Creates the host's disk. */
   protected createDisk(): SimDisk {
     return new SimDisk();
   }
@@ -246,7 +246,7 @@ export class Host {
     return text === null ? null : decodeState(text, this.owner);
   }
 
-  /** What the node learns of the clocks. */
+  /** Creates the node's source of time and randomness. */
   protected createEnv(clocks: Clocks): Env {
     return envOf(clocks, () => this.random.unit());
   }
@@ -256,7 +256,7 @@ export class Host {
     return new EffectLoop(node, store, this.outside);
   }
 
-  /** Where the node saves. */
+  /** Creates a store backed by the simulated disk. */
   protected store(): Store {
     return {
       save: (state, done) => {

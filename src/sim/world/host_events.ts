@@ -3,8 +3,8 @@ import { LEAVE } from "../../strategies/lease/leadership_transfer.ts";
 import type { WorldEvent } from "./events.ts";
 import type { Host } from "./host.ts";
 
-/** Applies an event that affects only this machine. Returns `false` if it is not possible now. */
-export function happenTo(host: Host, event: WorldEvent): boolean {
+/** Applies an event that affects only this host. Returns `false` if it is not possible now. */
+export function applyToHost(host: Host, event: WorldEvent): boolean {
   switch (event.kind) {
     case "restart":
       if (host.up || host.retired || host.refusal !== null) return false;
@@ -60,7 +60,7 @@ export function happenTo(host: Host, event: WorldEvent): boolean {
       host.skew(event.rate);
       return true;
     case "set_clock":
-      // That would hide the suspension from both clocks, which no node can notice (L4).
+      // Setting the clock back would hide the suspension from both clocks, which safety rule L4 assumes cannot happen.
       if (host.isSuspended && event.byMs < 0) return false;
       host.setWallClock(event.byMs);
       return true;

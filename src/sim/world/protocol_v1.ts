@@ -1,4 +1,4 @@
-// What nodes of the first release understand. This format never changes: they drop a message that has any other key.
+// The frozen message schema of protocol version 1. Nodes of that version drop messages with unknown keys.
 import type { PeerMessage } from "../../node/messages.ts";
 import {
   anything,
@@ -14,14 +14,14 @@ import {
   whole,
 } from "../../wire/shapes.ts";
 
-/** A program that nodes can run: that of the first release, or the newest. */
+/** The release that a host runs. `first` supports only protocol version 1. */
 export type Program = "first" | "newest";
 
 export function understands(program: Program, message: PeerMessage): boolean {
   return program === "newest" || peerMessage(message) === null;
 }
 
-/** Returns the message as this program sends it. Snapshots of the first release do not name the sender's memory. */
+/** Returns the message as the given release sends it. Version 1 snapshots omit the sender's storage ID. */
 export function writtenBy(program: Program, message: PeerMessage): PeerMessage {
   if (program === "newest" || message.type !== "snapshot") return message;
   const { memory: _, ...rest } = message;
@@ -70,8 +70,8 @@ const peerMessage: Shape = variant("type", {
     record({ ...type, ...instance, poll: whole(), voter: orNull(name), hasAccepted: typed("boolean") }),
 });
 
-const isSaid = oneOf("none", "unknown");
+const noHolder = oneOf("none", "unknown");
 
 function leaseView(json: unknown): string | null {
-  return typeof json === "string" ? isSaid(json) : holder(json);
+  return typeof json === "string" ? noHolder(json) : holder(json);
 }

@@ -1,10 +1,10 @@
 import type { Datagram } from "./datagram.ts";
 
-/** Decides when things happen. See `storm.ts`. */
+/** Decides when datagrams arrive, timers fire and saves complete. */
 export interface Scheduler {
   /** Called when a datagram is sent. */
   datagram(datagram: Datagram): void;
-  /** Called when a timer is set. The timer is void if its ticket has changed by then. */
+  /** Called when a timer is set. Ignore the timer if its ticket has changed by the time it is due. */
   timer(node: string, name: string, dueMs: number, ticket: number): void;
   /** Called when a save begins. */
   saving(node: string): void;
@@ -12,7 +12,7 @@ export interface Scheduler {
 
 /** A timer that has not fired. */
 export interface Timer {
-  /** Its time. */
+  /** When the timer is due, in true milliseconds. */
   readonly dueMs: number;
   /** Distinguishes it from earlier timers of the same name. */
   readonly ticket: number;

@@ -8,12 +8,12 @@ import { SimClient } from "./client.ts";
 import { type Content, Datagram } from "./datagram.ts";
 import type { Violation, WorldEvent } from "./events.ts";
 import { CLUSTER, Host } from "./host.ts";
-import { happenTo } from "./host_events.ts";
+import { applyToHost } from "./host_events.ts";
 import type { Timer } from "./scheduler.ts";
 import { shortcutFor, typeOf, type WorldOptions } from "./world_options.ts";
 
-/** The highest number of automatic datagrams after one event. */
-const MOST_AT_ONCE = 1000;
+/** Maximum number of immediate deliveries after one event. More indicate a message loop. */
+const MAX_IMMEDIATE_DELIVERIES = 1000;
 
 /**
  * A simulated cluster with its network, disks and clients. Only `step` makes something happen.
@@ -27,7 +27,7 @@ export class World {
   events = 0;
   /** The first violation. */
   violation: Violation | null = null;
-  /** The machines, by name. */
+  /** The hosts, by name. */
   readonly hosts: Map<string, Host> = new Map();
   /** The clients. */
   readonly clients: readonly SimClient[];
@@ -35,27 +35,27 @@ export class World {
   readonly inFlight: Map<number, Datagram> = new Map();
   #timers = new Map<string, Map<string, Timer>>();
   #cuts = new Set<string>();
-  #atOnce: Datagram[] = [];
-  #count = 0;
+  #immediate: Datagram[] = [];
+  #nextId = 0;
 
-  /** Creates the machines. `start` starts them. */
+  /** Creates the hosts. `start` starts them. */
   constructor(readonly options: WorldOptions) {
     const hostClass = options.hostClass ?? Host;
     for (const host of options.hosts) {
       const { name } = host;
       this.#timers.set(name, new Map());
       const saving = () => this.#saving(name);
-      const saved = (state: NodeState) => this.#judge((checker) => checker.saved?.(name, state));
+      const saved = (state: NodeState) => this.#check((checker) => checker.saved?.(name, state));
       this.hosts.set(name, new hostClass({ ...host, trueNow: () => this.nowMs, saving, saved }, this.#outside(name)));
     }
     this.clients = Array.from({ length: options.clients }, (_, number) => new SimClient(number));
   }
 
-  /** Starts all machines. */
+  /** Starts all hosts. */
   start(): void {
-    this.#guard(() => {
+    this.#catchErrors(() => {
       for (const host of this.hosts.values()) host.start();
-      this.#deliverAtOnce();
+      this.#deliverImmediate();
     });
   }
 
@@ -79,17 +79,17 @@ export class World {
     if (this.violation !== null && !this.options.goesOn) return false;
     this.nowMs = Math.max(this.nowMs, atMs);
     let happened = true;
-    this.#guard(() => {
-      happened = this.#happen(event);
-      this.#deliverAtOnce();
-      this.#judge((checker) => checker.moment?.(this.hosts.values()));
+    this.#catchErrors(() => {
+      happened = this.#apply(event);
+      this.#deliverImmediate();
+      this.#check((checker) => checker.moment?.(this.hosts.values()));
     });
     if (happened) this.events++;
     return happened;
   }
 
   /** An exception in the code under test ends the run, and is reported as a violation. */
-  #guard(run: () => void): void {
+  #catchErrors(run: () => void): void {
     try {
       run();
     } catch (error) {
@@ -102,16 +102,16 @@ export class World {
     if (violation !== null && !this.options.tolerates?.includes(violation.kind)) this.violation ??= violation;
   }
 
-  #judge(ask: (checker: Checker) => Violation | null | void): void {
-    for (const checker of this.options.checkers) this.blame(ask(checker) ?? null);
+  #check(check: (checker: Checker) => Violation | null | void): void {
+    for (const checker of this.options.checkers) this.blame(check(checker) ?? null);
   }
 
-  #happen(event: WorldEvent): boolean {
+  #apply(event: WorldEvent): boolean {
     switch (event.kind) {
       case "deliver":
       case "duplicate":
       case "drop":
-        return this.#network(event.kind, event.datagram);
+        return this.#applyNetworkEvent(event.kind, event.datagram);
       case "timer":
         return this.#fire(event.node, event.name);
       case "cut":
@@ -122,13 +122,13 @@ export class World {
       case "call":
       case "retry":
       case "give_up":
-        return this.#client(event);
+        return this.#applyClientEvent(event);
       default:
-        return this.#machine(event, this.hosts.get(event.node)!);
+        return this.#applyHostEvent(event, this.hosts.get(event.node)!);
     }
   }
 
-  #machine(event: Exclude<Extract<WorldEvent, { node: string }>, { client: number }>, host: Host): boolean {
+  #applyHostEvent(event: Exclude<Extract<WorldEvent, { node: string }>, { client: number }>, host: Host): boolean {
     switch (event.kind) {
       case "crash":
         if (!host.up) return false;
@@ -137,8 +137,8 @@ export class World {
       case "wipe":
       case "put_back":
       case "join":
-        if (!happenTo(host, event)) return false;
-        this.#judge((checker) => checker.lost?.(host.name));
+        if (!applyToHost(host, event)) return false;
+        this.#check((checker) => checker.lost?.(host.name));
         return true;
       case "remove": {
         const { member } = event;
@@ -152,15 +152,15 @@ export class World {
         if (!host.paused) return false;
         this.#delayTimers(host.name, host.wake());
         host.resume();
-        this.#catchUp(host);
+        this.#rescheduleOverdue(host);
         return true;
       case "hang_disk":
       case "mend_disk":
         host.disk.hung = event.kind === "hang_disk";
-        this.#catchUp(host);
+        this.#rescheduleOverdue(host);
         return true;
       default:
-        return happenTo(host, event);
+        return applyToHost(host, event);
     }
   }
 
@@ -169,10 +169,10 @@ export class World {
     host.crash(saved);
     if (host.disk.durable === durable || host.disk.durable === null) return;
     const state = decodeState(host.disk.durable, host.owner);
-    this.#judge((checker) => checker.survived?.(host.name, state));
+    this.#check((checker) => checker.survived?.(host.name, state));
   }
 
-  #network(kind: "deliver" | "duplicate" | "drop", id: number): boolean {
+  #applyNetworkEvent(kind: "deliver" | "duplicate" | "drop", id: number): boolean {
     const datagram = this.inFlight.get(id);
     if (datagram === undefined) return false;
     if (kind === "duplicate") {
@@ -213,31 +213,31 @@ export class World {
     else this.options.scheduler.saving(name);
   }
 
-  /** Timers use the monotonic clock, which stands still while the machine is suspended. */
+  /** Timers use the monotonic clock, which stands still while the host is suspended. */
   #delayTimers(node: string, sleptMs: number): void {
     if (sleptMs === 0) return;
     const timers = this.#timers.get(node)!;
     for (const [name, { dueMs, fire }] of timers) {
-      const timer = { dueMs: dueMs + sleptMs, ticket: this.#count++, fire };
+      const timer = { dueMs: dueMs + sleptMs, ticket: this.#nextId++, fire };
       timers.set(name, timer);
       this.options.scheduler.timer(node, name, timer.dueMs, timer.ticket);
     }
   }
 
-  /** Timers that expired while the machine was paused fire now. */
-  #catchUp({ name: node, disk }: Host): void {
+  /** Reschedules the save and the timers that were blocked by a pause or a hung disk. */
+  #rescheduleOverdue({ name: node, disk }: Host): void {
     if (disk.writing !== null) this.#saving(node);
     for (const [name, { dueMs, ticket }] of this.timers(node)) {
       if (dueMs <= this.nowMs) this.options.scheduler.timer(node, name, this.nowMs, ticket);
     }
   }
 
-  #client(event: Extract<WorldEvent, { client: number }>): boolean {
+  #applyClientEvent(event: Extract<WorldEvent, { client: number }>): boolean {
     const client = this.clients[event.client]!;
     if (event.kind === "call") {
       if (client.busy) return false;
       const { operation, node } = event;
-      if (operation.type !== "read") this.#judge((checker) => checker.proposed?.(operation.value));
+      if (operation.type !== "read") this.#check((checker) => checker.proposed?.(operation.value));
       this.#transmit(client.address, node, "requests", requests(client.call(operation, this.events)));
       return true;
     }
@@ -248,21 +248,21 @@ export class World {
   }
 
   #transmit(from: string, to: string, type: string, content: Content): void {
-    const datagram = new Datagram(this.#count++, from, to, type, content);
-    if (this.options.shortcuts?.has(shortcutFor(type)!)) this.#atOnce.push(datagram);
+    const datagram = new Datagram(this.#nextId++, from, to, type, content);
+    if (this.options.shortcuts?.has(shortcutFor(type)!)) this.#immediate.push(datagram);
     else {
       this.inFlight.set(datagram.id, datagram);
       this.options.scheduler.datagram(datagram);
     }
   }
 
-  /** Automatic datagrams arrive after the event that sent them. */
-  #deliverAtOnce(): void {
+  /** Delivers the datagrams covered by a shortcut, right after the event that sent them. */
+  #deliverImmediate(): void {
     let count = 0;
-    for (let next = this.#atOnce.shift(); next !== undefined; next = this.#atOnce.shift()) {
+    for (let next = this.#immediate.shift(); next !== undefined; next = this.#immediate.shift()) {
       if (!this.isCut(next.from, next.to)) this.#arrive(next);
-      if (++count < MOST_AT_ONCE) continue;
-      this.#atOnce = [];
+      if (++count < MAX_IMMEDIATE_DELIVERIES) continue;
+      this.#immediate = [];
       this.blame({ kind: "liveness", message: `${next.from} and ${next.to} ask and answer each other without end` });
     }
   }
@@ -274,11 +274,11 @@ export class World {
       send: (to, message) => {
         // A message to all nodes is one object, so it is checked only once.
         if (last?.message !== message) {
-          this.#judge((checker) => checker.sent?.(node, message));
+          this.#check((checker) => checker.sent?.(node, message));
           const content: Content = { kind: "peer", ...sender, message };
-          // A machine of the user's own may return a state that still changes.
-          const isOwn = this.hosts.get(node)!.options.createMachine !== undefined;
-          last = { message, content: isOwn ? JSON.parse(JSON.stringify(content)) : content };
+          // A user-defined state machine may later mutate the state that it returned, so copy it.
+          const isCustom = this.hosts.get(node)!.options.createMachine !== undefined;
+          last = { message, content: isCustom ? JSON.parse(JSON.stringify(content)) : content };
         }
         this.#transmit(node, to, typeOf(message), last.content);
       },
@@ -286,7 +286,7 @@ export class World {
         this.#transmit(node, to, "responses", { kind: "responses", cluster: CLUSTER, responses: [response] }),
       setTimer: (name, delayMs, fire) => {
         const dueMs = this.nowMs + delayMs / this.hosts.get(node)!.clockRate;
-        const timer = { dueMs, ticket: this.#count++, fire };
+        const timer = { dueMs, ticket: this.#nextId++, fire };
         this.#timers.get(node)!.set(name, timer);
         this.options.scheduler.timer(node, name, dueMs, timer.ticket);
       },
@@ -295,7 +295,7 @@ export class World {
         const host = this.hosts.get(node)!;
         const { instanceNumber, state } = host.node!;
         const witness = { name: node, instanceNumber, snapshot: state.save() };
-        this.#judge((checker) => checker.announced?.(witness, effect));
+        this.#check((checker) => checker.announced?.(witness, effect));
         if (effect.kind !== "retired") return;
         if (effect.isReplaced) {
           this.blame({ kind: "liveness", message: `node ${node} ends, though no other machine has its name` });

@@ -6,14 +6,14 @@ import type { Violation } from "./events.ts";
 import type { Host, HostOptions } from "./host.ts";
 import type { Scheduler } from "./scheduler.ts";
 
-/** Things that happen automatically, so that a story needs no events for them. */
+/** A class of steps that complete immediately, without events, to keep counterexamples short. */
 export type Shortcut = "saves" | "joins" | "clients";
 
 /** The options of a world. */
 export interface WorldOptions {
-  /** The machines. */
+  /** The hosts. */
   readonly hosts: readonly Omit<HostOptions, "trueNow" | "saving">[];
-  /** The class of the machines. */
+  /** The class of the hosts. */
   readonly hostClass?: typeof Host;
   /** The number of clients. */
   readonly clients: number;
@@ -21,7 +21,7 @@ export interface WorldOptions {
   readonly checkers: readonly Checker[];
   /** Collects the decisions. */
   readonly chain?: TrueChain;
-  /** Knows which clusters were founded, if the configuration files differ. */
+  /** Tracks the separate clusters that mismatched configurations may bootstrap. */
   readonly apart?: ApartChecker;
   /** Violations to ignore, so that a worse one can follow. */
   readonly tolerates?: readonly Violation["kind"][];
@@ -29,11 +29,11 @@ export interface WorldOptions {
   readonly goesOn?: boolean;
   /** Decides when things happen. */
   readonly scheduler: Scheduler;
-  /** Things that happen automatically. */
+  /** Steps that complete immediately, without events. */
   readonly shortcuts?: ReadonlySet<Shortcut>;
 }
 
-/** Returns the type of a datagram. The answer to a `join` has its own type, and so has a `sync` with which a node introduces itself. */
+/** Returns a message's type in schedules: `welcome` for the reply to a `join`, `hello` for a heartbeat. */
 export function typeOf(message: PeerMessage): string {
   if (message.type === "sync" && message.hello !== undefined) return "hello";
   return message.type === "snapshot" && message.answers !== null ? "welcome" : message.type;

@@ -1,12 +1,12 @@
-// A bug that is no longer seen is a checker that has gone blind. Its storm was found by `deno task pin`.
+// Replays the storms found by `deno task pin`. An undetected bug may mean that a checker has regressed.
 import { BUGS } from "../../../src/sim/bugs/index.ts";
 import { runStorm } from "../../../src/sim/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
-import { parseGenes, PIN_AGAIN, readPins, shows } from "../pins.ts";
+import { parseGenes, PIN_AGAIN, readPins, shows } from "./pins.ts";
 
 for (const bug of BUGS) {
-  systemTest(`a storm shows ${bug.name}, and with the rule in place the same storm passes`, () => {
+  systemTest(`the pinned storm detects ${bug.name} and passes without the bug`, () => {
     const pin = readPins()[bug.name];
     assert(pin !== undefined, `no storm is pinned: ${PIN_AGAIN}`);
     const storm = parseGenes(pin.storm);
@@ -15,12 +15,12 @@ for (const bug of BUGS) {
   });
 }
 
-Deno.test("bugs have names of their own, in order, and a rule that reads as a sentence", () => {
+Deno.test("planted bugs have unique, sorted names and rules that fit into a sentence", () => {
   const names = BUGS.map(({ name }) => name);
   assertEquals(names, [...new Set(names)].sort());
   for (const { rule } of BUGS) assert(/^[a-z"].*[^.]$/.test(rule), rule);
 });
 
-systemTest("storms are pinned for the bugs that there are, and for no others", () => {
+systemTest("pins.json lists exactly the planted bugs", () => {
   assertEquals(Object.keys(readPins()), BUGS.map(({ name }) => name), PIN_AGAIN);
 });

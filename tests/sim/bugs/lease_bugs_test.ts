@@ -1,16 +1,16 @@
-// Bugs of the lease, each pinned by a run made by hand: it breaks something with the rule off, and nothing with the rule in place.
-import { SLOW_MASTER } from "../lease_steps.ts";
-import { scheduleOf } from "../by_hand.ts";
+// Scripted counterexamples for the planted lease bugs.
+import { SLOW_MASTER } from "./lease_steps.ts";
+import { scheduleOf } from "../shrink/schedule_builder.ts";
 import { BUGS, findBug } from "../../../src/sim/bugs/index.ts";
 import { Replay, replay } from "../../../src/sim/shrink/replay.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { HEARS_AGAIN, LEASE_RUNS, STALE_READ } from "../lease_runs.ts";
+import { LEASE_SCHEDULES, RECONNECT, STALE_READ } from "./lease_schedules.ts";
 
-/** What they show comes of clocks that differ. */
+/** These bugs appear only with clock drift. */
 const NEEDS_SLOW_MASTER = ["clocks-beyond-bound", "master-without-margin"];
 
-const BY_HAND = BUGS.flatMap((bug) => {
-  const steps = LEASE_RUNS[bug.name];
+const SCRIPTED = BUGS.flatMap((bug) => {
+  const steps = LEASE_SCHEDULES[bug.name];
   if (steps === undefined) return [];
   return [{
     bug,
@@ -18,26 +18,26 @@ const BY_HAND = BUGS.flatMap((bug) => {
   }];
 });
 
-for (const { bug: { name, subject, control, kinds }, schedule } of BY_HAND) {
-  Deno.test(`a run by hand shows ${name}, and breaks nothing with the rule in place`, () => {
+for (const { bug: { name, subject, control, kinds }, schedule } of SCRIPTED) {
+  Deno.test(`a scripted schedule detects ${name} and passes without the bug`, () => {
     const { violation, schedule: { events } } = replay(schedule, subject);
     assertEquals(violation?.kind, kinds[0]);
     assertEquals(
       events.length,
       schedule.events.length,
-      "all of it happens, and the last event is what breaks the rule",
+      "the violation must occur at the last event",
     );
     assertEquals(replay(schedule, control).violation, null);
   });
 }
 
-Deno.test("each run by hand is of a bug that there is", () => {
-  assertEquals(BY_HAND.map(({ bug: { name } }) => name), Object.keys(LEASE_RUNS).sort());
+Deno.test("every scripted lease schedule belongs to a planted bug", () => {
+  assertEquals(SCRIPTED.map(({ bug: { name } }) => name), Object.keys(LEASE_SCHEDULES).sort());
 });
 
-Deno.test("with clocks beyond the bound a master reads what is old by then, and the chains agree all the same", () => {
-  const schedule = scheduleOf([...STALE_READ, ...HEARS_AGAIN], "linearizability", 1, SLOW_MASTER);
-  // Two masters come before an old read; that chains disagree is never let pass.
+Deno.test("excessive clock drift causes a stale read but preserves agreement", () => {
+  const schedule = scheduleOf([...STALE_READ, ...RECONNECT], "linearizability", 1, SLOW_MASTER);
+  // The stale read requires two masters, so tolerate that violation and no other.
   const tolerates = ["mastership"] as const;
   const clocksBeyondBound = findBug("clocks-beyond-bound")!;
   const run = new Replay(schedule, { ...clocksBeyondBound.subject, tolerates });

@@ -1,4 +1,4 @@
-// Every checker is shown a run that breaks its rule, and one that looks alike and does not.
+// Feeds each checker violating runs and similar valid ones.
 import { ChainState } from "../../../src/node/state/chain_state.ts";
 import type { Entry } from "../../../src/node/entry.ts";
 import { Members } from "../../../src/node/membership/members.ts";
@@ -34,7 +34,7 @@ const promise = (number: number, node: string): ChainMessage => (
   { type: "promise", instanceNumber: 0, proposalId: id(number, node), acceptedId: null, acceptedValue: null }
 );
 
-/** What the chain amounts to after these values. */
+/** The state after choosing these values in order. */
 function stateAfter(...values: string[]): ChainState {
   const founders = ["A", "B", "C"].map((name): [string, string] => [name, name]);
   const state = new ChainState(new Members(founders), new Sessions(new Values()));
@@ -46,7 +46,7 @@ const witness = (name: string, ...values: string[]): Witness => (
   { name, instanceNumber: values.length, snapshot: stateAfter(...values).save() }
 );
 
-/** The last of the values was chosen. */
+/** The effect that announces the last of these values. */
 function chosen(...values: string[]): Effect {
   const results = stateAfter(...values.slice(0, -1)).apply(entryOf(values.at(-1)!), values.length - 1);
   return { kind: "chosen", instanceNumber: values.length - 1, entry: entryOf(values.at(-1)!), results };
@@ -67,18 +67,22 @@ function stateFile(values: string[], vote?: readonly [number: number, node: stri
   };
 }
 
-function judges(): { readonly agreement: AgreementChecker; readonly chain: ChainChecker; readonly truth: TrueChain } {
+function createCheckers(): {
+  readonly agreement: AgreementChecker;
+  readonly chain: ChainChecker;
+  readonly truth: TrueChain;
+} {
   const truth = new TrueChain(stateAfter());
   return { truth, agreement: new AgreementChecker(truth), chain: new ChainChecker(truth) };
 }
 
-function assertBlames(violation: Violation | null, kind: Violation["kind"], ...facts: string[]): void {
-  assert(violation !== null, `nothing was blamed, though ${kind} is broken`);
+function assertViolation(violation: Violation | null, kind: Violation["kind"], ...facts: string[]): void {
+  assert(violation !== null, `expected a violation of ${kind}`);
   assertEquals(violation.kind, kind);
   for (const fact of facts) assertStringIncludes(violation.message, fact);
 }
 
-/** Lets acceptors accept a proposal of A, B or C; none of them must be blamed. */
+/** Reports a proposal and its votes to the checker, and asserts that it finds no violation. */
 function decide(
   checker: AgreementChecker,
   acceptors: string[],
@@ -89,62 +93,62 @@ function decide(
   for (const name of acceptors) assertEquals(checker.sent(name, accepted(instanceNumber, number, node)), null);
 }
 
-Deno.test("two values that two quorums decide in one instance are seen, with both quorums", () => {
-  const { agreement } = judges();
+Deno.test("the agreement checker reports both quorums when an instance chooses two values", () => {
+  const { agreement } = createCheckers();
   decide(agreement, ["A", "B"], 0, 1, "A", "x");
   decide(agreement, ["C"], 0, 2, "C", "y");
   const violation = agreement.sent("B", accepted(0, 2, "C"));
-  assertBlames(violation, "agreement", `A, B accepted "x" under 1.A`, `B, C accepted "y" under 2.C`);
+  assertViolation(violation, "agreement", `A, B accepted "x" under 1.A`, `B, C accepted "y" under 2.C`);
 });
 
-Deno.test("one value decided again under a higher ID, and another value in another instance, agree", () => {
-  const { agreement } = judges();
+Deno.test("the agreement checker allows choosing a value again, and another value in the next instance", () => {
+  const { agreement } = createCheckers();
   decide(agreement, ["A", "B"], 0, 1, "A", "x");
   decide(agreement, ["B", "C"], 0, 2, "C", "x");
   decide(agreement, ["A", "C"], 1, 2, "C", "y");
   assertEquals(agreement.announced(witness("A", "x"), chosen("x")), null);
 });
 
-Deno.test("one acceptor that says the same twice is no quorum, and neither is a node that is no member", () => {
-  const { agreement, truth } = judges();
+Deno.test("the agreement checker ignores duplicate votes and votes of non-members", () => {
+  const { agreement, truth } = createCheckers();
   decide(agreement, ["A", "A", "D"], 0, 1, "A", "x");
   assertEquals(truth.decisions.size, 0);
 });
 
-Deno.test("a node that learns another value than was decided is seen, and one that learns what nobody decided", () => {
-  const { agreement } = judges();
+Deno.test("the agreement checker detects a node that learns a value that was not chosen", () => {
+  const { agreement } = createCheckers();
   decide(agreement, ["A", "B"], 0, 1, "A", "x");
-  assertBlames(agreement.announced(witness("A", "y"), chosen("y")), "agreement", "node A", `"y"`, `accepted "x"`);
-  assertBlames(
+  assertViolation(agreement.announced(witness("A", "y"), chosen("y")), "agreement", "node A", `"y"`, `accepted "x"`);
+  assertViolation(
     agreement.announced(witness("A", "x", "y"), chosen("x", "y")),
     "agreement",
     "nothing is decided there",
   );
 });
 
-Deno.test("a vote that was durable when its acceptor crashed counts, though nobody was told", () => {
-  const { agreement } = judges();
+Deno.test("the agreement checker counts a vote that was saved but not sent before a crash", () => {
+  const { agreement } = createCheckers();
   decide(agreement, ["A", "B"], 0, 1, "A", "x");
   assertEquals(agreement.survived("B", stateFile([], [2, "C", "y"])), null);
-  assertBlames(agreement.survived("C", stateFile([], [2, "C", "y"])), "agreement", "decided twice");
+  assertViolation(agreement.survived("C", stateFile([], [2, "C", "y"])), "agreement", "decided twice");
 });
 
-Deno.test("a chosen value that nobody has proposed is seen", () => {
+Deno.test("the validity checker detects a chosen value that was never proposed", () => {
   const checker = new ValidityChecker();
   checker.proposed("x");
   assertEquals(checker.announced(witness("A", "x"), chosen("x")), null);
-  assertBlames(checker.announced(witness("A", "y"), chosen("y")), "validity", `"y"`);
+  assertViolation(checker.announced(witness("A", "y"), chosen("y")), "validity", `"y"`);
 });
 
-Deno.test("a promise below an earlier one is seen, and an acceptance below a promise, in whatever instance", () => {
+Deno.test("the promise checker detects a promise or vote below an earlier promise, across instances", () => {
   for (const late of [promise(1, "C"), accepted(7, 1, "C")]) {
     const checker = new PromiseChecker();
     assertEquals(checker.sent("B", promise(2, "A")), null);
-    assertBlames(checker.sent("B", late), "promises", "acceptor B", "2.A", "1.C");
+    assertViolation(checker.sent("B", late), "promises", "acceptor B", "2.A", "1.C");
   }
 });
 
-Deno.test("the same promise twice, a higher one, and a lower one of another acceptor or memory are kept promises", () => {
+Deno.test("the promise checker allows equal and higher IDs, and tracks each acceptor and disk separately", () => {
   const checker = new PromiseChecker();
   for (const message of [promise(1, "C"), promise(1, "C"), promise(2, "A"), accepted(0, 2, "A")]) {
     assertEquals(checker.sent("B", message), null);
@@ -154,49 +158,49 @@ Deno.test("the same promise twice, a higher one, and a lower one of another acce
   assertEquals(checker.sent("B", promise(1, "C")), null);
 });
 
-Deno.test("two values under one ID are seen, whether they were sent or found on a disk", () => {
+Deno.test("the proposal checker detects two values under one ID, in messages or on disk", () => {
   const checker = new ProposalChecker();
   assertEquals(checker.sent("A", accept(0, 1, "A", "x")), null);
   assertEquals(checker.sent("A", accept(1, 1, "A", "y")), null);
-  assertBlames(checker.sent("A", accept(0, 1, "A", "y")), "proposals", "1.A of instance 0");
-  assertBlames(checker.survived("B", stateFile([], [1, "A", "y"])), "proposals", "1.A of instance 0");
+  assertViolation(checker.sent("A", accept(0, 1, "A", "y")), "proposals", "1.A of instance 0");
+  assertViolation(checker.survived("B", stateFile([], [1, "A", "y"])), "proposals", "1.A of instance 0");
 });
 
-Deno.test("a node that goes back behind what it has said is seen, though what it has is a part of the chain", () => {
-  const { agreement, chain } = judges();
+Deno.test("the chain checker detects a rollback below an instance that the node has reported", () => {
+  const { agreement, chain } = createCheckers();
   decide(agreement, ["A", "B"], 0, 1, "A", "x");
   decide(agreement, ["A", "B"], 1, 1, "A", "y");
   assertEquals(chain.announced(witness("A", "x", "y"), chosen("x", "y")), null);
-  assertEquals(chain.announced(witness("A", "x"), caughtUp(1)), null, "what it has told nobody it may forget");
+  assertEquals(chain.announced(witness("A", "x"), caughtUp(1)), null, "unreported progress may be lost");
   chain.sent("A", { type: "sync", instanceNumber: 2 });
-  assertBlames(chain.announced(witness("A", "x"), caughtUp(1)), "chain", "has spoken of instance 2 and is at 1");
+  assertViolation(chain.announced(witness("A", "x"), caughtUp(1)), "chain", "has spoken of instance 2 and is at 1");
   chain.lost("A");
-  assertEquals(chain.announced(witness("A", "x"), caughtUp(1)), null, "without a disk it is at the beginning again");
+  assertEquals(chain.announced(witness("A", "x"), caughtUp(1)), null, "a disk loss resets the node's progress");
 });
 
-Deno.test("a node whose state is not what the chain amounts to is seen", () => {
-  const { agreement, chain } = judges();
+Deno.test("the chain checker detects a state that differs from the chosen entries", () => {
+  const { agreement, chain } = createCheckers();
   decide(agreement, ["A", "B"], 0, 1, "A", "x");
-  assertBlames(chain.announced(witness("A", "y"), caughtUp(1)), "chain", `"y"`, "before instance 1", `"x"`);
+  assertViolation(chain.announced(witness("A", "y"), caughtUp(1)), "chain", `"y"`, "before instance 1", `"x"`);
 });
 
-Deno.test("a node beyond what is decided is seen, unless a node crashed that had learned so much in silence", () => {
-  const { agreement, chain } = judges();
-  assertBlames(chain.announced(witness("A", "x"), caughtUp(1)), "chain", "beyond what is decided");
+Deno.test("the chain checker rejects progress past the last decision, unless a crashed node had saved it", () => {
+  const { agreement, chain } = createCheckers();
+  assertViolation(chain.announced(witness("A", "x"), caughtUp(1)), "chain", "beyond what is decided");
   assertEquals(agreement.survived("B", stateFile(["x"])), null);
   assertEquals(chain.announced(witness("A", "x"), caughtUp(1)), null);
-  assertBlames(chain.announced(witness("A", "y"), caughtUp(1)), "chain", "before instance 1");
+  assertViolation(chain.announced(witness("A", "y"), caughtUp(1)), "chain", "before instance 1");
 });
 
-Deno.test("one write in two entries is seen; the same entry learned by two nodes is one", () => {
+Deno.test("the exactly-once checker detects a write applied in two instances, but allows two learners", () => {
   const checker = new ExactlyOnceChecker();
   for (const name of ["A", "B"]) assertEquals(checker.announced(witness(name, "x"), chosen("x")), null);
   const again = { ...chosen("x"), instanceNumber: 2 } as Effect;
-  assertBlames(checker.announced(witness("A", "x", "y", "x"), again), "exactly-once", `"x"`, "instances 0 and 2");
+  assertViolation(checker.announced(witness("A", "x", "y", "x"), again), "exactly-once", `"x"`, "instances 0 and 2");
 });
 
-/** Goes through a few storms until one is blamed for this. */
-function findKind(subject: Subject, kind: Violation["kind"], seeds: number): Violation | null {
+/** Runs storms until one has a violation of this kind. */
+function findViolation(subject: Subject, kind: Violation["kind"], seeds: number): Violation | null {
   for (let seed = 1; seed <= seeds; seed++) {
     const { violation } = runStorm({ seed, forks: [] }, { nodes: 3, stormMs: 4000, ...subject });
     if (violation?.kind === kind) return violation;
@@ -204,36 +208,44 @@ function findKind(subject: Subject, kind: Violation["kind"], seeds: number): Vio
   return null;
 }
 
-Deno.test("a node that never sends again is blamed in the calm, for liveness", () => {
-  class Proud extends PlainNode {
+Deno.test("the liveness check detects nodes that never retransmit", () => {
+  class NoRetransmitNode extends PlainNode {
     override timerFired(name: string): void {
       if (name !== "retransmit" && name !== "takeover") super.timerFired(name);
     }
   }
-  assertBlames(findKind({ nodeClass: Proud }, "liveness", 20), "liveness", "30 s after the last fault");
+  assertViolation(
+    findViolation({ nodeClass: NoRetransmitNode }, "liveness", 20),
+    "liveness",
+    "30 s after the last fault",
+  );
 });
 
-Deno.test("a node that never catches up is blamed in the calm, for liveness", () => {
-  class Loner extends PlainNode {
+Deno.test("the liveness check detects nodes that never catch up", () => {
+  class NoCatchUpNode extends PlainNode {
     override catchUp(): void {}
   }
-  assertBlames(findKind({ nodeClass: Loner }, "liveness", 20), "liveness", "30 s after the last fault");
+  assertViolation(findViolation({ nodeClass: NoCatchUpNode }, "liveness", 20), "liveness", "30 s after the last fault");
 });
 
-Deno.test("nodes that duel without end are blamed in the calm, long before its time is over", () => {
-  class Stubborn extends PlainNode {
+Deno.test("the liveness check detects dueling proposers before its timeout", () => {
+  class NoBackoffNode extends PlainNode {
     override proposalRefused(): void {
       this.drive();
     }
   }
-  assertBlames(findKind({ nodeClass: Stubborn }, "liveness", 20), "liveness", "10000 events after the last fault");
+  assertViolation(
+    findViolation({ nodeClass: NoBackoffNode }, "liveness", 20),
+    "liveness",
+    "10000 events after the last fault",
+  );
 });
 
-Deno.test("a node that throws is blamed, and the run goes no further", () => {
-  class Clumsy extends PlainNode {
+Deno.test("an exception in a node is reported as a violation", () => {
+  class ThrowingNode extends PlainNode {
     override takeEffects(): never {
       throw new RangeError("dropped it");
     }
   }
-  assertBlames(findKind({ nodeClass: Clumsy }, "error", 1), "error", "dropped it");
+  assertViolation(findViolation({ nodeClass: ThrowingNode }, "error", 1), "error", "dropped it");
 });

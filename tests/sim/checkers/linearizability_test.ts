@@ -13,23 +13,23 @@ import {
   record,
   under,
   write,
-} from "../histories.ts";
+} from "./histories.ts";
 
 function violatingPart(history: History): History {
-  const judged = checkLinearizability(history);
-  assert(judged.verdict === "VIOLATION", `expected a violation: ${JSON.stringify(judged)}`);
-  return judged.part;
+  const result = checkLinearizability(history);
+  assert(result.verdict === "VIOLATION", `expected a violation: ${JSON.stringify(result)}`);
+  return result.part;
 }
 
-const explained: Record<string, History> = {
-  "nothing happened": [],
+const validHistories: Record<string, History> = {
+  "an empty history": [],
   "a read before the first write sees no value": [read(0, 1, null), write(2, 3, "x")],
-  "a read that meets a write may see the old or the new value": [
+  "a read concurrent with a write may see the old or the new value": [
     write(0, 9, "x"),
     read(1, 2, null),
     read(3, 4, "x"),
   ],
-  "operations that meet at one moment are concurrent": [write(0, 5, "x"), read(5, 6, null)],
+  "operations that share an endpoint in time are concurrent": [write(0, 5, "x"), read(5, 6, null)],
   "a write of unknown outcome takes effect long after its client gave up": [
     write(0, 5, "late", "unknown"),
     write(6, 7, "x"),
@@ -51,39 +51,42 @@ const explained: Record<string, History> = {
     read(7, 8, "b"),
   ],
   "a refused compare-and-set saw another value": [write(0, 1, "x"), compareAndSet(2, 3, null, "y", "not_chosen")],
-  "each named value is judged alone": [
+  "each key is checked separately": [
     write(0, 1, "x"),
     under("a", read(2, 3, null)),
     under("a", write(4, 5, "y")),
     read(6, 7, "x"),
   ],
-  "a read without an answer tells nothing": [
+  "a read without a response is ignored": [
     record(0, null, { operation: { type: "read" }, outcome: { type: "unknown" } }),
     write(1, 2, "x"),
   ],
 };
 
-for (const [title, history] of Object.entries(explained)) {
+for (const [title, history] of Object.entries(validHistories)) {
   Deno.test(`linearizable: ${title}`, () => {
     assert(isLinearizable(history));
     assertEquals(checkLinearizability(history), { verdict: "LINEARIZABLE" });
   });
 }
 
-/** Each history and the places in it of the smallest offending part. */
-const offences: Record<string, [History, number[]]> = {
+/** Each history with the indices of its minimal violating subset. */
+const violations: Record<string, [History, number[]]> = {
   "a stale read": [
     [write(0, 1, "x"), read(2, 3, "x"), write(4, 5, "y"), read(6, 7, "y"), read(8, 9, "x"), write(10, 11, "z")],
     [0, 2, 4],
   ],
-  "a stale read of one of two values": [
+  "a stale read of one of two keys": [
     [write(0, 1, "x"), under("a", write(2, 3, "y")), under("a", read(4, 5, null)), read(6, 7, "x")],
     [1, 2],
   ],
   "a lost write": [[write(0, 1, "x"), read(1, 5, "x"), write(2, null, "y", "unknown"), read(6, 7, null)], [0, 3]],
   "a read of a value that was never written": [[write(0, 1, "x"), read(2, 3, "z"), write(4, 5, "z")], [1]],
-  "a write told not chosen is seen": [[write(0, 1, "x"), write(2, 3, "y", "not_chosen"), read(4, 5, "y")], [1, 2]],
-  "a compare-and-set told not chosen is seen": [
+  "a write reported as not chosen is visible": [[write(0, 1, "x"), write(2, 3, "y", "not_chosen"), read(4, 5, "y")], [
+    1,
+    2,
+  ]],
+  "a compare-and-set reported as not chosen is visible": [
     [write(0, 1, "x"), compareAndSet(1, 3, "x", "y", "not_chosen"), read(2, 5, "y")],
     [1, 2],
   ],
@@ -117,15 +120,15 @@ const offences: Record<string, [History, number[]]> = {
   ],
 };
 
-for (const [title, [history, places]] of Object.entries(offences)) {
+for (const [title, [history, indices]] of Object.entries(violations)) {
   Deno.test(`not linearizable: ${title}`, () => {
     assert(!isLinearizable(history));
-    assertEquals(violatingPart(history), places.map((place) => history[place]!));
-    assertEquals(violatingPart(history.toReversed()).length, places.length);
+    assertEquals(violatingPart(history), indices.map((index) => history[index]!));
+    assertEquals(violatingPart(history.toReversed()).length, indices.length);
   });
 }
 
-Deno.test("on 10,000 random histories of at most 6 operations the verdict is that of all permutations", () => {
+Deno.test("the linearizability checker agrees with brute force on 10,000 short random histories", () => {
   const random = randomFrom(1);
   let linearizable = 0;
   for (let i = 0; i < 10_000; i++) {
@@ -137,41 +140,41 @@ Deno.test("on 10,000 random histories of at most 6 operations the verdict is tha
   assert(linearizable > 2_500 && linearizable < 7_500, `one-sided: ${linearizable} of 10,000 are linearizable`);
 });
 
-Deno.test("an offending part stays one whatever is put back, and nothing can be left out of it", () => {
+Deno.test("a reported violating subset is minimal, and still violates when other operations are added back", () => {
   const random = randomFrom(2);
   let offending = 0;
   for (let i = 0; i < 3_000; i++) {
     const history = randomHistory(random);
-    const judged = checkLinearizability(history);
-    if (judged.verdict !== "VIOLATION") continue;
+    const result = checkLinearizability(history);
+    if (result.verdict !== "VIOLATION") continue;
     offending++;
-    const rest = history.filter((one) => !judged.part.includes(one));
-    assertEquals(rest.length + judged.part.length, history.length);
+    const rest = history.filter((one) => !result.part.includes(one));
+    assertEquals(rest.length + result.part.length, history.length);
     for (let set = 0; set < 2 ** rest.length; set++) {
-      const putBack = rest.filter((_, place) => set & (1 << place));
-      assert(!isLinearizable([...judged.part, ...putBack]), JSON.stringify([judged.part, putBack]));
+      const putBack = rest.filter((_, index) => set & (1 << index));
+      assert(!isLinearizable([...result.part, ...putBack]), JSON.stringify([result.part, putBack]));
     }
-    for (const one of judged.part) {
-      const others = judged.part.filter((other) => other !== one);
-      // A refused compare-and-set among them may be an offence of its own.
+    for (const one of result.part) {
+      const others = result.part.filter((other) => other !== one);
+      // A rejected compare-and-set may be a separate violation.
       if (
         others.some(({ operation, outcome }) => operation.type === "compareAndSet" && outcome.type === "not_chosen")
       ) continue;
       const { operation } = one;
       const isSeen = operation.type !== "read" &&
-        others.some(({ operation: seer, outcome }) =>
+        others.some(({ operation: observer, outcome }) =>
           (outcome.type === "ok" && outcome.value === operation.value) ||
-          (seer.type === "compareAndSet" && seer.expected === operation.value)
+          (observer.type === "compareAndSet" && observer.expected === operation.value)
         );
       const liesBetween = rest.some((update) => update.operation.type !== "read" && endOf(update) < one.call) &&
-        others.some((seer) => endOf(one) < seer.call);
-      assert(isSeen || liesBetween || isLinearizable(others), JSON.stringify([history, judged.part, one]));
+        others.some((observer) => endOf(one) < observer.call);
+      assert(isSeen || liesBetween || isLinearizable(others), JSON.stringify([history, result.part, one]));
     }
   }
   assert(offending > 1_000, `only ${offending} violations`);
 });
 
-Deno.test("500 correct operations, ten at a time, are judged within 5,000 states; one stale read among them is found", () => {
+Deno.test("the linearizability checker verifies 500 operations within 5,000 states, and finds one stale read", () => {
   const random = randomFrom(3);
   for (let i = 0; i < 10; i++) {
     const history = correctHistory(random, 500, 10);
@@ -185,24 +188,24 @@ Deno.test("500 correct operations, ten at a time, are judged within 5,000 states
   }
 });
 
-Deno.test("the same history gets the same verdict and the same part", () => {
+Deno.test("the linearizability checker is deterministic", () => {
   const once = () => checkLinearizability([...correctHistory(randomFrom(4), 40, 5), read(900, 901, null)]);
   assertEquals(once().verdict, "VIOLATION");
   assertEquals(JSON.stringify(once()), JSON.stringify(once()));
 });
 
-Deno.test("a bound that is too low for the history gives UNKNOWN, never a guess", () => {
-  const crowd = Array.from({ length: 24 }, (_, i) => write(0, 10, `v${i}`));
-  assertEquals(checkLinearizability([...crowd, read(11, 12, "v7")], 50), { verdict: "LINEARIZABLE" });
-  assertEquals(violatingPart([...crowd, read(11, 12, "never written")]).length, 1);
-  const twoAtOnce = [...crowd, read(11, 12, "v7"), read(13, 14, "v8")];
+Deno.test("the linearizability checker returns UNKNOWN when it reaches its state limit", () => {
+  const concurrentWrites = Array.from({ length: 24 }, (_, i) => write(0, 10, `v${i}`));
+  assertEquals(checkLinearizability([...concurrentWrites, read(11, 12, "v7")], 50), { verdict: "LINEARIZABLE" });
+  assertEquals(violatingPart([...concurrentWrites, read(11, 12, "never written")]).length, 1);
+  const twoAtOnce = [...concurrentWrites, read(11, 12, "v7"), read(13, 14, "v8")];
   assertEquals(checkLinearizability(twoAtOnce, 1_000), { verdict: "UNKNOWN", states: 1_000 });
-  const few = [...crowd.slice(0, 9), read(11, 12, "v7"), read(13, 14, "v8")];
+  const few = [...concurrentWrites.slice(0, 9), read(11, 12, "v7"), read(13, 14, "v8")];
   assertEquals(checkLinearizability(few, 10), { verdict: "UNKNOWN", states: 10 });
   assertEquals(violatingPart(few).length, 4);
 });
 
-Deno.test("instance numbers grow with time", () => {
+Deno.test("the linearizability checker requires instance numbers to follow real-time order", () => {
   const first = inInstance(write(0, 1, "x"), 7);
   for (
     const [later, isRight] of [
@@ -215,35 +218,35 @@ Deno.test("instance numbers grow with time", () => {
       [write(2, 3, "y"), true],
     ] as const
   ) {
-    const judged = checkLinearizability([later, first, inInstance(read(0, 1, null), 2)]);
+    const result = checkLinearizability([later, first, inInstance(read(0, 1, null), 2)]);
     assertEquals(
-      judged,
+      result,
       isRight ? { verdict: "LINEARIZABLE" } : { verdict: "VIOLATION", rule: "instances", part: [first, later] },
     );
   }
 });
 
-Deno.test("a verdict is told in a sentence that names who saw what, and escapes values", () => {
-  const told = (history: History, maxStates?: number) =>
+Deno.test("explainLinearizability lists the violating operations and escapes their values", () => {
+  const explain = (history: History, maxStates?: number) =>
     explainLinearizability(checkLinearizability(history, maxStates));
   const mine = { ...write(0, 4, "x\u001b"), client: 1 };
   const other = { ...read(5, 6, null), client: 2 };
-  assertStringIncludes(told([mine]), "linearizable: the operations have an order");
-  assertStringIncludes(told([mine], 0), "unknown whether linearizable: gave up after 0 states");
+  assertStringIncludes(explain([mine]), "linearizable: the operations have an order");
+  assertStringIncludes(explain([mine], 0), "unknown whether linearizable: gave up after 0 states");
   assertEquals(
-    told([mine, other]),
+    explain([mine, other]),
     "not linearizable: these operations have no order, true to their calls and returns, in which every answer is right: " +
       'client 1 [0, 4] write "x\\u001b": chosen; client 2 [5, 6] read: no value',
   );
   const late = { ...inInstance(compareAndSet(5, 6, "x\u001b", "y"), 3), client: 2 };
   assertStringIncludes(
-    told([inInstance(mine, 3), late]),
+    explain([inInstance(mine, 3), late]),
     'names too early an instance: client 1 [0, 4] write "x\\u001b": chosen (instance 3); ' +
       'client 2 [5, 6] compare-and-set "x\\u001b" to "y": chosen (instance 3)',
   );
 });
 
-Deno.test("a record that contradicts itself is refused by name", () => {
+Deno.test("checkLinearizability throws an error that identifies an inconsistent record", () => {
   const refused = (one: RecordedOperation) =>
     assertThrows(() => checkLinearizability([one]), RangeError, "client").message;
   assertStringIncludes(refused(write(5, 4, "x")), "called at 5, returned at 4");

@@ -1,11 +1,11 @@
-// Clocks that somebody sets, machines that are suspended, and connections that are lost one by one.
+// Clock jumps, suspended hosts and partial partitions.
 import { connectedMajority } from "../../../src/sim/faults/losses.ts";
 import { Storm } from "../../../src/sim/storm.ts";
 import type { Subject } from "../../../src/sim/subject.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { quietWorld } from "../worlds.ts";
+import { manualWorld } from "../world/manual_world.ts";
 
-/** The kinds of events of some storms. */
+/** Collects the event kinds that occur in 20 storms. */
 function kindsOf(subject: Subject): Set<string> {
   const kinds = new Set<string>();
   for (let seed = 0; seed < 20; seed++) {
@@ -14,15 +14,15 @@ function kindsOf(subject: Subject): Set<string> {
   return kinds;
 }
 
-Deno.test("wall clocks are set, machines suspended and older copies put back, only in storms that ask for it", () => {
+Deno.test("clock jumps, suspensions and state rollbacks occur only when enabled", () => {
   const [usual, extra] = [kindsOf({}), kindsOf({ faults: ["clocks", "copies"] })];
   for (const kind of ["set_clock", "suspend", "put_back"]) {
     assertEquals([usual.has(kind), extra.has(kind)], [false, true], kind);
   }
 });
 
-Deno.test("a wall clock that is set leaves the monotonic clock alone, and a suspension stops only that one", () => {
-  const world = quietWorld();
+Deno.test("a clock jump affects only the wall clock, and a suspension stops only the monotonic clock", () => {
+  const world = manualWorld();
   const host = world.hosts.get("A")!;
   const read = () => [host.clockMs, host.wallMs];
   world.step({ kind: "set_clock", node: "A", byMs: -300 }, 1000);
@@ -36,8 +36,8 @@ Deno.test("a wall clock that is set leaves the monotonic clock alone, and a susp
   assertEquals(read(), [3000, 6700]);
 });
 
-Deno.test("the timers of a suspended machine wait for its monotonic clock", () => {
-  const world = quietWorld();
+Deno.test("suspending a host delays its timers by the length of the suspension", () => {
+  const world = manualWorld();
   const dueMs = () => [...world.timers("A").values()].map((timer) => timer.dueMs);
   const before = dueMs();
   assert(before.length > 0);
@@ -46,8 +46,8 @@ Deno.test("the timers of a suspended machine wait for its monotonic clock", () =
   assertEquals(dueMs(), before.map((ms) => ms + 5000));
 });
 
-Deno.test("a cluster can go on while one voter reaches a majority in both directions", () => {
-  const world = quietWorld({ shortcuts: ["saves"] });
+Deno.test("connectedMajority requires a voter that reaches a majority in both directions", () => {
+  const world = manualWorld({ shortcuts: ["saves"] });
   const connected = () => [...connectedMajority(world) ?? []].join("");
   assertEquals(connected(), "ABC");
   world.step({ kind: "cut", from: "A", to: "C" });

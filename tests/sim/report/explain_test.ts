@@ -8,34 +8,34 @@ import { Search } from "../../../src/sim/search.ts";
 import { traceStorm } from "../../../src/sim/report/trace.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
-/** The nodes' own memories of a run, by instance; what is told of a run must agree with them. */
-const remembered = new Map<number, Decision[]>();
+/** The decisions that the nodes recorded, by instance. */
+const recorded = new Map<number, Decision[]>();
 
-class RememberingNode extends PlainNode {
+class RecordingNode extends PlainNode {
   override learn(entry: Entry): void {
     const { instanceNumber } = this;
     super.learn(entry);
     const record = this.decisions.recall(instanceNumber);
-    if (record !== null) remembered.set(instanceNumber, [...remembered.get(instanceNumber) ?? [], record]);
+    if (record !== null) recorded.set(instanceNumber, [...recorded.get(instanceNumber) ?? [], record]);
   }
 }
 
 function traceOf(seed: number): string[] {
-  remembered.clear();
-  const subject = { nodeClass: RememberingNode, stormMs: 8000 };
+  recorded.clear();
+  const subject = { nodeClass: RecordingNode, stormMs: 8000 };
   const { genes } = new Search(subject).run(seed);
-  remembered.clear();
+  recorded.clear();
   const lines: string[] = [];
   traceStorm(genes, subject, { seed, bug: null }, (line) => lines.push(line));
   return lines;
 }
 
-Deno.test("what a trace tells of each instance of a storm is what the nodes remember", () => {
+Deno.test("explainTrace agrees with the nodes' own record of each decision", () => {
   let [compared, forced] = [0, 0];
   for (const seed of [0, 2, 3, 7, 11]) {
     const lines = traceOf(seed);
-    for (const [instanceNumber, records] of remembered) {
-      // An only member decides without a datagram.
+    for (const [instanceNumber, records] of recorded) {
+      // A single-node cluster decides without sending anything.
       if (records[0]!.acceptedBy.length === 1) continue;
       const traced = explainTrace(lines, instanceNumber);
       assert(traced.kind === "decided", `seed ${seed}, instance ${instanceNumber}: ${traced.kind}`);
@@ -60,7 +60,7 @@ Deno.test("what a trace tells of each instance of a storm is what the nodes reme
   assert(forced > 0, "some values were forced");
 });
 
-Deno.test("an instance that the run did not decide is told as such, and so is a file that is no trace", () => {
+Deno.test("explainTrace reports undecided instances and malformed traces", () => {
   const lines = traceOf(0);
   const decision = explainTrace(lines, 1_000_000);
   assert(decision.kind === "undecided" && decision.reached > 0);

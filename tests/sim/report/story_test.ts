@@ -1,13 +1,13 @@
-import { scheduleOf, write } from "../by_hand.ts";
+import { scheduleOf, write } from "../shrink/schedule_builder.ts";
 import { findBug } from "../../../src/sim/bugs/index.ts";
 import { drawDiagram, PLAIN_STYLE, type Style } from "../../../src/sim/report/diagram.ts";
 import { replay } from "../../../src/sim/shrink/replay.ts";
 import { compareWithControl, tellStory } from "../../../src/sim/report/story.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
-import { FORGETTING } from "../schedules.ts";
+import { LOST_VOTE } from "../shrink/schedules.ts";
 
 const { subject, rule } = findBug("forget-disk")!;
-const played = replay(scheduleOf(FORGETTING), subject);
+const played = replay(scheduleOf(LOST_VOTE), subject);
 const shrunk = { schedule: played.schedule, violation: played.violation!, replays: 1, cutShort: false };
 const plot = { title: "Seed 7", command: "paxos sim --seed 7", shrunk, subject, off: { rule, control: {} } };
 
@@ -28,7 +28,7 @@ Deno.test("a diagram has a column per node and per client, and a line per event"
   assertEquals(`\n${drawDiagram(clients, subject).join("\n")}`, expected);
 });
 
-Deno.test("a story ends with the rule, the two facts that contradict each other, and where the rule makes the difference", () => {
+Deno.test("a counterexample report ends with the violation, the rule and the divergence from the control", () => {
   const lines = tellStory(plot);
   const from = lines.findIndex((line) => line.startsWith("agreement:"));
   assertEquals(lines.slice(0, 2), ["Seed 7", "To see it again: paxos sim --seed 7"]);
@@ -43,17 +43,17 @@ Deno.test("a story ends with the rule, the two facts that contradict each other,
   ]);
 });
 
-Deno.test("two clusters that are the same never part", () => {
-  assertEquals(compareWithControl(played.schedule, {}, {}), { violation: null, parting: null });
+Deno.test("compareWithControl finds no divergence between identical clusters", () => {
+  assertEquals(compareWithControl(played.schedule, {}, {}), { violation: null, divergence: null });
 });
 
-Deno.test("a rule that is not the one that matters is told so", () => {
-  const { violation, parting } = compareWithControl(played.schedule, subject, subject);
-  assertEquals([violation?.kind, parting], ["agreement", null]);
+Deno.test("compareWithControl reports a violation that also occurs in the control", () => {
+  const { violation, divergence } = compareWithControl(played.schedule, subject, subject);
+  assertEquals([violation?.kind, divergence], ["agreement", null]);
 });
 
-Deno.test("what a value holds cannot steer the terminal, and only what is wrong is red", () => {
-  const nasty = FORGETTING.map((step) =>
+Deno.test("a counterexample report escapes control characters and colours only the violation red", () => {
+  const nasty = LOST_VOTE.map((step) =>
     typeof step === "object" && step.kind === "call" && step.client === 0 ? write(0, "A", "\u009b31m\n") : step
   );
   const style: Style = {
@@ -72,7 +72,7 @@ Deno.test("what a value holds cannot steer the terminal, and only what is wrong 
   assertStringIncludes(red[1]!, "agreement: ");
 });
 
-Deno.test("a long value is cut off, and a datagram that was under way for long names its event", () => {
+Deno.test("a diagram truncates long values and shows when a delayed datagram was sent", () => {
   const schedule = scheduleOf([
     write(0, "A", "x".repeat(100)),
     "A>B prepare",
@@ -85,8 +85,8 @@ Deno.test("a long value is cut off, and a datagram that was under way for long n
   assertStringIncludes(lines[5]!, "(sent at 1)");
 });
 
-Deno.test("a story that needs nothing but the calm says so", () => {
+Deno.test("a liveness report explains an empty schedule", () => {
   const schedule = scheduleOf([], "liveness");
   const lines = tellStory({ ...plot, off: null, shrunk: { ...shrunk, schedule } });
-  assertStringIncludes(lines.join("\n"), "Nothing has to happen before the calm.");
+  assertStringIncludes(lines.join("\n"), "The liveness check fails without any preceding events.");
 });

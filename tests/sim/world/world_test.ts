@@ -7,23 +7,23 @@ import { SimDisk } from "../../../src/sim/world/disk.ts";
 import { Random } from "../../../src/machine/random.ts";
 import type { World } from "../../../src/sim/world/world.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
-import { ask, deliver, inFlight, quietWorld } from "../worlds.ts";
+import { ask, deliver, inFlight, manualWorld } from "./manual_world.ts";
 
-const AT_ONCE = ["joins", "clients"] as const;
+const IMMEDIATE = ["joins", "clients"] as const;
 
 const promised = (world: World, node: string) =>
   formatProposalId(world.hosts.get(node)!.node!.paxos.acceptor.promisedId);
 
-Deno.test("nothing happens in a world but what it is told", () => {
-  const world = quietWorld();
+Deno.test("advancing a world's time fires no timers and delivers no datagrams", () => {
+  const world = manualWorld();
   const before = world.inFlight.size;
   world.step({ kind: "cut", from: "A", to: "B" }, 60_000);
   assertEquals(world.inFlight.size, before);
   assertEquals([world.nowMs, world.events], [60_000, 1]);
 });
 
-Deno.test("a promise leaves only after it is durable", () => {
-  const world = quietWorld({ shortcuts: AT_ONCE });
+Deno.test("a promise is sent only after it is durable", () => {
+  const world = manualWorld({ shortcuts: IMMEDIATE });
   ask(world, "A", "x");
   assertEquals(inFlight(world, "A", "B", "prepare"), []);
   world.step({ kind: "saved", node: "A" });
@@ -33,9 +33,9 @@ Deno.test("a promise leaves only after it is durable", () => {
   assertEquals(inFlight(world, "B", "A", "promise").length, 1);
 });
 
-Deno.test("a crash loses what is not durable, or keeps it, as the event says", () => {
+Deno.test("a crash event's saved flag decides whether the pending save survives", () => {
   for (const [saved, expected] of [[false, "none"], [true, "1.A"]] as const) {
-    const world = quietWorld({ shortcuts: AT_ONCE });
+    const world = manualWorld({ shortcuts: IMMEDIATE });
     ask(world, "A", "x");
     assertEquals(promised(world, "A"), "1.A");
     world.step({ kind: "crash", node: "A", saved });
@@ -45,7 +45,7 @@ Deno.test("a crash loses what is not durable, or keeps it, as the event says", (
   }
 });
 
-Deno.test("without such a word chance decides: whole, torn with the old file standing, or lost", () => {
+Deno.test("by default, a crash randomly completes, tears or loses the pending save", () => {
   const seen = new Set<string>();
   for (let seed = 0; seed < 60; seed++) {
     const disk = new SimDisk();
@@ -60,9 +60,9 @@ Deno.test("without such a word chance decides: whole, torn with the old file sta
   assertEquals([...seen].sort(), ["lost", "torn", "whole"]);
 });
 
-Deno.test("any one bit that turns around in a state file is noticed, and the node stays down", () => {
+Deno.test("a node refuses to start after a bit flips in its state file", () => {
   for (let seed = 0; seed < 30; seed++) {
-    const world = quietWorld({ shortcuts: [...AT_ONCE, "saves"] });
+    const world = manualWorld({ shortcuts: [...IMMEDIATE, "saves"] });
     ask(world, "A", "x");
     const { disk } = world.hosts.get("A")!;
     world.step({ kind: "crash", node: "A" });
@@ -76,7 +76,7 @@ Deno.test("any one bit that turns around in a state file is noticed, and the nod
   }
 });
 
-Deno.test("after a torn save and with one damaged copy, the last durable state is still there", () => {
+Deno.test("the last durable state survives a torn save plus one corrupt copy", () => {
   for (let seed = 0; seed < 30; seed++) {
     const disk = new SimDisk();
     disk.durable = "0";
@@ -91,8 +91,8 @@ Deno.test("after a torn save and with one damaged copy, the last durable state i
   }
 });
 
-Deno.test("a node that refuses a file that has not rotted is an error", () => {
-  const world = quietWorld({ shortcuts: [...AT_ONCE, "saves"] });
+Deno.test("an unreadable state file is a violation unless corruption was injected", () => {
+  const world = manualWorld({ shortcuts: [...IMMEDIATE, "saves"] });
   ask(world, "A", "x");
   world.step({ kind: "crash", node: "A" });
   world.hosts.get("A")!.disk.durable += "}";
@@ -100,8 +100,8 @@ Deno.test("a node that refuses a file that has not rotted is an error", () => {
   assertEquals(world.violation?.kind, "error");
 });
 
-Deno.test("a node that has lost its disk is silent until its new memory is admitted", () => {
-  const world = quietWorld({ shortcuts: [...AT_ONCE, "saves"] });
+Deno.test("a node that lost its disk has no vote until its new storage ID is admitted", () => {
+  const world = manualWorld({ shortcuts: [...IMMEDIATE, "saves"] });
   world.step({ kind: "wipe", node: "A" });
   world.step({ kind: "restart", node: "A" });
   const { node } = world.hosts.get("A")!;
@@ -113,8 +113,8 @@ Deno.test("a node that has lost its disk is silent until its new memory is admit
   assertEquals(world.hosts.get("C")!.node!.state.members.find("A")?.memory, node!.seat.memory);
 });
 
-Deno.test("a member that is removed ends once the others know, and joins anew only if its operator says so", () => {
-  const world = quietWorld({ shortcuts: [...AT_ONCE, "saves"] });
+Deno.test("a removed member exits once the others know, and returns only through a join", () => {
+  const world = manualWorld({ shortcuts: [...IMMEDIATE, "saves"] });
   world.step({ kind: "remove", node: "A", member: "C" });
   deliver(world, "A", "B", "prepare");
   deliver(world, "B", "A", "promise");
@@ -132,19 +132,19 @@ Deno.test("a member that is removed ends once the others know, and joins anew on
   assertEquals([world.step({ kind: "join", node: "C" }), world.hosts.get("C")!.up], [true, true]);
 });
 
-Deno.test("the calm blames no cluster that has no quorum of disks left", () => {
-  const blamed = [[], ["A"], ["A", "B"]].map((lost) => {
-    // Its datagrams go nowhere, so it never comes to an end by itself.
-    const world = quietWorld();
+Deno.test("the liveness check is skipped when a majority of disks is lost", () => {
+  const violations = [[], ["A"], ["A", "B"]].map((lost) => {
+    // This world delivers no datagrams, so the check fails whenever it runs.
+    const world = manualWorld();
     for (const node of lost) world.step({ kind: "wipe", node });
     new LivenessPhase(world, {}).run();
     return world.violation?.kind;
   });
-  assertEquals(blamed, ["liveness", "liveness", undefined]);
+  assertEquals(violations, ["liveness", "liveness", undefined]);
 });
 
-Deno.test("a hung disk ends no save until it is mended", () => {
-  const world = quietWorld({ shortcuts: AT_ONCE });
+Deno.test("a hung disk completes no save until it recovers", () => {
+  const world = manualWorld({ shortcuts: IMMEDIATE });
   world.step({ kind: "hang_disk", node: "A" });
   ask(world, "A", "x");
   assertEquals(world.step({ kind: "saved", node: "A" }), false);
@@ -154,8 +154,8 @@ Deno.test("a hung disk ends no save until it is mended", () => {
   assertEquals(inFlight(world, "A", "B", "prepare").length, 1);
 });
 
-Deno.test("a cut loses what arrives one way, and not the other", () => {
-  const world = quietWorld({ shortcuts: [...AT_ONCE, "saves"] });
+Deno.test("a cut link drops datagrams in one direction only", () => {
+  const world = manualWorld({ shortcuts: [...IMMEDIATE, "saves"] });
   world.step({ kind: "cut", from: "A", to: "B" });
   ask(world, "A", "x");
   deliver(world, "A", "B", "prepare");
@@ -167,8 +167,8 @@ Deno.test("a cut loses what arrives one way, and not the other", () => {
   assertEquals(promised(world, "B"), "1.A");
 });
 
-Deno.test("a paused node neither hears nor forgets: what arrived meanwhile it takes as one burst", () => {
-  const world = quietWorld({ shortcuts: [...AT_ONCE, "saves"] });
+Deno.test("a paused node queues messages and handles them when it resumes", () => {
+  const world = manualWorld({ shortcuts: [...IMMEDIATE, "saves"] });
   ask(world, "A", "x");
   world.step({ kind: "pause", node: "B" });
   deliver(world, "A", "B", "prepare");
@@ -178,17 +178,17 @@ Deno.test("a paused node neither hears nor forgets: what arrived meanwhile it ta
   assertEquals([promised(world, "B"), inFlight(world, "B", "A", "promise").length], ["1.A", 1]);
 });
 
-Deno.test("a clock that runs fast lets timers go off early, and its node sees more time pass", () => {
-  const [fast, true_] = [2, 1].map((rate) => quietWorld({ clocks: { A: { rate, offsetMs: 7 } } }));
+Deno.test("a fast clock fires timers early and reports more elapsed time", () => {
+  const [fast, accurate] = [2, 1].map((rate) => manualWorld({ clocks: { A: { rate, offsetMs: 7 } } }));
   const due = (world?: World) => world!.timers("A").get("sync")!.dueMs;
-  assertEquals(due(fast), due(true_) / 2);
+  assertEquals(due(fast), due(accurate) / 2);
   fast!.step({ kind: "cut", from: "A", to: "B" }, 1000);
   const now = (node: string) => fast!.hosts.get(node)!.node!.env.now();
   assertEquals([now("A"), now("B")], [2007, 1000]);
 });
 
-Deno.test("a duplicate is a datagram of its own", () => {
-  const world = quietWorld({ shortcuts: [...AT_ONCE, "saves"] });
+Deno.test("a duplicated datagram is delivered separately from the original", () => {
+  const world = manualWorld({ shortcuts: [...IMMEDIATE, "saves"] });
   ask(world, "A", "x");
   const [datagram] = inFlight(world, "A", "B", "prepare");
   world.step({ kind: "duplicate", datagram: datagram! });
@@ -198,8 +198,8 @@ Deno.test("a duplicate is a datagram of its own", () => {
   }
 });
 
-Deno.test("with all shortcuts a decision takes five events and a read three, and the clients are told", () => {
-  const world = quietWorld({ shortcuts: [...AT_ONCE, "saves"] });
+Deno.test("with all shortcuts, a write completes in five events and a read in three", () => {
+  const world = manualWorld({ shortcuts: [...IMMEDIATE, "saves"] });
   ask(world, "A", "x");
   deliver(world, "A", "B", "prepare");
   deliver(world, "B", "A", "promise");
@@ -213,8 +213,8 @@ Deno.test("with all shortcuts a decision takes five events and a read three, and
   assertEquals(world.events, 8);
 });
 
-Deno.test("an impossible event does not happen and changes nothing", () => {
-  const world = quietWorld();
+Deno.test("World.step rejects impossible events without counting them", () => {
+  const world = manualWorld();
   assertEquals(world.step({ kind: "saved", node: "A" }), false);
   assertEquals(world.step({ kind: "resume", node: "A" }), false);
   assertEquals(world.step({ kind: "restart", node: "A" }), false);
@@ -224,24 +224,24 @@ Deno.test("an impossible event does not happen and changes nothing", () => {
   assertEquals(world.events, 0);
 });
 
-Deno.test("a run that goes on after a violation keeps the first one", () => {
-  const world = quietWorld({ options: { goesOn: true } });
+Deno.test("with goesOn, a world continues after a violation and keeps the first one", () => {
+  const world = manualWorld({ options: { goesOn: true } });
   world.blame({ kind: "error", message: "as a test" });
   assertEquals(world.step({ kind: "crash", node: "A" }), true);
   world.blame({ kind: "chain", message: "later" });
   assertStringIncludes(world.violation!.message, "as a test");
 });
 
-Deno.test("after a violation nothing happens any more", () => {
-  const world = quietWorld();
+Deno.test("by default, a world rejects all events after a violation", () => {
+  const world = manualWorld();
   world.blame({ kind: "error", message: "as a test" });
   assertEquals(world.step({ kind: "crash", node: "A" }), false);
   world.blame({ kind: "chain", message: "later" });
   assertStringIncludes(world.violation!.message, "as a test");
 });
 
-Deno.test("nodes that answer each other without end, in no time, are blamed for it", () => {
-  class Chatty extends PlainNode {
+Deno.test("an endless loop of immediate messages is a liveness violation", () => {
+  class SnapshotLoopNode extends PlainNode {
     override sendSnapshot(to: string): void {
       super.sendSnapshot(to, "x");
     }
@@ -249,13 +249,13 @@ Deno.test("nodes that answer each other without end, in no time, are blamed for 
       this.sendSnapshot(from);
     }
   }
-  const world = quietWorld({ subject: { nodeClass: Chatty }, shortcuts: ["joins"] });
+  const world = manualWorld({ subject: { nodeClass: SnapshotLoopNode }, shortcuts: ["joins"] });
   world.hosts.get("A")!.push({ kind: "message", from: "B", message: { type: "sync", instanceNumber: 0 } });
   world.step({ kind: "cut", from: "A", to: "C" });
   assertEquals(world.violation?.kind, "liveness");
 });
 
-Deno.test("of 64 datagrams one is written and read as on a real network, and shows whether its sender has modified it", () => {
+Deno.test("one datagram in 64 goes through the codec, which detects mutation after sending", () => {
   const update = { value: "x", session: [0, "s", 1] as [number, string, number] };
   const entry = { updates: [update] };
   const accept = { type: "accept", instanceNumber: 0, proposalId: { number: 1, node: "A" }, value: entry } as const;
@@ -268,7 +268,7 @@ Deno.test("of 64 datagrams one is written and read as on a real network, and sho
   assertThrows(() => datagrams.forEach((datagram) => datagram.read()), Error, "has modified a message");
 });
 
-Deno.test("a snapshot has the state of when it was sent, though the machine of a user returns one that still changes", () => {
+Deno.test("a snapshot in flight is unaffected when a user-defined state machine mutates its state", () => {
   const createMachine = () => {
     let values: (string | null)[] = [];
     return {
@@ -278,7 +278,7 @@ Deno.test("a snapshot has the state of when it was sent, though the machine of a
       restore: (state: unknown) => void (values = state as string[]),
     };
   };
-  const world = quietWorld({ subject: { createMachine }, shortcuts: [...AT_ONCE, "saves"] });
+  const world = manualWorld({ subject: { createMachine }, shortcuts: [...IMMEDIATE, "saves"] });
   const choose = (value: string) => {
     ask(world, "A", value);
     deliver(world, "A", "B", "prepare");

@@ -1,12 +1,12 @@
-// `deno task pin [BUG...]`: finds a storm for each planted bug, on all cores, and writes `pins.json`. To be run when a change of the nodes has
-// moved the bugs to other seeds.
-import { BUGS } from "../../src/sim/bugs/index.ts";
+// `deno task pin [BUG...]` finds a storm for each planted bug and writes `pins.json`. Run it when a protocol change
+// invalidates the pinned seeds.
+import { BUGS } from "../../../src/sim/bugs/index.ts";
 import { parseGenes, type Pin, PINS_FILE, readPins } from "./pins.ts";
 
 const old = readPins();
 const pins: Record<string, Partial<Pin>> = Object.fromEntries(BUGS.map(({ name }) => [name, old[name] ?? {}]));
 
-/** What was found late before takes long again, so it comes first. */
+/** Estimates search time from the previous seed, so that the slowest searches start first. */
 const effort = (name: string): number => old[name]?.story ? parseGenes(old[name].story).seed : Infinity;
 const waiting = Deno.args.length > 0 ? [...Deno.args] : Object.keys(pins).sort((a, b) => effort(b) - effort(a) || 0);
 
@@ -32,5 +32,7 @@ async function work(): Promise<void> {
 
 await Promise.all(Array.from({ length: navigator.hardwareConcurrency }, work));
 const missing = BUGS.filter(({ name }) => pins[name]?.storm === undefined || pins[name]?.story === undefined);
-for (const { name } of missing) console.error(`${name}: no storm, or none with a short story; see what has gone blind`);
+for (const { name } of missing) {
+  console.error(`${name}: found no storm with a short counterexample; check whether a checker or fault has regressed`);
+}
 if (missing.length > 0) Deno.exit(1);

@@ -1,16 +1,21 @@
-// Histories for the tests of the checkers: made by hand, by chance, and by a register that is as it should be.
+// History builders, generators and a brute-force oracle for testing the linearizability checker.
 
-import type { History, OperationOutcome, RecordedOperation, RegisterValue } from "../../src/sim/checkers/history.ts";
+import type { History, OperationOutcome, RecordedOperation, RegisterValue } from "../../../src/sim/checkers/history.ts";
 
-type Told = "chosen" | "not_chosen" | "unknown";
+type WriteResult = "chosen" | "not_chosen" | "unknown";
 
-/** An operation of client 0; the checkers do not look at who asked. */
+/** Always uses client 0, since the checker ignores client numbers. */
 export function record(call: number, end: number | null, rest: Pick<RecordedOperation, "operation" | "outcome">) {
   return { client: 0, call, return: end, ...rest };
 }
 
-export function write(call: number, end: number | null, value: string, told: Told = "chosen"): RecordedOperation {
-  return record(call, end, { operation: { type: "write", value }, outcome: { type: told } });
+export function write(
+  call: number,
+  end: number | null,
+  value: string,
+  result: WriteResult = "chosen",
+): RecordedOperation {
+  return record(call, end, { operation: { type: "write", value }, outcome: { type: result } });
 }
 
 export function read(call: number, end: number, value: RegisterValue): RecordedOperation {
@@ -22,9 +27,9 @@ export function compareAndSet(
   end: number | null,
   expected: RegisterValue,
   value: string,
-  told: Told = "chosen",
+  result: WriteResult = "chosen",
 ) {
-  return record(call, end, { operation: { type: "compareAndSet", expected, value }, outcome: { type: told } });
+  return record(call, end, { operation: { type: "compareAndSet", expected, value }, outcome: { type: result } });
 }
 
 export function under(key: string, one: RecordedOperation): RecordedOperation {
@@ -49,21 +54,21 @@ export function randomFrom(seed: number): () => number {
 export const endOf = ({ return: end, outcome }: RecordedOperation) =>
   outcome.type === "unknown" ? Infinity : end ?? Infinity;
 
-/** Linearizability by its definition, for each value. */
+/** Checks each key by brute force. */
 export function isLinearizable(history: History): boolean {
   return [...Map.groupBy(history, ({ operation }) => operation.key).values()].every(hasOrder);
 }
 
 /** Tries every order of every subset that leaves out only updates of unknown outcome. */
 function hasOrder(history: History): boolean {
-  const that = history.filter(({ operation, outcome }) =>
+  const relevant = history.filter(({ operation, outcome }) =>
     operation.type === "read"
       ? outcome.type === "ok"
       : operation.type === "compareAndSet" || outcome.type !== "not_chosen"
   );
   const extend = (order: RecordedOperation[], held: RegisterValue): boolean =>
-    that.every((one) => order.includes(one) || one.outcome.type === "unknown") ||
-    that.some((one) => {
+    relevant.every((one) => order.includes(one) || one.outcome.type === "unknown") ||
+    relevant.some((one) => {
       if (order.includes(one) || order.some((earlier) => endOf(one) < earlier.call)) return false;
       const { operation, outcome } = one;
       let next = held;
@@ -81,28 +86,28 @@ function hasOrder(history: History): boolean {
   return extend([], null);
 }
 
-/** At most 6 operations with answers by chance, right or wrong. */
+/** Up to 6 operations with random, possibly invalid, outcomes. */
 export function randomHistory(random: () => number): History {
   const pick = <T>(...from: T[]): T => from[Math.floor(random() * from.length)]!;
   return Array.from({ length: 1 + Math.floor(random() * 6) }, () => {
     const call = Math.floor(random() * 12);
     const end = call + Math.floor(random() * 8);
-    const told = pick<Told>("chosen", "chosen", "chosen", "not_chosen", "unknown");
-    const untilWhen = told === "unknown" ? pick(null, end) : end;
+    const result = pick<WriteResult>("chosen", "chosen", "chosen", "not_chosen", "unknown");
+    const returnedAt = result === "unknown" ? pick(null, end) : end;
     switch (pick("write", "read", "compareAndSet")) {
       case "write":
-        return write(call, untilWhen, pick("a", "b"), told);
+        return write(call, returnedAt, pick("a", "b"), result);
       case "read":
-        return told === "unknown"
-          ? record(call, untilWhen, { operation: { type: "read" }, outcome: { type: "unknown" } })
+        return result === "unknown"
+          ? record(call, returnedAt, { operation: { type: "read" }, outcome: { type: "unknown" } })
           : read(call, end, pick(null, "a", "a", "b", "b"));
       default:
-        return compareAndSet(call, untilWhen, pick(null, "a", "b"), pick("a", "b"), told);
+        return compareAndSet(call, returnedAt, pick(null, "a", "b"), pick("a", "b"), result);
     }
   });
 }
 
-/** What clients see of a register that is as it should be, with up to `width` operations at a time. */
+/** A history of a correct register, with up to `width` concurrent operations. */
 export function correctHistory(random: () => number, length: number, width: number): History {
   const free = Array.from({ length: width }, () => random() * 10);
   const planned = Array.from({ length }, (_, i) => {
@@ -121,7 +126,7 @@ export function correctHistory(random: () => number, length: number, width: numb
     if (kind < 0.5) return compareAndSet(call, end, "never written", value, "not_chosen");
     const before = held;
     if (effect < Infinity) held = value;
-    const told = isAnswered ? "chosen" : "unknown";
-    return kind < 0.75 ? write(call, end, value, told) : compareAndSet(call, end, before, value, told);
+    const result = isAnswered ? "chosen" : "unknown";
+    return kind < 0.75 ? write(call, end, value, result) : compareAndSet(call, end, before, value, result);
   });
 }

@@ -1,5 +1,5 @@
-// One core's share of `deno task pin`: is sent the name of a bug, and answers with its pin.
-import { BUGS } from "../../src/sim/bugs/index.ts";
+// Worker for `deno task pin`: receives a bug's name and replies with its pin.
+import { BUGS } from "../../../src/sim/bugs/index.ts";
 import { findPin, type Pin, readPins } from "./pins.ts";
 
 /** The part of a worker's global scope that is used here. */

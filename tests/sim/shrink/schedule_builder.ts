@@ -1,32 +1,29 @@
-// Schedules made by hand: short to write, since a replay takes a datagram by its type if the text is not the same.
-import type { Violation, WorldEvent } from "../../src/sim/world/events.ts";
-import type { Act, Schedule, ScheduledEvent } from "../../src/sim/shrink/schedule.ts";
+// A compact notation for schedules. It omits payloads, since a replay falls back to matching datagrams by type.
+import type { Violation, WorldEvent } from "../../../src/sim/world/events.ts";
+import type { Act, Schedule, ScheduledEvent } from "../../../src/sim/shrink/schedule.ts";
 
 /**
- * `A>B prepare` is a delivery, with ` again` if it is to arrive once more later; `A:election` is a timer that goes off; a number is
- * so many milliseconds that pass. Anything else is an event as it is.
+ * `A>B prepare` delivers a datagram, and the suffix ` again` keeps a duplicate in flight. `A:election` fires a timer. A
+ * number advances time by that many milliseconds. Other events are used unchanged.
  */
 export type Step = string | number | Exclude<WorldEvent, { readonly datagram: number }>;
 
-/** A client sets a value: client 0, 1 and so on in the order of the calls. */
 export function write(client: number, node: string, value: string): Step {
   return { kind: "call", client, node, operation: { type: "write", value } };
 }
 
-/** The clocks and the chance of A, B and C. */
-export interface Machines {
-  /** How many milliseconds each clock counts in a true one. */
+/** Clock rates and random seeds for A, B and C. */
+export interface HostParameters {
   readonly rates?: readonly number[];
-  /** The seeds of their chance. */
   readonly seeds?: readonly number[];
 }
 
-/** A schedule of a founded cluster of three, with all shortcuts; from one event to the next it takes so many milliseconds. */
+/** Builds a schedule for three bootstrapped nodes, with all shortcuts and `stepMs` between events. */
 export function scheduleOf(
   steps: readonly Step[],
   judge: Violation["kind"] = "agreement",
   stepMs = 100,
-  { rates = [1, 1, 1], seeds = [0, 1, 2] }: Machines = {},
+  { rates = [1, 1, 1], seeds = [0, 1, 2] }: HostParameters = {},
 ): Schedule {
   const events: ScheduledEvent[] = [];
   let atMs = 0;

@@ -1,37 +1,37 @@
-// Runs made by hand that show the bugs of the lease, each with what happens in it and nothing else.
-import { bringsAndElects, elects, restarts, takesOver, tells } from "./lease_steps.ts";
-import { type Step, write } from "./by_hand.ts";
-import { AIMED_SETTINGS } from "../../src/sim/faults/fault_profile.ts";
+// Minimal scripted schedules that expose the planted lease bugs.
+import { elects, restarts, syncsAndElects, takesOver, tells } from "./lease_steps.ts";
+import { type Step, write } from "../shrink/schedule_builder.ts";
+import { LEASE_STORM_SETTINGS } from "../../../src/sim/faults/fault_profile.ts";
 
-const WINDOW_MS = AIMED_SETTINGS.leaseWindowMs;
+const WINDOW_MS = LEASE_STORM_SETTINGS.leaseWindowMs;
 
 const reads = (client: number, node: string): Step => ({ kind: "call", client, node, operation: { type: "read" } });
 
-/** A is master, and hears of nothing any more; when B's window is over, it is elected by C. */
-const OUTLIVED: readonly Step[] = [
+/** Master A is isolated. Once its lease expires at B, C elects B. */
+const MASTER_REPLACED: readonly Step[] = [
   ...elects("A", "B"),
   ...tells("A", "B"),
   WINDOW_MS,
   "B:lease",
-  ...bringsAndElects("B", "C"),
+  ...syncsAndElects("B", "C"),
 ];
 
-/** B gets x chosen, its client hears of it, and A answers a read with what it has. */
+/** B acknowledges a write of x, then the old master A serves a read locally. */
 export const STALE_READ: readonly Step[] = [
-  ...OUTLIVED,
+  ...MASTER_REPLACED,
   write(0, "B", "x"),
   "B>C accept",
   "C>B accepted",
   reads(1, "A"),
 ];
 
-/** A hears of the others again, and is brought to where they are. */
-export const HEARS_AGAIN: readonly Step[] = ["A>B sync", "B>A snapshot"];
+/** A reconnects and catches up. */
+export const RECONNECT: readonly Step[] = ["A>B sync", "B>A snapshot"];
 
-// A node that has learned an instance saves that when it next says something: here the answer to a sync, which is lost.
-export const LEASE_RUNS: Readonly<Record<string, readonly Step[]>> = {
-  "clocks-beyond-bound": OUTLIVED,
-  "lease-outlives-master": OUTLIVED,
+// A node saves a decision only before its next send. Some schedules force that with a sync whose reply is lost.
+export const LEASE_SCHEDULES: Readonly<Record<string, readonly Step[]>> = {
+  "clocks-beyond-bound": MASTER_REPLACED,
+  "lease-outlives-master": MASTER_REPLACED,
   "master-counts-from-learning": [
     ...elects("A", "B").slice(0, -1),
     ...takesOver("B", "C"),
@@ -51,20 +51,20 @@ export const LEASE_RUNS: Readonly<Record<string, readonly Step[]>> = {
     "A>B sync",
     "B>A snapshot",
     "B:lease",
-    ...bringsAndElects("B", "C"),
+    ...syncsAndElects("B", "C"),
   ],
   "restart-forgets-lease": [
     ...elects("A", "B"),
     ...tells("A", "B"),
     "C>B sync",
     ...restarts("B"),
-    ...bringsAndElects("B", "C"),
+    ...syncsAndElects("B", "C"),
   ],
   "catchup-forgets-lease": [
     ...elects("A", "B"),
     "B>A sync",
     "A>B snapshot",
-    ...bringsAndElects("B", "C"),
+    ...syncsAndElects("B", "C"),
   ],
   "leader-reads-early": [
     ...elects("A", "B"),
@@ -75,7 +75,7 @@ export const LEASE_RUNS: Readonly<Record<string, readonly Step[]>> = {
     { kind: "crash", node: "A" },
     WINDOW_MS,
     "B:lease",
-    ...bringsAndElects("B", "C").slice(0, -2),
+    ...syncsAndElects("B", "C").slice(0, -2),
     reads(1, "B"),
   ],
   "adopts-own-grant": [
@@ -85,7 +85,7 @@ export const LEASE_RUNS: Readonly<Record<string, readonly Step[]>> = {
     2.6 * WINDOW_MS,
     ...elects("C", "A"),
     "B:lease",
-    ...bringsAndElects("B", "A"),
+    ...syncsAndElects("B", "A"),
   ],
   "never-voted-need-not-wait": [
     ...elects("A", "B"),
@@ -93,7 +93,7 @@ export const LEASE_RUNS: Readonly<Record<string, readonly Step[]>> = {
     "A>C snapshot",
     "B>C sync",
     ...restarts("C"),
-    ...bringsAndElects("C", "B"),
+    ...syncsAndElects("C", "B"),
   ],
   "old-view": [
     ...elects("A", "B"),
@@ -108,7 +108,7 @@ export const LEASE_RUNS: Readonly<Record<string, readonly Step[]>> = {
     "A>C sync",
     ...restarts("C"),
     "B>C snapshot",
-    ...bringsAndElects("C", "B"),
+    ...syncsAndElects("C", "B"),
   ],
   "master-without-margin": [
     ...elects("A", "B"),
@@ -119,7 +119,7 @@ export const LEASE_RUNS: Readonly<Record<string, readonly Step[]>> = {
     "A>C accept",
     WINDOW_MS,
     "B:lease",
-    // First B has to bring x to its end.
+    // B must first complete the instance of x.
     ...elects("B", "C"),
     ...tells("B", "C"),
     ...elects("B", "C").slice(1),
@@ -132,7 +132,7 @@ export const LEASE_RUNS: Readonly<Record<string, readonly Step[]>> = {
     "C:election",
     "C>B prepare",
     "B>C snapshot",
-    // B asks where C is, and an older question of B arrives, which C answers.
+    // Two syncs from B arrive. C answers the older one with a snapshot.
     "B>C sync",
     "B>C sync",
     "C>B snapshot",

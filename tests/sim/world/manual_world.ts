@@ -1,12 +1,11 @@
-// A world that does nothing by itself, for tests that make things happen one by one.
-import { worldOf } from "../../src/sim/world/cluster.ts";
-import type { Clock } from "../../src/sim/world/host.ts";
-import type { Subject } from "../../src/sim/subject.ts";
-import { World } from "../../src/sim/world/world.ts";
-import type { Shortcut, WorldOptions } from "../../src/sim/world/world_options.ts";
-import { assert } from "../assert.ts";
+// A world without a scheduler, for tests that apply each event explicitly.
+import { worldOf } from "../../../src/sim/world/cluster.ts";
+import type { Clock } from "../../../src/sim/world/host.ts";
+import type { Subject } from "../../../src/sim/subject.ts";
+import { World } from "../../../src/sim/world/world.ts";
+import type { Shortcut, WorldOptions } from "../../../src/sim/world/world_options.ts";
+import { assert } from "../../assert.ts";
 
-/** What a test's world is made with; everything has a default. */
 export interface WorldSpec {
   readonly subject?: Subject;
   readonly clocks?: Readonly<Record<string, Clock>>;
@@ -14,8 +13,8 @@ export interface WorldSpec {
   readonly options?: Partial<WorldOptions>;
 }
 
-/** A founded cluster of three nodes, and two clients; only `step` makes anything happen. */
-export function quietWorld({ subject = {}, clocks = {}, shortcuts = [], options = {} }: WorldSpec = {}): World {
+/** A bootstrapped cluster of three nodes, and two clients; only `step` makes anything happen. */
+export function manualWorld({ subject = {}, clocks = {}, shortcuts = [], options = {} }: WorldSpec = {}): World {
   const hosts = ["A", "B", "C"].map((name, seed) => (
     { name, clock: clocks[name] ?? { rate: 1, offsetMs: 0 }, seed, joins: false }
   ));
@@ -31,21 +30,21 @@ export function quietWorld({ subject = {}, clocks = {}, shortcuts = [], options 
   return world;
 }
 
-/** The datagrams of a type on their way from one to another, by number. */
+/** Returns the IDs of the matching datagrams in flight. */
 export function inFlight(world: World, from: string, to: string, type: string): number[] {
   return [...world.inFlight.values()]
     .filter((one) => one.from === from && one.to === to && one.type === type)
     .map(({ id }) => id);
 }
 
-/** Delivers the first such datagram, which must be there. */
+/** Delivers the first matching datagram, and fails if there is none. */
 export function deliver(world: World, from: string, to: string, type: string): void {
   const [datagram] = inFlight(world, from, to, type);
   assert(datagram !== undefined, `no ${type} is on its way from ${from} to ${to}`);
   world.step({ kind: "deliver", datagram });
 }
 
-/** Client 0 asks a node to set a value; the request takes no event. */
+/** Starts a write from client 0 to the node. */
 export function ask(world: World, node: string, value: string): void {
   world.step({ kind: "call", client: 0, node, operation: { type: "write", value } });
 }

@@ -1,0 +1,116 @@
+import type { Random } from "../../machine/random.ts";
+import type { WorldEvent } from "../world/events.ts";
+import type { World } from "../world/world.ts";
+import { drawPermanentPartition } from "./connections.ts";
+import type { Fault } from "./fault_profile.ts";
+import { mayLoseDisk, mayRollBack, newestMembers, removable } from "./losses.ts";
+import { findMaster } from "./targeted_faults.ts";
+
+const PERMANENT_HANG_RATE = 0.2;
+const PERMANENT_PARTITION_RATE = 0.3;
+const MAX_SHUTDOWN_MS = 200;
+const ROLLBACK_RETRY_MS = 100;
+
+/** A later stage of a fault, whose events depend on the state of the world by then. */
+export type FollowUp = { readonly kind: "roll_back" | "discard_corrupt"; readonly node: string };
+
+/** Turns each fault into the events that cause it now and heal it later. */
+export class FaultInjector {
+  /** Storage IDs whose removal has been requested and may be chosen at any time. */
+  readonly #leaving = new Set<string>();
+
+  constructor(
+    private readonly world: World,
+    private readonly stormMs: number,
+    private readonly step: (event: WorldEvent, atMs: number) => void,
+    private readonly schedule: (atMs: number, item: WorldEvent | FollowUp) => void,
+  ) {}
+
+  inject(fault: Fault, atMs: number): void {
+    const healAtMs = Math.min(atMs + fault.forMs, this.stormMs);
+    const failThenHeal = (fail: WorldEvent, heal: WorldEvent) => {
+      this.step(fail, atMs);
+      this.schedule(healAtMs, heal);
+    };
+    if (fault.kind === "cut") {
+      for (const [from, to] of fault.connections) failThenHeal({ kind: "cut", from, to }, { kind: "mend", from, to });
+      return;
+    }
+    for (const node of fault.names) {
+      if (fault.kind === "crash") failThenHeal({ kind: "crash", node }, { kind: "restart", node });
+      if (fault.kind === "stop") {
+        this.step({ kind: "leave", node }, atMs);
+        this.schedule(atMs + Math.min(fault.forMs, MAX_SHUTDOWN_MS), { kind: "crash", node });
+        this.schedule(healAtMs + MAX_SHUTDOWN_MS, { kind: "restart", node });
+      }
+      if (fault.kind === "spoil") {
+        this.step({ kind: "crash", node }, atMs);
+        failThenHeal({ kind: "spoil", node }, { kind: "restart", node });
+      }
+      if (fault.kind === "put_back") {
+        this.step({ kind: "back_up", node }, atMs);
+        this.schedule(healAtMs, { kind: "roll_back", node });
+      }
+      if (fault.kind === "pause") failThenHeal({ kind: "pause", node }, { kind: "resume", node });
+      if (fault.kind === "suspend") failThenHeal({ kind: "suspend", node }, { kind: "resume", node });
+      if (fault.kind === "disk") failThenHeal({ kind: "hang_disk", node }, { kind: "mend_disk", node });
+      if (fault.kind === "install") {
+        failThenHeal({ kind: "crash", node }, { kind: "install", node, program: fault.program });
+      }
+      if (fault.kind === "configure") {
+        const founders = this.world.options.hosts.filter(({ join }) => !join).map(({ name }) => name);
+        failThenHeal({ kind: "crash", node }, { kind: "configure", node, founders });
+      }
+      if (fault.kind === "set_clock") this.step({ kind: "set_clock", node, byMs: fault.byMs }, atMs);
+      if (fault.kind === "rot" || fault.kind === "wipe") this.#loseDisk(fault.kind, node, atMs, healAtMs);
+      if (fault.kind === "remove") this.#remove(node, atMs, healAtMs);
+    }
+  }
+
+  /** Sometimes leaves a hung disk or a partial partition in place for the liveness phase. */
+  injectPermanent(random: Random, allowPartition: boolean): void {
+    const nodes = [...this.world.hosts.keys()];
+    const [node, hangs] = [random.pick(nodes), random.chance(PERMANENT_HANG_RATE)];
+    if (hangs) return this.step({ kind: "hang_disk", node }, this.stormMs);
+    if (!allowPartition || !random.chance(PERMANENT_PARTITION_RATE)) return;
+    const lost = drawPermanentPartition(random, nodes, findMaster(this.world.hosts.values()));
+    for (const [from, to] of lost) this.step({ kind: "cut", from, to }, this.stormMs);
+  }
+
+  /** Acts as the operator who deletes a corrupt state file so that the node can start. */
+  discardCorruptFile(node: string, atMs: number): void {
+    if (this.world.hosts.get(node)!.refusal === null) return;
+    this.step({ kind: "wipe", node }, atMs);
+    this.step({ kind: "restart", node }, atMs);
+  }
+
+  #loseDisk(kind: "rot" | "wipe", node: string, atMs: number, healAtMs: number): void {
+    // With mismatched configurations, this disk may hold the only record of a cluster.
+    if (this.world.options.apart || !mayLoseDisk(node, this.world, this.#leaving)) return;
+    this.step({ kind: "crash", node }, atMs);
+    this.step({ kind, node }, atMs);
+    this.schedule(healAtMs, { kind: "restart", node });
+    if (kind === "rot") this.schedule(healAtMs, { kind: "discard_corrupt", node });
+  }
+
+  /** Restarts the node from its backup, as soon as the fault model allows it. */
+  rollBack(node: string, atMs: number): void {
+    if (this.world.options.apart) return;
+    if (!mayRollBack(node, this.world, this.#leaving)) {
+      return this.schedule(atMs + ROLLBACK_RETRY_MS, { kind: "roll_back", node });
+    }
+    this.step({ kind: "crash", node }, atMs);
+    this.step({ kind: "put_back", node }, atMs);
+    this.schedule(atMs + 1, { kind: "restart", node });
+  }
+
+  /** Asks every member to remove `member`, which later joins again. */
+  #remove(member: string, atMs: number, healAtMs: number): void {
+    if (this.world.options.apart) return;
+    const storageId = removable(member, this.world, this.#leaving);
+    if (storageId === null) return;
+    this.#leaving.add(storageId);
+    for (const { name } of newestMembers(this.world)) this.step({ kind: "remove", node: name, member }, atMs);
+    this.schedule(healAtMs, { kind: "join", node: member });
+  }
+}
