@@ -1,4 +1,4 @@
-// The configuration of a cluster: its nodes, the directory of the state, and all settings.
+// Loads and validates `paxos.json`.
 import { DEFAULT_SETTINGS, type Settings } from "../node/ports.ts";
 import type { NodeAddress } from "../net/addresses.ts";
 import { ConfigurationError, isNamed, osCode, osReason } from "../platform/errors.ts";
@@ -12,17 +12,17 @@ export interface ClusterConfiguration {
   readonly source: string;
   /** The name of the cluster. Nodes ignore messages from clusters with other names. */
   readonly cluster: string;
-  /** Whether the nodes only join an existing cluster, and never found one. */
+  /** Whether the nodes only join an existing cluster and never bootstrap one. */
   readonly join: boolean;
-  /** The addresses of 2 to 31 nodes. These nodes found the cluster. Afterwards the chain contains the list of members. */
+  /** The addresses of the 2 to 31 initial members. After bootstrap, the chain holds the member list. */
   readonly nodes: ReadonlyMap<string, NodeAddress>;
   /** The directory of the state files. The default depends on the platform (see `defaultStateDir`). */
   readonly stateDir?: string;
-  /** The file with the shared secret. Without it, nothing proves who sent a datagram. */
+  /** The file with the shared secret. Without it, messages are unauthenticated. */
   readonly secretFile?: string;
   /** The file of the state machine or node class. It is code, so only `serve` and `sim` load it. */
   readonly node?: string;
-  /** The constants of time. */
+  /** Timeouts and intervals. */
   readonly settings: Settings;
 }
 
@@ -38,7 +38,7 @@ export interface LoadOptions {
   readonly readFile?: (path: string) => Uint8Array;
 }
 
-/** Three nodes on this machine: A, B, C on 127.0.0.1:1234, 1235, 1236. */
+/** Three local nodes: A, B, C on 127.0.0.1:1234, 1235, 1236. */
 export const builtInConfiguration: ClusterConfiguration = {
   source: "built-in configuration",
   cluster: "local",
@@ -73,10 +73,7 @@ export function loadConfiguration(options: LoadOptions = {}): ClusterConfigurati
   return parseConfiguration(decodeJson(bytes, path), path);
 }
 
-/**
- * Parses a configuration, which may have comments and trailing commas. Relative paths in it start at the directory of `source`, the path of
- * the file.
- */
+/** Parses a configuration, allowing comments and trailing commas. Relative paths are resolved against the directory of `source`. */
 export function parseConfiguration(text: string, source: string): ClusterConfiguration {
   const document = parseJson(text, source);
   const { cluster, join: joins = false, nodes, stateDir, secretFile, node, ...timing } = fieldsOf(
@@ -135,7 +132,7 @@ function fromEnv(env: Environment, name: string): string {
   );
 }
 
-/** The first version had no names for clusters. */
+/** The name is optional, because early configuration files had none. */
 function parseCluster(document: JsonDocument, value: unknown): string {
   if (value === undefined) return "unnamed";
   if (typeof value === "string" && NAME.test(value)) return value;
@@ -159,7 +156,7 @@ function parseNodes(document: JsonDocument, value: unknown): Map<string, NodeAdd
     const key = `nodes.${name}`;
     const refuseName = (why: string): never => refuse(document, "nodes", name, why, key);
     if (!NAME.test(name)) refuseName(`a node's name becomes a file name, ${NAME_RULE}`);
-    // This applies on every platform, because machines share their configuration.
+    // Checked on every platform, because all hosts share one configuration.
     if (/^(con|prn|aux|nul|com\d|lpt\d)(\.|$)/i.test(name)) {
       refuseName("Windows takes a file of that name for a device, use another name");
     }
@@ -206,8 +203,8 @@ function parsePath(document: JsonDocument, key: string, value: unknown): string 
 
 function parseSettings(document: JsonDocument, given: Record<string, unknown>): Settings {
   const entries = Object.entries(given).map(([key, value]) => {
-    const least = key === "leaseWindowMs" ? 150 : 1;
-    return [key, parseInteger(document, key, value, least, 86_400_000)] as const;
+    const min = key === "leaseWindowMs" ? 150 : 1;
+    return [key, parseInteger(document, key, value, min, 86_400_000)] as const;
   });
   const settings: Settings = { ...DEFAULT_SETTINGS, ...Object.fromEntries(entries) };
   const { retransmitMinMs, retransmitMaxMs, backoffMinMs, backoffMaxMs } = settings;
@@ -220,10 +217,10 @@ function parseSettings(document: JsonDocument, given: Record<string, unknown>): 
   return settings;
 }
 
-function parseInteger(document: JsonDocument, key: string, value: unknown, least: number, most: number): number {
+function parseInteger(document: JsonDocument, key: string, value: unknown, min: number, max: number): number {
   const number = typeof value === "string" && /^\d+$/.test(value) ? Number(value) : value;
-  if (typeof number === "number" && Number.isInteger(number) && number >= least && number <= most) return number;
-  return refuse(document, key, value, `use a whole number from ${least} to ${most}`);
+  if (typeof number === "number" && Number.isInteger(number) && number >= min && number <= max) return number;
+  return refuse(document, key, value, `use a whole number from ${min} to ${max}`);
 }
 
 /** Returns the fields of a JSON object. If `known` is given, no other keys are allowed. */
@@ -245,9 +242,9 @@ function fieldsOf(
   return { ...value };
 }
 
-/** Throws an error that names the line of `place`, the path of a key. */
-function refuse(document: JsonDocument, key: string, value: unknown, why: string, place: string = key): never {
+/** Throws an error that gives the line number of the key at `keyPath`. */
+function refuse(document: JsonDocument, key: string, value: unknown, why: string, keyPath: string = key): never {
   const text = JSON.stringify(value) ?? "missing";
   const shown = text.length > 80 ? `${text.slice(0, 80)}...` : text;
-  throw new ConfigurationError(`${document.locate(place)}: ${key} is ${shown}: ${why}.`);
+  throw new ConfigurationError(`${document.locate(keyPath)}: ${key} is ${shown}: ${why}.`);
 }

@@ -1,20 +1,18 @@
-// JSON as people save it: in any Unicode encoding, with comments and trailing commas. The only file that uses @std/jsonc.
+// Parses hand-edited JSON: UTF-8 or UTF-16, with comments and trailing commas. The only file that uses @std/jsonc.
 import { parse } from "@std/jsonc/parse";
 import { ConfigurationError } from "../platform/errors.ts";
 
-/** A parsed JSON document. */
 export interface JsonDocument {
-  /** Its content. */
   readonly value: unknown;
   /** The path of its file, or another name for its origin. */
   readonly source: string;
-  /** The keys that an object has twice, with the path to them, such as `nodes.A`. */
+  /** Paths of duplicate keys, such as `nodes.A`. */
   readonly repeated: ReadonlySet<string>;
   /** Returns where the key is, such as `paxos.json:7`. For a missing key, this is the line of the object that should have it. */
   locate(path: string): string;
 }
 
-/** Decodes the bytes of a JSON file. Throws a `ConfigurationError` if they are in no Unicode encoding. */
+/** Decodes UTF-8 or UTF-16. Throws a `ConfigurationError` for any other encoding. */
 export function decodeJson(bytes: Uint8Array, source: string): string {
   // The first two characters of JSON are ASCII, so they show the encoding of a file that has no byte-order mark.
   const isBigEndian = bytes[0] === 0 || (bytes[0] === 0xfe && bytes[1] === 0xff);
@@ -24,8 +22,8 @@ export function decodeJson(bytes: Uint8Array, source: string): string {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (error) {
     const text = new TextDecoder(encoding).decode(bytes);
-    const place = `${source}:${lineOf(text, text.indexOf("\ufffd"))}`;
-    throw new ConfigurationError(`${place} has a character that is not UTF-8. Save the file as UTF-8.`, {
+    const location = `${source}:${lineOf(text, text.indexOf("\ufffd"))}`;
+    throw new ConfigurationError(`${location} has a character that is not UTF-8. Save the file as UTF-8.`, {
       cause: error,
     });
   }
@@ -37,10 +35,10 @@ export function parseJson(text: string, source: string): JsonDocument {
   try {
     value = parse(text);
   } catch (error) {
-    throw new ConfigurationError(syntaxTrouble(text, source, error), { cause: error });
+    throw new ConfigurationError(describeSyntaxError(text, source, error), { cause: error });
   }
   const { positions, repeated } = findKeys(text);
-  // A document without line breaks was made by a program.
+  // Line numbers are useless for a generated one-line document.
   const hasLines = text.trim().includes("\n");
   return {
     value,
@@ -54,7 +52,7 @@ export function parseJson(text: string, source: string): JsonDocument {
   };
 }
 
-function syntaxTrouble(text: string, source: string, error: unknown): string {
+function describeSyntaxError(text: string, source: string, error: unknown): string {
   const position = / at position (\d+)$/.exec(error instanceof Error ? error.message : "")?.[1];
   if (position === undefined) {
     return `${source} is not JSON: it ends too early. Close all braces, quotes and comments, or write a file with: paxos init`;
@@ -90,7 +88,7 @@ function findKeys(text: string): { positions: Map<string, number>; repeated: Set
   return { positions, repeated };
 }
 
-/** Returns the number of the line at this position, counted from 1. */
+/** Returns the 1-based line number of a position. */
 function lineOf(text: string, position: number): number {
   return text.slice(0, position).split(/\r\n|\r|\n/).length;
 }

@@ -1,4 +1,4 @@
-// Who may read and write values over HTTP.
+// Authorization for reading and writing values over HTTP.
 import { text } from "./responses.ts";
 
 /** The certificate of the service, as PEM. */
@@ -9,9 +9,8 @@ export interface Certificate {
   readonly key: string;
 }
 
-/** What decides about access to the values. */
 export interface AccessRules {
-  /** Whether only programs on this machine reach the service. */
+  /** Whether the service is bound to a loopback address. */
   readonly isLocal: boolean;
   /** Whether connections are encrypted. */
   readonly isEncrypted: boolean;
@@ -21,7 +20,7 @@ export interface AccessRules {
   readonly mayWrite: boolean;
 }
 
-/** Returns why this request may not read values; `null` if it may. */
+/** Returns an error response if the request may not read values; otherwise `null`. */
 export function readRefusal({ isLocal, isEncrypted, token }: AccessRules, headers: Headers): Response | null {
   if (!isLocal && !isEncrypted) {
     return text(403, "values are served on loopback addresses only, or with --http-cert and --http-token");
@@ -32,7 +31,7 @@ export function readRefusal({ isLocal, isEncrypted, token }: AccessRules, header
   return tokenRefusal(token, headers);
 }
 
-/** Returns a refusal if the service has a token, and the request lacks it. */
+/** Returns a 401 response if a token is required and the request lacks it; otherwise `null`. */
 export function tokenRefusal(token: string | null, headers: Headers): Response | null {
   if (token === null || isToken(headers.get("authorization"), token)) return null;
   return text(401, "send the token of this service, as in: Authorization: Bearer TOKEN", {
@@ -40,7 +39,7 @@ export function tokenRefusal(token: string | null, headers: Headers): Response |
   });
 }
 
-/** Returns why a request that may read may not write; `null` if it may. */
+/** Returns a 403 response if access is read-only; otherwise `null`. Assumes that `readRefusal` has passed. */
 export function writeRefusal({ token, mayWrite }: AccessRules): Response | null {
   if (token !== null || mayWrite) return null;
   return text(
@@ -49,7 +48,7 @@ export function writeRefusal({ token, mayWrite }: AccessRules): Response | null 
   );
 }
 
-/** Compares in constant time, so that the duration says nothing about the token. */
+/** Compares in constant time to avoid a timing side channel. */
 function isToken(header: string | null, token: string): boolean {
   const [given, expected] = [header ?? "", `Bearer ${token}`];
   let difference = given.length ^ expected.length;

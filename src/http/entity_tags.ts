@@ -1,7 +1,6 @@
 // Entity tags and the conditions that use them, as in RFC 9110, section 13. The tag of a value is the instance that chose it.
 import type { ProposeOptions } from "../client/client.ts";
 
-/** The tag of what this instance chose. */
 export function tagOf(instanceNumber: number): string {
   return `"${instanceNumber}"`;
 }
@@ -13,8 +12,8 @@ const TAG = String.raw`(?:W/)?"[\x21\x23-\x7e\x80-\xff]*"`;
 const LIST = new RegExp(String.raw`^[ \t,]*${TAG}(?:[ \t]*,[ \t,]*${TAG})*[ \t,]*$`);
 
 /**
- * Parses `If-Match` or `If-None-Match`. Returns `null` if there is no such header, and `undefined` if it is malformed. Proxies that compress
- * answers mark their tags as weak. A value has only one form, so its weak tag names it just as well.
+ * Parses `If-Match` or `If-None-Match`. Returns `null` if the header is absent and `undefined` if it is malformed. Weak tags count as
+ * strong ones: compressing proxies weaken tags, and a value has only one representation.
  */
 export function parseTags(header: string | null): Tags | null | undefined {
   if (header === null) return null;
@@ -23,7 +22,7 @@ export function parseTags(header: string | null): Tags | null | undefined {
   return new Set(Array.from(header.matchAll(/"[^"]*"/g), ([tag]) => tag));
 }
 
-/** Whether the value with this tag is among those that the header names. `null` stands for no value. */
+/** Returns whether the header's tags match. `tag` is `null` if the key has no value. */
 export function matches(tags: Tags, tag: string | null): boolean {
   return tag !== null && (tags === "*" || tags.has(tag));
 }
@@ -39,7 +38,7 @@ export interface Conditions {
   readonly noneMatch: Tags | null;
 }
 
-/** Returns the condition for the cluster if it can be told without reading the value; otherwise `null`. */
+/** Translates the headers into a cluster condition; `null` if that requires reading the current value. */
 export function directCondition({ match, noneMatch }: Conditions): Condition | null {
   if (match === null && noneMatch === null) return {};
   if (match === null && noneMatch === "*") return { expect: null };
@@ -49,16 +48,18 @@ export function directCondition({ match, noneMatch }: Conditions): Condition | n
   return instance === undefined ? null : { expectInstance: Number(instance) };
 }
 
-/** A value as it was read. */
-export interface Standing {
+export interface CurrentValue {
   /** `null` if there is none. */
   readonly value: string | null;
   /** The instance that chose it, if the state machine knows. */
   readonly instanceNumber: number | null;
 }
 
-/** If the conditions hold for this value, returns the condition that it is still the same; otherwise `null`. */
-export function conditionAt({ match, noneMatch }: Conditions, { value, instanceNumber }: Standing): Condition | null {
+/** If the conditions hold for this value, returns a compare-and-set condition on it; otherwise `null`. */
+export function conditionAt(
+  { match, noneMatch }: Conditions,
+  { value, instanceNumber }: CurrentValue,
+): Condition | null {
   const tag = value === null ? null : tagOf(instanceNumber ?? -1);
   const holds = (match === null || matches(match, tag)) && (noneMatch === null || !matches(noneMatch, tag));
   if (!holds) return null;

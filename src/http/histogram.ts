@@ -1,21 +1,18 @@
-/** Counts durations, in classes that grow. */
+/** A histogram of durations with cumulative buckets, as in Prometheus. */
 export class Histogram {
   /** For each bound, how many durations were at most that long. */
-  readonly within: number[];
-  /** The number of durations. */
+  readonly buckets: number[];
   count = 0;
-  /** Their sum, in milliseconds. */
   sumMs = 0;
 
-  /** `boundsMs` are the upper bounds of the classes. Longer durations only count towards the total. */
+  /** `boundsMs` are the buckets' upper bounds. Longer durations only count towards the total. */
   constructor(readonly boundsMs: readonly number[]) {
-    this.within = boundsMs.map(() => 0);
+    this.buckets = boundsMs.map(() => 0);
   }
 
-  /** Counts a duration. */
   add(durationMs: number): void {
     this.count++;
     this.sumMs += durationMs;
-    for (const [place, boundMs] of this.boundsMs.entries()) if (durationMs <= boundMs) this.within[place]!++;
+    for (const [index, boundMs] of this.boundsMs.entries()) if (durationMs <= boundMs) this.buckets[index]!++;
   }
 }

@@ -1,4 +1,3 @@
-// The HTTP service of a node.
 import { PaxosClient } from "../client/client.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { standingValue } from "../service/replies.ts";
@@ -16,8 +15,8 @@ import { statusToJson } from "./json.ts";
 import { metricsText, metricsType } from "./metrics.ts";
 import { RequestCounts } from "./request_counts.ts";
 import { closeServer, HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
-import { Standstill } from "./standstill.ts";
-import { refusalOf } from "./strangers.ts";
+import { PauseDetector } from "./pause_detector.ts";
+import { crossSiteRefusal } from "./cross_site.ts";
 import { ValueService } from "./value_service.ts";
 
 /** An address to listen on. */
@@ -28,30 +27,26 @@ export interface HttpAddress {
   readonly port: number;
 }
 
-/** The node behind the service. A `Server` fits. */
-export interface Observed {
-  /** The node itself. */
+/** The part of `Server` that the HTTP service reads. */
+export interface ServerView {
   readonly node: ReplicatedValue;
   readonly traffic: Readonly<Traffic>;
 }
 
 export interface HttpOptions {
-  /** The address to listen on. */
   readonly address: HttpAddress;
   /** The node's name. */
   readonly name: string;
   readonly configuration: ClusterConfiguration;
-  /** The node. */
-  readonly observed: Observed;
-  /** The events of the node. */
+  readonly observed: ServerView;
   readonly feed: EventFeed;
   /** Whether clients without a token may write values. */
   readonly mayWrite: boolean;
-  /** Other names under which clients reach the service. */
+  /** Additional names accepted in the Host header. */
   readonly hosts?: readonly string[];
-  /** Encrypts the connections. */
+  /** Enables TLS. */
   readonly certificate?: Certificate;
-  /** What clients must send to read and write values. */
+  /** The bearer token required to read and write values. */
   readonly token?: string;
 }
 
@@ -59,7 +54,6 @@ const PATHS = "/value, /values, /values/NAME, /metrics, /healthz, /livez, /ready
 
 /** Serves `/metrics`, `/healthz`, `/status`, `/events` and the values. */
 export class HttpService {
-  /** The URL of the service. */
   readonly url: string;
   readonly #server: Deno.HttpServer<Deno.NetAddr>;
   readonly #options: HttpOptions;
@@ -68,13 +62,13 @@ export class HttpService {
   readonly #values: ValueService;
   readonly #health: Health;
   readonly #requests: RequestCounts = new RequestCounts();
-  readonly #standstill: Standstill = new Standstill();
+  readonly #pauseDetector: PauseDetector = new PauseDetector();
   readonly #stopping: AbortController = new AbortController();
 
   /** Starts the service. Rejects with a `NetworkError` if it cannot listen. */
   static async start(options: HttpOptions): Promise<HttpService> {
     const { name, configuration, configuration: { cluster, nodes, secretFile } } = options;
-    // The client asks its own node first.
+    // Listing the local node first makes the client prefer it.
     const own = { [name]: nodeAddress(configuration, name), ...Object.fromEntries(nodes) };
     const client = await PaxosClient.open({ cluster, nodes: own, ...(secretFile !== undefined && { secretFile }) });
     try {
@@ -91,7 +85,7 @@ export class HttpService {
     this.#hosts = [host, ...options.hosts ?? [], ...Array.from(configuration.nodes.values(), ({ host }) => host)];
     this.#values = new ValueService({ client, name, stopping: this.#stopping.signal });
     this.#health = new Health(client, name);
-    feed.surroundings = () => {
+    feed.extraFields = () => {
       const { master, leaseRemainingMs } = node.leaseStatus();
       return { nodes: node.state.members.names, master, lease_remaining_ms: leaseRemainingMs };
     };
@@ -106,10 +100,10 @@ export class HttpService {
           onListen: () => {},
           onError: () => text(500, "this request has failed"),
         },
-        (request) => this.#requests.count(request, () => this.#answer(request)),
+        (request) => this.#requests.count(request, () => this.#route(request)),
       );
     } catch (error) {
-      this.#standstill.close();
+      this.#pauseDetector.close();
       if (error instanceof Deno.errors.NotCapable) throw error;
       throw new NetworkError(
         `Cannot serve HTTP on ${host}, port ${port}: ${osReason(error)}. Give --http another address or a free port.`,
@@ -122,18 +116,18 @@ export class HttpService {
     this.#access = { isLocal: isLoopback(hostname), isEncrypted, token: token ?? null, mayWrite: options.mayWrite };
   }
 
-  /** Finishes the requests under way, and stops the service. The node must still run, so that writes get their true outcomes. */
+  /** Drains in-flight requests and stops. Call it before stopping the node, so that pending writes get definite outcomes. */
   async close(): Promise<void> {
     if (this.#stopping.signal.aborted) return;
     this.#stopping.abort();
-    this.#standstill.close();
+    this.#pauseDetector.close();
     this.#options.feed.close();
     await closeServer(this.#server);
     this.client.close();
   }
 
-  async #answer(request: Request): Promise<Response> {
-    const refusal = refusalOf(request.headers, this.#hosts);
+  async #route(request: Request): Promise<Response> {
+    const refusal = crossSiteRefusal(request.headers, this.#hosts);
     if (refusal !== null) return text(403, refusal);
     const { pathname } = new URL(request.url);
     if (/^\/values?(\/|$)/.test(pathname)) return this.#value(request);
@@ -141,8 +135,8 @@ export class HttpService {
       return text(405, `${pathname} is read-only: use GET`, { allow: "GET, HEAD" });
     }
     const showsValues = pathname === "/status" || pathname === "/events";
-    const withoutToken = showsValues ? tokenRefusal(this.#access.token, request.headers) : null;
-    if (withoutToken !== null) return withoutToken;
+    const unauthorized = showsValues ? tokenRefusal(this.#access.token, request.headers) : null;
+    if (unauthorized !== null) return unauthorized;
     switch (pathname) {
       case "/metrics":
         return await this.#metrics(request.headers);
@@ -157,17 +151,17 @@ export class HttpService {
       case "/events":
         return this.#events(request.method);
       default:
-        return text(404, `there is no ${pathname} here, but ${PATHS}`);
+        return text(404, `${pathname} was not found; the routes are ${PATHS}`);
     }
   }
 
-  /** Thousands of these may wait. Each `await` on the way would keep its variables in memory. */
+  /** Not async: thousands of long polls may be pending, and each `await` would keep a frame in memory. */
   #value(request: Request): Response | Promise<Response> {
     const refusal = readRefusal(this.#access, request.headers);
     if (refusal !== null) return refusal;
-    const isOld = this.#standstill.hasOldRequests;
-    const whyNotWrite = isOld ? text(503, "this node stood still, and the request may be old", TRY_AGAIN) : null;
-    return this.#values.answer(request, writeRefusal(this.#access) ?? whyNotWrite);
+    const mayBeStale = this.#pauseDetector.hasStaleRequests;
+    const staleRefusal = mayBeStale ? text(503, "this node was paused, so the request may be stale", TRY_AGAIN) : null;
+    return this.#values.answer(request, writeRefusal(this.#access) ?? staleRefusal);
   }
 
   async #metrics(headers: Headers): Promise<Response> {
@@ -190,7 +184,7 @@ export class HttpService {
     const headers = { ...HEADERS, "content-type": "text/event-stream", "x-accel-buffering": "no" };
     if (method === "HEAD") return new Response(null, { headers });
     const stream = feed.open(stateFields(node.save()));
-    if (stream === null) return text(503, "too many programs read the events already", TRY_AGAIN);
+    if (stream === null) return text(503, "too many clients are reading /events", TRY_AGAIN);
     return new Response(stream.pipeThrough(new TextEncoderStream()), { headers });
   }
 }

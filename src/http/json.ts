@@ -1,10 +1,10 @@
-// JSON for programs, over HTTP and with `--json`.
+// The JSON output shared by the HTTP API and `--json`.
 import type { ProposeOutcome } from "../client/client.ts";
 import type { SecretsReport, StatusResult } from "../node/requests.ts";
 import { proposalIdToJson } from "./event_json.ts";
 
-/** The value without a name, and the instance that chose it. */
-export interface StandingValue {
+/** The value of the default key, and the instance that chose it. */
+export interface DefaultValue {
   /** `null` if there is none. */
   readonly value: string | null;
   /** `null` if there is no value, or if the state machine does not know. */
@@ -15,14 +15,14 @@ export interface StandingValue {
 export function statusToJson(
   name: string,
   status: StatusResult | null,
-  standing: StandingValue | null,
+  current: DefaultValue | null,
 ): Record<string, unknown> {
   return {
     uid: name,
     reachable: status !== null,
     node_instance_number: status?.nodeInstanceNumber ?? null,
-    instance_number: standing?.instanceNumber ?? null,
-    value: standing?.value ?? status?.value ?? null,
+    instance_number: current?.instanceNumber ?? null,
+    value: current?.value ?? status?.value ?? null,
     promised_id: proposalIdToJson(status?.promisedId ?? null),
     accepted_id: proposalIdToJson(status?.acceptedId ?? null),
     master_uid: status?.master ?? null,
@@ -52,7 +52,7 @@ function round(ms: number | null): number | null {
   return ms === null ? null : Math.round(ms);
 }
 
-/** Returns the outcome of setting this value; `null` deletes it. */
+/** Formats the outcome of a write. `value` is `null` for a delete. */
 export function outcomeToJson(value: string | null, outcome: ProposeOutcome): Record<string, unknown> {
   const isChosen = outcome.outcome === "chosen";
   return {

@@ -1,4 +1,4 @@
-// Formats the counts of a node for Prometheus: in its classic text format, or as OpenMetrics 1.0.
+// Renders a node's metrics in the Prometheus text format or as OpenMetrics 1.0.
 import type { StatusResult } from "../node/requests.ts";
 import type { Traffic } from "../server/messenger.ts";
 import { VERSION } from "../version.ts";
@@ -14,17 +14,13 @@ export function metricsType(accept: string | null): string {
   return accept?.includes("application/openmetrics-text") ? OPEN_METRICS : CLASSIC;
 }
 
-/** What the metrics tell about. */
-export interface Measured {
+export interface MetricSources {
   /** The node's name. */
   readonly name: string;
-  /** Its status. Without it, some metrics are missing. */
+  /** `null` if the node did not respond, in which case the gauges are omitted. */
   readonly status: StatusResult | null;
-  /** Its events. */
   readonly counts: Counts;
-  /** Its datagrams. */
   readonly traffic: Traffic;
-  /** The requests over HTTP. */
   readonly requests: RequestCounts;
 }
 
@@ -39,15 +35,15 @@ interface Family {
   readonly unit?: string;
 }
 
-/** Returns the metrics as a text of this media type. */
-export function metricsText(measured: Measured, type: string): string {
-  const families = familiesOf(measured);
+/** Renders the metrics in the given media type. */
+export function metricsText(sources: MetricSources, type: string): string {
+  const families = familiesOf(sources);
   return type === OPEN_METRICS
     ? [...families.flatMap(openMetrics), "# EOF", ""].join("\n")
     : [...families.flatMap(classic), ""].join("\n");
 }
 
-function familiesOf({ name, status, counts, traffic, requests }: Measured): Family[] {
+function familiesOf({ name, status, counts, traffic, requests }: MetricSources): Family[] {
   const { learned, snapshots, drops, saves } = counts;
   const { outcomes, sent, received, sentBytes, receivedBytes } = traffic;
   const { read, write } = requests.durations;
@@ -55,22 +51,22 @@ function familiesOf({ name, status, counts, traffic, requests }: Measured): Fami
     {
       name: "paxos_build",
       type: "info",
-      help: "The program and the node",
+      help: "Program version and node name",
       samples: [[{ version: VERSION, node: name }, 1]],
     },
-    ...status === null ? [] : ofStatus(name, status),
+    ...status === null ? [] : statusGauges(name, status),
     counter("paxos_instances_learned", "Instances that this node has learned one by one", learned),
-    counter("paxos_snapshots", "How often a snapshot of a peer has brought this node up to date", snapshots),
+    counter("paxos_snapshots", "Snapshots installed from peers", snapshots),
     {
-      ...counter("paxos_proposals", "Answers to clients that wanted to write, by outcome", 0),
+      ...counter("paxos_proposals", "Responses to client writes, by outcome", 0),
       samples: Object.entries(outcomes).map(([outcome, count]) => [{ outcome }, count]),
     },
-    counter("paxos_datagrams_sent", "Datagrams that left", sent),
-    counter("paxos_datagrams_received", "Datagrams that came, whatever they were", received),
-    counter("paxos_sent_bytes", "Payload of the datagrams that left", sentBytes, "bytes"),
-    counter("paxos_received_bytes", "Payload of the datagrams that came", receivedBytes, "bytes"),
+    counter("paxos_datagrams_sent", "Datagrams sent", sent),
+    counter("paxos_datagrams_received", "Datagrams received, including invalid ones", received),
+    counter("paxos_sent_bytes", "Payload bytes sent", sentBytes, "bytes"),
+    counter("paxos_received_bytes", "Payload bytes received", receivedBytes, "bytes"),
     {
-      ...counter("paxos_drops", "What was thrown away", 0),
+      ...counter("paxos_drops", "Dropped messages, by reason", 0),
       samples: [...drops].map(([reason, count]) => [{ reason }, count]),
     },
     histogram("paxos_save_seconds", "How long saves took", samplesOf(saves)),
@@ -88,20 +84,20 @@ function familiesOf({ name, status, counts, traffic, requests }: Measured): Fami
   ];
 }
 
-function ofStatus(name: string, status: StatusResult): Family[] {
+function statusGauges(name: string, status: StatusResult): Family[] {
   const { nodeInstanceNumber, master, leaseRemainingMs, mode, peers, troubles, uptimeMs, votes } = status;
   const leases = mode === "plain" ? [] : [
     gauge("paxos_lease_held", "Whether this node is the master", Number(master === name)),
     gauge("paxos_lease_known", "Whether this node knows of a master", Number(master !== null)),
-    gauge("paxos_lease_remaining_seconds", "What is left of the lease", (leaseRemainingMs ?? 0) / 1000, "seconds"),
+    gauge("paxos_lease_remaining_seconds", "Time until the lease expires", (leaseRemainingMs ?? 0) / 1000, "seconds"),
   ];
   return [
-    gauge("paxos_uptime_seconds", "Since the node was started", uptimeMs / 1000, "seconds"),
+    gauge("paxos_uptime_seconds", "Time since the node started", uptimeMs / 1000, "seconds"),
     gauge("paxos_instance_number", "The instance that this node is deciding", nodeInstanceNumber),
     gauge("paxos_votes", "Whether this node has a vote", Number(votes)),
-    gauge("paxos_troubles", "What is wrong, as far as this node can see", troubles.length),
+    gauge("paxos_troubles", "Number of active diagnostics", troubles.length),
     {
-      ...gauge("paxos_peer_up", "Whether the peer has answered when this was asked for", 0),
+      ...gauge("paxos_peer_up", "Whether the peer responded during this scrape", 0),
       samples: peers.flatMap(({ name: peer, answers }): Sample[] =>
         answers === null ? [] : [[{ peer }, Number(answers)]]
       ),
@@ -110,13 +106,13 @@ function ofStatus(name: string, status: StatusResult): Family[] {
   ];
 }
 
-function samplesOf({ boundsMs, within, count, sumMs }: Histogram, labels: Labels = {}): Sample[] {
-  const buckets = boundsMs.map((boundMs, place): Sample => [
+function samplesOf({ boundsMs, buckets, count, sumMs }: Histogram, labels: Labels = {}): Sample[] {
+  const samples = boundsMs.map((boundMs, index): Sample => [
     { ...labels, le: String(boundMs / 1000) },
-    within[place] ?? 0,
+    buckets[index] ?? 0,
     "_bucket",
   ]);
-  return [...buckets, [{ ...labels, le: "+Inf" }, count, "_bucket"], [labels, count, "_count"], [
+  return [...samples, [{ ...labels, le: "+Inf" }, count, "_bucket"], [labels, count, "_count"], [
     labels,
     sumMs / 1000,
     "_sum",

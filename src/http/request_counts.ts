@@ -7,18 +7,18 @@ const WRITES = ["PUT", "DELETE"];
 
 /** Counts HTTP requests, for `/metrics`. */
 export class RequestCounts {
-  /** How many requests had this method and status. The key is `GET 200`. */
+  /** Request counts, keyed by method and status, such as `GET 200`. */
   readonly answers: Map<string, number> = new Map();
-  /** How long reads and writes of values took, without reads that wait for a change. */
+  /** Latency of reads and writes, excluding long polls. */
   readonly durations: Readonly<Record<"read" | "write", Histogram>> = {
     read: new Histogram(BOUNDS_MS),
     write: new Histogram(BOUNDS_MS),
   };
 
-  /** Answers a request, and counts it. */
-  async count(request: Request, answer: () => Promise<Response>): Promise<Response> {
+  /** Runs the handler and records its status and latency. */
+  async count(request: Request, handler: () => Promise<Response>): Promise<Response> {
     const startedAtMs = performance.now();
-    const response = await answer();
+    const response = await handler();
     const { method, url } = request;
     const isKnown = READS.includes(method) || WRITES.includes(method);
     const key = `${isKnown ? method : "other"} ${response.status}`;

@@ -16,9 +16,9 @@ import { HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
 /** How long a read or a write may take, in milliseconds. */
 const TIMEOUT_MS = 5000;
 /** How long `?after=` waits for a change, in milliseconds. Proxies give up after 50 seconds (haproxy) or 60 (nginx). */
-const WAIT_MS = 45_000;
+const LONG_POLL_MS = 45_000;
 
-/** The status of a write that was not chosen. */
+/** HTTP status codes for writes that were not chosen. */
 const REFUSED: Readonly<Record<RefusalCause, number>> = {
   condition: 412,
   too_large: 413,
@@ -28,26 +28,24 @@ const REFUSED: Readonly<Record<RefusalCause, number>> = {
 };
 
 export interface ValueOptions {
-  /** Asks the cluster. */
   readonly client: PaxosClient;
   /** The node that answers `?local`. */
   readonly name: string;
-  /** Ends waiting reads when the node stops. */
+  /** Aborts long polls when the node stops. */
   readonly stopping: AbortSignal;
 }
 
 /**
- * The values over HTTP. The entity tag of a value is the instance that chose it. `If-Match` makes a write conditional, and `?after=` waits
- * for a later change.
+ * The key-value HTTP API. A value's ETag is the instance that chose it. `If-Match` makes a write conditional, and `?after=` long-polls
+ * for a change.
  */
 export class ValueService {
-  /** All named values when they were last read, with the tag that they had first. */
+  /** The last body of `/values`, and the ETag with which it was first served. */
   #all: { readonly text: string; readonly tag: string } | null = null;
 
-  /** Uses the client of `options`, and does not close it. */
   constructor(readonly options: ValueOptions) {}
 
-  /** Answers a request for `/value`, `/values` or `/values/NAME`. `refusal` says why it may not write. */
+  /** Handles `/value`, `/values` and `/values/NAME`. `refusal`, if set, is the response to any write. */
   answer(request: Request, refusal: Response | null): Response | Promise<Response> {
     const url = new URL(request.url);
     const key = keyOf(url.pathname);
@@ -66,8 +64,10 @@ export class ValueService {
     const after = query.get("after")?.replace(/^"(.*)"$/, "$1") ?? null;
     if (after !== null && !/^\d{1,15}$/.test(after)) return text(400, "use the number of an instance, as in ?after=7");
     const isLocal = query.has("local");
-    const found = after === null ? await this.#get(key, isLocal) : await this.#next(key, Number(after), isLocal);
-    if (found === null) return unchanged(tagOf(Number(after)));
+    const found = after === null
+      ? await this.#get(key, isLocal)
+      : await this.#waitForChange(key, Number(after), isLocal);
+    if (found === null) return notModified(tagOf(Number(after)));
     if (found.outcome !== "value") {
       return found.outcome === "unknown" ? json(504, found) : json(503, found, TRY_AGAIN);
     }
@@ -77,12 +77,12 @@ export class ValueService {
     if (value === null) return text(404, "there is no value", { etag: latest });
     const etag = key === ALL_VALUES ? this.#tagOfAll(value, latest) : latest;
     const known = parseTags(headers.get("if-none-match"));
-    if (known && matches(known, etag)) return unchanged(etag);
+    if (known && matches(known, etag)) return notModified(etag);
     const type = key === ALL_VALUES ? "application/json" : "text/plain; charset=utf-8";
     return new Response(value, { headers: { ...HEADERS, "content-type": type, etag } });
   }
 
-  /** Instances that change no named value do not change the tag of all of them. */
+  /** Keeps the ETag of `/values` stable while its content is unchanged. */
   #tagOfAll(text: string, latest: string): string {
     if (this.#all?.text !== text) this.#all = { text, tag: latest };
     return this.#all.tag;
@@ -93,10 +93,10 @@ export class ValueService {
     return client.get({ key, timeoutMs: TIMEOUT_MS, ...(isLocal && { local: true, node: name }) });
   }
 
-  /** Returns the value after a later change; `null` if that takes too long. */
-  async #next(key: string, after: number, isLocal: boolean): Promise<GetOutcome | null> {
+  /** Waits for a change after instance `after` and returns the new value; `null` on timeout. */
+  async #waitForChange(key: string, after: number, isLocal: boolean): Promise<GetOutcome | null> {
     const { client, name, stopping } = this.options;
-    const signal = AbortSignal.any([AbortSignal.timeout(WAIT_MS), stopping]);
+    const signal = AbortSignal.any([AbortSignal.timeout(LONG_POLL_MS), stopping]);
     for await (const event of client.watch({ key, from: after + 1, signal, ...(isLocal && { node: name }) })) {
       const found = await this.#get(key, isLocal);
       // The value may have changed during a gap.
@@ -117,19 +117,19 @@ export class ValueService {
         `the value has more than ${MAX_COMMAND_BYTES} bytes, which is the limit: send a shorter one, or a pointer to it`,
       );
     }
-    const trouble = tooLarge(jsonBytes({ value, key }));
-    if (trouble !== null) return text(413, trouble);
-    // A proxy may have given up on this request and sent it to another node. It must not undo what came later.
-    if (request.signal.aborted) return text(503, "the client has gone", TRY_AGAIN);
+    const sizeError = tooLarge(jsonBytes({ value, key }));
+    if (sizeError !== null) return text(413, sizeError);
+    // A proxy may have timed out and retried on another node. Applying this copy could overwrite a later write.
+    if (request.signal.aborted) return text(503, "the client disconnected", TRY_AGAIN);
     const outcome = await this.#propose(key, value, conditions);
-    const told = outcomeToJson(value, outcome);
-    if (outcome.outcome === "chosen") return json(200, told, { etag: tagOf(outcome.instanceNumber) });
+    const body = outcomeToJson(value, outcome);
+    if (outcome.outcome === "chosen") return json(200, body, { etag: tagOf(outcome.instanceNumber) });
     if (outcome.outcome === "unknown") {
       const reason = "this node was stopped; the value may still be chosen";
-      return json(504, this.options.stopping.aborted ? { ...told, reason } : told);
+      return json(504, this.options.stopping.aborted ? { ...body, reason } : body);
     }
     const status = REFUSED[outcome.cause ?? "refused"];
-    return json(status, told, status === 503 ? TRY_AGAIN : {});
+    return json(status, body, status === 503 ? TRY_AGAIN : {});
   }
 
   async #propose(key: string, value: string | null, conditions: Conditions): Promise<ProposeOutcome> {
@@ -137,16 +137,16 @@ export class ValueService {
     const deadlineMs = performance.now() + TIMEOUT_MS;
     const direct = directCondition(conditions);
     if (direct !== null) return await client.propose(value, { key, timeoutMs: TIMEOUT_MS, ...direct });
-    // The cluster compares with one instance only. So read the value, and write if it is still the same.
+    // The cluster can only compare against one instance, so other conditions need a read followed by a compare-and-set.
     while (true) {
-      const standing = await this.#get(key);
-      if (standing.outcome !== "value") return { ...standing, outcome: "not_chosen", cause: "busy", node: null };
-      const condition: Condition | null = conditionAt(conditions, standing);
+      const current = await this.#get(key);
+      if (current.outcome !== "value") return { ...current, outcome: "not_chosen", cause: "busy", node: null };
+      const condition: Condition | null = conditionAt(conditions, current);
       if (condition === null) {
-        const reason = standing.value === null
+        const reason = current.value === null
           ? "there is no value"
-          : `the value is that of instance ${standing.instanceNumber}`;
-        return { outcome: "not_chosen", reason, cause: "condition", node: standing.node };
+          : `the value is that of instance ${current.instanceNumber}`;
+        return { outcome: "not_chosen", reason, cause: "condition", node: current.node };
       }
       const timeoutMs = deadlineMs - performance.now();
       const outcome = await client.propose(value, { key, timeoutMs, ...condition });
@@ -156,11 +156,11 @@ export class ValueService {
   }
 }
 
-function unchanged(etag: string): Response {
+function notModified(etag: string): Response {
   return new Response(null, { status: 304, headers: { ...HEADERS, etag } });
 }
 
-/** Returns the name of the value; `null` for the value without a name. */
+/** Returns the key that a path names; `null` if the path is invalid. */
 function keyOf(pathname: string): string | null {
   if (pathname === "/value") return "";
   if (pathname === "/values") return ALL_VALUES;
@@ -180,13 +180,13 @@ function conditionsOf(headers: Headers): Conditions | string {
   return { match, noneMatch };
 }
 
-/** Returns the text of the request, up to the length of a value; `undefined` if it is not UTF-8. */
+/** Reads the body, stopping once it exceeds the size limit. Returns `undefined` if it is not UTF-8. */
 async function bodyOf(request: Request): Promise<string | undefined> {
   const { headers } = request;
   const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   let value = "";
   try {
-    // A stream takes far more time and memory, so only a body that may be too long gets one.
+    // Streaming costs far more time and memory, so it is used only for bodies that may exceed the limit.
     const bytes = headers.has("transfer-encoding") ? Infinity : Number(headers.get("content-length") ?? Infinity);
     if (bytes <= MAX_COMMAND_BYTES) return decoder.decode(await request.arrayBuffer());
     for await (const chunk of request.body ?? []) {

@@ -1,76 +1,71 @@
-// Where to send to: a host name is looked up again while its node is silent, so that a new address is noticed.
 import { formatAddress, isIpv6, literal, type Lookup, parseAddress, resolveAddresses } from "./addresses.ts";
 
-/** How long the result of a lookup is valid, in milliseconds. */
-const LOOKUP_MS = 5000;
-/** How long to use only the addresses from which a node was heard, in milliseconds. */
-const HEARD_MS = 3000;
-/** How many of them to use. While a node moves to another machine, both have its name. */
-const MAX_HEARD = 2;
+const DNS_TTL_MS = 5000;
+/** How long a peer's observed source address takes precedence over its configured ones. */
+const SOURCE_TTL_MS = 3000;
+/** While a node migrates, the old and the new host both send under its name. */
+const MAX_SOURCES = 2;
 
-interface Heard {
+interface Source {
   readonly address: Deno.NetAddr;
   atMs: number;
 }
 
-/** Knows where to send messages: to the address from which a node was last heard, and otherwise to its listed addresses. */
+/** Routes to a peer's most recent source address. While the peer is silent, also resolves and tries its configured addresses. */
 export class AddressBook {
-  /** The latest address of each node is the first. */
-  #heard = new Map<string, readonly Heard[]>();
-  #found = new Map<string, { addresses: readonly Deno.NetAddr[]; atMs: number }>();
+  /** Observed source addresses by node, newest first. */
+  #sources = new Map<string, readonly Source[]>();
+  #dnsCache = new Map<string, { addresses: readonly Deno.NetAddr[]; atMs: number }>();
   #lookups = new Set<Promise<void>>();
-  /** The address of the socket. It cannot reach addresses of the other IP version. */
+  /** The local socket's IP address, which determines the reachable address family. */
   from = "::";
 
-  /**
-   * `written` returns the addresses of a node in the configuration and in the list of members. `notFound` is called for each lookup that
-   * fails; the name is looked up again while its node is silent.
-   */
+  /** `configured` returns a node's addresses from the configuration and the member list. */
   constructor(
-    readonly written: (name: string) => Iterable<string>,
+    readonly configured: (name: string) => Iterable<string>,
     readonly now: () => number = () => performance.now(),
     readonly lookup?: Lookup,
-    readonly notFound: (name: string, error: Error) => void = () => {},
+    readonly onLookupFailure: (name: string, error: Error) => void = () => {},
   ) {}
 
-  /** Call this when a datagram of the node has arrived. Returns since when the node was silent; `null` if it was not. */
+  /** Records a datagram's source address. If it ends a silence, returns when the silence began; otherwise `null`. */
   heard(name: string, address: Deno.NetAddr): number | null {
-    const before = this.#heard.get(name) ?? [];
+    const before = this.#sources.get(name) ?? [];
     const atMs = this.now();
     const last = before[0];
-    const silentSinceMs = last === undefined || atMs - last.atMs < HEARD_MS ? null : last.atMs;
+    const silentSinceMs = last === undefined || atMs - last.atMs < SOURCE_TTL_MS ? null : last.atMs;
     if (last !== undefined && isSame(last.address, address)) last.atMs = atMs;
     else {
       const others = before.filter((heard) => !isSame(heard.address, address));
-      this.#heard.set(name, [{ address, atMs }, ...others].slice(0, MAX_HEARD));
+      this.#sources.set(name, [{ address, atMs }, ...others].slice(0, MAX_SOURCES));
     }
     return silentSinceMs;
   }
 
-  /** Returns whether a datagram of the node has arrived recently. */
+  /** Returns whether a datagram from the node arrived recently. */
   isHeard(name: string): boolean {
-    const [last] = this.#heard.get(name) ?? [];
-    return last !== undefined && this.now() - last.atMs < HEARD_MS;
+    const [last] = this.#sources.get(name) ?? [];
+    return last !== undefined && this.now() - last.atMs < SOURCE_TTL_MS;
   }
 
-  /** Returns the addresses to which datagrams go. There may be none while a host name is being looked up. */
+  /** Returns the UDP destinations for a node. May be empty while DNS resolution is pending. */
   addressesOf(name: string): readonly Deno.NetAddr[] {
-    const heard = this.#heard.get(name) ?? [];
-    if (heard.length === 1 && this.now() - heard[0]!.atMs < HEARD_MS) return [heard[0]!.address];
-    const recent = heard.filter(({ atMs }) => this.now() - atMs < HEARD_MS);
+    const heard = this.#sources.get(name) ?? [];
+    if (heard.length === 1 && this.now() - heard[0]!.atMs < SOURCE_TTL_MS) return [heard[0]!.address];
+    const recent = heard.filter(({ atMs }) => this.now() - atMs < SOURCE_TTL_MS);
     if (recent.length > 0) return recent.map(({ address }) => address);
     return this.allAddressesOf(name).filter(({ hostname }) =>
       this.from === "::" || isIpv6(this.from) === isIpv6(hostname)
     );
   }
 
-  /** Returns all known addresses. Connections do not leave from the socket, so they can also use the other IP version. */
+  /** Returns the known addresses of both families, since TCP is not tied to the UDP socket's. */
   allAddressesOf(name: string): readonly Deno.NetAddr[] {
-    const heard = this.#heard.get(name) ?? [];
+    const heard = this.#sources.get(name) ?? [];
     const addresses = new Map<string, Deno.NetAddr>();
     if (heard[0] !== undefined) addresses.set(formatAddress(heard[0].address), heard[0].address);
-    for (const text of this.written(name)) {
-      for (const address of this.#find(name, text)) addresses.set(formatAddress(address), address);
+    for (const text of this.configured(name)) {
+      for (const address of this.#resolve(name, text)) addresses.set(formatAddress(address), address);
     }
     return [...addresses.values()];
   }
@@ -80,19 +75,19 @@ export class AddressBook {
     await Promise.all(this.#lookups);
   }
 
-  #find(name: string, text: string): readonly Deno.NetAddr[] {
-    const known = this.#found.get(text);
+  #resolve(name: string, text: string): readonly Deno.NetAddr[] {
+    const known = this.#dnsCache.get(text);
     const nowMs = this.now();
-    if (known !== undefined && nowMs - known.atMs < LOOKUP_MS) return known.addresses;
+    if (known !== undefined && nowMs - known.atMs < DNS_TTL_MS) return known.addresses;
     const entry = { addresses: known?.addresses ?? [], atMs: nowMs };
-    this.#found.set(text, entry);
-    const written = parseAddress(text);
-    if (written === null) return [];
-    const [ip] = literal(written.host) ?? [];
-    if (ip !== undefined) entry.addresses = [{ transport: "udp", hostname: ip, port: written.port }];
+    this.#dnsCache.set(text, entry);
+    const configured = parseAddress(text);
+    if (configured === null) return [];
+    const [ip] = literal(configured.host) ?? [];
+    if (ip !== undefined) entry.addresses = [{ transport: "udp", hostname: ip, port: configured.port }];
     else {
-      const lookup = resolveAddresses(written, this.lookup)
-        .then((addresses) => void (entry.addresses = addresses), (error) => this.notFound(name, error))
+      const lookup = resolveAddresses(configured, this.lookup)
+        .then((addresses) => void (entry.addresses = addresses), (error) => this.onLookupFailure(name, error))
         .finally(() => this.#lookups.delete(lookup));
       this.#lookups.add(lookup);
     }

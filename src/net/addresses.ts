@@ -1,4 +1,4 @@
-// Addresses of nodes: as text, and as the numbers that the system finds for their host names.
+// Parses, formats and resolves node addresses.
 import { ConfigurationError, osReason } from "../platform/errors.ts";
 
 /** Returns all IP addresses of a host name. Rejects if there are none. */
@@ -29,17 +29,15 @@ export function parseAddress(text: string): NodeAddress | null {
   return host === undefined || Number(port) > 65_535 ? null : { host, port: Number(port) };
 }
 
-/** Returns whether only this machine can reach the IP address. */
 export function isLoopback(ip: string): boolean {
   return ip === "::1" || ip.startsWith("127.");
 }
 
-/** Returns whether this is an IPv6 address. */
 export function isIpv6(ip: string): boolean {
   return ip.includes(":");
 }
 
-/** Finds all IP addresses of a node, IPv4 first. Throws a `ConfigurationError` if the name cannot be found. */
+/** Resolves all IP addresses of a node, IPv4 first. Throws a `ConfigurationError` on failure. */
 export async function resolveAddresses(
   { host, port }: NodeAddress,
   lookup: Lookup = systemLookup,
@@ -56,12 +54,12 @@ export async function resolveAddresses(
   return [at(first), ...others.map(at)];
 }
 
-/** Finds the IP address of a node, preferably IPv4. Throws a `ConfigurationError` if the name cannot be found. */
+/** Resolves one IP address of a node, preferring IPv4. Throws a `ConfigurationError` on failure. */
 export async function resolveAddress(address: NodeAddress, lookup?: Lookup): Promise<Deno.NetAddr> {
   return (await resolveAddresses(address, lookup))[0];
 }
 
-/** If the host is an IP address, returns it in the form that sockets use. */
+/** Returns the canonical form of an IP literal, or `null` for a host name. */
 export function literal(host: string): readonly string[] | null {
   if (/^((25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(\.(?=\d)|$)){4}$/.test(host)) return [host];
   if (!isIpv6(host)) return null;
@@ -69,7 +67,7 @@ export function literal(host: string): readonly string[] | null {
   return [URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : host];
 }
 
-/** Uses the operating system, which also knows the hosts file. It is loaded only when needed, because most clusters use IP addresses. */
+/** Uses the OS resolver, which honours the hosts file. Imported lazily, because most clusters use IP addresses. */
 async function systemLookup(host: string): Promise<readonly string[]> {
   const { lookup } = await import("node:dns/promises");
   const addresses = await lookup(host, { all: true });

@@ -2,80 +2,75 @@
 import { formatAddress } from "./addresses.ts";
 import type { ByteStream } from "../platform/platform.ts";
 
-/** The longest line, in bytes. The largest snapshot fits, also if it is encrypted and in base64. */
+/** Large enough for the largest snapshot, encrypted and base64-encoded. */
 export const MAX_LINE_BYTES: number = 2 * 1024 * 1024;
-/** How many bytes may wait for a slow receiver. Later messages are lost, as datagrams would be. */
-const MAX_WAITING_BYTES = 4 * 1024 * 1024;
+/** Send buffer limit for a slow receiver. Further messages are dropped, as datagrams would be. */
+const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
-/** Receives what happens to a connection. */
 export interface ConnectionEvents {
-  /** A line has arrived. */
   readonly line: (bytes: Uint8Array, connection: Connection) => void;
   /** A line is longer than `MAX_LINE_BYTES`. */
   readonly tooLong: (connection: Connection) => void;
-  /** The connection has ended. */
   readonly closed: (connection: Connection) => void;
 }
 
 /** A connection to a node or a client. */
 export class Connection {
-  /** Whether the other side has sent a valid message. Until then it is a stranger. */
-  isKnown = false;
+  /** Whether the remote side has sent a valid message or is otherwise trusted. */
+  isVerified = false;
   /** Whether an empty line came before the line that is being received. */
   followsEmptyLine = false;
-  /** When it last sent or received a whole line. */
+  /** When a complete line was last sent or received. */
   usedAtMs: number = performance.now();
-  #beginnings: Uint8Array[] = [];
-  #beginningBytes = 0;
-  #waitingBytes = 0;
+  #partial: Uint8Array[] = [];
+  #partialBytes = 0;
+  #queuedBytes = 0;
   #isClosed = false;
   #isEnding = false;
 
-  /** Receives from now on. */
+  /** Starts reading immediately. */
   constructor(readonly stream: ByteStream, readonly events: ConnectionEvents) {
     this.#receive();
   }
 
-  /** The other side, as text. */
+  /** The remote address. */
   get from(): string {
     return formatAddress(this.stream.address);
   }
 
-  /** Whether it has ended. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** Whether part of a line has arrived. */
-  get isWithinLine(): boolean {
-    return this.#beginningBytes > 0;
+  get hasPartialLine(): boolean {
+    return this.#partialBytes > 0;
   }
 
   /** Sends a line. It may get lost if the connection breaks. */
   async send(line: Uint8Array): Promise<void> {
-    if (this.#isClosed || this.#waitingBytes > MAX_WAITING_BYTES) return;
+    if (this.#isClosed || this.#queuedBytes > MAX_QUEUED_BYTES) return;
     const bytes = new Uint8Array(line.length + 1);
     bytes.set(line);
     bytes[line.length] = NEWLINE;
-    this.#waitingBytes += bytes.length;
+    this.#queuedBytes += bytes.length;
     this.usedAtMs = performance.now();
     try {
       await this.stream.write(bytes);
-      this.#waitingBytes -= bytes.length;
-      if (this.#isEnding && this.#waitingBytes === 0) this.close();
+      this.#queuedBytes -= bytes.length;
+      if (this.#isEnding && this.#queuedBytes === 0) this.close();
     } catch {
       this.close();
     }
   }
 
-  /** Ends the connection when everything has been sent. Nothing more is received. */
+  /** Stops reading, and closes once pending writes are flushed. */
   end(): void {
     this.#isEnding = true;
-    if (this.#waitingBytes === 0) this.close();
+    if (this.#queuedBytes === 0) this.close();
   }
 
-  /** Ends the connection. Lines that have arrived since are ignored. */
+  /** Closes immediately, discarding unread lines. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -90,7 +85,7 @@ export class Connection {
         if (this.#isEnding || this.#isClosed) return;
       }
     } catch {
-      // The connection broke.
+      // A read error is handled like end of stream.
     }
     this.close();
   }
@@ -103,9 +98,9 @@ export class Connection {
       end = bytes.indexOf(NEWLINE, start)
     ) {
       const rest = bytes.subarray(start, end);
-      const line = this.#beginningBytes === 0 ? rest : join([...this.#beginnings, rest]);
-      this.#beginnings = [];
-      this.#beginningBytes = 0;
+      const line = this.#partialBytes === 0 ? rest : concat([...this.#partial, rest]);
+      this.#partial = [];
+      this.#partialBytes = 0;
       start = end + 1;
       if (line.length > MAX_LINE_BYTES) return this.events.tooLong(this);
       this.usedAtMs = performance.now();
@@ -113,18 +108,18 @@ export class Connection {
       this.followsEmptyLine = line.length === 0;
     }
     if (this.#isEnding || this.#isClosed || start === bytes.length) return;
-    this.#beginnings.push(bytes.slice(start));
-    this.#beginningBytes += bytes.length - start;
-    if (this.#beginningBytes > MAX_LINE_BYTES) this.events.tooLong(this);
+    this.#partial.push(bytes.slice(start));
+    this.#partialBytes += bytes.length - start;
+    if (this.#partialBytes > MAX_LINE_BYTES) this.events.tooLong(this);
   }
 }
 
-/** Puts an empty line before this one. */
+/** Prefixes an empty line, which asks the receiving node to reply over TCP. */
 export function afterEmptyLine(line: Uint8Array): Uint8Array {
-  return join([Uint8Array.of(NEWLINE), line]);
+  return concat([Uint8Array.of(NEWLINE), line]);
 }
 
-function join(parts: readonly Uint8Array[]): Uint8Array {
+function concat(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
   let at = 0;
   for (const part of parts) {

@@ -2,124 +2,119 @@
 import { Connection } from "./connection.ts";
 import { platform } from "../platform/platform.ts";
 
-/** How long to wait for a connection, in milliseconds. */
-const CONNECT_MS = 1000;
-/** When to try the next address, in milliseconds. The system would wait for minutes if a firewall drops the packets. */
-const GIVE_UP_MS = 2500;
-/** How long to wait after a failure, in milliseconds. Until then messages leave as datagrams, whatever their size. */
+/** How long messages wait for a connection before their fallback runs. */
+const QUEUE_TIMEOUT_MS = 1000;
+/** Timeout per address. The OS would wait for minutes if a firewall drops the packets. */
+const CONNECT_TIMEOUT_MS = 2500;
+/** Delay before reconnecting after a failure. Meanwhile messages of any size fall back to UDP. */
 const RETRY_MS = 2000;
-/** How long to keep an unused connection, in milliseconds. */
-const IDLE_MS = 60_000;
-/** How many messages may wait for a connection. */
+const IDLE_TIMEOUT_MS = 60_000;
+/** Maximum number of messages queued per node while connecting. */
 const MAX_WAITING = 64;
 
 type Sent = (connection: Connection) => void;
 
-interface Way {
+interface Link {
   connection: Connection | null;
-  /** Messages that wait for the connection, and what to do with each if there will be none. */
-  waiting: { readonly line: Uint8Array; readonly otherwise: () => void; readonly sent: Sent }[];
+  waiting: { readonly line: Uint8Array; readonly fallback: () => void; readonly sent: Sent }[];
   isConnecting: boolean;
   /** When the last attempt failed; `null` if it did not. */
   failedAtMs: number | null;
 }
 
-/** Keeps one connection to each node that needs it. */
+/** A pool of at most one TCP connection per node, opened on demand. */
 export class Connections {
-  #ways = new Map<string, Way>();
+  #links = new Map<string, Link>();
   #isClosed = false;
 
   /** `received` is called for each line that a node sends back. */
   constructor(readonly received: (line: Uint8Array, connection: Connection) => void) {}
 
-  /** Returns the connection to a node, if there is one. */
   to(name: string): Connection | null {
-    return this.#ways.get(name)?.connection ?? null;
+    return this.#links.get(name)?.connection ?? null;
   }
 
   /**
-   * Sends a message to a node, and connects to one of the addresses before if necessary. Older nodes have no connections, and firewalls may
-   * refuse them. Then `otherwise` is called, and not `sent`.
+   * Sends a line, connecting first if necessary. Calls `fallback` instead of `sent` if that fails, as it does with a firewall or an older
+   * node that has no TCP listener.
    */
   send(
     name: string,
     addresses: () => readonly Deno.NetAddr[],
     line: Uint8Array,
-    otherwise: () => void,
+    fallback: () => void,
     sent: Sent = () => {},
   ): void {
-    const way = this.#wayTo(name);
-    if (way.connection !== null) {
-      way.connection.send(line);
-      return sent(way.connection);
+    const link = this.#linkTo(name);
+    if (link.connection !== null) {
+      link.connection.send(line);
+      return sent(link.connection);
     }
-    if (way.failedAtMs !== null || way.waiting.length >= MAX_WAITING) otherwise();
-    else way.waiting.push({ line, otherwise, sent });
-    const mayTry = way.failedAtMs === null || performance.now() - way.failedAtMs >= RETRY_MS;
-    if (!way.isConnecting && mayTry) this.#connect(way, addresses());
+    if (link.failedAtMs !== null || link.waiting.length >= MAX_WAITING) fallback();
+    else link.waiting.push({ line, fallback, sent });
+    const mayTry = link.failedAtMs === null || performance.now() - link.failedAtMs >= RETRY_MS;
+    if (!link.isConnecting && mayTry) this.#connect(link, addresses());
   }
 
-  /** Lets the next message wait for a connection, although the last attempt has failed. Call this if it fits into no datagram. */
+  /** Clears the reconnect delay, for a message that cannot fall back to UDP. */
   insist(name: string): void {
-    this.#wayTo(name).failedAtMs = null;
+    this.#linkTo(name).failedAtMs = null;
   }
 
-  /** Uses a connection that the node has opened itself. Only this one passes, for example, if the node is behind NAT. */
+  /** Reuses an inbound connection, which may be the only route to a node behind NAT. */
   adopt(name: string, connection: Connection): void {
-    const way = this.#wayTo(name);
-    if (way.connection !== connection) this.#open(way, connection);
+    const link = this.#linkTo(name);
+    if (link.connection !== connection) this.#open(link, connection);
   }
 
-  /** Forgets a connection that has ended. */
   forget(connection: Connection): void {
-    for (const way of this.#ways.values()) if (way.connection === connection) way.connection = null;
+    for (const link of this.#links.values()) if (link.connection === connection) link.connection = null;
   }
 
-  /** Ends connections that are no longer used. Call this now and then. */
-  look(): void {
-    const latestMs = performance.now() - IDLE_MS;
-    for (const { connection } of this.#ways.values()) {
-      if (connection !== null && connection.usedAtMs < latestMs) connection.close();
+  /** Closes idle connections. Must be called periodically. */
+  closeIdle(): void {
+    const cutoffMs = performance.now() - IDLE_TIMEOUT_MS;
+    for (const { connection } of this.#links.values()) {
+      if (connection !== null && connection.usedAtMs < cutoffMs) connection.close();
     }
   }
 
-  /** Ends all connections. */
   close(): void {
     this.#isClosed = true;
-    for (const { connection } of this.#ways.values()) connection?.close();
+    for (const { connection } of this.#links.values()) connection?.close();
   }
 
-  #wayTo(name: string): Way {
-    let way = this.#ways.get(name);
-    if (way === undefined) {
-      way = { connection: null, waiting: [], isConnecting: false, failedAtMs: null };
-      this.#ways.set(name, way);
+  #linkTo(name: string): Link {
+    let link = this.#links.get(name);
+    if (link === undefined) {
+      link = { connection: null, waiting: [], isConnecting: false, failedAtMs: null };
+      this.#links.set(name, link);
     }
-    return way;
+    return link;
   }
 
-  async #connect(way: Way, addresses: readonly Deno.NetAddr[]): Promise<void> {
-    way.isConnecting = true;
+  async #connect(link: Link, addresses: readonly Deno.NetAddr[]): Promise<void> {
+    link.isConnecting = true;
     const fail = () => {
-      if (way.connection !== null) return;
-      way.failedAtMs = performance.now();
-      const { waiting } = way;
-      way.waiting = [];
-      for (const { otherwise } of waiting) otherwise();
+      if (link.connection !== null) return;
+      link.failedAtMs = performance.now();
+      const { waiting } = link;
+      link.waiting = [];
+      for (const { fallback } of waiting) fallback();
     };
     for (const address of addresses) {
       if (this.#isClosed) break;
       const attempt = new AbortController();
       const stopTimers = [
-        platform.startTimer(CONNECT_MS, fail),
-        platform.startTimer(GIVE_UP_MS, () => attempt.abort()),
+        platform.startTimer(QUEUE_TIMEOUT_MS, fail),
+        platform.startTimer(CONNECT_TIMEOUT_MS, () => attempt.abort()),
       ];
       try {
         const stream = await platform.connect(address, attempt.signal);
-        if (this.#isClosed || way.connection !== null) stream.close();
+        if (this.#isClosed || link.connection !== null) stream.close();
         else {
           this.#open(
-            way,
+            link,
             new Connection(stream, {
               line: this.received,
               tooLong: (connection) => connection.close(),
@@ -129,20 +124,20 @@ export class Connections {
         }
         break;
       } catch {
-        // The next address may answer.
+        // Try the next address.
       } finally {
         for (const stop of stopTimers) stop();
       }
     }
-    way.isConnecting = false;
+    link.isConnecting = false;
     fail();
   }
 
-  #open(way: Way, connection: Connection): void {
-    way.connection = connection;
-    way.failedAtMs = null;
-    const { waiting } = way;
-    way.waiting = [];
+  #open(link: Link, connection: Connection): void {
+    link.connection = connection;
+    link.failedAtMs = null;
+    const { waiting } = link;
+    link.waiting = [];
     for (const { line, sent } of waiting) {
       connection.send(line);
       sent(connection);

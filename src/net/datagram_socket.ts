@@ -1,4 +1,4 @@
-// UDP sockets, without the differences between runtimes and systems.
+// UDP helpers that hide differences between runtimes and operating systems.
 import { formatAddress, isLoopback } from "./addresses.ts";
 import { isNamed, NetworkError, osCode, osReason } from "../platform/errors.ts";
 import { type DatagramSocket, platform } from "../platform/platform.ts";
@@ -8,22 +8,21 @@ export type { DatagramSocket };
 /** One byte more than the largest possible datagram. */
 const BUFFER_BYTES = 65_508;
 
-/** The largest datagram that every network carries in one piece, in bytes (RFC 8085, section 3.2, and RFC 9000, section 14). */
+/** The largest payload that avoids IP fragmentation (RFC 8085, section 3.2, and RFC 9000, section 14). */
 const MAX_REMOTE_BYTES = 1200;
-/** The largest datagram on one machine, in bytes. */
-const MAX_LOCAL_BYTES = 65_507;
-/** The same on macOS, which refuses to send more than `net.inet.udp.maxdgram`. */
+const MAX_LOOPBACK_BYTES = 65_507;
+/** The default of `net.inet.udp.maxdgram`, above which macOS refuses to send. */
 const MAX_MACOS_BYTES = 9216;
 
-/** Returns how many bytes a datagram to this address may have. Larger messages need a connection. */
+/** Returns the datagram size limit for a destination. Larger messages need TCP. */
 export function maxDatagramBytes({ hostname }: Pick<Deno.NetAddr, "hostname">, os: string = platform.os): number {
   if (!isLoopback(hostname)) return MAX_REMOTE_BYTES;
-  return os === "darwin" ? MAX_MACOS_BYTES : MAX_LOCAL_BYTES;
+  return os === "darwin" ? MAX_MACOS_BYTES : MAX_LOOPBACK_BYTES;
 }
 
 /** Returns whether the system has refused to send a datagram because of its size. */
 export function isTooLarge(error: unknown): boolean {
-  // An error without a code still has the number of macOS or Windows.
+  // Errors without a code still carry the macOS or Windows error number.
   return /EMSGSIZE$/.test(osCode(error) ?? "") || /\(os error (40|10040)\)/.test(String(error));
 }
 
@@ -31,7 +30,7 @@ export function isTooLarge(error: unknown): boolean {
  * Windows fails a receive if an earlier datagram found no receiver (`WSAECONNRESET`) or ran out of hops (`WSAENETRESET`), and if this one
  * is larger than the buffer. The socket still works.
  */
-function isAboutOneDatagram(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return isNamed(error, "ConnectionReset") || String(error).includes("(os error 10052)") || isTooLarge(error);
 }
 
@@ -41,12 +40,12 @@ export function openSocket(address: Pick<Deno.NetAddr, "hostname" | "port">): Da
     return platform.listen(address);
   } catch (error) {
     if (isNamed(error, "NotCapable")) throw error;
-    const whatToDo = isNamed(error, "AddrInUse")
+    const advice = isNamed(error, "AddrInUse")
       ? "Another process listens there, perhaps this node: stop it, or give the node another port in the configuration"
       : isNamed(error, "AddrNotAvailable")
       ? "This machine has no such address: run the node on the machine that has it, or correct the configuration"
       : "Remove the cause, or give the node another address in the configuration";
-    throw new NetworkError(`Cannot listen on ${formatAddress(address)}: ${osReason(error)}. ${whatToDo}.`, {
+    throw new NetworkError(`Cannot listen on ${formatAddress(address)}: ${osReason(error)}. ${advice}.`, {
       cause: error,
     });
   }
@@ -65,7 +64,7 @@ export async function receiveAll(
     try {
       datagram = await socket.receive(buffer);
     } catch (error) {
-      if (isAboutOneDatagram(error)) continue;
+      if (isTransient(error)) continue;
       if (isNamed(error, "Interrupted", "BadResource")) return;
       throw error;
     }

@@ -1,64 +1,61 @@
-// Where a node listens: on the address of its host name, wherever that moves, or on the address that the user asks for.
 import { formatAddress, isLoopback, literal, type Lookup, type NodeAddress, resolveAddresses } from "./addresses.ts";
 import type { DatagramSocket } from "./datagram_socket.ts";
 import { ConfigurationError, isNamed, UsageError } from "../platform/errors.ts";
 
-/** How long to wait before a host name is looked up again, in milliseconds. */
-export const LOOK_AGAIN_MS = 2000;
+/** Interval between DNS lookups of the node's own host name. */
+export const RESOLVE_INTERVAL_MS = 2000;
 
-/** The parts of a listener. */
 export interface ListenerOptions {
   /** The name of the node. */
   readonly name: string;
-  /** The address under which other nodes and clients reach it. */
+  /** The advertised address. */
   readonly address: NodeAddress;
   /** Where to listen instead, as `HOST` or `HOST:PORT`. */
   readonly listenOn?: string | undefined;
-  /** Whether other machines may reach the node. */
+  /** Whether a non-loopback address is allowed. */
   readonly mayBeExposed: boolean;
-  /** Whether all nodes have the same host. Then nobody else has to reach it. */
-  readonly isAlone: boolean;
+  /** Whether all nodes share one host, so that loopback is sufficient. */
+  readonly isSingleHost: boolean;
   readonly open: (address: Deno.NetAddr) => DatagramSocket;
-  /** Receives problems that the user should know. */
-  readonly tell: (text: string) => void;
-  /** Finds host names. */
+  readonly warn: (text: string) => void;
   readonly lookup?: Lookup | undefined;
-  /** Waits until a name is looked up again. */
+  /** Overrides the delay between lookups. */
   readonly pause?: () => Promise<void>;
 }
 
-/** Opens the socket of a node, and another one when the address of its host has changed. */
+/** Binds a node's UDP socket, and rebinds it when the host's address changes. */
 export class Listener {
-  readonly #at: NodeAddress;
+  readonly #bindAddress: NodeAddress;
   #hostname = "";
-  #told = "";
-  #isLooking = false;
+  #lastWarning = "";
+  #isResolving = false;
 
-  /** Opens nothing yet. Throws a `UsageError` if `listenOn` is not valid. */
+  /** Throws a `UsageError` if `listenOn` is invalid. */
   constructor(readonly options: ListenerOptions) {
     const { address, listenOn } = options;
-    this.#at = listenOn === undefined ? address : parseListenOn(listenOn, address.port);
+    this.#bindAddress = listenOn === undefined ? address : parseListenOn(listenOn, address.port);
   }
 
-  /** Returns the addresses of the host. Machines often start before their network, so this waits until the name is known. */
+  /** Resolves the listen address, retrying indefinitely: services often start before the network is up. */
   async find(): Promise<readonly Deno.NetAddr[]> {
-    const { name, pause = () => new Promise<void>((resolve) => setTimeout(resolve, LOOK_AGAIN_MS)) } = this.options;
+    const { name, pause = () => new Promise<void>((resolve) => setTimeout(resolve, RESOLVE_INTERVAL_MS)) } =
+      this.options;
     while (true) {
       const found = await this.#lookUp();
       if (!(found instanceof Error)) return found;
-      this.#tell(`${found.message} Node ${name} starts as soon as the name is known.`);
+      this.#warnOnce(`${found.message} Node ${name} starts as soon as the name is known.`);
       await pause();
     }
   }
 
-  /** Listens on the first of these addresses that this machine has. */
+  /** Binds the first of these addresses that is available on this host. */
   open(addresses: readonly Deno.NetAddr[]): DatagramSocket {
     let failure: unknown;
     for (const address of addresses) {
       try {
         const socket = this.options.open(address);
         this.#hostname = address.hostname;
-        this.#warn(address);
+        this.#warnIfLoopback(address);
         return socket;
       } catch (error) {
         failure ??= error;
@@ -68,29 +65,29 @@ export class Listener {
     throw failure;
   }
 
-  /** Looks the name up again. Returns a new socket if the host has moved to another address, and otherwise `null`. */
-  async moved(): Promise<DatagramSocket | null> {
-    if (this.#isLooking || literal(this.#at.host) !== null) return null;
-    this.#isLooking = true;
+  /** Returns a new socket if the host name no longer resolves to the bound address; otherwise `null`. */
+  async rebindIfMoved(): Promise<DatagramSocket | null> {
+    if (this.#isResolving || literal(this.#bindAddress.host) !== null) return null;
+    this.#isResolving = true;
     try {
       const found = await this.#lookUp();
-      // The old address is right until there is a better one.
+      // Keep the current address during a DNS outage.
       if (found instanceof Error || found.some(({ hostname }) => hostname === this.#hostname)) return null;
       return this.open(found);
     } catch (error) {
-      this.#tell(`node ${this.options.name} stays on ${this.#hostname}: ${(error as Error).message}`);
+      this.#warnOnce(`node ${this.options.name} stays on ${this.#hostname}: ${(error as Error).message}`);
       return null;
     } finally {
-      this.#isLooking = false;
+      this.#isResolving = false;
     }
   }
 
-  /** Returns an error if the name is not known, and throws one if the node must not listen there. */
+  /** Returns an error if resolution fails, and throws if the resolved address is not allowed. */
   async #lookUp(): Promise<readonly Deno.NetAddr[] | Error> {
     const { name, mayBeExposed, lookup } = this.options;
     let addresses;
     try {
-      addresses = await resolveAddresses(this.#at, lookup);
+      addresses = await resolveAddresses(this.#bindAddress, lookup);
     } catch (error) {
       if (error instanceof ConfigurationError) return error;
       throw error;
@@ -99,26 +96,28 @@ export class Listener {
       addresses,
       ({ hostname }) => `${isLoopback(hostname)}` as const,
     );
-    // Other machines need the address that is not loopback, if there is one.
+    // Prefer addresses that other hosts can reach.
     if (mayBeExposed) return [...exposed, ...local];
     if (local.length === 0) refuseExposed(name, addresses[0]);
     return local;
   }
 
-  /** Debian gives a machine's own name the address 127.0.1.1, under which no other machine finds it. */
-  #warn(address: Deno.NetAddr): void {
-    const { name, isAlone } = this.options;
-    const { host } = this.#at;
-    if (isAlone || !isLoopback(address.hostname) || literal(host) !== null || /(^|\.)localhost$/i.test(host)) return;
-    this.#tell(
+  /** Debian maps a host's own name to 127.0.1.1, which other hosts cannot reach. */
+  #warnIfLoopback(address: Deno.NetAddr): void {
+    const { name, isSingleHost } = this.options;
+    const { host } = this.#bindAddress;
+    if (isSingleHost || !isLoopback(address.hostname) || literal(host) !== null || /(^|\.)localhost$/i.test(host)) {
+      return;
+    }
+    this.#warnOnce(
       `on this machine, host ${JSON.stringify(host)} is ${address.hostname}, so node ${name} cannot be reached from ` +
         `other machines: write the machine's own address into /etc/hosts, or start the node with --listen 0.0.0.0`,
     );
   }
 
-  #tell(text: string): void {
-    if (text !== this.#told) this.options.tell(text);
-    this.#told = text;
+  #warnOnce(text: string): void {
+    if (text !== this.#lastWarning) this.options.warn(text);
+    this.#lastWarning = text;
   }
 }
 
@@ -130,7 +129,7 @@ function parseListenOn(text: string, port: number): NodeAddress {
   throw new UsageError(`--listen is ${JSON.stringify(text)}: use HOST or HOST:PORT, as in 0.0.0.0`);
 }
 
-/** Refuses an address where anybody could pretend to be another node. */
+/** Without a secret, anyone who can reach the address could impersonate a node. */
 function refuseExposed(name: string, address: Deno.NetAddr): never {
   throw new ConfigurationError(
     `Node ${name} is at ${

@@ -1,5 +1,5 @@
-// What a node says over a connection when it cannot open a line, and what a client makes of it. Nothing proves who says so. Therefore an
-// objection only explains a silence: it never decides an outcome, and never changes how a client protects its messages.
+// How a node reports an authentication failure over TCP, and how a client interprets it. The report is itself unauthenticated, so it is
+// only a diagnostic: it never decides an outcome or changes how a client protects its messages.
 import type { ClientResponse } from "../node/requests.ts";
 import { decodeDatagram } from "../wire/datagram.ts";
 import type { Refusal, Refused } from "./message_security.ts";
@@ -8,34 +8,34 @@ type RefusedResponse = Extract<ClientResponse, { result: "refused" }>;
 
 /** Why a node does not answer this client. */
 export interface AuthFailure {
-  /** `other_configuration` means that another node has its address. */
+  /** `other_configuration` means that a different node is listening at the address. */
   readonly kind: "wrong_secret" | "other_configuration";
   /** A description, without a full stop. */
   readonly text: string;
 }
 
-/** Returns the reason that a node gives. It names no fingerprint of the node, with which a stranger could try out guesses. */
-export function reasonToObject(node: string, { refused, fingerprint }: Refused): string {
+/** Formats the reason, which clients parse. It omits the node's own fingerprint, which would allow offline guessing. */
+export function authFailureReason(node: string, { refused, fingerprint }: Refused): string {
   const theirs = fingerprint === null ? refused : `${refused}, ${fingerprint}`;
   const next = refused === "only a signature" ? "seal it" : "copy the secret file of the node";
   return `node ${node} has a secret, and this message has ${theirs}: ${next}`;
 }
 
-/** Longer lines are answers, and are not worth reading twice. */
-const MAX_OBJECTION_BYTES = 1000;
+/** Longer lines are regular responses and are not parsed a second time. */
+const MAX_REFUSAL_BYTES = 1000;
 const NO_REQUEST = '"requestId":""';
 
-/** Returns the refusal in a line that has no seal and answers no particular request; otherwise `null`. */
+/** Returns the refusal in a plaintext line with an empty request ID; otherwise `null`. */
 export function unsealedRefusalIn(line: Uint8Array): RefusedResponse | null {
-  const text = line.length > MAX_OBJECTION_BYTES ? "" : new TextDecoder().decode(line);
+  const text = line.length > MAX_REFUSAL_BYTES ? "" : new TextDecoder().decode(line);
   if (!text.includes(NO_REQUEST)) return null;
-  // A valid response names its request.
+  // The decoder rejects an empty request ID.
   const decoded = decodeDatagram(text.replace(NO_REQUEST, '"requestId":"none"'));
   const [response] = decoded.kind === "responses" ? decoded.responses : [];
   return response?.result === "refused" ? response : null;
 }
 
-/** Interprets a refusal from the address of the node `asked`. `own` is the fingerprint with which the client seals, if it does. */
+/** Interprets a refusal from the address of node `asked`. `own` is the fingerprint of the client's secret, if any. */
 export function objectionIn({ node, reason }: RefusedResponse, asked: string, own: string | null): AuthFailure | null {
   if (node !== asked) return { kind: "other_configuration", text: `node ${node} is at the address of node ${asked}` };
   const wrong = (text: string): AuthFailure => ({ kind: "wrong_secret", text: `node ${node} ${text}` });

@@ -1,78 +1,77 @@
 import { isSigned, type MessageSecurity, PLAIN, type Protection } from "./message_security.ts";
 
-/** A message to a node. */
 export interface Letter {
-  /** The message. */
   readonly bytes: Uint8Array;
-  /** What to send as a datagram instead: the same message, with the question whether the node understands it. */
+  /** The same message wrapped in a probe, to send over UDP instead while the node's support for encryption is unknown. */
   readonly question: Uint8Array | null;
 }
 
-const NOTHING = new Uint8Array();
+const EMPTY = new Uint8Array();
 
 /**
- * Knows which nodes understand sealed messages. Those of the first release only read signed ones, which hide nothing. A node counts as one of
- * them only after it has refused a question, which nobody can do in its place. So dropped or repeated messages change nothing.
+ * Compatibility with nodes of protocol version 1, which read only signed plaintext. A node gets plaintext only after its authenticated
+ * refusal of a fresh probe, so dropping or replaying messages cannot force a downgrade.
  */
 export class CipherNegotiation {
-  readonly #sealing = new Set<string>();
-  /** When each of the others has refused. */
+  readonly #encrypting = new Set<string>();
+  /** When each version 1 node refused its probe. */
   readonly #signing = new Map<string, number>();
-  readonly #questions = new Map<string, string>();
+  readonly #probeIds = new Map<string, string>();
 
-  /** `signedMs` is how long a refusal counts, and `allSeal` returns whether every node is known to understand sealed messages. */
+  /** `signedMs` is how long a downgrade lasts. `allEncrypt` returns whether every node is known to support encryption. */
   constructor(
     readonly seal: MessageSecurity,
     readonly signedMs: number = Infinity,
-    readonly allSeal: () => boolean = () => false,
+    readonly allEncrypt: () => boolean = () => false,
     readonly now: () => number = () => performance.now(),
   ) {}
 
   /** Protects a message to a node in a form that it understands. */
   write(node: string, payload: Uint8Array): Letter {
     const { seal } = this;
-    const bytes = seal.seal(node, payload, this.#signs(node) ? seal.signedManner : seal.manner)!;
-    const isKnown = seal.manner === PLAIN || this.#signs(node) || this.#sealing.has(node) || this.allSeal();
-    return { bytes, question: isKnown ? null : this.#ask(node, bytes) };
+    const bytes = seal.seal(node, payload, this.#isDowngraded(node) ? seal.signedManner : seal.manner)!;
+    const isKnown = seal.manner === PLAIN || this.#isDowngraded(node) || this.#encrypting.has(node) ||
+      this.allEncrypt();
+    return { bytes, question: isKnown ? null : this.#probe(node, bytes) };
   }
 
-  /** Returns the question alone, for a message that does not fit into a datagram. */
+  /** Returns an empty probe, for use when the message itself is too large for a datagram. */
   ask(node: string): Uint8Array {
-    return this.#ask(node, this.seal.seal(node, NOTHING)!);
+    return this.#probe(node, this.seal.seal(node, EMPTY)!);
   }
 
-  /** Call this when a message of the node has been opened. */
+  /** Records the protection of a valid message from the node. */
   heard(node: string, manner: Protection): void {
-    // It may be an old recording, so this only raises the question again.
-    if (isSigned(manner)) return void this.#sealing.delete(node);
+    // This may be a replay, so probe again instead of downgrading.
+    if (isSigned(manner)) return void this.#encrypting.delete(node);
     if (manner === PLAIN) return;
-    this.#sealing.add(node);
+    this.#encrypting.add(node);
     this.#signing.delete(node);
-    this.#questions.delete(node);
+    this.#probeIds.delete(node);
   }
 
-  /** Call this when a node refuses a request. Returns whether that was a question, so that the node is one of the first release. */
+  /** Downgrades the node if the refused request was its pending probe. Returns whether it was. */
   refused(node: string, requestId: string): boolean {
-    if (this.#questions.get(node) !== requestId) return false;
-    this.#questions.delete(node);
+    if (this.#probeIds.get(node) !== requestId) return false;
+    this.#probeIds.delete(node);
     this.#signing.set(node, this.now());
     return true;
   }
 
-  /** Call this when a node is silent. Another version may run there since. */
+  /** Resumes probing a silent node, which may have been rolled back to an older release. */
   doubt(node: string): void {
-    this.#sealing.delete(node);
+    this.#encrypting.delete(node);
   }
 
-  #signs(node: string): boolean {
+  #isDowngraded(node: string): boolean {
     const refusedAtMs = this.#signing.get(node);
     return refusedAtMs !== undefined && this.now() - refusedAtMs < this.signedMs && this.seal.allowsSigned &&
-      !this.allSeal();
+      !this.allEncrypt();
   }
 
-  #ask(node: string, sealed: Uint8Array): Uint8Array {
-    const requestId = this.#questions.get(node) ?? crypto.randomUUID();
-    this.#questions.set(node, requestId);
-    return this.seal.ask(node, sealed, requestId);
+  #probe(node: string, encrypted: Uint8Array): Uint8Array {
+    const requestId = this.#probeIds.get(node) ?? crypto.randomUUID();
+    this.#probeIds.set(node, requestId);
+    return this.seal.probe(node, encrypted, requestId);
   }
 }

@@ -1,61 +1,54 @@
-// The sealed form of a message: encrypted and authenticated. `formats.md` specifies it.
+// The encrypted message format (AEAD), as specified in `formats.md`.
 import { allocate } from "../platform/bytes.ts";
 import { MAX_SENDER_BYTES } from "./signed.ts";
 
-/** The library of the runtime that does the computing. */
 export type Crypto = typeof import("node:crypto");
 
-/** The ciphers, by the word with which their messages begin. Bun lacks the first one. */
+/** The ciphers, by message prefix. Bun lacks ChaCha20-Poly1305. */
 export const CIPHERS = { chacha: "chacha20-poly1305", aesgcm: "aes-256-gcm" } as const;
 
-/** The word of a cipher. */
 export type Cipher = keyof typeof CIPHERS;
 
-/** How many senders and receivers to remember. Only those who know the secret get in. */
+/** Size limit of the per-sender and per-receiver caches. Only authenticated parties get an entry. */
 export const MAX_KEYS = 8192;
 
-/** The length of a fingerprint, in bytes. */
 const FINGERPRINT_BYTES = 4;
 const [KEY_BYTES, SALT_BYTES, NONCE_BYTES, COUNTER_BYTES, TAG_BYTES] = [32, 16, 12, 8, 16];
-/** What stands between the sender and the content. */
+/** Length of the header fields that follow the sender's name. */
 const FIXED_BYTES = FINGERPRINT_BYTES + SALT_BYTES + COUNTER_BYTES;
-const WORD_LENGTH = 6;
+const PREFIX_LENGTH = 6;
 const SPACE = 0x20;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** A sealed message that has not been opened. */
-export interface SealedMessage {
-  /** Its cipher. */
+/** The parsed, not yet authenticated header of an encrypted message. */
+export interface EncryptedHeader {
   readonly cipher: Cipher;
   /** The claimed sender. */
   readonly sender: string;
-  /** The fingerprint of the secret. */
   readonly fingerprint: string;
-  /** The salt of the key. */
   readonly salt: Uint8Array;
-  /** Everything before the content. */
+  /** All bytes before the ciphertext. */
   readonly header: Uint8Array;
 }
 
-/** Returns bytes derived from a secret for one purpose, as in RFC 5869. */
+/** HKDF-SHA256 (RFC 5869). */
 function derive(crypto: Crypto, secret: Uint8Array, salt: Uint8Array, purpose: string, length: number): Uint8Array {
   return new Uint8Array(crypto.hkdfSync("sha256", secret, salt, purpose, length));
 }
 
-/** Returns a short name for a secret, which says nothing else about it. */
+/** Returns a short public identifier for a secret. */
 export function fingerprintOf(crypto: Crypto, secret: Uint8Array): string {
   return toHex(derive(crypto, secret, new Uint8Array(), "paxos fingerprint", FINGERPRINT_BYTES));
 }
 
-/** Returns the key that belongs to a salt. */
-function keyOf(crypto: Crypto, cipher: Cipher, secret: Uint8Array, salt: Uint8Array): Uint8Array {
+function deriveKey(crypto: Crypto, cipher: Cipher, secret: Uint8Array, salt: Uint8Array): Uint8Array {
   return derive(crypto, secret, salt, `paxos ${cipher}`, KEY_BYTES);
 }
 
-/** What a cipher needs besides its key, for the messages of one sender to one receiver. Only the counter changes. */
-class Inputs {
-  /** The header, and then the receiver. So a message that was sent back to its sender, or on to somebody else, does not open. */
+/** Reusable nonce and additional data for one sender and receiver. Only the counter changes between messages. */
+class AeadInputs {
+  /** The header followed by the receiver's name, so that a reflected or redirected message fails authentication. */
   readonly additionalData: Uint8Array;
   readonly nonce: Uint8Array = new Uint8Array(NONCE_BYTES);
   readonly headerBytes: number;
@@ -65,8 +58,8 @@ class Inputs {
     this.additionalData = Uint8Array.of(...header, ...encoder.encode(receiver));
   }
 
-  /** Takes the counter of a message, which is the last part of its header. */
-  countAs(message: Uint8Array): void {
+  /** Copies the counter from the end of a message's header. */
+  loadCounter(message: Uint8Array): void {
     const { additionalData, nonce, headerBytes } = this;
     for (let back = 1; back <= COUNTER_BYTES; back++) {
       nonce[NONCE_BYTES - back] = additionalData[headerBytes - back] = message[headerBytes - back]!;
@@ -74,16 +67,16 @@ class Inputs {
   }
 }
 
-/** Seals messages with a key that nobody else uses. So a counter is a safe nonce. */
-export class SealingKey {
+/** Encrypts with a key derived from a random salt. No other sender has that key, so a counter is a safe nonce. */
+export class EncryptionKey {
   readonly #crypto: Crypto;
   readonly #cipher: Cipher;
   readonly #key: Uint8Array;
   /** The header of the next message. */
   readonly #header: Uint8Array;
-  readonly #inputs = new Map<string, Inputs>();
+  readonly #inputs = new Map<string, AeadInputs>();
 
-  /** Makes a new key from the secret. Only tests give the salt. */
+  /** Only tests pass `salt`. */
   constructor(
     crypto: Crypto,
     cipher: Cipher,
@@ -93,7 +86,7 @@ export class SealingKey {
   ) {
     this.#crypto = crypto;
     this.#cipher = cipher;
-    this.#key = keyOf(crypto, cipher, secret, salt);
+    this.#key = deriveKey(crypto, cipher, secret, salt);
     const start = encoder.encode(`${cipher} ${sender} `);
     this.#header = new Uint8Array(start.length + FIXED_BYTES);
     this.#header.set(start);
@@ -101,15 +94,14 @@ export class SealingKey {
     this.#header.set(salt, start.length + FINGERPRINT_BYTES);
   }
 
-  /** Seals a message for the receiver. */
-  seal(receiver: string, payload: Uint8Array): Uint8Array<ArrayBuffer> {
+  encrypt(receiver: string, payload: Uint8Array): Uint8Array<ArrayBuffer> {
     const header = this.#header;
     const bytes = allocate(header.length + payload.length + TAG_BYTES);
     bytes.set(header);
-    // Adds one to the counter, with the carry.
+    // Increment the big-endian counter.
     for (let at = header.length - 1; ++header[at]! > 0xff;) at--;
     const inputs = this.#inputsFor(receiver);
-    inputs.countAs(bytes);
+    inputs.loadCounter(bytes);
     const cipher = this.#crypto.createCipheriv(nameOf(this.#cipher), this.#key, inputs.nonce, OPTIONS);
     cipher.setAAD(inputs.additionalData, { plaintextLength: payload.length });
     bytes.set(cipher.update(payload), header.length);
@@ -118,49 +110,48 @@ export class SealingKey {
     return bytes;
   }
 
-  #inputsFor(receiver: string): Inputs {
+  #inputsFor(receiver: string): AeadInputs {
     let inputs = this.#inputs.get(receiver);
     if (inputs !== undefined) return inputs;
     if (this.#inputs.size >= MAX_KEYS) this.#inputs.clear();
-    this.#inputs.set(receiver, inputs = new Inputs(this.#header, receiver));
+    this.#inputs.set(receiver, inputs = new AeadInputs(this.#header, receiver));
     return inputs;
   }
 }
 
-/** Opens what one sender has sealed with one key. */
-export class OpeningKey {
+/** Decrypts the messages of one sender and salt. */
+export class DecryptionKey {
   readonly #crypto: Crypto;
   readonly #cipher: Cipher;
   readonly #key: Uint8Array;
-  readonly #inputs: Inputs;
+  readonly #inputs: AeadInputs;
 
-  /** Derives the key of this message from the secret. */
-  constructor(crypto: Crypto, { cipher, salt, header }: SealedMessage, secret: Uint8Array, receiver: string) {
+  constructor(crypto: Crypto, { cipher, salt, header }: EncryptedHeader, secret: Uint8Array, receiver: string) {
     this.#crypto = crypto;
     this.#cipher = cipher;
-    this.#key = keyOf(crypto, cipher, secret, salt);
-    this.#inputs = new Inputs(header, receiver);
+    this.#key = deriveKey(crypto, cipher, secret, salt);
+    this.#inputs = new AeadInputs(header, receiver);
   }
 
-  /** Returns whether the header of a message is that of the first one, but for the counter. */
-  fits(message: Uint8Array): boolean {
+  /** Returns whether the message's header matches this key's, ignoring the counter. */
+  matches(message: Uint8Array): boolean {
     const { additionalData, headerBytes } = this.#inputs;
     for (let at = 0; at < headerBytes - COUNTER_BYTES; at++) if (message[at] !== additionalData[at]) return false;
     return message.length >= headerBytes + TAG_BYTES;
   }
 
-  /** Returns what a message that fits says; `null` if it is for another receiver, or was changed. */
-  open(message: Uint8Array): Uint8Array | null {
+  /** Decrypts a message whose header matches. Returns `null` if it was modified or is for another receiver. */
+  decrypt(message: Uint8Array): Uint8Array | null {
     const inputs = this.#inputs;
     const encrypted = message.subarray(inputs.headerBytes, -TAG_BYTES);
-    inputs.countAs(message);
+    inputs.loadCounter(message);
     try {
-      // Anybody can name a cipher that this runtime lacks.
+      // Throws if the sender chose a cipher that this runtime lacks.
       const decipher = this.#crypto.createDecipheriv(nameOf(this.#cipher), this.#key, inputs.nonce, OPTIONS);
       decipher.setAAD(inputs.additionalData, { plaintextLength: encrypted.length });
       decipher.setAuthTag(message.subarray(-TAG_BYTES));
       const payload = decipher.update(encrypted);
-      // Only this checks the tag.
+      // Verifies the authentication tag.
       decipher.final();
       return payload;
     } catch {
@@ -169,17 +160,17 @@ export class OpeningKey {
   }
 }
 
-/** Returns the beginning of the salt, if these bytes are a sealed message. It finds a known key faster than the whole header does. */
+/** Returns the first three salt bytes of an encrypted message, a cheaper cache key than the whole header. */
 export function hintOf(bytes: Uint8Array): number {
-  const at = bytes.indexOf(SPACE, WORD_LENGTH + 1) + 1 + FINGERPRINT_BYTES;
+  const at = bytes.indexOf(SPACE, PREFIX_LENGTH + 1) + 1 + FINGERPRINT_BYTES;
   return bytes[at]! << 16 | bytes[at + 1]! << 8 | bytes[at + 2]!;
 }
 
-/** Splits a sealed message without copying it; `null` if it is not sealed. */
-export function decodeSealed(bytes: Uint8Array): SealedMessage | null {
+/** Parses the header without copying. Returns `null` if the message is not in the encrypted format. */
+export function decodeSealed(bytes: Uint8Array): EncryptedHeader | null {
   const cipher = cipherOf(bytes);
-  if (cipher === null || bytes[WORD_LENGTH] !== SPACE) return null;
-  const start = WORD_LENGTH + 1;
+  if (cipher === null || bytes[PREFIX_LENGTH] !== SPACE) return null;
+  const start = PREFIX_LENGTH + 1;
   const senderEnd = bytes.subarray(0, start + MAX_SENDER_BYTES + 1).indexOf(SPACE, start);
   const contentStart = senderEnd + 1 + FIXED_BYTES;
   if (senderEnd <= start || bytes.length < contentStart + TAG_BYTES) return null;
@@ -195,17 +186,17 @@ export function decodeSealed(bytes: Uint8Array): SealedMessage | null {
 
 const OPTIONS = { authTagLength: TAG_BYTES };
 
-/** The types of the library know the ciphers apart, but all of them have the same methods. */
+/** The cast selects one `node:crypto` overload; both ciphers have the same methods. */
 function nameOf(cipher: Cipher): "chacha20-poly1305" {
   return CIPHERS[cipher] as "chacha20-poly1305";
 }
 
 function cipherOf(bytes: Uint8Array): Cipher | null {
-  for (const [word, cipher] of WORDS) if (word.every((byte, at) => byte === bytes[at])) return cipher;
+  for (const [prefix, cipher] of PREFIXES) if (prefix.every((byte, at) => byte === bytes[at])) return cipher;
   return null;
 }
 
-const WORDS = (Object.keys(CIPHERS) as Cipher[]).map((cipher) => [encoder.encode(cipher), cipher] as const);
+const PREFIXES = (Object.keys(CIPHERS) as Cipher[]).map((cipher) => [encoder.encode(cipher), cipher] as const);
 
 function toHex(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");

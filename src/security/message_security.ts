@@ -1,4 +1,3 @@
-// Protects messages with the shared secrets, and opens them.
 import { NONE, type Secrets } from "./secret.ts";
 import { SecretFile, URGENT_LOOK_MS } from "./secret_file.ts";
 import {
@@ -6,37 +5,38 @@ import {
   CIPHERS,
   type Crypto,
   decodeSealed,
+  DecryptionKey,
+  EncryptionKey,
   fingerprintOf,
   hintOf,
   MAX_KEYS,
-  OpeningKey,
-  SealingKey,
 } from "./encrypted.ts";
 import { decodeSigned, encodeSigned, type SignedMessage, TAG_DIGITS } from "./signed.ts";
+import { decodeProbe, encodeProbe } from "./version_1_probe.ts";
 
 /**
- * How a message is protected: its form and the fingerprint of the secret, such as `chacha-3f2a9c01`. An answer is protected in the same
- * way, because the other side may know no other.
+ * A message's format and secret fingerprint, such as `chacha-3f2a9c01`. A response uses the protection of its request, because the client
+ * may support no other.
  */
 export type Protection = string;
 
-/** A message that nothing protects. */
+/** Neither encrypted nor signed. */
 export const PLAIN: Protection = "plain";
 const SIGNED = "signed";
 
-/** Returns whether such a message is only signed. */
+/** Returns whether the protection is a signature without encryption. */
 export function isSigned(manner: Protection): boolean {
   return manner.startsWith(SIGNED);
 }
 
-/** Returns the fingerprint of the secret of such a message; `NONE` if it has none. */
+/** Returns the secret's fingerprint, or `NONE` for `PLAIN`. */
 export function fingerprintIn(manner: Protection): string {
   return manner === PLAIN ? NONE : manner.slice(manner.indexOf("-") + 1);
 }
 
 /** The result of checking a message: its sender and content, or why it was refused. */
 export type Opened = {
-  /** Who has sent it; `null` if nothing proves that. */
+  /** The authenticated sender; `null` for an unprotected message. */
   readonly sender: string | null;
   readonly payload: Uint8Array;
   readonly manner: Protection;
@@ -44,15 +44,15 @@ export type Opened = {
 
 /** Why a message was refused. */
 export interface Refused {
-  /** The reason. It contains no data from outside. */
+  /** Contains no untrusted data. */
   readonly refused: Refusal;
-  /** Who claims to have sent it; `null` if it does not say. */
+  /** The claimed sender, if the message names one. */
   readonly sender: string | null;
-  /** The fingerprint of its secret; `null` if it does not say. */
+  /** The claimed secret's fingerprint, if the message has one. */
   readonly fingerprint: string | null;
 }
 
-/** The reasons for which a message is refused. */
+/** These strings appear in metric labels and are matched by clients. */
 export type Refusal =
   | "no tag of the secret"
   | "a wrong tag of the secret"
@@ -62,17 +62,14 @@ export type Refusal =
   | "this node's own name"
   | "a malformed question";
 
-/** How many fingerprints of former secrets to remember. */
-const MAX_FORMER = 64;
-/** How a message in base64 begins. Connections carry lines, and sealed bytes may contain a newline. */
+const MAX_RETIRED = 64;
+/** First byte of an encrypted message in base64, which TCP needs because ciphertext may contain newlines. */
 const LINE_START = "Y".charCodeAt(0);
-/** How a sealed message begins that a node of the first release refuses. */
-const QUESTION_START = new TextEncoder().encode('{"sealed":"');
 
 interface KnownKey {
   readonly sender: string;
   readonly manner: Protection;
-  readonly key: OpeningKey;
+  readonly key: DecryptionKey;
 }
 
 interface Libraries {
@@ -80,25 +77,23 @@ interface Libraries {
   readonly Buffer: typeof import("node:buffer").Buffer;
 }
 
-/** Seals, signs and opens messages for one name. */
+/** Encrypts, signs, decrypts and verifies the messages of one node or client. */
 export class MessageSecurity {
-  /** The name under which it sends. */
   readonly name: string;
-  /** The file that it follows, if there is one. */
+  /** The file from which secrets are reloaded, if any. */
   readonly file: SecretFile | null;
   readonly #libraries: Libraries;
   readonly #cipher: Cipher;
-  /** The secrets by fingerprint. The first one seals. */
+  /** Secrets by fingerprint, primary first. */
   #secrets: ReadonlyMap<string, Uint8Array> = new Map();
   #fingerprints: readonly string[] = [];
-  /** The fingerprints of the secrets that it has given up, the latest first. */
-  #former: readonly string[] = [];
+  /** Fingerprints of retired secrets, newest first. */
+  #retired: readonly string[] = [];
   #allowsSigned = false;
-  #manner: Protection = PLAIN;
-  /** The keys with which it seals. */
-  #own = new Map<Protection, SealingKey>();
-  /** The keys of others, by their hints. */
-  #known = new Map<number, KnownKey>();
+  #protection: Protection = PLAIN;
+  #encryptionKeys = new Map<Protection, EncryptionKey>();
+  /** Keyed by `hintOf`. */
+  #decryptionKeys = new Map<number, KnownKey>();
   readonly #expected: Uint8Array<ArrayBuffer> = new Uint8Array(TAG_DIGITS);
   readonly #encoder: TextEncoder = new TextEncoder();
 
@@ -110,143 +105,139 @@ export class MessageSecurity {
     this.use(secrets instanceof SecretFile ? secrets.secrets : secrets);
   }
 
-  /** Creates a seal for this name. The library is loaded only when needed, because most clusters run on one machine without a secret. */
+  /** Imports `node:crypto` lazily, because most clusters run on one host without a secret. */
   static async create(name: string, secrets: SecretFile | Secrets | Uint8Array): Promise<MessageSecurity> {
     const [crypto, { Buffer }] = await Promise.all([import("node:crypto"), import("node:buffer")]);
     const all = secrets instanceof Uint8Array ? { ring: [secrets], allowsSigned: true } : secrets;
     return new MessageSecurity(name, all, { crypto, Buffer });
   }
 
-  /** Goes on with other secrets. */
+  /** Replaces the secrets. */
   use({ ring, allowsSigned }: Secrets): void {
     const fingerprints = ring.map((secret) => secret === null ? NONE : fingerprintOf(this.#libraries.crypto, secret));
-    this.#former = [...this.#fingerprints, ...this.#former].filter((one) => !fingerprints.includes(one)).slice(
+    this.#retired = [...this.#fingerprints, ...this.#retired].filter((one) => !fingerprints.includes(one)).slice(
       0,
-      MAX_FORMER,
+      MAX_RETIRED,
     );
     this.#fingerprints = fingerprints;
     this.#secrets = new Map(ring.flatMap((secret, at) => secret === null ? [] : [[fingerprints[at]!, secret]]));
     this.#allowsSigned = allowsSigned;
-    this.#manner = ring[0] === null ? PLAIN : `${this.#cipher}-${fingerprints[0]}`;
-    // The next keys have new salts, so their counters may begin again.
-    this.#own.clear();
-    this.#known.clear();
+    this.#protection = ring[0] === null ? PLAIN : `${this.#cipher}-${fingerprints[0]}`;
+    // New keys get new salts, so restarting their counters reuses no nonce.
+    this.#encryptionKeys.clear();
+    this.#decryptionKeys.clear();
   }
 
-  /** Goes on with what its file says, unless it has looked within `maxAgeMs`. Returns whether that has changed. */
+  /** Reloads the secret file unless it was read within `maxAgeMs`. Returns whether the secrets changed. */
   refresh(maxAgeMs: number): boolean {
-    if (!this.file?.look(maxAgeMs)) return false;
+    if (!this.file?.reload(maxAgeMs)) return false;
     this.use(this.file.secrets);
     return true;
   }
 
-  /** The fingerprints of its secrets, with `NONE` for messages without one. The first one seals. */
+  /** Fingerprints of the accepted secrets, primary first. `NONE` stands for unprotected messages. */
   get fingerprints(): readonly string[] {
     return this.#fingerprints;
   }
 
-  /** Whether messages without a secret count too. */
+  /** Whether unauthenticated messages are accepted. */
   get isOpen(): boolean {
     return this.#fingerprints.includes(NONE);
   }
 
-  /** Whether messages that are only signed count too. */
+  /** Whether signed but unencrypted messages are accepted. */
   get allowsSigned(): boolean {
     return this.#allowsSigned;
   }
 
-  /** How it protects messages by itself. */
+  /** The default protection of outgoing messages. */
   get manner(): Protection {
-    return this.#manner;
+    return this.#protection;
   }
 
-  /** The same for a node of the first release. */
+  /** The protection for nodes of protocol version 1, which cannot decrypt. */
   get signedManner(): Protection {
-    return this.#manner === PLAIN ? PLAIN : `${SIGNED}-${this.#fingerprints[0]}`;
+    return this.#protection === PLAIN ? PLAIN : `${SIGNED}-${this.#fingerprints[0]}`;
   }
 
-  /** Returns whether its secrets allow such messages. */
-  takes(manner: Protection): boolean {
+  allows(manner: Protection): boolean {
     return this.#fingerprints.includes(fingerprintIn(manner)) && (this.#allowsSigned || !isSigned(manner));
   }
 
-  /** Protects a message for the receiver. Returns `null` if the secret or the form has been given up. */
+  /** Protects a message for the receiver. Returns `null` if the requested protection is no longer allowed. */
   seal(receiver: string, payload: Uint8Array, manner: Protection = this.manner): Uint8Array | null {
-    const known = this.#own.get(manner);
-    if (known !== undefined) return known.seal(receiver, payload);
-    if (!this.takes(manner)) return null;
+    const known = this.#encryptionKeys.get(manner);
+    if (known !== undefined) return known.encrypt(receiver, payload);
+    if (!this.allows(manner)) return null;
     if (manner === PLAIN) return payload;
     const [form, fingerprint] = manner.split("-") as [string, string];
     if (form === SIGNED) return this.#sign(receiver, payload, fingerprint);
-    const key = new SealingKey(this.#libraries.crypto, form as Cipher, this.name, this.#secrets.get(fingerprint)!);
-    this.#own.set(manner, key);
-    return key.seal(receiver, payload);
+    const key = new EncryptionKey(this.#libraries.crypto, form as Cipher, this.name, this.#secrets.get(fingerprint)!);
+    this.#encryptionKeys.set(manner, key);
+    return key.encrypt(receiver, payload);
   }
 
-  /**
-   * Wraps a sealed message, so that the answer tells what the receiver is: a node of the first release takes it for a request that makes no
-   * sense, and refuses it.
-   */
-  ask(receiver: string, sealed: Uint8Array, requestId: string): Uint8Array {
-    const text = `{"sealed":"${this.#toBase64(sealed)}","requests":[{"requestId":"${requestId}"}]}`;
-    return this.#sign(receiver, this.#encoder.encode(text), this.#fingerprints[0]!);
+  /** Wraps an encrypted message in a signed probe, which only nodes of protocol version 1 refuse. */
+  probe(receiver: string, encrypted: Uint8Array, requestId: string): Uint8Array {
+    return this.#sign(receiver, encodeProbe(this.#toBase64(encrypted), requestId), this.#fingerprints[0]!);
   }
 
-  /** Returns a message as one line of text, for a connection. */
+  /** Encodes a message without newlines, for TCP. */
   toLine(message: Uint8Array): Uint8Array {
     return decodeSealed(message) === null ? message : this.#encoder.encode(this.#toBase64(message));
   }
 
-  /** Checks a message. The content may be a view of the same bytes. */
+  /** Authenticates and decrypts a message. The payload may be a view of `bytes`. */
   open(bytes: Uint8Array): Opened {
     const opened = this.#open(bytes);
-    // The sender may have been quicker to read a new file.
+    // The sender may have reloaded a rotated secret file before this process did.
     return "refused" in opened && this.refresh(URGENT_LOOK_MS) ? this.#open(bytes) : opened;
   }
 
   #open(bytes: Uint8Array): Opened {
-    const opened = this.#openSealed(bytes[0] === LINE_START ? this.#fromBase64(bytes) : bytes);
+    const opened = this.#decrypt(bytes[0] === LINE_START ? this.#fromBase64(bytes) : bytes);
     if (opened !== null) return opened;
     const signed = decodeSigned(bytes);
-    if (signed !== null) return this.#openSigned(signed);
+    if (signed !== null) return this.#verifySigned(signed);
     return this.isOpen
       ? { sender: null, payload: bytes, manner: PLAIN }
       : { refused: "no tag of the secret", sender: null, fingerprint: null };
   }
 
-  /** Returns `null` if the message has another form. */
-  #openSealed(bytes: Uint8Array): Opened | null {
-    const known = this.#known.get(hintOf(bytes));
-    if (!known?.key.fits(bytes)) return this.#openFirst(bytes);
+  /** Returns `null` if the message is not in the encrypted format. */
+  #decrypt(bytes: Uint8Array): Opened | null {
+    const known = this.#decryptionKeys.get(hintOf(bytes));
+    if (!known?.key.matches(bytes)) return this.#decryptWithNewKey(bytes);
     const { sender, manner, key } = known;
-    const payload = key.open(bytes);
+    const payload = key.decrypt(bytes);
     if (payload !== null) return { sender, payload, manner };
     return { refused: "a wrong tag of the secret", sender, fingerprint: fingerprintIn(manner) };
   }
 
-  #openFirst(bytes: Uint8Array): Opened | null {
+  #decryptWithNewKey(bytes: Uint8Array): Opened | null {
     const message = decodeSealed(bytes);
     if (message === null) return null;
     const { cipher, sender, fingerprint } = message;
     const refuse = (refused: Refusal): Refused => ({ refused, sender, fingerprint });
     const secret = this.#secrets.get(fingerprint);
-    if (secret === undefined) return refuse(this.#former.includes(fingerprint) ? "an old secret" : "another secret");
-    // A message that was reflected to its sender is sealed for another receiver.
+    if (secret === undefined) return refuse(this.#retired.includes(fingerprint) ? "an old secret" : "another secret");
+    // Detects a message reflected back to its sender.
     if (sender === this.name) return refuse("this node's own name");
     const manner = `${cipher}-${fingerprint}`;
-    const key = new OpeningKey(this.#libraries.crypto, message, secret, this.name);
-    const payload = key.open(bytes);
+    const key = new DecryptionKey(this.#libraries.crypto, message, secret, this.name);
+    const payload = key.decrypt(bytes);
     if (payload === null) return refuse("a wrong tag of the secret");
-    if (this.#known.size >= MAX_KEYS) this.#known.clear();
-    this.#known.set(hintOf(bytes), { sender, manner, key });
+    if (this.#decryptionKeys.size >= MAX_KEYS) this.#decryptionKeys.clear();
+    this.#decryptionKeys.set(hintOf(bytes), { sender, manner, key });
     return { sender, payload, manner };
   }
 
-  #openSigned({ sender, tag, payload }: SignedMessage): Opened {
+  #verifySigned({ sender, tag, payload }: SignedMessage): Opened {
     const refuse = (refused: Refusal): Refused => ({ refused, sender, fingerprint: null });
     if (sender === this.name) return refuse("this node's own name");
-    // The signature of a question is only for the first release. What it wraps has its own tag, and names its secret.
-    if (QUESTION_START.every((byte, at) => byte === payload[at])) return this.#openQuestion(payload, refuse);
+    // A probe's outer signature is only for version 1 nodes. The message inside is authenticated separately.
+    const wrapped = decodeProbe(payload);
+    if (wrapped !== null) return this.#decrypt(this.#fromBase64(wrapped)) ?? refuse("a malformed question");
     for (const [fingerprint, secret] of this.#secrets) {
       this.#encoder.encodeInto(this.#tagOf(secret, sender, this.name, payload), this.#expected);
       if (!this.#libraries.crypto.timingSafeEqual(tag, this.#expected)) continue;
@@ -254,13 +245,6 @@ export class MessageSecurity {
       return { sender, payload, manner: `${SIGNED}-${fingerprint}` };
     }
     return refuse("a wrong tag of the secret");
-  }
-
-  /** Opens what `ask` has wrapped. It is never refused with an answer, which only the first release gives. */
-  #openQuestion(payload: Uint8Array, refuse: (why: Refusal) => Refused): Opened {
-    const start = QUESTION_START.length;
-    const sealed = this.#fromBase64(payload.subarray(start, payload.indexOf(QUOTE, start)));
-    return this.#openSealed(sealed) ?? refuse("a malformed question");
   }
 
   #sign(receiver: string, payload: Uint8Array, fingerprint: string): Uint8Array {
@@ -283,5 +267,3 @@ export class MessageSecurity {
     return Buffer.from(Buffer.from(buffer, byteOffset, length).toString("latin1"), "base64");
   }
 }
-
-const QUOTE = '"'.charCodeAt(0);

@@ -1,4 +1,4 @@
-// The file with the shared secret. Only those who know it can read messages, or send valid ones.
+// Reads and writes the file that holds the cluster's shared secrets.
 import { ConfigurationError, isNamed, osCode, osReason } from "../platform/errors.ts";
 import { type Platform, platform } from "../platform/platform.ts";
 
@@ -7,43 +7,39 @@ const decoder = new TextDecoder();
 
 /** The shortest allowed secret, in bytes without surrounding white space. 32 hexadecimal digits are 128 bits. */
 export const MIN_SECRET_BYTES = 32;
-/** The longest allowed secret, in bytes. */
 export const MAX_SECRET_BYTES = 4096;
 
-/** The name that commands give a new secret file. */
+/** The default name of a new secret file. */
 export const SECRET_FILE = "paxos.secret";
 
-/** The functions used to read secrets. */
 export type SecretFiles = Pick<Platform, "readFileSync" | "statSync">;
 
-/** The first line of a file with several secrets, one on each line after it. Any other file is one secret. */
-export const SEVERAL = "paxos-secrets";
-/** A line that lets messages without a secret count, while a cluster gets its first one. */
+/** The header of a key ring file, which has one secret per line. Any other file is a single secret. */
+export const KEY_RING_HEADER = "paxos-secrets";
+/** A key ring line that allows unauthenticated messages while a cluster's first secret is rolled out. */
 export const NONE = "none";
-/** A line that forbids messages that are only signed. */
-export const SEALED_ONLY = "sealed-only";
-/** How many secrets a file may hold. */
+/** A key ring line that rejects signed but unencrypted messages. */
+export const ENCRYPTED_ONLY = "sealed-only";
 export const MAX_SECRETS = 8;
-/** Begins a line whose secret is written in base64, because it has several lines or is not text. */
+/** Prefix of a base64-encoded secret, used for binary or multi-line ones. */
 const BASE64 = "base64:";
 
-/** What a secret file says. */
 export interface Secrets {
-  /** The first one seals, and all of them open. `null` stands for messages without a secret. */
+  /** The first (primary) secret encrypts; all of them decrypt. `null` stands for unprotected messages. */
   readonly ring: readonly (Uint8Array | null)[];
-  /** Whether messages that are only signed count too. */
+  /** Whether signed but unencrypted messages are accepted. */
   readonly allowsSigned: boolean;
 }
 
-/** Names of clients start with this. Names of nodes never do. */
-const CLIENT_MARK = "@";
+/** Not valid in node names, so a client's name never collides with one. */
+const CLIENT_PREFIX = "@";
 
 export function randomClientName(): string {
-  return `${CLIENT_MARK}${crypto.randomUUID()}`;
+  return `${CLIENT_PREFIX}${crypto.randomUUID()}`;
 }
 
 export function isClientName(sender: string): boolean {
-  return sender.startsWith(CLIENT_MARK);
+  return sender.startsWith(CLIENT_PREFIX);
 }
 
 /** Returns a new secret of 256 random bits, as the text of its file. */
@@ -60,27 +56,27 @@ export function readSecret(
   files: SecretFiles = platform,
   os: string = platform.os,
 ): Uint8Array<ArrayBuffer> {
-  return oneSecret(readPrivate(path, files, os, MAX_SECRET_BYTES), path);
+  return parseSingleSecret(readPrivate(path, files, os, MAX_SECRET_BYTES), path);
 }
 
-function oneSecret(content: Uint8Array, path: string): Uint8Array<ArrayBuffer> {
-  if (content.length > MAX_SECRET_BYTES) refuse(path, NO_SMALL_FILE);
+function parseSingleSecret(content: Uint8Array, path: string): Uint8Array<ArrayBuffer> {
+  if (content.length > MAX_SECRET_BYTES) refuse(path, SIZE_ADVICE);
   const secret = trim(content);
   return secret.length >= MIN_SECRET_BYTES ? secret : refuse(path, `it holds ${tooShort(secret)}`);
 }
 
 /** Reads a file with one secret or several. Throws a `ConfigurationError` if it cannot be used. */
 export function readSecrets(path: string, files: SecretFiles = platform, os: string = platform.os): Secrets {
-  // The file is read once, because it may be replaced at any time. Base64 takes less than twice the room.
+  // Read only once, because the file may be replaced at any time. The factor 2 allows for base64.
   const content = readPrivate(path, files, os, 2 * MAX_SECRETS * MAX_SECRET_BYTES);
   const text = decoder.decode(content);
   const [first, ...lines] = text.split("\n").map((line) => line.trim()).filter((line) => line !== "");
-  if (first !== SEVERAL) return { ring: [oneSecret(content, path)], allowsSigned: true };
-  const secrets = lines.filter((line) => line !== SEALED_ONLY);
-  if (secrets.every((line) => line === NONE)) refuse(path, `no secret follows the line ${SEVERAL}`);
-  if (secrets.length > MAX_SECRETS) refuse(path, `it holds ${secrets.length} secrets, and ${MAX_SECRETS} are the most`);
+  if (first !== KEY_RING_HEADER) return { ring: [parseSingleSecret(content, path)], allowsSigned: true };
+  const secrets = lines.filter((line) => line !== ENCRYPTED_ONLY);
+  if (secrets.every((line) => line === NONE)) refuse(path, `no secret follows the line ${KEY_RING_HEADER}`);
+  if (secrets.length > MAX_SECRETS) refuse(path, `it holds ${secrets.length} secrets, but the limit is ${MAX_SECRETS}`);
   if (new Set(secrets).size < secrets.length) refuse(path, "it holds the same secret twice: keep one of them");
-  // A long remark would be a secret that anybody can guess.
+  // A long comment would otherwise be accepted as a guessable secret.
   if (secrets.some((line) => /^#.*\s/.test(line))) {
     refuse(path, "it has a comment, and each line is a secret: remove it");
   }
@@ -92,35 +88,35 @@ export function readSecrets(path: string, files: SecretFiles = platform, os: str
   return { ring, allowsSigned: secrets.length === lines.length };
 }
 
-/** Returns the content of a file with these secrets. One secret stands alone if it can, so that the first release reads it too. */
+/** Serializes a secret file. Prefers the single-secret format, which older releases can read. */
 export function encodeSecrets({ ring, allowsSigned }: Secrets): Uint8Array {
   const lines = ring.map((secret) => {
     if (secret === null) return NONE;
     const text = String.fromCharCode(...secret);
     return /^[!-~]+$/.test(text) && !text.startsWith(BASE64) ? text : `${BASE64}${btoa(text)}`;
   });
-  const isAlone = allowsSigned && lines.length === 1 && !lines[0]!.startsWith(BASE64);
+  const isSingle = allowsSigned && lines.length === 1 && !lines[0]!.startsWith(BASE64);
   return encoder.encode(
-    `${(isAlone ? lines : [SEVERAL, ...lines, ...allowsSigned ? [] : [SEALED_ONLY]]).join("\n")}\n`,
+    `${(isSingle ? lines : [KEY_RING_HEADER, ...lines, ...allowsSigned ? [] : [ENCRYPTED_ONLY]]).join("\n")}\n`,
   );
 }
 
 function fromBase64(text: string, path: string): Uint8Array {
   try {
-    return Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
+    return Uint8Array.from(atob(text), (char) => char.charCodeAt(0));
   } catch (error) {
     return refuse(path, `what follows "${BASE64}" is not base64: copy the file from another node`, error);
   }
 }
 
-const NO_SMALL_FILE = `a secret is a file of at most ${MAX_SECRET_BYTES} bytes; make one with: paxos init --secret`;
+const SIZE_ADVICE = `a secret is a file of at most ${MAX_SECRET_BYTES} bytes; make one with: paxos init --secret`;
 
 /** Returns the content of a file that only its owner can read. */
 function readPrivate(path: string, files: SecretFiles, os: string, maxBytes: number): Uint8Array {
   try {
     const { mode, isFile, size } = files.statSync(path);
-    if (!isFile || size > maxBytes) return refuse(path, NO_SMALL_FILE);
-    // Windows has no such permissions.
+    if (!isFile || size > maxBytes) return refuse(path, SIZE_ADVICE);
+    // Windows has no POSIX mode bits.
     if (os !== "windows" && mode !== null && (mode & 0o077) !== 0) {
       const bits = (mode & 0o777).toString(8).padStart(4, "0");
       const risk = `other users can read it (mode ${bits}), and could pretend to be a node`;
@@ -129,10 +125,10 @@ function readPrivate(path: string, files: SecretFiles, os: string, maxBytes: num
     return files.readFileSync(path);
   } catch (error) {
     if (error instanceof ConfigurationError || isNamed(error, "NotCapable")) throw error;
-    const whatToDo = osCode(error) === "EACCES"
+    const advice = osCode(error) === "EACCES"
       ? "run this as the owner of the file, or as root"
       : "copy it from another node, or make one for all of them with: paxos init --secret";
-    return refuse(path, `${osReason(error)}; ${whatToDo}`, error);
+    return refuse(path, `${osReason(error)}; ${advice}`, error);
   }
 }
 

@@ -2,18 +2,17 @@ import type { StaleKeyClient } from "../node/requests.ts";
 import { fingerprintIn, isSigned, type MessageSecurity, type Protection } from "./message_security.ts";
 
 /** How long to report a client after its last request, in milliseconds. */
-export const STRAGGLER_MS = 600_000;
-/** How many clients to remember, and how many machines to report. */
+export const STALE_CLIENT_TTL_MS = 600_000;
 const [MAX_CLIENTS, MAX_REPORTED] = [1024, 32];
 
-/** Remembers the clients that do not seal with the first secret of the node. A stricter secret file would cut them off. */
+/** Tracks clients that do not encrypt with the primary secret, and that completing a rotation would lock out. */
 export class StaleKeyClients {
-  /** By client, the latest last. */
+  /** Keyed by client address, oldest first. */
   readonly #seen = new Map<string, { readonly host: string; readonly manner: Protection; readonly atMs: number }>();
 
-  constructor(readonly seal: MessageSecurity, readonly now: () => number = () => performance.now()) {}
+  constructor(readonly security: MessageSecurity, readonly now: () => number = () => performance.now()) {}
 
-  /** Call this for each message of a client. */
+  /** Records the protection of a client's request. */
   heard({ hostname: host, port }: Deno.NetAddr, manner: Protection): void {
     const isCurrent = this.#isCurrent(manner);
     if (isCurrent && this.#seen.size === 0) return;
@@ -25,19 +24,20 @@ export class StaleKeyClients {
     if (this.#seen.size > MAX_CLIENTS) this.#seen.delete(oldest!);
   }
 
-  /** Returns their machines, the latest first. */
+  /** Returns the stale clients grouped by host, most recent first. */
   report(): StaleKeyClient[] {
     const found = new Map<string, StaleKeyClient>();
     for (const [client, { host, manner, atMs }] of [...this.#seen].reverse()) {
       const [fingerprint, signs, heardMs] = [fingerprintIn(manner), isSigned(manner), Math.round(this.now() - atMs)];
       const key = `${host} ${fingerprint} ${signs}`;
-      if (heardMs > STRAGGLER_MS || this.#isCurrent(manner) || !this.seal.takes(manner)) this.#seen.delete(client);
-      else if (!found.has(key)) found.set(key, { host, fingerprint, signs, heardMs });
+      if (heardMs > STALE_CLIENT_TTL_MS || this.#isCurrent(manner) || !this.security.allows(manner)) {
+        this.#seen.delete(client);
+      } else if (!found.has(key)) found.set(key, { host, fingerprint, signs, heardMs });
     }
     return [...found.values()].slice(0, MAX_REPORTED);
   }
 
   #isCurrent(manner: Protection): boolean {
-    return !isSigned(manner) && fingerprintIn(manner) === this.seal.fingerprints[0];
+    return !isSigned(manner) && fingerprintIn(manner) === this.security.fingerprints[0];
   }
 }

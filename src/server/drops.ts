@@ -1,9 +1,8 @@
 import type { Timers } from "../platform/timers.ts";
 
-/** How often to report the counts, in milliseconds. */
 export const REPORT_INTERVAL_MS = 1000;
 
-/** Counts discarded messages. It reports at most once per second, so that nobody can fill the disk with log lines. */
+/** Counts dropped messages. Reports are limited to one per second, so that junk traffic cannot flood the log. */
 export class Drops {
   #counts = new Map<string, number>();
 
@@ -13,7 +12,7 @@ export class Drops {
     readonly timers: Pick<Timers, "set" | "cancel">,
   ) {}
 
-  /** Counts one. Reasons must not contain data from outside, so that there are only a few. */
+  /** `reason` must not contain untrusted data, so that the number of counters stays bounded. */
   count(reason: string): void {
     if (this.#counts.size === 0) this.timers.set("drops", REPORT_INTERVAL_MS, () => this.flush());
     this.#counts.set(reason, (this.#counts.get(reason) ?? 0) + 1);

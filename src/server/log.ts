@@ -1,10 +1,9 @@
-// Events and messages of a node, for its log.
 import type { PeerMessage } from "../node/messages.ts";
 import type { NodeState } from "../node/node_state.ts";
 import type { Announcement } from "../node/ports.ts";
 import type { ClientRequest, ClientResponse } from "../node/requests.ts";
 
-/** An event of a node. */
+/** An event in a node's log. */
 export type NodeEvent =
   /** The node has started. */
   | {
@@ -27,9 +26,9 @@ export type Message = PeerMessage | ClientRequest | ClientResponse;
 
 /** Receives events and messages. */
 export interface NodeLog {
-  /** Whether it needs the messages. */
+  /** Whether `sent` and `received` should be called. */
   readonly showsMessages: boolean;
-  /** Called when a message to a peer or client leaves. */
+  /** Called for each message sent to a peer or client. */
   sent(to: string, message: Message): void;
   /** Called when a message from a peer or client arrives. */
   received(from: string, message: Message): void;

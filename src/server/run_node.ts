@@ -1,7 +1,7 @@
 /**
  * Runs a durable node inside your own program, with its socket and state file, like `paxos serve`.
  *
- * This example runs two nodes in one program. Usually each has its own machine:
+ * This example runs two nodes in one program. Usually each has its own host:
  *
  * ```ts
  * import { runNode } from "@paxos/paxos/server";
@@ -40,7 +40,7 @@ export type { NodeAddress } from "../net/addresses.ts";
 export interface ClusterDescription extends Partial<Settings> {
   /** The name of the cluster. It must be unique. */
   readonly cluster: string;
-  /** The addresses of the nodes that found the cluster. */
+  /** The addresses of the initial members. */
   readonly nodes: Readonly<Record<string, NodeAddress>>;
   /** Whether the nodes only join an existing cluster. */
   readonly join?: boolean;
@@ -58,7 +58,7 @@ export interface RunOptions {
   readonly config?: string | ClusterDescription;
   /** The directory of the state files. The default comes from the configuration or the platform. */
   readonly stateDir?: string;
-  /** The state machine, as a class or as an object that no other node uses. The default is a few named values. */
+  /** The state machine, as a class or as an instance that no other node uses. The default is the key-value store. */
   readonly machine?: StateMachine | (new () => StateMachine);
   /** Whether the cluster elects a master. It must be the same on all nodes. */
   readonly master?: boolean;
@@ -66,7 +66,7 @@ export interface RunOptions {
   readonly join?: boolean;
   /** Where to listen, as `HOST` or `HOST:PORT`, if that is not the address in the configuration. */
   readonly listen?: string;
-  /** Whether to allow an address that other machines can reach even though there is no secret. */
+  /** Whether to allow a non-loopback address without a secret. */
   readonly insecure?: boolean;
   /** Called for each event of the node. */
   readonly log?: (event: NodeEvent) => void;
@@ -75,11 +75,11 @@ export interface RunOptions {
 /** A running node. */
 export interface RunningNode {
   /**
-   * Resolves when the node has ended: with `null` if it was stopped or removed, and otherwise with the error. If a program neither reads this
-   * nor has a `log`, the error or the removal is printed.
+   * Resolves once the node has exited: with `null` if it was stopped or removed, otherwise with the error. If the program neither reads
+   * this property nor passes `log`, an error or removal is printed to stderr.
    */
   readonly finished: Promise<Error | null>;
-  /** Why the node has ended, in words: it was stopped, it was removed, or the message of its error. `null` while it runs. */
+  /** A readable reason for the exit: stop, removal or an error message. `null` while the node is running. */
   readonly endReason?: string | null;
   /** Stops the node. */
   stop(): Promise<Error | null>;
@@ -127,18 +127,18 @@ export async function runNode(options: RunOptions): Promise<RunningNode> {
     release();
     throw error;
   });
-  let isHeard = options.log !== undefined;
+  let isObserved = options.log !== undefined;
   let endReason: string | null = null;
   server.finished.then((error) => {
     release();
-    const surprise = error?.message ?? removal;
-    endReason = surprise ?? "it was stopped";
+    const unexpected = error?.message ?? removal;
+    endReason = unexpected ?? "it was stopped";
     if (error !== null) log({ kind: "trouble", text: `node ${name} has ended: ${error.message}` });
-    if (surprise !== null && !isHeard) console.error(`Node ${name} has ended: ${surprise}`);
+    if (unexpected !== null && !isObserved) console.error(`Node ${name} has ended: ${unexpected}`);
   });
   return {
     get finished() {
-      isHeard = true;
+      isObserved = true;
       return server.finished;
     },
     get endReason() {

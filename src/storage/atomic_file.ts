@@ -1,37 +1,31 @@
-// Replaces a file safely. A crash at any moment leaves either the old content or the new one.
+// Atomic file replacement: a crash at any point leaves either the old content or the new.
 import { osCode, osReason, StateError } from "../platform/errors.ts";
 import { dirname } from "../platform/paths.ts";
 
-/** The methods used of an open file. */
 export type OpenedFile = Pick<
   Deno.FsFile,
   "writeSync" | "seekSync" | "syncSync" | "syncDataSync" | "tryLockSync" | "unlockSync" | "close"
 >;
 
-/** How to open a file. */
 export type OpenMode = Pick<Deno.OpenOptions, "write" | "create" | "createNew" | "mode">;
 
-/** The functions used of the file system. `Deno` has them all. */
+/** The subset of Deno's file system API that storage uses. */
 export interface FileSystem {
-  /** Creates a directory and its parents. */
   mkdirSync(path: string, options: { recursive: boolean; mode: number }): void;
   /** Opens a file. Without a mode, opens a directory to sync it. */
   openSync(path: string, mode?: OpenMode): OpenedFile;
   readFileSync(path: string): Uint8Array;
-  /** Removes a file. */
   removeSync(path: string): void;
-  /** Replaces a file by another in one step. */
+  /** Must replace `to` atomically. */
   renameSync(from: string, to: string): void;
   /** Throws `Deno.errors.NotFound` if there is no such file. */
   statSync(path: string): unknown;
-  /** Gives a file to another user. */
   chownSync?(path: string, uid: number, gid: number | null): void;
 }
 
-/** The file system and the operating system. Tests use their own, to see and fail any call. */
+/** The host's file system and OS. Tests substitute them to record calls and inject faults. */
 export interface Machine {
   readonly files: FileSystem;
-  /** The operating system, as in `Deno.build.os`. */
   readonly os: typeof Deno.build.os;
 }
 
@@ -46,15 +40,15 @@ const advice: Readonly<Record<string, string>> = {
   EEXIST: "Something else has this name: move it away, or name another state directory",
 };
 
-/** Runs one step. If the system refuses, throws a `StateError` with the step, the path, the reason and what to do. */
+/** Runs a file operation, turning an OS error into a `StateError` with the operation, path, reason and advice. */
 export function step<T>(verb: string, path: string, run: () => T): T {
   try {
     return run();
   } catch (error) {
-    // Deno itself has refused, so the command line needs another permission.
+    // A missing Deno permission is not a disk problem; the CLI reports it separately.
     if (error instanceof Deno.errors.NotCapable) throw error;
-    const whatToDo = advice[osCode(error) ?? ""] ?? "Fix the cause, then start the node again";
-    throw new StateError(`Cannot ${verb} ${path}: ${osReason(error)}. ${whatToDo}.`, { cause: error });
+    const remedy = advice[osCode(error) ?? ""] ?? "Fix the cause, then start the node again";
+    throw new StateError(`Cannot ${verb} ${path}: ${osReason(error)}. ${remedy}.`, { cause: error });
   }
 }
 
@@ -64,7 +58,7 @@ export function exists({ files }: Machine, path: string): boolean {
     files.statSync(path);
     return true;
   };
-  return step("look for", path, () => absentAsNull(found)) ?? false;
+  return step("access", path, () => absentAsNull(found)) ?? false;
 }
 
 /** Runs a call; returns `null` if the file does not exist. */
@@ -77,7 +71,6 @@ export function absentAsNull<T>(run: () => T): T | null {
   }
 }
 
-/** Returns the name of the temporary file for the new content. */
 export function temporaryPath(path: string): string {
   return `${path}.tmp`;
 }
@@ -102,7 +95,7 @@ export function writeAtomically(machine: Machine, path: string, bytes: Uint8Arra
     } finally {
       file.close();
     }
-    step("put the new file in the place of", path, () => files.renameSync(temporary, path));
+    step("replace", path, () => files.renameSync(temporary, path));
   } catch (error) {
     try {
       files.removeSync(temporary);
@@ -114,7 +107,6 @@ export function writeAtomically(machine: Machine, path: string, bytes: Uint8Arra
   syncDirectory(machine, dirname(path));
 }
 
-/** Makes sure that everything written to the file is durable. */
 export function syncFile({ files }: Machine, path: string): void {
   const file = step("open", path, () => files.openSync(path, { write: true }));
   try {
@@ -124,7 +116,7 @@ export function syncFile({ files }: Machine, path: string): void {
   }
 }
 
-/** Makes sure that the names in the directory are durable. Windows does this in its journal and has no such call. */
+/** Makes directory entries durable. Windows has no directory fsync and relies on its journal. */
 export function syncDirectory({ files, os }: Machine, path: string): void {
   if (os === "windows") return;
   step("sync the directory", path, () => {
@@ -141,22 +133,22 @@ export function syncDirectory({ files, os }: Machine, path: string): void {
 export function makeDirectory(machine: Machine, path: string): void {
   const missing: string[] = [];
   for (let at = path; !exists(machine, at) && dirname(at) !== at; at = dirname(at)) missing.push(at);
-  step("make the directory", path, () => machine.files.mkdirSync(path, { recursive: true, mode: 0o700 }));
-  for (const made of missing.reverse()) {
-    inheritOwner(machine, made);
-    syncDirectory(machine, dirname(made));
+  step("create the directory", path, () => machine.files.mkdirSync(path, { recursive: true, mode: 0o700 }));
+  for (const created of missing.reverse()) {
+    inheritOwner(machine, created);
+    syncDirectory(machine, dirname(created));
   }
 }
 
-/** Gives what root has made to the owner of the directory. So a node that root has started once still starts as its own user. */
+/** Chowns a new file to its directory's owner, so that running a node once as root does not lock out the service user. */
 export function inheritOwner({ files }: Machine, path: string): void {
   if (files.chownSync === undefined) return;
-  const [made, around] = [path, dirname(path)].map((at) => files.statSync(at) as Deno.FileInfo);
-  if (typeof around?.uid !== "number" || around.uid === made?.uid) return;
+  const [created, parent] = [path, dirname(path)].map((at) => files.statSync(at) as Deno.FileInfo);
+  if (typeof parent?.uid !== "number" || parent.uid === created?.uid) return;
   try {
-    files.chownSync(path, around.uid, around.gid);
+    files.chownSync(path, parent.uid, parent.gid);
   } catch {
-    // Only root may do this, and other users need not.
+    // Only root can chown, and only root needs to.
   }
 }
 

@@ -1,4 +1,4 @@
-// State files of format 1, which commit 8854041 wrote. They are in the state directory itself, because clusters had no names.
+// Migrates state files of format 1 (commit 8854041). They are directly in the state directory, because clusters had no names.
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import type { Entry, SessionTag } from "../node/entry.ts";
@@ -10,12 +10,11 @@ import { exists, type Machine, makeDirectory, step, syncDirectory } from "./atom
 import { dirname, join } from "../platform/paths.ts";
 import { REAL_MACHINE, StateStore } from "./state_store.ts";
 
-/** Names what format 1 did not have, in the same way on every node: memories, and sessions of updates without one. */
-const MARK = "format-1";
+/** Used to derive the storage IDs and session IDs that format 1 lacked, identically on every node. */
+const ID_PREFIX = "format-1";
 
 type Id = readonly [number: number, node: string] | null;
 
-/** The content of a file. */
 interface Format1 {
   readonly uid: string;
   readonly nodes: readonly string[];
@@ -28,7 +27,7 @@ interface Format1 {
   readonly watermark: number;
   readonly sessions: readonly [openedAt: number, id: string, sequence: number, applied: boolean, at: number][] | null;
   readonly lease_window_ms?: number;
-  /** The node had lost its state, and had no vote yet. */
+  /** Set if the node had lost its state and was not voting again yet. */
   readonly abstains_through?: number;
 }
 
@@ -40,9 +39,8 @@ interface Update {
 }
 
 /**
- * Converts a file of format 1 in its place, and then moves it to `path`. `fresh` is the state of a node without a file.
- *
- * It does nothing if the node has already run at `path`, because its promises there are newer. Returns why a file is not used, or `null`.
+ * Converts a format 1 file in place, then moves it to `path`. `fresh` is the state of a new node. Does nothing if the node has already
+ * run at `path`, because its promises there are newer. Returns a warning if the file belongs to another cluster.
  */
 export function upgradeFormat1(
   stateDir: string,
@@ -58,7 +56,7 @@ export function upgradeFormat1(
   try {
     const text = textOf(step("read", old, () => machine.files.readFileSync(old)));
     if (text === null) {
-      // A crash may have left the converted file here. Any other one belongs to somebody else.
+      // A crash may have left the file converted but not yet moved. Leave other owners' files alone.
       const { cluster, node } = JSON.parse(store.load() ?? "{}");
       if (cluster !== owner.cluster || node !== owner.name) return null;
     } else {
@@ -80,7 +78,7 @@ export function upgradeFormat1(
   }
 }
 
-/** Returns the length of the lease in a whole file of this format; `null` if the node has no such file. */
+/** Returns the lease window in the node's format 1 file; `null` if there is no intact one. */
 export function leaseWindowOfFormat1(stateDir: string, name: string): number | null {
   try {
     const content: Format1 | null = JSON.parse(textOf(Deno.readFileSync(join(stateDir, `${name}.json`))) ?? "null");
@@ -90,15 +88,15 @@ export function leaseWindowOfFormat1(stateDir: string, name: string): number | n
   }
 }
 
-/** Returns the content if the file has this format and is whole. */
+/** Returns the JSON text of an intact format 1 file; otherwise `null`. */
 function textOf(bytes: Uint8Array): string | null {
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
-  const isWhole = (text: string) => {
-    const [seal, sum] = /,"checksum":"([0-9a-f]{8})"\}\n$/.exec(text) ?? [];
-    return seal !== undefined && checksum(text.slice(0, -seal.length)) === sum;
+  const isIntact = (text: string) => {
+    const [trailer, sum] = /,"checksum":"([0-9a-f]{8})"\}\n$/.exec(text) ?? [];
+    return trailer !== undefined && checksum(text.slice(0, -trailer.length)) === sum;
   };
-  if (isWhole(text)) return text;
-  // While the node ran, the file had two slots, and the newest whole one counts.
+  if (isIntact(text)) return text;
+  // A node that was killed left two slots. The newest intact one wins.
   const slots = [bytes.subarray(0, bytes.length / 2), bytes.subarray(bytes.length / 2)].flatMap((slot) => {
     const [header, save, length] = /^\{"save":(\d+),"bytes":(\d+),"checksum":"[0-9a-f]{8}"\}\n/.exec(
       new TextDecoder().decode(slot.subarray(0, 80)),
@@ -107,10 +105,10 @@ function textOf(bytes: Uint8Array): string | null {
     const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(
       slot.subarray(header.length, header.length + Number(length)),
     );
-    return isWhole(text) ? [{ save: Number(save), text }] : [];
+    return isIntact(text) ? [{ save: Number(save), text }] : [];
   });
   const [newest, other = newest] = slots.toSorted((a, b) => b.save - a.save);
-  // No crash leaves two saves that do not follow each other.
+  // A crash cannot leave non-consecutive saves, so a gap means corruption.
   return newest === undefined || newest.save - other!.save > 1 ? null : newest.text;
 }
 
@@ -120,12 +118,12 @@ function checksum(text: string): string {
 
 function convert(old: Format1, fresh: NodeState): NodeState {
   const instanceNumber = old.instance_number;
-  // A cluster in which nothing has happened is founded anew. A node that has voted may not have heard of the first decision.
-  const isFounded = instanceNumber > 0 || old.promised_id !== null;
-  // A node that had no vote asks the others for a seat.
-  const isMember = isFounded && old.abstains_through === undefined;
-  // A lease belongs to a memory, so no two nodes may have the same.
-  const memoryOf = (name: string) => `${MARK}-${old.nodes.toSorted().indexOf(name)}`;
+  // An unused cluster bootstraps again. A promise counts as use, because the node may have missed the first decision.
+  const isBootstrapped = instanceNumber > 0 || old.promised_id !== null;
+  // A node that was not voting must be readmitted.
+  const isMember = isBootstrapped && old.abstains_through === undefined;
+  // Leases are tied to storage IDs, so each node needs a distinct one.
+  const storageIdOf = (name: string) => `${ID_PREFIX}-${old.nodes.toSorted().indexOf(name)}`;
   const members = fresh.snapshot.members.members.filter(({ name }) => old.nodes.includes(name));
   const sessions = (old.sessions ?? []).map(([openedAt, id, sequence, applied, at]): SessionState => [
     ...[openedAt, id, sequence] as const,
@@ -135,12 +133,12 @@ function convert(old: Format1, fresh: NodeState): NodeState {
   const values: NamedValue[] = value === null ? [] : [["", value, old.value_instance ?? instanceNumber - 1]];
   return {
     ...fresh,
-    ...(isMember && { memory: memoryOf(old.uid), wasMember: true }),
+    ...(isMember && { memory: storageIdOf(old.uid), wasMember: true }),
     instanceNumber,
     snapshot: {
       ...fresh.snapshot,
-      ...(isFounded && {
-        members: { members: members.map((member) => ({ ...member, memory: memoryOf(member.name) })), removed: [] },
+      ...(isBootstrapped && {
+        members: { members: members.map((member) => ({ ...member, memory: storageIdOf(member.name) })), removed: [] },
       }),
       sessions,
       watermark: old.watermark,
@@ -159,12 +157,12 @@ function proposalId(id: Id): ProposalId | null {
   return id && { number: id[0], node: id[1] };
 }
 
-/** An instance chose a text: a value, a list of updates, or a pair of a master and one of these. */
+/** Converts a format 1 proposal: a bare value, a list of updates, or a `[master, content]` pair. */
 function entryOf(text: string, instanceNumber: number): Entry {
   const json = parse(text);
   if (Array.isArray(json) && json.length === 2) {
     const [master, content] = json;
-    // The master of the old program is gone.
+    // A lease request is obsolete after the upgrade, so it becomes a no-op.
     if (typeof master === "string" && content === null) return {};
     if (master === null && typeof content === "string") return { updates: updatesOf(content, instanceNumber) };
   }
@@ -177,7 +175,7 @@ function updatesOf(text: string, instanceNumber: number): NonNullable<Entry["upd
   return updates.map(({ value, session, expect, expect_instance: expectInstance }, index) => ({
     value,
     // An update without a session was applied once. Its new session is the same on every node.
-    session: session ?? [instanceNumber, MARK, index + 1],
+    session: session ?? [instanceNumber, ID_PREFIX, index + 1],
     ...(expect !== undefined && { expect }),
     ...(expectInstance !== undefined && { expectInstance }),
   }));

@@ -1,9 +1,9 @@
-// The format of the state file. It has four slots of equal size, and each holds a complete state. This module does not access files.
+// The state file's layout: four slots of equal size, each holding a complete state. This module does no I/O.
 //
-// A slot contains a header line, `{"save":NUMBER,"bytes":LENGTH,"checksum":"..."}`, the state as JSON, spaces, and a newline at the end.
-// `state_copies.ts` says which slots a save overwrites, and which one counts.
+// A slot is a header line, `{"save":NUMBER,"bytes":LENGTH,"checksum":"..."}`, the state as JSON, padding spaces and a newline.
+// `state_copies.ts` decides which slots a save overwrites and which one recovery uses.
 //
-// Earlier versions make files of two slots, and read only the first slot of each half. So both open the files of the other.
+// Older releases write two slots and read only the first slot of each half, so the layouts are compatible in both directions.
 import { crc32 } from "node:zlib";
 import { COPIES, newestSave } from "../node/state_copies.ts";
 
@@ -20,30 +20,29 @@ export class SlotBuffer {
   /** The last encoded slot. */
   readonly bytes: Uint8Array;
   /** The buffer, with extra space for the header. */
-  readonly #room: Uint8Array;
+  readonly #buffer: Uint8Array;
   #used = 0;
 
-  /** Starts with an empty slot. */
   constructor(slotBytes: number) {
-    this.#room = new Uint8Array(slotBytes + MAX_HEADER_BYTES).fill(SPACE);
-    this.bytes = this.#room.subarray(0, slotBytes);
+    this.#buffer = new Uint8Array(slotBytes + MAX_HEADER_BYTES).fill(SPACE);
+    this.bytes = this.#buffer.subarray(0, slotBytes);
     this.bytes[slotBytes - 1] = NEWLINE;
   }
 
-  /** Encodes a save. Returns its length without the spaces; `null` if it does not fit. */
+  /** Encodes a save. Returns its unpadded length; `null` if it does not fit. */
   fill(save: number, text: string): number | null {
     // The header contains the length of the text, so the text is encoded first and then moved.
-    const { read, written } = encoder.encodeInto(text, this.#room.subarray(MAX_HEADER_BYTES));
+    const { read, written } = encoder.encodeInto(text, this.#buffer.subarray(MAX_HEADER_BYTES));
     const numbers = `{"save":${save},"bytes":${written},`;
-    const body = this.#room.subarray(MAX_HEADER_BYTES, MAX_HEADER_BYTES + written);
+    const body = this.#buffer.subarray(MAX_HEADER_BYTES, MAX_HEADER_BYTES + written);
     const header = `${numbers}"checksum":"${checksum(numbers, body)}"}\n`;
     const used = header.length + written;
     const fits = read === text.length && used < this.bytes.length;
     if (fits) {
-      this.#room.copyWithin(header.length, MAX_HEADER_BYTES, MAX_HEADER_BYTES + written);
-      encoder.encodeInto(header, this.#room);
+      this.#buffer.copyWithin(header.length, MAX_HEADER_BYTES, MAX_HEADER_BYTES + written);
+      encoder.encodeInto(header, this.#buffer);
     }
-    this.#room.fill(SPACE, fits ? used : 0, Math.max(this.#used, MAX_HEADER_BYTES + written));
+    this.#buffer.fill(SPACE, fits ? used : 0, Math.max(this.#used, MAX_HEADER_BYTES + written));
     this.bytes[this.bytes.length - 1] = NEWLINE;
     this.#used = fits ? used : 0;
     return fits ? used : null;
@@ -56,7 +55,7 @@ export function encodeSlots(text: string): Uint8Array {
     const slot = new SlotBuffer(slotBytes);
     if (slot.fill(0, text) === null) continue;
     const file = new Uint8Array(COPIES * slotBytes);
-    for (let place = 0; place < COPIES; place++) file.set(slot.bytes, place * slotBytes);
+    for (let index = 0; index < COPIES; index++) file.set(slot.bytes, index * slotBytes);
     return file;
   }
 }
@@ -75,18 +74,18 @@ export function holds(file: Uint8Array, { bytes }: SlotBuffer): boolean {
 
 interface Slot {
   readonly save: number;
-  /** Its first line, which has the checksum of the state. */
+  /** The first line, which includes the checksum. */
   readonly header: Uint8Array;
   readonly body: Uint8Array;
 }
 
 function newestSlot(file: Uint8Array): Slot | { damage: string } {
   const halfBytes = file.length / 2;
-  const isWhole = halfBytes >= SMALLEST_SLOT_BYTES && Number.isInteger(Math.log2(halfBytes));
-  if (!isWhole) return { damage: `no save leaves a file of ${file.length} bytes` };
+  const hasValidSize = halfBytes >= SMALLEST_SLOT_BYTES && Number.isInteger(Math.log2(halfBytes));
+  if (!hasValidSize) return { damage: `no save leaves a file of ${file.length} bytes` };
   // In a file with two slots, the second quarter of a slot never looks like a header, because JSON has no line breaks.
-  const slots = Array.from({ length: COPIES }, (_, place) => {
-    const start = place * halfBytes / 2;
+  const slots = Array.from({ length: COPIES }, (_, index) => {
+    const start = index * halfBytes / 2;
     return decodeSlot(file.subarray(start, start < halfBytes ? halfBytes : file.length));
   }).filter((slot) => slot !== null);
   if (slots.length === 0) return { damage: "none of its copies has the right checksum" };

@@ -1,4 +1,3 @@
-// The state file of one node. No other process may use it.
 import {
   absentAsNull,
   inheritOwner,
@@ -21,7 +20,7 @@ import { encodeSlots, holds, newestText, SlotBuffer } from "./state_slots.ts";
 interface SlotFile {
   readonly file: OpenedFile;
   readonly slot: SlotBuffer;
-  /** For each slot, the number of bytes before the spaces at its end. */
+  /** The unpadded length of each slot. */
   readonly used: number[];
   lastSave: number;
   /** Whether the other half still needs a copy of the last save. */
@@ -39,7 +38,7 @@ export function statePath(stateDir: string, cluster: string, name: string): stri
  * Loads and saves the state of one node. The lock file next to it, `<NODE>.lock`, is held while the node runs. It is never renamed or
  * deleted, because a lock belongs to the inode.
  *
- * The first save creates a new file, and replaces the old one in one step. Later saves overwrite a pair of its slots.
+ * The first save replaces the file atomically. Later saves overwrite a pair of slots in place.
  */
 export class StateStore {
   #current: SlotFile | null = null;
@@ -109,8 +108,8 @@ export class StateStore {
   }
 
   /**
-   * Copies the last save to the other half of the file. Earlier versions read only the first slot of each half, and would take the older
-   * state if the newer one were damaged.
+   * Mirrors the last save into the other half of the file, for rollbacks to older releases. They read only the first slot of each half,
+   * and would load a stale state if the newer slot were corrupt.
    */
   copy(): void {
     const current = this.#current;
@@ -131,7 +130,7 @@ export class StateStore {
     if (bytes === null) {
       throw new StateError(
         `The state file ${path} is gone: it was deleted, or its disk was unmounted. ` +
-          "Make sure that the disk is there, and start the node again: if the file is lost, the other members admit the node anew.",
+          "Make sure that the disk is there, and start the node again: if the file is lost, the other members readmit the node.",
       );
     }
     if (holds(bytes, this.#current.slot)) return;
@@ -143,7 +142,7 @@ export class StateStore {
   /** Releases the lock. */
   close(): void {
     this.#current?.file.close();
-    // A child process that is just starting still has the file open, and would keep the lock.
+    // Unlock explicitly: a child process between fork and exec shares the descriptor and would keep the lock.
     this.lock.unlockSync();
     this.lock.close();
   }
@@ -152,25 +151,25 @@ export class StateStore {
     const save = current.lastSave + 1;
     const used = current.slot.fill(save, text);
     if (used === null) return false;
-    for (const place of pairOf(save)) this.#write(current, place, used);
+    for (const index of pairOf(save)) this.#write(current, index, used);
     step("sync", this.path, () => current.file.syncDataSync());
     current.copyDue = true;
     current.lastSave = save;
     return true;
   }
 
-  /** Writes the slot up to its last byte that is not a space, or was not. */
-  #write({ file, slot, used }: SlotFile, place: number, length: number): void {
-    const bytes = slot.bytes.subarray(0, Math.max(length, used[place]!));
-    used[place] = length;
+  /** Writes only enough bytes to cover the slot's old and new content, skipping the padding. */
+  #write({ file, slot, used }: SlotFile, index: number, length: number): void {
+    const bytes = slot.bytes.subarray(0, Math.max(length, used[index]!));
+    used[index] = length;
     step("write", this.path, () => {
-      file.seekSync(place * slot.bytes.length, Deno.SeekMode.Start);
+      file.seekSync(index * slot.bytes.length, Deno.SeekMode.Start);
       writeAll(file, bytes);
     });
   }
 }
 
-/** Says what to do about a state file that cannot be used. */
+/** Returns recovery instructions for an unusable state file. */
 export function adviceFor(path: string): string {
   return `Move it away (mv ${path} ${path}.damaged) and start the node again: the other members admit it anew. ` +
     `Never put an older copy in its place.`;

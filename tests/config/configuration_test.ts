@@ -16,7 +16,7 @@ const good = { cluster: "shop", nodes: { A, B } };
 
 const parse = (document: unknown): ClusterConfiguration => parseConfiguration(JSON.stringify(document), "paxos.json");
 
-Deno.test("without a file the cluster is A, B and C on this machine, from port 1234", () => {
+Deno.test("the built-in cluster is A, B and C on loopback ports 1234 to 1236", () => {
   const { cluster, join, nodes, settings } = builtInConfiguration;
   assertEquals([cluster, join, settings], ["local", false, DEFAULT_SETTINGS]);
   assertEquals([...nodes].map(([name, { host, port }]) => `${name} ${host} ${port}`), [
@@ -26,7 +26,7 @@ Deno.test("without a file the cluster is A, B and C on this machine, from port 1
   ]);
 });
 
-Deno.test("a configuration needs a cluster and nodes, and can set every constant of time", () => {
+Deno.test("a minimal configuration gets the defaults, and every timing setting can be overridden", () => {
   assertEquals<unknown>(parse(good), {
     ...{ source: "paxos.json", cluster: "shop", join: false },
     ...{ nodes: new Map(Object.entries({ A, B })), settings: DEFAULT_SETTINGS },
@@ -36,21 +36,21 @@ Deno.test("a configuration needs a cluster and nodes, and can set every constant
   assertEquals<unknown>([all.join, all.settings], [true, settings]);
 });
 
-Deno.test("a cluster needs no name, as in the first version", () => {
+Deno.test("the cluster name defaults to unnamed", () => {
   assertEquals(parse({ nodes: { A, B } }).cluster, "unnamed");
 });
 
-Deno.test("relative paths start at the directory of the file", () => {
+Deno.test("relative paths are resolved against the configuration file's directory", () => {
   const text = JSON.stringify({ ...good, stateDir: "state", secretFile: "../secret" });
   const { stateDir, secretFile } = parseConfiguration(text, "/etc/paxos/paxos.json");
   assertEquals([stateDir, secretFile], ["/etc/paxos/state", "/etc/secret"]);
   assertEquals(parseConfiguration(text, "paxos.json").stateDir, "state");
 });
 
-Deno.test("what is wrong is refused with its key, its value and what to do", () => {
+Deno.test("an invalid setting is rejected with its key, its value and advice", () => {
   const nodes = (more: Record<string, unknown>) => ({ ...good, nodes: { A, ...more } });
   const many = Object.fromEntries(Array.from({ length: 32 }, (_, port) => [`N${port}`, { host: "h", port: port + 1 }]));
-  const cases: [document: unknown, says: string][] = [
+  const cases: [document: unknown, expected: string][] = [
     [7, "the document is 7: use a JSON object"],
     [{ ...good, cluster: "a b" }, 'cluster is "a b": give the cluster a name that no other cluster has'],
     [{ ...good, join: "yes" }, 'join is "yes": use true or false'],
@@ -72,14 +72,14 @@ Deno.test("what is wrong is refused with its key, its value and what to do", () 
     [nodes({ "../B": B }), 'nodes is "../B": a node\'s name becomes a file name'],
     [nodes({ nul: B }), "Windows takes a file of that name for a device"],
   ];
-  for (const [document, says] of cases) {
+  for (const [document, expected] of cases) {
     const error = assertThrows(() => parse(document), ConfigurationError, "paxos.json: ");
-    assertStringIncludes(error.message, says);
+    assertStringIncludes(error.message, expected);
     assertEquals(error.exitCode, 2);
   }
 });
 
-/** A file as people write it. */
+/** A hand-edited file, with comments and trailing commas. */
 const written = `// The shop's cluster.
 {
   "cluster": "shop", /* {"cluster": "not this one"} */
@@ -93,12 +93,11 @@ const written = `// The shop's cluster.
 }
 `;
 
-/** Loads a file with these bytes. */
 function load(bytes: Uint8Array): ClusterConfiguration {
   return loadConfiguration({ configFile: "paxos.json", readFile: () => bytes });
 }
 
-Deno.test("a file may have comments, trailing commas, a port as text, any Unicode encoding and any line ends", () => {
+Deno.test("a configuration file may use comments, trailing commas, quoted ports, UTF-16 and any line endings", () => {
   const utf16 = (text: string, isLittleEndian: boolean) => {
     const view = new DataView(new ArrayBuffer(2 * text.length));
     for (let i = 0; i < text.length; i++) view.setUint16(2 * i, text.charCodeAt(i), isLittleEndian);
@@ -116,8 +115,8 @@ Deno.test("a file may have comments, trailing commas, a port as text, any Unicod
   }
 });
 
-Deno.test("what a file has wrong is named with its line", () => {
-  const cases: [from: string, to: string, says: string][] = [
+Deno.test("configuration errors include the line number", () => {
+  const cases: [from: string, to: string, expected: string][] = [
     ['"port": 1235', '"port": 0', "paxos.json:8: nodes.B.port is 0: use a whole number"],
     ['"port": 1235,', "", "paxos.json:6: nodes.B.port is missing"],
     ['"B"', '"a"', 'paxos.json:6: nodes is "a": a file system that ignores case'],
@@ -135,25 +134,25 @@ Deno.test("what a file has wrong is named with its line", () => {
     ],
     ["  },\n}\n", "", "paxos.json is not JSON: it ends too early. Close all braces"],
   ];
-  for (const [from, to, says] of cases) {
+  for (const [from, to, expected] of cases) {
     const text = written.replace(from, to);
     assert(text !== written);
     const error = assertThrows(() => load(new TextEncoder().encode(text)), ConfigurationError);
-    assertStringIncludes(error.message, says);
+    assertStringIncludes(error.message, expected);
   }
   const latin1 = Uint8Array.from(written.replace("a port", "ein Anschluß"), (character) => character.charCodeAt(0));
   assertThrows(() => load(latin1), ConfigurationError, "paxos.json:5 has a character that is not UTF-8.");
   assertThrows(() => load(new Uint8Array()), ConfigurationError, "paxos.json is not JSON: it ends too early.");
 });
 
-Deno.test("a node that the file names twice is an error, though JSON would keep the last one in silence", () => {
+Deno.test("a duplicate node name is rejected instead of overriding the first", () => {
   const [a, b] = [JSON.stringify(A), JSON.stringify(B)];
   const text = `{"cluster": "shop", "nodes": {"A": ${a}, "B": ${b}, "A": {"host": "127.0.0.1", "port": 9}}}`;
-  const says = 'nodes.A is "A": the file names this node twice, keep one of them';
-  assertThrows(() => parseConfiguration(text, "paxos.json"), ConfigurationError, says);
+  const expected = 'nodes.A is "A": the file names this node twice, keep one of them';
+  assertThrows(() => parseConfiguration(text, "paxos.json"), ConfigurationError, expected);
 });
 
-Deno.test("--config comes before PAXOS_CONFIG, that before paxos.json, that before the built-in cluster", () => {
+Deno.test("configuration precedence is --config, PAXOS_CONFIG, paxos.json, then the built-in cluster", () => {
   const file = new TextEncoder().encode(JSON.stringify(good));
   const reader = (...names: string[]) => (path: string): Uint8Array => {
     if (names.includes(path)) return file;
@@ -166,20 +165,20 @@ Deno.test("--config comes before PAXOS_CONFIG, that before paxos.json, that befo
   assertEquals(loadConfiguration({ env, readFile }).source, "env.json");
   assertEquals(loadConfiguration({ env: none, readFile }).source, "paxos.json");
   assertEquals(loadConfiguration({ env: none, readFile: reader() }), builtInConfiguration);
-  // A file that somebody has named is never replaced by another cluster.
+  // A missing file that was named explicitly must not fall back to the built-in cluster.
   for (const [options, by] of [[{ configFile: "gone.json", env }, "--config"], [{ env }, "$PAXOS_CONFIG"]] as const) {
     const error = assertThrows(() => loadConfiguration({ ...options, readFile: reader() }), ConfigurationError);
     assertStringIncludes(error.message, `(named by ${by}): ENOENT, No such file or directory. Name a file`);
   }
 });
 
-Deno.test("a node that the configuration does not name is refused with the names that it has", () => {
+Deno.test("the error for an unknown node lists the configured nodes", () => {
   assertEquals(nodeAddress(builtInConfiguration, "B"), B);
-  const says = 'There is no node "D" in built-in configuration: its nodes are A, B, C.';
-  assertThrows(() => nodeAddress(builtInConfiguration, "D"), ConfigurationError, says);
+  const expected = 'There is no node "D" in built-in configuration: its nodes are A, B, C.';
+  assertThrows(() => nodeAddress(builtInConfiguration, "D"), ConfigurationError, expected);
 });
 
-Deno.test("each platform has its own directory for state, and none of them is temporary", () => {
+Deno.test("the default state directory follows each platform's convention", () => {
   const directory = (os: string, variables: Record<string, string>) => defaultStateDir(os, (name) => variables[name]);
   assertEquals(directory("linux", { HOME: "/home/u", XDG_STATE_HOME: "/s" }), "/s/paxos");
   assertEquals(directory("linux", { HOME: "/home/u", XDG_STATE_HOME: "relative" }), "/home/u/.local/state/paxos");

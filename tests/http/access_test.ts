@@ -5,7 +5,7 @@ import { HttpCluster } from "./service.ts";
 const folder = new URL("./certificate/", import.meta.url);
 const TOKEN = "0123456789abcdef0123456789abcdef";
 
-systemTest("other machines use the values with the certificate and a token, and not without either", async () => {
+systemTest("remote access to values requires both TLS and a token", async () => {
   const [cert, key] = [
     Deno.readTextFileSync(new URL("cert.pem", folder)),
     Deno.readTextFileSync(new URL("key.pem", folder)),

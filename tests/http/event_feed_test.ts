@@ -2,7 +2,7 @@ import { EventFeed } from "../../src/http/event_feed.ts";
 import { foundedStates } from "../../src/sim/world/bootstrap.ts";
 import { assert, assertEquals } from "../assert.ts";
 
-/** The objects of the messages that have come. */
+/** Reads and parses the next `count` events. */
 async function take(reader: ReadableStreamDefaultReader<string>, count: number): Promise<Record<string, unknown>[]> {
   const objects: Record<string, unknown>[] = [];
   while (objects.length < count) {
@@ -13,9 +13,9 @@ async function take(reader: ReadableStreamDefaultReader<string>, count: number):
   return objects;
 }
 
-Deno.test("a stream begins with the state, then tells what happens, and ends with the feed", async () => {
+Deno.test("an event stream starts with the state, relays events, and ends when the feed closes", async () => {
   const feed = new EventFeed("A");
-  feed.surroundings = () => ({ master: "B" });
+  feed.extraFields = () => ({ master: "B" });
   assertEquals(feed.showsMessages, false);
   feed.event({ kind: "trouble", text: "before anybody reads" });
   const reader = feed.open({ instance_number: 3 })!.getReader();
@@ -51,7 +51,7 @@ Deno.test("a stream begins with the state, then tells what happens, and ends wit
   assertEquals(feed.showsMessages, false);
 });
 
-Deno.test("a reader that is too slow misses events and is told how many, and the others miss none", async () => {
+Deno.test("a slow event reader gets a count of missed events and does not affect other readers", async () => {
   const feed = new EventFeed("A");
   const slow = feed.open({})!.getReader();
   const fast = feed.open({})!.getReader();
@@ -63,16 +63,16 @@ Deno.test("a reader that is too slow misses events and is told how many, and the
   }
   await take(slow, 10);
   feed.event({ kind: "trouble", text: "last" });
-  const told: Record<string, unknown>[] = [];
-  while (told.at(-1)?.text !== "last") told.push(...await take(slow, 1));
-  const missed = told.at(-2);
+  const received: Record<string, unknown>[] = [];
+  while (received.at(-1)?.text !== "last") received.push(...await take(slow, 1));
+  const missed = received.at(-2);
   assertEquals(missed?.event, "missed");
-  const seen = told.filter(({ event }) => event === "trouble").length - 1 + 9;
+  const seen = received.filter(({ event }) => event === "trouble").length - 1 + 9;
   assertEquals(Number(missed?.count) + seen, events);
   feed.close();
 });
 
-Deno.test("sixteen may read, and one more when one has gone", async () => {
+Deno.test("the event feed admits 16 readers and frees a slot when one disconnects", async () => {
   const feed = new EventFeed("A");
   const readers = Array.from({ length: 16 }, () => feed.open({}));
   assertEquals(readers.includes(null), false);

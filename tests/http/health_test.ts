@@ -15,13 +15,13 @@ type Peer = "votes" | "waits" | "is down";
 function healthOf(
   peers: Readonly<Record<"B" | "C", Peer>>,
   troubles: readonly Pick<Diagnostic, "about" | "text">[] = [],
-  patienceMs = Infinity,
+  probeTimeoutMs = Infinity,
 ): Health {
   const all = Object.entries(peers);
   const status = async ({ reach = false }: StatusOptions = {}) => {
     const isDown = all.some(([, is]) => is === "is down");
-    // The node waits for an answer of the peer that is down.
-    if (reach && isDown) await (patienceMs === Infinity ? new Promise(() => {}) : null);
+    // Probing blocks on the peer that is down.
+    if (reach && isDown) await (probeTimeoutMs === Infinity ? new Promise(() => {}) : null);
     return {
       members: ["A", "B", "C"].map((name) => ({ name })),
       peers: all.map(([name, is]) => ({ name, answers: reach ? is !== "is down" : null })),
@@ -37,7 +37,7 @@ function healthOf(
 
 const statuses = (answers: readonly Response[]) => answers.map(({ status }) => status);
 
-Deno.test("a node is well without waiting for a peer that is down, as long as the others make a quorum", async () => {
+Deno.test("health checks pass without waiting for a dead peer if a quorum responds", async () => {
   for (const C of ["votes", "waits", "is down"] as const) {
     const health = healthOf({ B: "votes", C });
     assertEquals(statuses(await Promise.all([health.healthz(), health.livez(), health.readyz(false)])), [
@@ -46,14 +46,14 @@ Deno.test("a node is well without waiting for a peer that is down, as long as th
   }
 });
 
-Deno.test("peers that answer without a vote make no quorum", async () => {
+Deno.test("non-voting peers do not count towards the health check's quorum", async () => {
   const health = healthOf({ B: "waits", C: "is down" }, [], 0);
   const [healthz, readyz] = await Promise.all([health.healthz(), health.readyz(false)]);
   assertEquals(statuses([healthz, readyz]), [503, 503]);
   assertEquals(await healthz.text(), "this node reaches no quorum: no answer from C, and no vote of B\n");
 });
 
-Deno.test("trouble is no reason to restart a node, nor to send it no requests", async () => {
+Deno.test("a local diagnostic fails /healthz but not /livez or /readyz", async () => {
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", text: "the disk is slow" }]);
   const answers = await Promise.all([health.healthz(), health.livez(), health.readyz(false)]);
   assertEquals(statuses(answers), [503, 200, 200]);
@@ -62,23 +62,23 @@ Deno.test("trouble is no reason to restart a node, nor to send it no requests", 
   assert(stopping.status === 503, "a node that stops gets no more requests");
 });
 
-Deno.test("a peer with another configuration makes this node as little unwell as a peer that is down", async () => {
+Deno.test("a misconfigured peer does not fail this node's /healthz", async () => {
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "C", text: 'node C belongs to cluster "bank"' }]);
   assertEquals((await health.healthz()).status, 200);
 });
 
-/** Checks that node A has received something more, and is still well. */
-async function staysWell(cluster: HttpCluster, send: () => Promise<unknown>): Promise<void> {
+/** Asserts that node A is still healthy after receiving what `send` sends. */
+async function assertStaysHealthy(cluster: HttpCluster, send: () => Promise<unknown>): Promise<void> {
   const { traffic } = cluster.servers.running.get("A")!;
   const { received } = traffic;
   await send();
-  // Its own questions take datagrams, too, so what was sent before them has arrived.
+  // The health check uses the node's UDP socket too, so earlier datagrams have been processed when it returns.
   assertEquals((await cluster.ask("GET", "/healthz")).slice(0, 3), [200, null, "ok\n"]);
   assert(traffic.received > received);
   assertEquals(JSON.parse((await cluster.ask("GET", "/status"))[2]).troubles, []);
 }
 
-systemTest("datagrams of strangers change nothing about the health of a node", async () => {
+systemTest("malformed and foreign datagrams do not affect a node's health", async () => {
   await using cluster = await HttpCluster.start();
   const socket = openSocket({ hostname: "127.0.0.1", port: 0 });
   const { host, port } = cluster.servers.nodes.A!;
@@ -93,19 +93,19 @@ systemTest("datagrams of strangers change nothing about the health of a node", a
     encodePeerMessage({ ...later, answers: null }, { cluster: "test", from: "Z", leaseWindowMs: 0 }),
   ];
   for (const text of datagrams) {
-    await staysWell(cluster, () => socket.send(new TextEncoder().encode(text), to));
+    await assertStaysHealthy(cluster, () => socket.send(new TextEncoder().encode(text), to));
   }
   socket.close();
 });
 
-systemTest("a client with an old secret changes nothing about the health of a node", async () => {
+systemTest("a client with a stale secret does not affect a node's health", async () => {
   const directory = Deno.makeTempDirSync();
   const [secretFile, old] = ["secret", "old"].map((name) => `${directory}/${name}`);
   for (const path of [secretFile!, old!]) Deno.writeTextFileSync(path, newSecret(), { mode: 0o600 });
   await using cluster = await HttpCluster.start({ config: { secretFile } });
   const { nodes } = cluster.servers;
   const client = await PaxosClient.open({ cluster: "test", nodes, secretFile: old! });
-  await staysWell(cluster, async () => assertEquals(await client.status("A", { timeoutMs: 100 }), null));
+  await assertStaysHealthy(cluster, async () => assertEquals(await client.status("A", { timeoutMs: 100 }), null));
   client.close();
   Deno.removeSync(directory, { recursive: true });
 });

@@ -55,7 +55,7 @@ function counts(): Counts {
   return counts;
 }
 
-Deno.test("metrics are in the text format of OpenMetrics, with labels escaped and saves in cumulative classes", async () => {
+Deno.test("metrics are valid OpenMetrics, with escaped labels and cumulative histogram buckets", async () => {
   const samples = readMetrics(await metrics(STATUS));
   const expected: Record<string, number> = {
     paxos_instance_number: 7,
@@ -83,7 +83,7 @@ Deno.test("metrics are in the text format of OpenMetrics, with labels escaped an
   assertEquals([...SAVE_BOUNDS_MS].sort((a, b) => a - b), SAVE_BOUNDS_MS);
 });
 
-Deno.test("a node that does not say how it is still counts, and without leases there is none to tell of", async () => {
+Deno.test("metrics omit gauges without a node status, and lease gauges without a master", async () => {
   const silent = readMetrics(await metrics(null));
   assertEquals(silent.get("paxos_instances_learned_total"), 5);
   assertEquals(silent.has("paxos_instance_number"), false);
@@ -91,7 +91,7 @@ Deno.test("a node that does not say how it is still counts, and without leases t
   assert(![...plain.keys()].some((name) => name.includes("lease")));
 });
 
-Deno.test("without a wish for OpenMetrics the metrics come in the classic format, in which a counter is called _total", async () => {
+Deno.test("metrics default to the Prometheus text format, with _total in counter names", async () => {
   const lines = (await metrics(STATUS, CLASSIC)).split("\n");
   const at = lines.indexOf("# TYPE paxos_instances_learned_total counter");
   assertEquals(lines.slice(at - 1, at + 2), [
@@ -102,7 +102,7 @@ Deno.test("without a wish for OpenMetrics the metrics come in the classic format
   assert(!lines.some((line) => line.startsWith("# UNIT") || line === "# EOF"));
 });
 
-Deno.test("the reader of metrics sees what breaks the format", async () => {
+Deno.test("the test's OpenMetrics parser rejects malformed input", async () => {
   const good = await metrics(STATUS);
   const broken = [
     good.replace("# EOF\n", ""),

@@ -1,4 +1,4 @@
-// The services of real processes, and readers who never stop reading.
+// The HTTP service of real `paxos serve` processes.
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -12,7 +12,7 @@ async function urlOf(process: PaxosProcess, pattern: RegExp): Promise<string> {
 }
 
 systemTest(
-  "a node tells what happens to it, how it is and what it has counted; a stalled reader does not keep it alive",
+  "serve --http exposes events, status and metrics, and a stalled reader does not block shutdown",
   async () => {
     await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
     await cluster.start("B", "C");
@@ -32,7 +32,7 @@ systemTest(
     assertEquals([first.event, first.node, first.nodes], ["state", "A", ["A", "B", "C"]]);
     const outcome = await cluster.client.propose("hello");
     assert(outcome.outcome === "chosen");
-    // It learns of the value one way or another, and saves it.
+    // Node A saves the value whether it learns it by voting or from a snapshot.
     while (!JSON.stringify((await next()).state ?? null).includes("hello"));
 
     await cluster.founded();
@@ -50,7 +50,7 @@ systemTest(
   },
 );
 
-systemTest("an address for HTTP that is taken ends the node, and says what to do", async () => {
+systemTest("serve exits with advice if the HTTP port is in use", async () => {
   await using cluster = await Cluster.create();
   const taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { code, stderr } = await cluster.paxos("serve", "A", "--http", String(taken.addr.port));
@@ -59,7 +59,7 @@ systemTest("an address for HTTP that is taken ends the node, and says what to do
   assertMatch(stderr, /Cannot serve HTTP on 127\.0\.0\.1, port \d+: EADDRINUSE.* Give --http another address/);
 });
 
-systemTest("a token protects every page that shows values, and no page that monitors need", async () => {
+systemTest("--http-token protects routes that expose values, but not monitoring routes", async () => {
   await using cluster = await Cluster.create();
   await cluster.start("B", "C");
   const [file, token] = [`${cluster.directory}/token`, "t".repeat(64)];

@@ -3,7 +3,7 @@ import { type HttpOptions, HttpService } from "../../src/http/http_service.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import { Servers, type StartOptions } from "../support/servers.ts";
 
-/** How a cluster is started: like all its nodes and services. */
+/** Options applied to every node and its HTTP service. */
 interface HttpClusterOptions extends Partial<HttpOptions>, Pick<StartOptions, "master" | "createMachine" | "config"> {
   readonly host?: string;
 }
@@ -13,7 +13,6 @@ export class HttpCluster implements AsyncDisposable {
   readonly servers: Servers = new Servers();
   readonly #services = new Map<string, HttpService>();
 
-  /** Starts all of it; `mayWrite` and `host` are those of every service. */
   static async start(
     { host = "127.0.0.1", mayWrite = true, master = false, createMachine, config = {}, ...more }: HttpClusterOptions =
       {},
@@ -37,12 +36,11 @@ export class HttpCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** The address of a path at a node. */
   url(path: string, name = "A"): string {
     return this.#services.get(name)!.url.replace("0.0.0.0", "127.0.0.1") + path;
   }
 
-  /** Asks node A; gives the status, the entity tag and the body. */
+  /** Sends a request, by default to node A. */
   async ask(
     method: string,
     path: string,

@@ -7,7 +7,7 @@ import { read } from "../support/documents.ts";
 import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
 
-systemTest("values are read and written over HTTP, under conditions on their entity tags", async () => {
+systemTest("GET, PUT and DELETE of values honour ETag preconditions", async () => {
   await using http = await HttpCluster.start();
   const [nothing, , none] = await http.ask("GET", "/value");
   assertEquals([nothing, none], [404, "there is no value\n"]);
@@ -32,7 +32,7 @@ systemTest("values are read and written over HTTP, under conditions on their ent
   assertEquals((await http.ask("GET", "/values/primary"))[0], 404);
 });
 
-systemTest("conditions take weak tags, lists of tags, and any value, and unchanged reads are short", async () => {
+systemTest("preconditions accept weak tags, tag lists and *, and unchanged reads return 304", async () => {
   await using http = await HttpCluster.start();
   const put = async (body: string, headers: Record<string, string>) =>
     (await http.ask("PUT", "/values/x", { body, ...headers })).slice(0, 2);
@@ -50,23 +50,26 @@ systemTest("conditions take weak tags, lists of tags, and any value, and unchang
   assertEquals((await http.ask("GET", "/values", { "if-none-match": all! }))[0], 200);
 });
 
-systemTest("the status of a write tells a condition, a size and a refusal apart", async () => {
-  await using http = await HttpCluster.start({ createMachine: () => new Picky() });
-  const put = async (path: string, body: string, headers = {}) => {
-    const response = await fetch(http.url(path), { method: "PUT", body, headers });
-    await response.body?.cancel();
-    return [response.status, response.headers.get("retry-after")];
-  };
-  assertEquals(await put("/values/a", "x".repeat(200_000)), [200, null]);
-  assertEquals(await put("/values/a", "1", { "if-none-match": "*" }), [412, null], "the condition does not hold");
-  assertEquals(await put("/values/b", "x".repeat(400_000)), [413, null], "the value is too long");
-  assertEquals(await put("/values/b", "x".repeat(200_000)), [507, null], "there is no room for it");
-  assertEquals(await put("/values/b", "bad"), [409, null], "the state machine refuses it");
-});
+systemTest(
+  "status codes distinguish a failed precondition, an oversized value, a full store and a refused command",
+  async () => {
+    await using http = await HttpCluster.start({ createMachine: () => new RejectingValues() });
+    const put = async (path: string, body: string, headers = {}) => {
+      const response = await fetch(http.url(path), { method: "PUT", body, headers });
+      await response.body?.cancel();
+      return [response.status, response.headers.get("retry-after")];
+    };
+    assertEquals(await put("/values/a", "x".repeat(200_000)), [200, null]);
+    assertEquals(await put("/values/a", "1", { "if-none-match": "*" }), [412, null], "the condition does not hold");
+    assertEquals(await put("/values/b", "x".repeat(400_000)), [413, null], "the value is too long");
+    assertEquals(await put("/values/b", "x".repeat(200_000)), [507, null], "there is no room for it");
+    assertEquals(await put("/values/b", "bad"), [409, null], "the state machine refuses it");
+  },
+);
 
-Deno.test("every outcome of a write has its status, and says whether to try again", async () => {
+Deno.test("every write outcome maps to a documented status code, with Retry-After only when busy", async () => {
   const outcome = { reason: "because", node: "A" };
-  const cases: [ProposeOutcome, status: number, again: string | null][] = [
+  const cases: [ProposeOutcome, status: number, retryAfter: string | null][] = [
     [{ ...outcome, outcome: "chosen", instanceNumber: 7, result: null }, 200, null],
     [{ ...outcome, outcome: "unknown" }, 504, null],
     [{ ...outcome, outcome: "not_chosen", cause: "condition" }, 412, null],
@@ -75,22 +78,22 @@ Deno.test("every outcome of a write has its status, and says whether to try agai
     [{ ...outcome, outcome: "not_chosen", cause: "refused" }, 409, null],
     [{ ...outcome, outcome: "not_chosen", cause: "busy" }, 503, "1"],
   ];
-  for (const [told, status, again] of cases) {
-    const client = { propose: () => Promise.resolve(told) } as unknown as PaxosClient;
+  for (const [result, status, retryAfter] of cases) {
+    const client = { propose: () => Promise.resolve(result) } as unknown as PaxosClient;
     const service = new ValueService({ client, name: "A", stopping: new AbortController().signal });
     const response = await service.answer(new Request("http://localhost/value", { method: "PUT", body: "x" }), null);
-    assertEquals([response.status, response.headers.get("retry-after")], [status, again], JSON.stringify(told));
+    assertEquals([response.status, response.headers.get("retry-after")], [status, retryAfter], JSON.stringify(result));
     assertMatch(read("src/docs/reference/formats.md").text, new RegExp(`^\\| ${status} `, "m"));
   }
 });
 
-class Picky extends Values {
+class RejectingValues extends Values {
   protected override refusal(command: Command): string | null {
     return command.value === "bad" ? "it is bad" : super.refusal(command);
   }
 }
 
-systemTest("a read waits for a change, and for the first value too", async () => {
+systemTest("?after= long-polls until a key is created or deleted", async () => {
   await using http = await HttpCluster.start();
   const [, absent] = await http.ask("GET", "/values/x");
   const waiting = http.ask("GET", `/values/x?after=${JSON.parse(absent!)}`);
@@ -107,13 +110,13 @@ systemTest("a read waits for a change, and for the first value too", async () =>
   assertEquals((await deletion)[0], 404);
 });
 
-systemTest("any node takes a write while another one is master", async () => {
+systemTest("every node accepts HTTP writes when the cluster has a master", async () => {
   await using http = await HttpCluster.start({ master: true });
   for (const name of ["A", "B", "C"]) assertEquals((await http.ask("PUT", "/value", { body: name, name }))[0], 200);
   assertEquals((await http.ask("GET", "/value"))[2], "C");
 });
 
-systemTest("what cannot be understood or is too large is refused, and changes nothing", async () => {
+systemTest("malformed and oversized HTTP requests are rejected without effect", async () => {
   await using http = await HttpCluster.start();
   const cases: [method: string, path: string, status: number, more?: Record<string, string>][] = [
     ["PUT", "/value", 413, { body: "x".repeat(400_000) }],
@@ -148,7 +151,7 @@ systemTest("what cannot be understood or is too large is refused, and changes no
   assertEquals((await http.ask("GET", "/value"))[0], 404);
 });
 
-systemTest("writes are refused where a secret is not proved, and values beyond loopback addresses", async () => {
+systemTest("a read-only service rejects writes, and a non-loopback service without TLS serves no values", async () => {
   await using secret = await HttpCluster.start({ mayWrite: false });
   assertEquals((await secret.ask("PUT", "/value", { body: "x" }))[0], 403);
   assertEquals((await secret.ask("GET", "/value"))[0], 404);
@@ -191,7 +194,7 @@ value=$(curl -s "$1"); [ "$(put db-2 "$1")" = 200 ] && changed=True
 echo "$value $changed $(put db-3 "$1")"
 `;
 
-systemTest("curl, Python and Node need nothing but their standard clients", async () => {
+systemTest("conditional writes work with the standard HTTP clients of curl, Python and Node", async () => {
   await using http = await HttpCluster.start();
   const programs: [name: string, ...args: string[]][] = [
     ["curl", "sh", "-c", CURL, "sh"],
@@ -202,8 +205,8 @@ systemTest("curl, Python and Node need nothing but their standard clients", asyn
   for (const [name, command, ...args] of programs) {
     if (!(await new Deno.Command("sh", { args: ["-c", `command -v ${name}`] }).output()).success) continue;
     const output = await new Deno.Command(command!, { args: [...args, http.url(`/values/${name}`)] }).output();
-    const said = new TextDecoder().decode(output.stdout) + new TextDecoder().decode(output.stderr);
-    assertEquals(said, "db-1 True 412\n", name);
+    const printed = new TextDecoder().decode(output.stdout) + new TextDecoder().decode(output.stderr);
+    assertEquals(printed, "db-1 True 412\n", name);
     tried++;
   }
   assert(tried > 0, "none of them is installed");

@@ -9,7 +9,7 @@ const lookup: Lookup = (host) => {
   return found ? Promise.resolve(found) : Promise.reject(new Error("getaddrinfo ENOTFOUND"));
 };
 
-Deno.test("a host name is looked up again while its node is silent, and an address that answers is used alone", async () => {
+Deno.test("a silent peer's host name is resolved again, and its observed source address takes precedence", async () => {
   let nowMs = 0;
   const book = new AddressBook(() => ["moving:1", "192.0.2.9:1"], () => nowMs, lookup);
   const known = () => book.addressesOf("A").map(formatAddress);
@@ -28,17 +28,17 @@ Deno.test("a host name is looked up again while its node is silent, and an addre
   nowMs = 12_000;
   known();
   await book.settled();
-  assertEquals(known(), ["192.0.2.7:1", "192.0.2.9:1"], "a name that cannot be found now was right before");
+  assertEquals(known(), ["192.0.2.7:1", "192.0.2.9:1"], "a failed lookup keeps the cached address");
 });
 
-Deno.test("a name that is not known yet is reported and looked up again, and all its addresses are tried", async () => {
+Deno.test("a failed DNS lookup is reported and retried, and all resolved addresses are used", async () => {
   let nowMs = 0;
-  const told: string[] = [];
-  const book = new AddressBook(() => ["late:1"], () => nowMs, lookup, (name) => told.push(name));
+  const failures: string[] = [];
+  const book = new AddressBook(() => ["late:1"], () => nowMs, lookup, (name) => failures.push(name));
   const known = () => book.addressesOf("A").map(formatAddress);
   known();
   await book.settled();
-  assertEquals([known(), told], [[], ["A"]]);
+  assertEquals([known(), failures], [[], ["A"]]);
   hosts.late = ["2001:db8::1", "192.0.2.1", "192.0.2.2"];
   nowMs = 5000;
   known();
@@ -48,7 +48,7 @@ Deno.test("a name that is not known yet is reported and looked up again, and all
   assertEquals(known(), ["192.0.2.1:1", "192.0.2.2:1"], "an IPv4 socket reaches no IPv6 address");
 });
 
-Deno.test("while two machines have the name of one node, both get what is sent to it", () => {
+Deno.test("messages go to both hosts while two of them send under one node name", () => {
   let nowMs = 0;
   const book = new AddressBook(() => [], () => nowMs);
   const hear = (hostname: string) => book.heard("A", { transport: "udp", hostname, port: 1 });

@@ -16,7 +16,7 @@ const lookup: Lookup = (host) => {
   return found ? Promise.resolve(found) : Promise.reject(new Error("getaddrinfo ENOTFOUND"));
 };
 
-Deno.test("an IP address is taken as sockets report it, a host name is looked up, version 4 first", async () => {
+Deno.test("IP literals are normalized, and host names resolve to IPv4 first", async () => {
   const resolve = async (host: string) => formatAddress(await resolveAddress({ host, port: 1 }, lookup));
   assertEquals(await resolve("192.0.2.255"), "192.0.2.255:1");
   assertEquals(await resolve("2001:DB8:0::1"), "[2001:db8::1]:1");
@@ -26,11 +26,11 @@ Deno.test("an IP address is taken as sockets report it, a host name is looked up
     "192.0.2.2:1",
     "[2001:db8::b]:1",
   ]);
-  const says = 'Cannot find the address of host "nowhere": getaddrinfo ENOTFOUND. Correct the name';
-  await assertRejects(() => resolve("nowhere"), ConfigurationError, says);
+  const expected = 'Cannot find the address of host "nowhere": getaddrinfo ENOTFOUND. Correct the name';
+  await assertRejects(() => resolve("nowhere"), ConfigurationError, expected);
 });
 
-Deno.test("an address is a text and back", () => {
+Deno.test("parseAddress accepts HOST:PORT and bracketed IPv6, and rejects malformed addresses", () => {
   assertEquals(parseAddress("[::1]:80"), { host: "::1", port: 80 });
   assertEquals(parseAddress("host.example:80"), { host: "host.example", port: 80 });
   assertEquals(["", "host", "::1:80", "host:99999", "host:"].map(parseAddress), [null, null, null, null, null]);

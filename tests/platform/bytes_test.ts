@@ -1,7 +1,7 @@
 import { encodeText } from "../../src/platform/bytes.ts";
 import { assertEquals } from "../assert.ts";
 
-Deno.test("texts that share a buffer are UTF-8, and later ones leave them as they are", () => {
+Deno.test("encodeText produces UTF-8 and never overwrites earlier results in the shared slab", () => {
   const texts = [0, 1, 100, 8191, 8192, 8193, 40_000].flatMap((length) =>
     ["", "é", "😀", "\ud800"].flatMap((odd) => [odd + "a".repeat(length), "b".repeat(length) + odd])
   );

@@ -1,4 +1,4 @@
-/** A clock that a test moves. */
+/** `SystemTimers` on a virtual clock that `run` advances. */
 export class FakeSystem {
   nowMs = 0;
   sets = 0;

@@ -16,7 +16,7 @@ function fixture(): {
   return { system, timers, fired, set };
 }
 
-Deno.test("a timer goes off once, when it is due; each name has one", () => {
+Deno.test("each named timer fires once, at its deadline", () => {
   const { system, fired, set } = fixture();
   set("a", 50);
   set("b", 20);
@@ -25,7 +25,7 @@ Deno.test("a timer goes off once, when it is due; each name has one", () => {
   assertEquals(fired, ["b set for 30 at 30", "a set for 50 at 50"]);
 });
 
-Deno.test("one that is set anew goes off when it is due then, be that later or earlier", () => {
+Deno.test("resetting a timer moves its deadline earlier or later", () => {
   const { system, fired, set } = fixture();
   set("a", 50);
   system.run(40);
@@ -39,7 +39,7 @@ Deno.test("one that is set anew goes off when it is due then, be that later or e
   assertEquals(fired.at(-1), "a set for 7 at 1007");
 });
 
-Deno.test("one that was cancelled does not go off, unless it is set again", () => {
+Deno.test("a cancelled timer does not fire unless it is set again", () => {
   const { system, timers, fired, set } = fixture();
   set("a", 50);
   timers.cancel("a");
@@ -50,7 +50,7 @@ Deno.test("one that was cancelled does not go off, unless it is set again", () =
   assertEquals(fired, ["a set for 60 at 80"]);
 });
 
-Deno.test("after clear nothing goes off, and nothing is left that the system would wait for", () => {
+Deno.test("clear cancels all timers and releases the system timer", () => {
   const { system, timers, fired, set } = fixture();
   set("a", 50);
   set("b", 50);
@@ -61,7 +61,7 @@ Deno.test("after clear nothing goes off, and nothing is left that the system wou
   assertEquals(fired, []);
 });
 
-Deno.test("timers that are set again and again share one of the system, and nothing wakes up without a timer", () => {
+Deno.test("named timers share one system timer, which is released when none is pending", () => {
   const { system, timers, fired, set } = fixture();
   for (let i = 0; i < 100; i++) set(`${i % 3}`, 50);
   assertEquals(system.sets, 1);

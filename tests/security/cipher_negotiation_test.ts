@@ -1,4 +1,4 @@
-// In which form a node is spoken to: nodes of the first release only read signed messages, and nobody can pretend to be one.
+// Nodes of protocol version 1 read only signed messages. An attacker must not be able to use that to force a downgrade.
 import { CipherNegotiation } from "../../src/security/cipher_negotiation.ts";
 import { isSigned, MessageSecurity } from "../../src/security/message_security.ts";
 import { decodeDatagram } from "../../src/wire/datagram.ts";
@@ -8,79 +8,84 @@ const SECRET = new TextEncoder().encode("0123456789abcdef0123456789abcdef");
 const HELLO = new TextEncoder().encode("hello");
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
-/** What a node of the first release reads in a message; `null` if it drops it. */
-function readsFirst(bytes: Uint8Array): string | null {
+/** Returns the payload as a version 1 node sees it; `null` if that node would drop the message. */
+function readAsVersion1(bytes: Uint8Array): string | null {
   const [, text] = /^sealed \S+ [0-9a-f]{32} (.*)$/s.exec(decode(bytes)) ?? [];
   return text ?? null;
 }
 
-/** A book of node A, and what it sends to B. */
-async function open(signedMs?: number, allSeal?: () => boolean) {
+/** Sets up node A's negotiation with node B. */
+async function setUp(signedMs?: number, allEncrypt?: () => boolean) {
   const clock = { ms: 0 };
-  const book = new CipherNegotiation(await MessageSecurity.create("A", SECRET), signedMs, allSeal, () => clock.ms);
-  const [{ manner, signedManner }, b] = [book.seal, await MessageSecurity.create("B", SECRET)];
-  /** `question`, `sealed` or `signed`. */
-  const form = (): string => {
-    const { bytes, question } = book.write("B", HELLO);
+  const negotiation = new CipherNegotiation(
+    await MessageSecurity.create("A", SECRET),
+    signedMs,
+    allEncrypt,
+    () => clock.ms,
+  );
+  const [{ manner, signedManner }, b] = [negotiation.seal, await MessageSecurity.create("B", SECRET)];
+  /** Returns the format of A's next message to B. */
+  const format = (): string => {
+    const { bytes, question } = negotiation.write("B", HELLO);
     const opened = b.open(question ?? bytes);
     assert(!("refused" in opened) && decode(opened.payload) === "hello");
-    return question !== null ? "question" : isSigned(opened.manner) ? "signed" : "sealed";
+    return question !== null ? "probe" : isSigned(opened.manner) ? "signed" : "encrypted";
   };
-  /** The ID that a node of the first release repeats when it refuses the question. */
-  const idOf = (): string => {
-    const decoded = decodeDatagram(readsFirst(book.write("B", HELLO).question!)!);
+  /** Returns the request ID that a version 1 node echoes when it refuses the probe. */
+  const probeId = (): string => {
+    const decoded = decodeDatagram(readAsVersion1(negotiation.write("B", HELLO).question!)!);
     assert(decoded.kind === "bad");
     return decoded.requestId!;
   };
-  return { book, clock, manner, signedManner, form, idOf };
+  return { negotiation, clock, manner, signedManner, format, probeId };
 }
 
-Deno.test("a node is asked until it has answered, and the question hides the message", async () => {
-  const { book, manner, form } = await open();
-  assert(!decode(book.write("B", HELLO).question!).includes("hello"));
-  assertEquals([form(), form()], ["question", "question"]);
-  book.heard("B", manner);
-  assertEquals(form(), "sealed");
-  book.doubt("B");
-  assertEquals(form(), "question");
+Deno.test("a node is probed until it replies encrypted, and probes do not leak the message", async () => {
+  const { negotiation, manner, format } = await setUp();
+  assert(!decode(negotiation.write("B", HELLO).question!).includes("hello"));
+  assertEquals([format(), format()], ["probe", "probe"]);
+  negotiation.heard("B", manner);
+  assertEquals(format(), "encrypted");
+  negotiation.doubt("B");
+  assertEquals(format(), "probe");
 });
 
-Deno.test("a node that refuses the question gets signed messages until it seals, or for a while", async () => {
-  const { book, clock, manner, form, idOf } = await open(10_000);
-  assert(!book.refused("B", "another"));
-  assert(!book.refused("C", idOf()));
-  assertEquals(form(), "question");
-  assert(book.refused("B", idOf()));
-  assertEquals(form(), "signed");
+Deno.test("a node that refuses a probe gets signed messages until it encrypts or the downgrade expires", async () => {
+  const { negotiation, clock, manner, format, probeId } = await setUp(10_000);
+  assert(!negotiation.refused("B", "another"));
+  assert(!negotiation.refused("C", probeId()));
+  assertEquals(format(), "probe");
+  assert(negotiation.refused("B", probeId()));
+  assertEquals(format(), "signed");
   clock.ms += 10_000;
-  assertEquals(form(), "question", "it may have been upgraded");
-  assert(book.refused("B", idOf()));
-  book.heard("B", manner);
-  assertEquals(form(), "sealed");
+  assertEquals(format(), "probe", "it may have been upgraded");
+  assert(negotiation.refused("B", probeId()));
+  negotiation.heard("B", manner);
+  assertEquals(format(), "encrypted");
 });
 
-Deno.test("a recording of what a node signed or refused before its upgrade brings no signed messages back", async () => {
-  const { book, manner, signedManner, form, idOf } = await open();
-  const id = idOf();
-  assert(book.refused("B", id));
-  book.heard("B", manner);
-  book.heard("B", signedManner);
-  assertEquals([book.refused("B", id), form()], [false, "question"]);
-  assert(idOf() !== id);
+Deno.test("replaying a node's pre-upgrade messages does not cause a downgrade", async () => {
+  const { negotiation, manner, signedManner, format, probeId } = await setUp();
+  const id = probeId();
+  assert(negotiation.refused("B", id));
+  negotiation.heard("B", manner);
+  negotiation.heard("B", signedManner);
+  assertEquals([negotiation.refused("B", id), format()], [false, "probe"]);
+  assert(probeId() !== id);
 });
 
-Deno.test("when the chain says that all members seal, nobody is asked, and nobody gets signed messages", async () => {
-  let allSeal = false;
-  const { book, form, idOf } = await open(Infinity, () => allSeal);
-  assert(book.refused("B", idOf()));
-  assertEquals(form(), "signed");
-  allSeal = true;
-  assertEquals(form(), "sealed");
+Deno.test("probes and signed messages stop once the protocol version guarantees encryption", async () => {
+  let allEncrypt = false;
+  const { negotiation, format, probeId } = await setUp(Infinity, () => allEncrypt);
+  assert(negotiation.refused("B", probeId()));
+  assertEquals(format(), "signed");
+  allEncrypt = true;
+  assertEquals(format(), "encrypted");
 });
 
-Deno.test("when the secret file forbids signed messages, a node of the first release gets no more of them", async () => {
-  const { book, form, idOf } = await open();
-  assert(book.refused("B", idOf()));
-  book.seal.use({ ring: [SECRET], allowsSigned: false });
-  assertEquals(form(), "question");
+Deno.test("a sealed-only secret file prevents a downgrade for version 1 nodes", async () => {
+  const { negotiation, format, probeId } = await setUp();
+  assert(negotiation.refused("B", probeId()));
+  negotiation.seal.use({ ring: [SECRET], allowsSigned: false });
+  assertEquals(format(), "probe");
 });

@@ -1,8 +1,7 @@
-// How messages are protected, and who can open them.
 import { MessageSecurity, type Opened, PLAIN } from "../../src/security/message_security.ts";
 import type { Secrets } from "../../src/security/secret.ts";
 import { ROUTINE_LOOK_MS, SecretFile, URGENT_LOOK_MS } from "../../src/security/secret_file.ts";
-import { type Crypto, decodeSealed, OpeningKey } from "../../src/security/encrypted.ts";
+import { type Crypto, decodeSealed, DecryptionKey } from "../../src/security/encrypted.ts";
 import { assert, assertEquals, assertNotEquals } from "../assert.ts";
 
 const encode = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
@@ -12,12 +11,12 @@ const [SECRET, NEXT] = [encode("0123456789abcdef0123456789abcdef"), encode("f".r
 
 const ring = (...secrets: Secrets["ring"]): Secrets => ({ ring: secrets, allowsSigned: true });
 
-function said(opened: Opened): string {
+function describe(opened: Opened): string {
   return "refused" in opened ? `refused: ${opened.refused}` : `${opened.sender}: ${decode(opened.payload)}`;
 }
 
-/** The forms of a message that carry a tag, as a seal makes them. */
-const forms = (
+/** Returns every authenticated format: both ciphers, and signed. */
+const protections = (
   seal: MessageSecurity,
 ): string[] => [seal.manner, seal.manner.replace("chacha", "aesgcm"), seal.signedManner];
 
@@ -30,26 +29,26 @@ Deno.test("the signature is the first half of the HMAC-SHA256 of sender, receive
   assertEquals(decode(a.seal("B", encode("propose hello"), a.signedManner)!), `sealed A ${tag} propose hello`);
 });
 
-Deno.test("a message opens at its receiver alone, and names its sender", async () => {
+Deno.test("a protected message authenticates its sender and is accepted only by its receiver", async () => {
   const [a, b, c] = await Promise.all(["A", "B", "C"].map((name) => MessageSecurity.create(name, SECRET)));
-  const stranger = await MessageSecurity.create("A", NEXT);
-  for (const manner of forms(a!)) {
+  const outsider = await MessageSecurity.create("A", NEXT);
+  for (const manner of protections(a!)) {
     const message = a!.seal("B", encode("nack {}"), manner)!;
     const opened = b!.open(message);
     assert(!("refused" in opened) && opened.manner === manner);
-    assertEquals(said(b!.open(message)), "A: nack {}");
-    assertEquals(said(c!.open(message)), "refused: a wrong tag of the secret");
-    assertEquals(said(a!.open(message)), "refused: this node's own name", "it was sent back");
+    assertEquals(describe(b!.open(message)), "A: nack {}");
+    assertEquals(describe(c!.open(message)), "refused: a wrong tag of the secret");
+    assertEquals(describe(a!.open(message)), "refused: this node's own name", "reflected to its sender");
   }
-  assertEquals(said(b!.open(encode("nack {}"))), "refused: no tag of the secret");
-  assertEquals(said(b!.open(stranger.seal("B", encode("nack {}"))!)), "refused: another secret");
-  const [, , signed] = forms(stranger);
-  assertEquals(said(b!.open(stranger.seal("B", encode("nack {}"), signed)!)), "refused: a wrong tag of the secret");
+  assertEquals(describe(b!.open(encode("nack {}"))), "refused: no tag of the secret");
+  assertEquals(describe(b!.open(outsider.seal("B", encode("nack {}"))!)), "refused: another secret");
+  const [, , signed] = protections(outsider);
+  assertEquals(describe(b!.open(outsider.seal("B", encode("nack {}"), signed)!)), "refused: a wrong tag of the secret");
 });
 
-Deno.test("no byte of a protected message may be another, and none may be missing", async () => {
+Deno.test("a protected message is rejected if any byte is changed or it is truncated", async () => {
   const [a, b] = [await MessageSecurity.create("A", SECRET), await MessageSecurity.create("B", SECRET)];
-  for (const manner of forms(a)) {
+  for (const manner of protections(a)) {
     const message = a.seal("B", encode('{"cluster":"c"}'), manner)!;
     for (let at = 0; at < message.length; at++) {
       for (const flip of [0x01, 0x20, 0x80]) {
@@ -59,17 +58,17 @@ Deno.test("no byte of a protected message may be another, and none may be missin
       }
       assert("refused" in b.open(message.subarray(0, at)), `cut off at byte ${at}`);
     }
-    assertEquals(said(b.open(message)), 'A: {"cluster":"c"}');
+    assertEquals(describe(b.open(message)), 'A: {"cluster":"c"}');
   }
 });
 
-Deno.test("sender, receiver and payload do not run into one another", async () => {
+Deno.test("a signed message is rejected if its sender's name is shortened", async () => {
   const [b, aa] = [await MessageSecurity.create("B", SECRET), await MessageSecurity.create("AA", SECRET)];
   const message = decode(aa.seal("B", encode("x"), aa.signedManner)!);
-  assertEquals(said(b.open(encode(message.replace("AA", "A")))), "refused: a wrong tag of the secret");
+  assertEquals(describe(b.open(encode(message.replace("AA", "A")))), "refused: a wrong tag of the secret");
 });
 
-Deno.test("a sealed message shows nothing, and no two are alike: not even of two processes with one name", async () => {
+Deno.test("ciphertexts hide the payload and never repeat, even across processes with the same name", async () => {
   const [one, other] = [await MessageSecurity.create("A", SECRET), await MessageSecurity.create("A", SECRET)];
   const payload = encode("the same message, which is long enough");
   const bytes = [one, one, other].map((seal) => seal.seal("B", payload)!);
@@ -81,81 +80,85 @@ Deno.test("a sealed message shows nothing, and no two are alike: not even of two
   }
 });
 
-Deno.test("as a line a sealed message has no newline, and opens like the datagram", async () => {
+Deno.test("an encrypted message encoded for TCP has no newline and still decrypts", async () => {
   const [a, b] = [await MessageSecurity.create("A", SECRET), await MessageSecurity.create("B", SECRET)];
-  for (const manner of forms(a)) {
+  for (const manner of protections(a)) {
     for (let count = 0; count < 300; count++) {
       const line = a.toLine(a.seal("B", encode(`message ${count}`), manner)!);
       assert(!line.includes(0x0a));
-      assertEquals(said(b.open(line)), `A: message ${count}`);
+      assertEquals(describe(b.open(line)), `A: message ${count}`);
     }
   }
 });
 
-Deno.test("the first secret seals, all of them open, and each is answered with its own", async () => {
+Deno.test("the primary secret encrypts, all secrets decrypt, and a response uses its request's secret", async () => {
   const old = await MessageSecurity.create("@client", SECRET);
   const node = await MessageSecurity.create("A", ring(NEXT, SECRET));
-  for (const manner of forms(old)) {
+  for (const manner of protections(old)) {
     const asked = node.open(old.seal("A", encode("?"), manner)!);
     assert(!("refused" in asked));
-    assertEquals(said(old.open(node.seal("@client", encode("!"), asked.manner)!)), "A: !");
+    assertEquals(describe(old.open(node.seal("@client", encode("!"), asked.manner)!)), "A: !");
   }
-  assertEquals(said(old.open(node.seal("@client", encode("!"))!)), "refused: another secret");
+  assertEquals(describe(old.open(node.seal("@client", encode("!"))!)), "refused: another secret");
   node.use(ring(NEXT));
-  assertEquals(said(node.open(old.seal("A", encode("?"))!)), "refused: an old secret");
-  assertEquals(node.seal("@client", encode("!"), old.manner), null, "it was given up before the answer");
+  assertEquals(describe(node.open(old.seal("A", encode("?"))!)), "refused: an old secret");
+  assertEquals(node.seal("@client", encode("!"), old.manner), null, "the secret was retired before the response");
 });
 
-Deno.test("a file can let messages without a secret count, and forbid those that are only signed", async () => {
+Deno.test("a key ring can allow unauthenticated messages or forbid signed-only ones", async () => {
   const [a, b] = [
     await MessageSecurity.create("A", ring(null, SECRET)),
     await MessageSecurity.create("B", ring(SECRET, null)),
   ];
   assertEquals([a.manner, a.isOpen, b.isOpen], [PLAIN, true, true]);
-  assertEquals(said(b.open(a.seal("B", encode("{}"))!)), "null: {}");
-  assertEquals(said(a.open(b.seal("A", encode("{}"))!)), "B: {}");
+  assertEquals(describe(b.open(a.seal("B", encode("{}"))!)), "null: {}");
+  assertEquals(describe(a.open(b.seal("A", encode("{}"))!)), "B: {}");
   a.use({ ring: [SECRET], allowsSigned: false });
-  assertEquals(said(a.open(encode("{}"))), "refused: no tag of the secret");
-  assertEquals(said(a.open(b.seal("A", encode("{}"), b.signedManner)!)), "refused: only a signature");
-  assertEquals(said(a.open(b.ask("A", b.seal("A", encode("{}"))!, "id"))), "B: {}", "what a question wraps is sealed");
+  assertEquals(describe(a.open(encode("{}"))), "refused: no tag of the secret");
+  assertEquals(describe(a.open(b.seal("A", encode("{}"), b.signedManner)!)), "refused: only a signature");
+  assertEquals(describe(a.open(b.probe("A", b.seal("A", encode("{}"))!, "id"))), "B: {}", "probes are still accepted");
 });
 
-Deno.test("an answer that was still due is not sent in a form that has been forbidden since", async () => {
+Deno.test("a pending response is not sent if its protection has since been forbidden", async () => {
   const a = await MessageSecurity.create("A", ring(SECRET, null));
   a.use({ ring: [SECRET], allowsSigned: false });
   assertEquals([PLAIN, a.signedManner].map((manner) => a.seal("@client", encode("!"), manner)), [null, null]);
 });
 
-Deno.test("a question with another secret is refused with its fingerprint", async () => {
+Deno.test("a probe with an unknown secret is rejected with that secret's fingerprint", async () => {
   const [a, b] = [await MessageSecurity.create("A", SECRET), await MessageSecurity.create("B", NEXT)];
-  const question = b.ask("A", b.seal("A", encode("?"))!, "id");
+  const question = b.probe("A", b.seal("A", encode("?"))!, "id");
   assertEquals(a.open(question), { refused: "another secret", sender: "B", fingerprint: b.fingerprints[0]! });
 });
 
-Deno.test("a message with a cipher that the runtime lacks does not open, and throws nothing", async () => {
+Deno.test("decrypting with a cipher that the runtime lacks fails without throwing", async () => {
   const bytes = (await MessageSecurity.create("A", SECRET)).seal("B", encode("?"))!;
   const createDecipheriv = () => {
     throw new Error("Unknown cipher");
   };
   const crypto = { createDecipheriv, hkdfSync: () => new ArrayBuffer(32) } as unknown as Crypto;
-  assertEquals(new OpeningKey(crypto, decodeSealed(bytes)!, SECRET, "B").open(bytes), null);
+  assertEquals(new DecryptionKey(crypto, decodeSealed(bytes)!, SECRET, "B").decrypt(bytes), null);
 });
 
-Deno.test("one key counts its messages to all receivers, across carries, and a known key refuses each changed byte", async () => {
+Deno.test("the nonce counter is shared by all receivers and carries correctly, and a cached key rejects tampering", async () => {
   const [a, b, c] = await Promise.all(["A", "B", "C"].map((name) => MessageSecurity.create(name, SECRET)));
   for (let count = 0; count <= 2 ** 16; count++) {
     const { header } = decodeSealed(a!.seal(count % 2 === 0 ? "B" : "C", new Uint8Array())!)!;
     assertEquals(new DataView(header.slice(-8).buffer).getBigUint64(0), BigInt(count));
   }
   const [forB, forC] = ["B", "C"].map((name) => a!.seal(name, encode("value"))!);
-  assertEquals([b!.open(forB!), c!.open(forC!), b!.open(forC!)].map((told) => "refused" in told), [false, false, true]);
+  assertEquals([b!.open(forB!), c!.open(forC!), b!.open(forC!)].map((result) => "refused" in result), [
+    false,
+    false,
+    true,
+  ]);
   for (const at of forB!.keys()) {
     assertEquals("refused" in b!.open(forB!.with(at, forB![at]! ^ 1)), true, `byte ${at}`);
     assertEquals("refused" in b!.open(forB!.subarray(0, at)), true, `${at} bytes`);
   }
 });
 
-Deno.test("a seal follows its file, sooner for a message that does not open, and outlasts a broken file", async () => {
+Deno.test("secrets are reloaded periodically and after an authentication failure, and survive an invalid file", async () => {
   let [nowMs, reads, content] = [0, 0, ring(SECRET, NEXT) as Secrets | null];
   const read = () => {
     reads++;
@@ -165,12 +168,12 @@ Deno.test("a seal follows its file, sooner for a message that does not open, and
   const a = await MessageSecurity.create("A", new SecretFile(ring(SECRET), read, () => nowMs));
   const message = (await MessageSecurity.create("B", NEXT)).seal("A", encode("?"))!;
   nowMs += URGENT_LOOK_MS;
-  assertEquals([a.refresh(ROUTINE_LOOK_MS), said(a.open(message))], [false, "B: ?"]);
+  assertEquals([a.refresh(ROUTINE_LOOK_MS), describe(a.open(message))], [false, "B: ?"]);
   for (let count = 0; count < 100; count++) a.open(encode("noise"));
-  assertEquals(reads, 1, "strangers cannot keep the disk busy");
+  assertEquals(reads, 1, "reloads are rate-limited");
   const later = (next: Secrets | null) => {
     [content, nowMs] = [next, nowMs + ROUTINE_LOOK_MS];
-    return [a.refresh(ROUTINE_LOOK_MS), a.file!.trouble, said(a.open(message))];
+    return [a.refresh(ROUTINE_LOOK_MS), a.file!.lastError, describe(a.open(message))];
   };
   assertEquals(later(null), [false, "it is empty", "B: ?"]);
   assertEquals(later(ring(SECRET, NEXT)), [false, null, "B: ?"]);

@@ -15,12 +15,12 @@ import { assert, assertEquals, assertStringIncludes, assertThrows } from "../ass
 const encode = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
-Deno.test("a client has a name that no other client and no node has", () => {
+Deno.test("random client names are unique and distinct from node names", () => {
   const [one, other] = [randomClientName(), randomClientName()];
   assert(one !== other && isClientName(one) && !isClientName("A") && one.length <= 64 && !one.includes(" "));
 });
 
-Deno.test("a secret is read without the white space around it, and a new one is long and never twice the same", () => {
+Deno.test("readSecret trims white space, and newSecret returns 64 random digits", () => {
   assertEquals(
     decode(readSecret("s", file(" 0123456789abcdef 0123456789abcdef\r\n"))),
     "0123456789abcdef 0123456789abcdef",
@@ -29,8 +29,8 @@ Deno.test("a secret is read without the white space around it, and a new one is 
   assertEquals(readSecret("s", file(newSecret())).length, 64);
 });
 
-Deno.test("a secret file that is missing, short, long, no file, or readable by others is refused with what to do", () => {
-  const refusals: [SecretFiles, says: string][] = [
+Deno.test("a secret file is rejected with advice if it is missing, the wrong size, not a file or not private", () => {
+  const refusals: [SecretFiles, expected: string][] = [
     [file("0".repeat(MIN_SECRET_BYTES - 1)), "it holds 31 bytes, and anybody who guesses it"],
     [file(" \n"), "it holds 0 bytes"],
     [file("0".repeat(MAX_SECRET_BYTES + 1)), "a secret is a file of at most 4096 bytes"],
@@ -43,12 +43,16 @@ Deno.test("a secret file that is missing, short, long, no file, or readable by o
       "ENOENT, No such file; copy it from another node, or make one for all of them with: paxos init --secret",
     ],
   ];
-  for (const [files, says] of refusals) {
-    const error = assertThrows(() => readSecret("/etc/s", files, "linux"), ConfigurationError, says);
+  for (const [files, expected] of refusals) {
+    const error = assertThrows(() => readSecret("/etc/s", files, "linux"), ConfigurationError, expected);
     assertStringIncludes(error.message, "Cannot use the secret file /etc/s: ");
   }
   assertEquals(readSecret("s", file(newSecret(), { mode: 0o100400 }), "linux").length, 64);
-  assertEquals(readSecret("s", file(newSecret(), { mode: 0o100666 }), "windows").length, 64, "there are no such bits");
+  assertEquals(
+    readSecret("s", file(newSecret(), { mode: 0o100666 }), "windows").length,
+    64,
+    "Windows has no mode bits",
+  );
   assertEquals(readSecret("s", file(newSecret(), { mode: null }), "linux").length, 64);
 });
 
@@ -66,14 +70,14 @@ Deno.test("a file that begins with paxos-secrets has a secret on each line, and 
     [`${ONE}\nsealed_only`]: "has 11 bytes",
     [`${ONE}\n# the old one, which goes next week`]: "it has a comment",
     "base64:?": "is not base64",
-    [[..."123456789"].map((digit) => digit.repeat(32)).join("\n")]: "8 are the most",
+    [[..."123456789"].map((digit) => digit.repeat(32)).join("\n")]: "the limit is 8",
   };
-  for (const [lines, says] of Object.entries(refusals)) {
-    assertThrows(() => readSecrets("s", file(`paxos-secrets\n${lines}`)), ConfigurationError, says);
+  for (const [lines, expected] of Object.entries(refusals)) {
+    assertThrows(() => readSecrets("s", file(`paxos-secrets\n${lines}`)), ConfigurationError, expected);
   }
 });
 
-Deno.test("secrets of any bytes are read as they were written, and a damaged file never yields a short one", () => {
+Deno.test("arbitrary secrets round-trip, and a corrupt file never yields a short secret", () => {
   const odd = [`${ONE}\n${TWO}`, `base64:${ONE}`, `# ${ONE}`, `\u00a0${ONE}`].map(encode);
   for (const secret of [...odd, Uint8Array.from({ length: MAX_SECRET_BYTES }, (_, at) => at + 200)]) {
     for (const secrets of [{ ring: [secret], allowsSigned: true }, { ring: [null, secret], allowsSigned: false }]) {
@@ -83,7 +87,7 @@ Deno.test("secrets of any bytes are read as they were written, and a damaged fil
   assertEquals(decode(encodeSecrets({ ring: [encode(ONE)], allowsSigned: true })), `${ONE}\n`);
   const text = decode(encodeSecrets({ ring: [encode(ONE), ...odd], allowsSigned: false }));
   for (let at = 0; at < text.length; at++) {
-    for (const rest of ["", ...[..."\n \0=#ä"].map((letter) => letter + text.slice(at + 1))]) {
+    for (const rest of ["", ...[..."\n \0=#ä"].map((char) => char + text.slice(at + 1))]) {
       try {
         const { ring } = readSecrets("s", file(text.slice(0, at) + rest));
         assert(ring.length > 0 && ring.every((secret) => secret !== null && secret.length >= MIN_SECRET_BYTES));

@@ -1,7 +1,7 @@
 import { Drops, REPORT_INTERVAL_MS } from "../../src/server/drops.ts";
 import { assertEquals } from "../assert.ts";
 
-/** One timer of a virtual clock. */
+/** A single timer that the test fires. */
 class FakeTimers {
   delays: number[] = [];
   fire: (() => void) | null = null;
@@ -14,7 +14,7 @@ class FakeTimers {
   }
 }
 
-Deno.test("however much is dropped in a second, it is one report, by reason", () => {
+Deno.test("drops are aggregated by reason into one report per second", () => {
   const timers = new FakeTimers();
   const reports: Record<string, number>[] = [];
   const drops = new Drops((counts) => reports.push(Object.fromEntries(counts)), timers);

@@ -1,4 +1,3 @@
-// Nodes inside a program.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { runNode } from "../../src/server/run_node.ts";
@@ -12,7 +11,7 @@ function cluster() {
   return { config: { cluster: "inside", nodes }, stateDir };
 }
 
-systemTest("each node has a state machine of its own: a class is enough, and a shared object is refused", async () => {
+systemTest("runNode accepts a state machine class, and rejects an instance that another node uses", async () => {
   const { config, stateDir } = cluster();
   const machine = new Counter();
   const alone = await runNode({ name: "A", config, stateDir, machine });
@@ -24,14 +23,14 @@ systemTest("each node has a state machine of its own: a class is enough, and a s
   const two = cluster();
   const running = await Promise.all(["A", "B"].map((name) => runNode({ name, ...two, machine: Counter })));
   const client = await PaxosClient.open(two.config);
-  const told = await client.propose("5");
-  assertEquals(told.outcome === "chosen" && told.result, "5");
+  const outcome = await client.propose("5");
+  assertEquals(outcome.outcome === "chosen" && outcome.result, "5");
   client.close();
   await Promise.all(running.map((node) => node.stop()));
   Deno.removeSync(two.stateDir, { recursive: true });
 });
 
-systemTest("a program learns whether its node was stopped, was removed or has failed", async () => {
+systemTest("endReason distinguishes a stopped, a removed and a failed node", async () => {
   const { config, stateDir } = cluster();
   const [a, b] = await Promise.all(["A", "B"].map((name) => runNode({ name, config, stateDir })));
   const removed = b!.finished;
@@ -53,7 +52,7 @@ systemTest("a program learns whether its node was stopped, was removed or has fa
   assertEquals([again.endReason, troubles.at(-1)], [message, `node A has ended: ${message}`]);
 });
 
-systemTest("runNode does not run the usual values in place of the machine that the configuration names", async () => {
+systemTest("runNode fails if the configuration names a state machine and none is passed", async () => {
   const { config, stateDir } = cluster();
   Deno.writeTextFileSync(`${stateDir}/paxos.json`, JSON.stringify({ ...config, node: "stock.ts" }));
   const start = () => runNode({ name: "A", config: `${stateDir}/paxos.json`, stateDir });
@@ -61,7 +60,7 @@ systemTest("runNode does not run the usual values in place of the machine that t
   Deno.removeSync(stateDir, { recursive: true });
 });
 
-systemTest("a node that fails says why, if the program does not listen", async () => {
+systemTest("runNode prints a fatal error if the program uses neither log nor finished", async () => {
   const { config, stateDir } = cluster();
   const { error } = console;
   const { promise, resolve } = Promise.withResolvers<string>();
@@ -75,7 +74,7 @@ systemTest("a node that fails says why, if the program does not listen", async (
   }
 });
 
-systemTest("nodes run inside a program that was started without --unstable-net", async () => {
+systemTest("runNode works without --unstable-net", async () => {
   const { config, stateDir } = cluster();
   const program = `import { PaxosClient } from "@paxos/paxos/client";
 import { runNode } from "@paxos/paxos/server";

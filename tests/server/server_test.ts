@@ -1,4 +1,4 @@
-// Whole nodes on real sockets and files: how they begin, end and come back.
+// Startup, shutdown and recovery of complete nodes on real sockets and files.
 import type { Machine } from "../../src/storage/atomic_file.ts";
 import { ConfigurationError, NetworkError, StateError } from "../../src/platform/errors.ts";
 import { REAL_MACHINE } from "../../src/storage/state_store.ts";
@@ -7,13 +7,13 @@ import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 
 systemTest(
-  "two of three founders decide at once, and what a node has learned last is there after a clean stop",
+  "two of three initial members can choose a value, and a clean stop persists the last decision",
   async () => {
     await using servers = new Servers();
     await Promise.all(["A", "B"].map((name) => servers.start(name)));
     const client = await servers.client();
-    const told = await client.propose("hello", { node: "A" });
-    assert(told.outcome === "chosen");
+    const outcome = await client.propose("hello", { node: "A" });
+    assert(outcome.outcome === "chosen");
     const { node } = servers.running.get("A")!;
     const { instanceNumber } = node;
     assertEquals(await servers.stop("A"), null);
@@ -24,7 +24,7 @@ systemTest(
 );
 
 systemTest(
-  "a node that has lost its state file is admitted again by the usual start, and one disk after the other may go",
+  "every node in turn can lose its state file and is readmitted on a normal restart",
   async () => {
     await using servers = new Servers();
     await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
@@ -44,7 +44,7 @@ systemTest(
   },
 );
 
-systemTest("a member that is removed ends by itself, and returns as a new one if it is asked to join", async () => {
+systemTest("a removed member exits, and returns as a new member when started with join", async () => {
   await using servers = new Servers();
   await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
   await servers.admitted("A", "B", "C");
@@ -57,14 +57,14 @@ systemTest("a member that is removed ends by itself, and returns as a new one if
   assertEquals(await (await servers.start("C")).finished, null, "its state says that it was removed");
   const { node } = await servers.start("C", { join: true });
   await servers.until("C has a vote", () => node.seat.hasVote);
-  // A machine that the configuration never knew.
+  // D is not an initial member.
   const { node: other } = await servers.start("D", { join: true });
   await servers.until("D has a vote", () => other.seat.hasVote);
-  assert((await client.status("D"))?.votes, "the client finds it by the others");
+  assert((await client.status("D"))?.votes, "the client discovers D through the members");
   assertEquals(client.nodes, ["A", "B", "C", "D"]);
 });
 
-systemTest("a node that starts from a file whose place another one has taken ends, and says what to do", async () => {
+systemTest("a node started from a superseded state file exits with advice", async () => {
   await using servers = new Servers();
   await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
   await servers.admitted("A", "B", "C");
@@ -83,34 +83,37 @@ systemTest("a node that starts from a file whose place another one has taken end
   );
 });
 
-systemTest("a node whose state directory vanishes, or whose file is replaced, ends and is admitted anew", async () => {
-  await using servers = new Servers();
-  await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
-  await servers.admitted("A", "B", "C");
-  const client = await servers.client();
-  const path = servers.stateFile("C");
-  const backup = Deno.readFileSync(path);
-  for (
-    const [harm, message] of [
-      [() => Deno.removeSync(path), "is gone: it was deleted, or its disk was unmounted"],
-      [() => Deno.writeFileSync(path, backup), "was changed or replaced while the node was running"],
-    ] as const
-  ) {
-    const { finished, node: { seat: { memory } } } = servers.running.get("C")!;
-    assertEquals((await client.propose("x")).outcome, "chosen");
-    harm();
-    const error = await finished;
-    assert(error instanceof StateError);
-    assertStringIncludes(error.message, message);
-    if (message.includes("replaced")) Deno.removeSync(path);
-    const { node } = await servers.start("C");
-    assert(node.seat.memory !== memory);
-    await servers.until("C has a vote", () => node.seat.hasVote);
-  }
-});
+systemTest(
+  "a node exits if its state file is deleted or replaced while it runs, and is readmitted on restart",
+  async () => {
+    await using servers = new Servers();
+    await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
+    await servers.admitted("A", "B", "C");
+    const client = await servers.client();
+    const path = servers.stateFile("C");
+    const backup = Deno.readFileSync(path);
+    for (
+      const [injectFault, message] of [
+        [() => Deno.removeSync(path), "is gone: it was deleted, or its disk was unmounted"],
+        [() => Deno.writeFileSync(path, backup), "was changed or replaced while the node was running"],
+      ] as const
+    ) {
+      const { finished, node: { seat: { memory } } } = servers.running.get("C")!;
+      assertEquals((await client.propose("x")).outcome, "chosen");
+      injectFault();
+      const error = await finished;
+      assert(error instanceof StateError);
+      assertStringIncludes(error.message, message);
+      if (message.includes("replaced")) Deno.removeSync(path);
+      const { node } = await servers.start("C");
+      assert(node.seat.memory !== memory);
+      await servers.until("C has a vote", () => node.seat.hasVote);
+    }
+  },
+);
 
-/** A machine whose disk is full as soon as that is true. */
-function fillingMachine(isFull: () => boolean): Machine {
+/** Returns a file system that fails with ENOSPC whenever `isFull` returns true. */
+function hostWithFullDisk(isFull: () => boolean): Machine {
   const failing = <T extends object>(target: T): T =>
     new Proxy(target, {
       get(_, name) {
@@ -129,11 +132,11 @@ function fillingMachine(isFull: () => boolean): Machine {
 }
 
 systemTest(
-  "a node whose disk is full ends with an error that says so, and tells nobody what it could not save",
+  "a node exits with ENOSPC on a full disk and restarts from its last save",
   async () => {
     await using servers = new Servers();
     let isFull = false;
-    const c = await servers.start("C", { machine: fillingMachine(() => isFull) });
+    const c = await servers.start("C", { machine: hostWithFullDisk(() => isFull) });
     await Promise.all(["A", "B"].map((name) => servers.start(name)));
     await servers.admitted("A", "B", "C");
     const { promisedId } = c.node.paxos.acceptor;
@@ -147,17 +150,17 @@ systemTest(
       "ENOSPC, No space left on device. Free space on that disk, then start the node",
     );
     const again = await servers.start("C");
-    assertEquals(again.node.paxos.acceptor.promisedId, promisedId, "it goes on from the last save");
+    assertEquals(again.node.paxos.acceptor.promisedId, promisedId, "it resumes from the last save");
   },
 );
 
 systemTest(
-  "a node that is asked to end does so, though a client waits for it",
+  "a node stops even while a client request is pending",
   async () => {
     await using servers = new Servers();
     await servers.start("A");
     const client = await servers.client();
-    // One of three founders decides nothing: the question stays open, and the node ends all the same.
+    // One node of three is not a quorum, so the request stays pending.
     const outcome = client.propose("x", { node: "A", timeoutMs: 1000 });
     assertEquals((await client.get({ node: "A", local: true })).outcome, "value");
     assertEquals(await servers.stop("A"), null);
@@ -166,7 +169,7 @@ systemTest(
 );
 
 systemTest(
-  "one address and one state serve one process, and a node that others could reach needs a secret",
+  "a node refuses to start if its state file or port is in use, or if it would be exposed without a secret",
   async () => {
     await using servers = new Servers();
     await servers.start("A");
@@ -174,40 +177,44 @@ systemTest(
     const taken = { nodes: { ...servers.nodes, B: { ...servers.nodes.A, host: "localhost" } } };
     await assertRejects(() => servers.start("B", { config: taken }), NetworkError, "Another process listens there");
     const exposed = { nodes: { ...servers.nodes, B: { host: "192.0.2.7", port: 9 } } };
-    const says = "Node B is at 192.0.2.7:9, which other machines can reach, and nothing proves who sends a datagram";
-    await assertRejects(() => servers.start("B", { config: exposed }), ConfigurationError, says);
+    const expected =
+      "Node B is at 192.0.2.7:9, which other machines can reach, and nothing proves who sends a datagram";
+    await assertRejects(() => servers.start("B", { config: exposed }), ConfigurationError, expected);
   },
 );
 
-systemTest("a master is switched on and off one node at a time, while clients write (L10)", async () => {
-  await using servers = new Servers();
-  const names = ["A", "B", "C"];
-  for (const name of names) await servers.start(name);
-  await servers.admitted(...names);
-  const client = await servers.client();
-  const masters = () => [...servers.running].filter(([, { node }]) => node.isMaster).map(([name]) => name);
-  assertEquals((await client.propose("0")).outcome, "chosen");
-  await servers.until(
-    "all follow the newest rules",
-    () => names.every((name) => servers.running.get(name)!.node.state.version > 1),
-  );
-  assertEquals(masters(), []);
-  for (const master of [true, false]) {
-    for (const name of names) {
-      await servers.stop(name);
-      const { node } = await servers.start(name, { master });
-      await servers.until(`node ${name} votes`, () => node.seat.hasVote);
-      assertEquals((await client.propose(`${name} ${master}`)).outcome, "chosen");
-      const read = await client.get();
-      assertEquals("value" in read && read.value, `${name} ${master}`);
+systemTest(
+  "master mode can be enabled and disabled by rolling restart, with writes after each step (L10)",
+  async () => {
+    await using servers = new Servers();
+    const names = ["A", "B", "C"];
+    for (const name of names) await servers.start(name);
+    await servers.admitted(...names);
+    const client = await servers.client();
+    const masters = () => [...servers.running].filter(([, { node }]) => node.isMaster).map(([name]) => name);
+    assertEquals((await client.propose("0")).outcome, "chosen");
+    await servers.until(
+      "all nodes have upgraded the protocol version",
+      () => names.every((name) => servers.running.get(name)!.node.state.version > 1),
+    );
+    assertEquals(masters(), []);
+    for (const master of [true, false]) {
+      for (const name of names) {
+        await servers.stop(name);
+        const { node } = await servers.start(name, { master });
+        await servers.until(`node ${name} votes`, () => node.seat.hasVote);
+        assertEquals((await client.propose(`${name} ${master}`)).outcome, "chosen");
+        const read = await client.get();
+        assertEquals("value" in read && read.value, `${name} ${master}`);
+      }
+      if (master) await servers.until("there is a master", () => masters().length === 1);
     }
-    if (master) await servers.until("there is a master", () => masters().length === 1);
-  }
-  assertEquals(masters(), []);
-  assertEquals(servers.events.flatMap(([, event]) => event.kind === "trouble" ? event.text : []), []);
-});
+    assertEquals(masters(), []);
+    assertEquals(servers.events.flatMap(([, event]) => event.kind === "trouble" ? event.text : []), []);
+  },
+);
 
-systemTest("nodes whose leases differ in length do not work together, and both say so", async () => {
+systemTest("nodes with different lease windows reject each other, and both report it", async () => {
   await using servers = new Servers();
   await Promise.all(["A", "B"].map((name) => servers.start(name, { master: true })));
   const client = await servers.client();
@@ -225,7 +232,7 @@ systemTest("nodes whose leases differ in length do not work together, and both s
   assert(troubles.some((text) => /^node C has leases of 3000 ms, so node A drops/.test(text)), `${troubles}`);
 });
 
-systemTest("a master that is stopped hands its lease over before it ends", async () => {
+systemTest("a master transfers its lease before it stops", async () => {
   await using servers = new Servers("stopping");
   for (const name of ["A", "B", "C"]) await servers.start(name, { master: true });
   await servers.admitted("A", "B", "C");

@@ -1,18 +1,17 @@
-// A state machine of one's own, on real nodes.
 import { join } from "../../src/platform/paths.ts";
 import { assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 
-systemTest("three real nodes replicate a counter, and none forgets a count when it is killed", async () => {
+systemTest("three processes replicate a custom counter and lose no update when each is killed", async () => {
   const file = join(import.meta.dirname!, "../support/counter.ts");
   await using cluster = await Cluster.create({ serveArgs: ["--quiet", "--node", file] });
   await cluster.start();
   const { client } = cluster;
   const results: (string | null)[] = [];
   for (const name of cluster.names) {
-    const told = await client.propose("5");
-    if (told.outcome === "chosen") results.push(told.result);
+    const outcome = await client.propose("5");
+    if (outcome.outcome === "chosen") results.push(outcome.result);
     await cluster.kill([name]);
     const other = await client.propose("-2");
     if (other.outcome === "chosen") results.push(other.result);

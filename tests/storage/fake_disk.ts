@@ -1,35 +1,35 @@
-// A disk in memory that records every call, fails the one it is told to, and shows what a power failure would leave.
+// An in-memory disk that records calls, injects failures, and enumerates the states that a power failure can leave.
 import type { FileSystem, OpenedFile, OpenMode } from "../../src/storage/atomic_file.ts";
 
 interface Inode {
-  /** What a reader sees. */
+  /** The content in the page cache. */
   bytes: Uint8Array;
-  /** What may be on stable storage of each sector: the bytes as they were synced last, and after each write since. */
+  /** The content at the last sync and after each later write. Any sector on disk may come from any of these. */
   versions: Uint8Array[];
 }
 
 const SECTOR_BYTES = 512;
-/** Every mixture of so many sectors is made; of more, only those that a write leaves which is cut off somewhere. */
-const MOST_MIXED_SECTORS = 8;
+/** Up to this many changed sectors, all combinations are generated. Beyond it, only torn writes are. */
+const MAX_MIXED_SECTORS = 8;
 
-/** A damaged part has a flipped bit in this byte. */
+/** Offset of the bit flip within a corrupted part. */
 const DAMAGED_BYTE = 20;
-/** A write is torn at each of the first bytes of a block, where headers are, and then at one byte in so many. */
+/** Writes are torn at every byte of a block's header, and at every `TEAR_STEP`th byte elsewhere. */
 const [BLOCK_BYTES, HEADER_BYTES, TEAR_STEP] = [4096, 60, 200];
 
 /** A file system of one directory. */
 export class FakeDisk implements FileSystem {
-  /** The calls so far, as `verb name`; reads, seeks and closings apart. */
+  /** The calls so far as `verb path`, excluding reads, seeks and closes. */
   readonly calls: string[] = [];
-  /** The call with this number (from 0) fails. */
+  /** Index of the call that fails. */
   failAt: number = Infinity;
-  /** The failure: one call fails with an error of this code, or the power fails and every later call does too. */
+  /** An error code fails one call; `power` also fails every later call. */
   failure: "power" | "ENOSPC" | "EIO" = "EIO";
-  /** How many bytes one call of `writeSync` takes. */
+  /** Limits each `writeSync`, to simulate short writes. */
   readonly bytesPerWrite: number;
-  /** Whether fsync of a file does its work; the planted defect is one that does not. */
+  /** If false, fsync of a file is a no-op. */
   readonly filesSync: boolean;
-  /** Whether fdatasync does. */
+  /** If false, fdatasync is a no-op. */
   readonly dataSync: boolean;
   #names = new Map<string, Inode>();
   #durableNames = new Map<string, Inode>();
@@ -41,28 +41,24 @@ export class FakeDisk implements FileSystem {
     this.dataSync = options.dataSync ?? true;
   }
 
-  /** Puts a file there, durably. */
+  /** Creates a file that is already durable. */
   put(path: string, bytes: Uint8Array): void {
     const inode = { bytes, versions: [bytes] };
     this.#names.set(path, inode);
     this.#durableNames.set(path, inode);
   }
 
-  /** What a reader sees; null where there is no such file. */
+  /** Returns a file's content, including unsynced writes; `null` if it does not exist. */
   bytes(path: string): Uint8Array | null {
     return this.#names.get(path)?.bytes ?? null;
   }
 
-  /** The same as text. */
   text(path: string): string | null {
     const bytes = this.bytes(path);
     return bytes === null ? null : new TextDecoder().decode(bytes);
   }
 
-  /**
-   * What a power failure leaves at worst: bytes that were not synced are lost, and names that were not synced are lost too
-   * (`keepsNames` false) or reached the disk before the bytes did (true).
-   */
+  /** Returns the disk with all unsynced data lost. `keepsNames` says whether unsynced directory entries survive. */
   afterPowerFailure(keepsNames: boolean): FakeDisk {
     const disk = new FakeDisk();
     for (const [path, { versions }] of keepsNames ? this.#names : this.#durableNames) disk.put(path, versions[0]!);
@@ -70,12 +66,12 @@ export class FakeDisk implements FileSystem {
   }
 
   /**
-   * The same, for each way in which the unsynced sectors of one file may be written, lost or torn. With `parts`, the file is thought to have
-   * so many, and each result comes with each of them damaged, too.
+   * Yields a disk for each way in which a file's unsynced sectors can be written, lost or torn. With `parts`, also yields each result
+   * with a bit flipped in each of that many equal parts.
    */
   *afterPowerFailures(keepsNames: boolean, path: string, parts = 0): Generator<FakeDisk> {
     const inode = (keepsNames ? this.#names : this.#durableNames).get(path);
-    for (const bytes of inode === undefined ? [null] : mixtures(inode.versions)) {
+    for (const bytes of inode === undefined ? [null] : crashStates(inode.versions)) {
       const disk = this.afterPowerFailure(keepsNames);
       if (bytes !== null) disk.put(path, bytes);
       yield disk;
@@ -88,7 +84,7 @@ export class FakeDisk implements FileSystem {
     }
   }
 
-  /** What a process that was killed leaves to the next one: all that it wrote, synced or not. */
+  /** Returns the disk after a process kill, which preserves unsynced writes. */
   afterKill(): FakeDisk {
     const disk = new FakeDisk({ filesSync: this.filesSync, dataSync: this.dataSync });
     disk.#names = new Map(this.#names);
@@ -174,25 +170,25 @@ export class FakeDisk implements FileSystem {
   }
 }
 
-/** What may be on the disk of a file that was written several times since its last sync; a change of size is made or not. */
-function* mixtures(versions: readonly Uint8Array[]): Generator<Uint8Array> {
+/** Yields the possible on-disk contents after several unsynced writes. Writes that change the size are atomic. */
+function* crashStates(versions: readonly Uint8Array[]): Generator<Uint8Array> {
   const oldest = versions[0]!;
   if (versions.some(({ length }) => length !== oldest.length)) return yield* versions;
   yield oldest;
   const newest = versions.at(-1)!;
   for (const [index, after] of versions.entries()) {
     const before = versions[index - 1] ?? newest;
-    yield* sectorMixtures(before, after);
-    yield* tears(before, after);
+    yield* sectorCombinations(before, after);
+    yield* tornWrites(before, after);
   }
 }
 
-/** Each sector that was changed is as before or as after. */
-function* sectorMixtures(before: Uint8Array, after: Uint8Array): Generator<Uint8Array> {
+/** Yields every combination of old and new content for the changed sectors. */
+function* sectorCombinations(before: Uint8Array, after: Uint8Array): Generator<Uint8Array> {
   const starts = Array.from({ length: before.length / SECTOR_BYTES }, (_, sector) => sector * SECTOR_BYTES);
   const sector = (bytes: Uint8Array, start: number) => bytes.subarray(start, start + SECTOR_BYTES);
   const changed = starts.filter((start) => sector(before, start).some((byte, at) => byte !== after[start + at]));
-  if (changed.length > MOST_MIXED_SECTORS) return;
+  if (changed.length > MAX_MIXED_SECTORS) return;
   for (let choice = 0; choice < 2 ** changed.length; choice++) {
     const bytes = before.slice();
     for (const [bit, start] of changed.entries()) if (choice & (1 << bit)) bytes.set(sector(after, start), start);
@@ -200,10 +196,10 @@ function* sectorMixtures(before: Uint8Array, after: Uint8Array): Generator<Uint8
   }
 }
 
-/** A write that ended at some byte, or began at it: the rest is as it was before. */
-function* tears(before: Uint8Array, after: Uint8Array): Generator<Uint8Array> {
+/** Yields torn writes, in which only a prefix or a suffix reached the disk. */
+function* tornWrites(before: Uint8Array, after: Uint8Array): Generator<Uint8Array> {
   for (let at = 0; at <= before.length; at++) {
-    // A tear beside a byte that has not changed is the same as its neighbour.
+    // Tearing after an unchanged byte would repeat the previous result.
     if (at > 0 && at < before.length && before[at - 1] === after[at - 1]) continue;
     if (at % BLOCK_BYTES > HEADER_BYTES && at % TEAR_STEP > 0) continue;
     for (const [head, tail] of [[before, after], [after, before]] as const) {

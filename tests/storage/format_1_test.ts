@@ -1,4 +1,4 @@
-// State files of the first version, as commit 8854041 left them.
+// Migration of the format 1 state files recorded from commit 8854041.
 import { decodeState, type NodeState } from "../../src/node/node_state.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { DEFAULT_SETTINGS } from "../../src/node/ports.ts";
@@ -22,7 +22,7 @@ function diskWith(bytes: Uint8Array): FakeDisk {
   return disk;
 }
 
-/** A node that has no state file, in a cluster that these nodes found. */
+/** Returns the state of a new node A with these initial members. */
 function fresh(...names: string[]): NodeState {
   const founders = new Map(names.map((name) => [name, `${name}:1`]));
   const env = { now: () => 0, random: () => 0.5 };
@@ -54,7 +54,7 @@ function changed(change: (content: Record<string, unknown>) => void): Uint8Array
   return new TextEncoder().encode(`${text},"checksum":"${sum}"}\n`);
 }
 
-systemTest("a file of the first version opens whole, wherever a crash interrupts its conversion", () => {
+systemTest("format 1 migration loses nothing when it crashes at any file system call", () => {
   for (const file of ["state/A.json", "killed/A.json"]) {
     const expected = start(diskWith(recorded(file))).state;
     assert(expected !== null && expected.instanceNumber > 0 && expected.wasMember);
@@ -75,13 +75,13 @@ systemTest("a file of the first version opens whole, wherever a crash interrupts
   }
 });
 
-systemTest("a node that has run here since keeps its newer promises", () => {
+systemTest("a format 1 file is ignored once the node has run at the new path", () => {
   const disk = diskWith(recorded("state/A.json"));
   StateStore.open(PATH, { files: disk, os: "linux" }).close();
   assertEquals(start(disk), { state: null, note: null });
 });
 
-systemTest("a node may have new peers, but the state of another cluster stays where it is", () => {
+systemTest("format 1 migration allows added peers, but leaves another cluster's file untouched", () => {
   const { state } = start(diskWith(recorded("state/A.json")), ["A", "B", "C", "D"]);
   assertEquals(state?.snapshot.members.members.map(({ name }) => name), ["A", "B", "C"]);
   const disk = diskWith(recorded("state/A.json"));
@@ -92,7 +92,7 @@ systemTest("a node may have new peers, but the state of another cluster stays wh
 });
 
 systemTest(
-  "a node that had lost its state then asks for a new seat, and so does one that never voted",
+  "a format 1 node that was abstaining or had never voted migrates as a non-member",
   () => {
     const { state: lost } = start(diskWith(changed((content) => content.abstains_through = 9)));
     assertEquals([lost?.wasMember, lost?.memory, lost?.instanceNumber], [false, fresh("A").memory, 6]);
@@ -103,7 +103,7 @@ systemTest(
 );
 
 systemTest(
-  "a node that had not heard of the first decision keeps its seat, and each member has its own memory",
+  "a format 1 node that missed the first decision stays a member, and members get distinct storage IDs",
   () => {
     const voted = {
       instance_number: 0,
@@ -119,7 +119,7 @@ systemTest(
   },
 );
 
-systemTest("a damaged file is refused, and nothing is written over it", () => {
+systemTest("a corrupt format 1 file is rejected and not overwritten", () => {
   const bytes = recorded("state/A.json");
   bytes[100]! ^= 1;
   const disk = diskWith(bytes);

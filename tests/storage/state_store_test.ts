@@ -1,4 +1,4 @@
-// The state file on a disk in memory that fails and dies at every call, and on a real one.
+// Crash consistency of the state file on a fault-injecting disk, and locking and permissions on a real one.
 import { crc32 } from "node:zlib";
 import type { FileSystem, Machine } from "../../src/storage/atomic_file.ts";
 import { COPIES } from "../../src/node/state_copies.ts";
@@ -23,7 +23,7 @@ function diskWith(text: string): FakeDisk {
   return disk;
 }
 
-Deno.test("the first save replaces the file in one step, later ones overwrite a pair of slots and copy it when there is time", () => {
+Deno.test("the first save replaces the file atomically, later saves overwrite two slots, and copy writes one more", () => {
   const disk = new FakeDisk();
   const store = open(disk);
   assertEquals(store.load(), null);
@@ -46,7 +46,7 @@ Deno.test("the first save replaces the file in one step, later ones overwrite a 
   assertEquals(open(disk.afterKill()).load(), "two");
 });
 
-Deno.test("a text that fits no slot makes a file with larger ones", () => {
+Deno.test("the state file's slots grow when a state does not fit", () => {
   const disk = new FakeDisk();
   const store = open(disk);
   const sizes = [1, 5000, 20_000, 1].map((length) => {
@@ -57,25 +57,25 @@ Deno.test("a text that fits no slot makes a file with larger ones", () => {
   assertEquals(sizes, [16_384, 32_768, 131_072, 131_072]);
 });
 
-/** Texts that differ in every sector; some fit the slots at hand, some make a new file. */
+/** Builds states that differ in every sector. Those in `CROSSING` outgrow the smallest slot size. */
 const text = (letter: string, length: number): string => letter.padEnd(200).repeat(100).slice(0, length - 1) + letter;
 const CROSSING = [text("a", 100), text("b", 3900), "d".repeat(90), text("e", 4200), "f"];
-/** Few enough sectors that every mixture of two slots is tried. */
+/** Small enough that every combination of sectors in two slots is tried. */
 const SMALL = [text("b", 600), text("c", 700), "d".repeat(90)];
 
 interface Search {
   readonly texts: readonly string[];
-  /** Whether this save is copied to the other slot; else the next one comes before. */
+  /** Whether `copy` is called after this save. */
   readonly copies?: (index: number) => boolean;
   readonly makeDisk?: () => FakeDisk;
   readonly os?: Machine["os"];
-  /** How many parts of the file may be damaged, one at a time, when the power fails. */
+  /** Number of equal parts of the file to corrupt, one at a time, after a power failure. */
   readonly parts?: number;
 }
 
-/** What goes wrong if the machine or the process dies at some call of a run, or after it. */
+/** Injects a power failure or kill at every file system call, and returns the durability violations found. */
 function searchCrashes({ texts, copies = () => true, makeDisk = () => new FakeDisk(), os, parts }: Search): string[] {
-  const wrong = new Set<string>();
+  const violations = new Set<string>();
   for (let failAt = 0;; failAt++) {
     const known = new Map<number, string | null>();
     const load = (disk: FakeDisk): string | null => {
@@ -100,7 +100,7 @@ function searchCrashes({ texts, copies = () => true, makeDisk = () => new FakeDi
     }
     const report = (how: string, found: string | null, allowed: readonly (string | null)[]) => {
       if (!allowed.includes(found)) {
-        wrong.add(`${how}: ${brief(found)} is loaded, not ${allowed.map(brief).join(" or ")}`);
+        violations.add(`${how}: ${brief(found)} is loaded, not ${allowed.map(brief).join(" or ")}`);
       }
     };
     for (const keepsNames of [false, true]) {
@@ -115,7 +115,7 @@ function searchCrashes({ texts, copies = () => true, makeDisk = () => new FakeDi
     for (const again of left.afterPowerFailures(false, PATH)) {
       report("killed, then the power fails", load(again), [found]);
     }
-    if (disk.calls.length <= failAt) return [...wrong];
+    if (disk.calls.length <= failAt) return [...violations];
   }
 }
 
@@ -132,7 +132,7 @@ function brief(text: string | null): string {
   return text === null || text.length < 20 || text.startsWith("refused") ? String(text) : `${text[0]} x ${text.length}`;
 }
 
-Deno.test("a crash at any call and one damaged copy leave the last saved text or the one that was being saved (S10)", () => {
+Deno.test("a crash at any call plus one corrupt copy recovers the last save or the one in progress (S10)", () => {
   assertEquals(searchCrashes({ texts: CROSSING }), []);
   for (const copies of [() => false, (index: number) => index % 2 === 0]) {
     assertEquals(searchCrashes({ texts: SMALL, copies, parts: COPIES }), []);
@@ -141,7 +141,7 @@ Deno.test("a crash at any call and one damaged copy leave the last saved text or
   assertEquals(searchCrashes({ texts: CROSSING.slice(3), makeDisk }), []);
 });
 
-Deno.test("the search sees a sync that is left out, of a new file, of a directory and of a slot", () => {
+Deno.test("the crash search detects a missing fsync of a new file, a directory or a slot", () => {
   const found = (search: Partial<Search>) => searchCrashes({ texts: SMALL, ...search }).join("\n");
   assertStringIncludes(found({ makeDisk: () => new FakeDisk({ filesSync: false }) }), "names are kept: refused");
   assertStringIncludes(found({ os: "windows" }), "names are lost: null is loaded, not b x 600");
@@ -151,7 +151,7 @@ Deno.test("the search sees a sync that is left out, of a new file, of a director
   );
 });
 
-Deno.test("every call of a save that fails is an error with path, reason and advice, and the old text or the new one is there", () => {
+Deno.test("ENOSPC at any call of a save gives an error with advice and leaves the old or the new state", () => {
   for (const before of [[], ["older"]]) {
     for (let failAt = 0;; failAt++) {
       const disk = diskWith("old");
@@ -179,7 +179,7 @@ Deno.test("every call of a save that fails is an error with path, reason and adv
   }
 });
 
-Deno.test("what a dying process has written is durable before the next one builds on it", () => {
+Deno.test("load syncs data that a crashed process left unsynced", () => {
   const disk = new FakeDisk();
   const store = open(disk);
   store.save("old");
@@ -190,7 +190,7 @@ Deno.test("what a dying process has written is durable before the next one build
   assertEquals(open(disk.afterPowerFailure(false)).load(), "new");
 });
 
-Deno.test("any flipped byte is healed from a copy, the same one in all slots is refused, and so is every other length", () => {
+Deno.test("load survives a bit flip in one slot, and rejects corruption of all slots or a wrong file size", () => {
   const disk = diskWith("precious");
   const whole = disk.readFileSync(PATH);
   const slotBytes = whole.length / COPIES;
@@ -204,7 +204,7 @@ Deno.test("any flipped byte is healed from a copy, the same one in all slots is 
     assertEquals(load(flipped), "precious", `byte ${at}`);
   }
   const all = whole.slice();
-  for (let place = 0; place < COPIES; place++) all[30 + place * slotBytes]! ^= 1;
+  for (let slotIndex = 0; slotIndex < COPIES; slotIndex++) all[30 + slotIndex * slotBytes]! ^= 1;
   assertStringIncludes(load(all)!, "The state file state/A.json is damaged: none of its copies has the right checksum");
   assertStringIncludes(load(all)!, "the other members admit it anew. Never put an older copy in its place.");
   for (const length of [0, 1, 4096, whole.length - 1, whole.length + 1]) {
@@ -214,27 +214,27 @@ Deno.test("any flipped byte is healed from a copy, the same one in all slots is 
   }
 });
 
-Deno.test("a disk that loses the writes of one slot does no harm, and one that loses those of a pair is noticed", () => {
+Deno.test("lost writes to one slot are tolerated, and lost writes to a pair are detected", () => {
   const disk = new FakeDisk();
   const store = open(disk);
   for (const text of ["1", "2", "3"]) store.save(text);
   const older = disk.readFileSync(PATH);
   for (const text of ["4", "5", "6"]) store.save(text);
   const slotBytes = older.length / COPIES;
-  const without = (...places: number[]) => {
+  const without = (...slotIndexes: number[]) => {
     const bytes = disk.readFileSync(PATH).slice();
-    for (const place of places) {
-      bytes.set(older.subarray(place * slotBytes, (place + 1) * slotBytes), place * slotBytes);
+    for (const slotIndex of slotIndexes) {
+      bytes.set(older.subarray(slotIndex * slotBytes, (slotIndex + 1) * slotBytes), slotIndex * slotBytes);
     }
     const left = new FakeDisk();
     left.put(PATH, bytes);
     return loadOrRefuse(left);
   };
-  assertEquals([0, 1, 2, 3].map((place) => without(place)), ["6", "6", "6", "6"]);
+  assertEquals([0, 1, 2, 3].map((slotIndex) => without(slotIndex)), ["6", "6", "6", "6"]);
   assertStringIncludes(without(2, 3)!, "it holds the saves 4, 4, 1, 1, which do not follow each other");
 });
 
-Deno.test("files with two slots open, and whoever reads only the first slot of each half finds the newest state", () => {
+Deno.test("two-slot state files load, and older releases find the newest state in a four-slot file", () => {
   const slot = new SlotBuffer(SMALLEST_SLOT_BYTES);
   const twoSlots = new Uint8Array(2 * SMALLEST_SLOT_BYTES);
   for (const save of [6, 7]) {
@@ -249,7 +249,9 @@ Deno.test("files with two slots open, and whoever reads only the first slot of e
     store.save(text);
     const firstSlots = (except?: number) => {
       const bytes = disk.readFileSync(PATH).slice();
-      for (const place of [1, 3, except ?? 1]) bytes.fill(0, place * bytes.length / 4, (place + 1) * bytes.length / 4);
+      for (const slotIndex of [1, 3, except ?? 1]) {
+        bytes.fill(0, slotIndex * bytes.length / 4, (slotIndex + 1) * bytes.length / 4);
+      }
       return Object(newestText(bytes)).text;
     };
     assertEquals(firstSlots(), text);
@@ -259,7 +261,7 @@ Deno.test("files with two slots open, and whoever reads only the first slot of e
 });
 
 systemTest(
-  "on a real disk the files are private, one process has them, and a full disk is an error that says so",
+  "on a real disk, state files are private and locked, and a full disk gives ENOSPC",
   () => {
     const directory = Deno.makeTempDirSync();
     const path = `${directory}/cluster/A.json`;
@@ -293,7 +295,7 @@ systemTest(
   },
 );
 
-systemTest("a store that is closed gives its lock back, though a process that just starts has the file open", () => {
+systemTest("close releases the lock even if a starting child process shares the descriptor", () => {
   const directory = Deno.makeTempDirSync();
   const locks: Deno.FsFile[] = [];
   const openSync = (path: string, options?: Deno.OpenOptions) => {
@@ -311,7 +313,7 @@ systemTest("a store that is closed gives its lock back, though a process that ju
   }
 });
 
-Deno.test("what root makes belongs to the owner of the directory, so that the service's own user can go on", () => {
+Deno.test("state files created by root are chowned to the directory's owner", () => {
   const [disk, given] = [new FakeDisk(), new Map<string, number>()];
   const owners = (path: string) => given.get(path) ?? (path === "state" ? 106 : 0);
   const files = Object.assign(disk, { chownSync: (path: string, uid: number) => void given.set(path, uid) });

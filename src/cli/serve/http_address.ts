@@ -2,7 +2,7 @@ import type { HttpAddress, HttpOptions } from "../../http/http_service.ts";
 import { ConfigurationError, osReason, UsageError } from "../../platform/errors.ts";
 import { readSecret } from "../../security/secret.ts";
 
-/** Parses the value of `--http`. A port alone means this machine. Throws a `UsageError` that shows the format. */
+/** Parses `--http`. A bare port means loopback. Throws a `UsageError` if the value is invalid. */
 export function parseHttpAddress(text: string): HttpAddress {
   const match = /^(?:(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9_.-]+):)?(\d{1,5})$/.exec(text);
   const port = Number(match?.[2]);
@@ -12,12 +12,12 @@ export function parseHttpAddress(text: string): HttpAddress {
   return { host: (match[1] ?? "127.0.0.1").replace(/^\[|\]$/g, ""), port };
 }
 
-/** The options of `paxos serve` that decide who may use the values over HTTP. */
+/** The `paxos serve` flags for HTTP access control. */
 export type AccessOptions = Readonly<
   Record<"http" | "http-token" | "http-cert" | "http-key" | "http-host", string | undefined>
 >;
 
-/** Reads the files that these options name. */
+/** Validates the flags and loads the token and certificate files. */
 export function httpAccess(given: AccessOptions): Pick<HttpOptions, "token" | "certificate" | "hosts"> {
   const { "http-token": token, "http-cert": cert, "http-key": key, "http-host": hosts } = given;
   const [first] = (["http-token", "http-cert", "http-key", "http-host"] as const).filter((name) => given[name]);

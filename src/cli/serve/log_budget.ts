@@ -1,53 +1,57 @@
 import type { SystemTimers } from "../../platform/timers.ts";
 
-/** How many lines may be printed at once after a calm time. */
+/** Capacity of the token bucket. */
 export const BURST_LINES = 500;
-/** How many lines are added to the budget in each period. */
+/** Refill per period. */
 export const PERIOD_LINES = 40;
-/** A line counts once for each so many characters. */
+/** A long line costs one token per this many characters. */
 const LINE_LENGTH = 400;
 const PERIOD_MS = 1000;
-/** After so many lines a file gets the long period, so that it grows by less than a megabyte per day. */
+/** After this many lines, persistent output switches to the long period, which limits growth to under a megabyte per day. */
 export const FILE_LINES = 25_000;
 const LONG_PERIOD_MS = 3_600_000;
 
-/** Limits one kind of lines to what a person can follow, and counts the others. */
+/** A token bucket that limits one kind of log line to a readable rate and counts the omitted lines. */
 export class LogBudget {
-  #leftLines = BURST_LINES;
+  #tokens = BURST_LINES;
   #printedLines = 0;
   #omitted = 0;
   #timer: unknown = null;
 
-  /** `tell` gets the number of omitted lines. `isKept` says whether the output may go to a disk. */
-  constructor(readonly tell: (omitted: number) => void, readonly isKept: boolean, readonly timers: SystemTimers) {}
+  /** `isPersistent` says whether the output may be written to disk. */
+  constructor(
+    readonly reportOmitted: (omitted: number) => void,
+    readonly isPersistent: boolean,
+    readonly timers: SystemTimers,
+  ) {}
 
-  /** Returns whether to print a line, and otherwise counts it. */
+  /** Returns whether a line may be printed. If not, counts it as omitted. */
   allows(): boolean {
-    if (this.#leftLines <= 0) this.#omitted++;
-    return this.#leftLines > 0;
+    if (this.#tokens <= 0) this.#omitted++;
+    return this.#tokens > 0;
   }
 
-  /** A line of this length was printed. */
+  /** Charges for a printed line of `length` characters. */
   spend(length: number): void {
     const lines = Math.ceil(length / LINE_LENGTH);
-    this.#leftLines -= lines;
+    this.#tokens -= lines;
     this.#printedLines += lines;
     if (this.#timer === null) this.#refillLater();
   }
 
-  /** Tells what was omitted so far, and stops the timer. */
+  /** Reports the omitted lines and stops the refill timer. */
   flush(): void {
     if (this.#timer !== null) this.timers.clear(this.#timer);
     this.#timer = null;
-    if (this.#omitted > 0) this.tell(this.#omitted);
+    if (this.#omitted > 0) this.reportOmitted(this.#omitted);
     this.#omitted = 0;
   }
 
   #refillLater(): void {
     this.#timer = this.timers.set(() => {
       this.flush();
-      this.#leftLines = Math.min(this.#leftLines + PERIOD_LINES, BURST_LINES);
-      if (this.#leftLines < BURST_LINES) this.#refillLater();
-    }, this.isKept && this.#printedLines >= FILE_LINES ? LONG_PERIOD_MS : PERIOD_MS);
+      this.#tokens = Math.min(this.#tokens + PERIOD_LINES, BURST_LINES);
+      if (this.#tokens < BURST_LINES) this.#refillLater();
+    }, this.isPersistent && this.#printedLines >= FILE_LINES ? LONG_PERIOD_MS : PERIOD_MS);
   }
 }

@@ -1,14 +1,14 @@
-/** How many lines may wait for a slow reader. Further lines are counted and dropped. */
+/** Lines buffered for a slow reader. Further lines are counted and dropped. */
 const MAX_WAITING = 10_000;
 
 /**
- * Prints the log of a node without delaying the node. If the reader is slow, the disk is full or the pipe is closed, lines get lost. The
- * next line that can be printed says how many.
+ * Writes the log without blocking the node. Lines are dropped if the reader is slow, the disk is full or the pipe is closed; the next
+ * successful write reports how many.
  */
 export class LogWriter {
   #waiting: string[] = [];
-  /** The number of lines that are not written yet. */
-  #underWay = 0;
+  /** The number of lines in the current write. */
+  #inFlight = 0;
   #lost = 0;
   #written: Promise<void> | null = null;
 
@@ -21,13 +21,13 @@ export class LogWriter {
     this.#written ??= this.#writeAll().finally(() => this.#written = null);
   }
 
-  /** Waits until everything is written, up to this time. Returns the number of lines that are not. */
+  /** Waits up to `timeoutMs` for pending writes. Returns the number of unwritten lines. */
   async flush(timeoutMs: number): Promise<number> {
-    const { promise: late, resolve } = Promise.withResolvers<void>();
+    const { promise: timeout, resolve } = Promise.withResolvers<void>();
     const timer = setTimeout(resolve, timeoutMs);
-    await Promise.race([this.#written, late]);
+    await Promise.race([this.#written, timeout]);
     clearTimeout(timer);
-    return this.#lost + this.#underWay + this.#waiting.length;
+    return this.#lost + this.#inFlight + this.#waiting.length;
   }
 
   async #writeAll(): Promise<void> {
@@ -37,9 +37,9 @@ export class LogWriter {
       const lines = this.#waiting.splice(0);
       const lost = this.#lost;
       const notice = lost === 0 ? [] : [`${lost} lines could not be printed`];
-      this.#underWay = lines.length;
+      this.#inFlight = lines.length;
       const isWritten = await this.write(`${[...notice, ...lines].join("\n")}\n`);
-      this.#underWay = 0;
+      this.#inFlight = 0;
       this.#lost += isWritten ? -lost : lines.length;
     }
   }

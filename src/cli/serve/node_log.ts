@@ -9,18 +9,17 @@ import { LogBudget } from "./log_budget.ts";
 
 export interface LogStyle {
   readonly name: string;
-  /** Text for people, or JSON for programs. */
   readonly format: "text" | "json";
   /** Whether to leave out messages and chosen instances. */
   readonly quiet: boolean;
-  /** Whether to print all of them, however many there are. */
+  /** Disables rate limiting. */
   readonly verbose?: boolean;
-  /** Whether the output may go to a disk. */
+  /** Whether the output may be written to disk, which tightens the rate limit. */
   readonly isKept?: boolean;
   readonly print: (line: string) => void;
 }
 
-/** Returns a log that prints. It leaves out saves, because the next message shows the result. */
+/** Creates the printing log. Saves are omitted, because the next message shows their effect. */
 export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): NodeLog {
   const { name, format, quiet, verbose = false, isKept = false, print } = style;
   const write = (event: string, fields: Readonly<Record<string, unknown>>, text: () => string, budget?: LogBudget) => {
@@ -29,11 +28,11 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
     print(line);
   };
   const budgetOf = (what: string) => {
-    const tell = (count: number) =>
+    const reportOmitted = (count: number) =>
       write("omitted", { what, count }, () => `... and ${count} more ${what}; --verbose prints all`);
-    return new LogBudget(tell, isKept, timers);
+    return new LogBudget(reportOmitted, isKept, timers);
   };
-  // Each has its own budget, so that messages do not crowd out what was chosen.
+  // Separate budgets keep message traffic from crowding out decisions.
   const [messages, decisions] = [budgetOf("messages"), budgetOf("decisions")];
   return {
     showsMessages: !quiet,
@@ -48,7 +47,7 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
       if (event.kind === "stopped") { for (const budget of [messages, decisions]) budget.flush(); }
       const isDecision = event.kind === "chosen" || event.kind === "caught_up" || isRoutine(event);
       if (isDecision && (quiet || !decisions.allows())) return;
-      write(event.kind, eventFields(event), () => sentence(event), isDecision ? decisions : undefined);
+      write(event.kind, eventFields(event), () => eventText(event), isDecision ? decisions : undefined);
     },
   };
 }
@@ -61,12 +60,12 @@ function messageText(message: Message): string {
   return `${name} ${JSON.stringify(rest)}`;
 }
 
-/** A master constantly renews its lease, so this is not news. */
+/** Lease renewals are frequent, so they are rate-limited like decisions. */
 function isRoutine(event: NodeEvent): boolean {
   return event.kind === "lease" && event.change === "renewed";
 }
 
-function sentence(event: Exclude<NodeEvent, { kind: "saved" }>): string {
+function eventText(event: Exclude<NodeEvent, { kind: "saved" }>): string {
   switch (event.kind) {
     case "listening":
       return `node ${event.name} listens on ${event.address}, keeps its state in ${event.statePath} ` +
@@ -76,7 +75,7 @@ function sentence(event: Exclude<NodeEvent, { kind: "saved" }>): string {
     case "caught_up":
       return `caught up from ${event.from} to instance ${event.instanceNumber}`;
     case "lease":
-      return leaseSentence(event);
+      return leaseText(event);
     case "trouble":
       return `trouble: ${event.text}`;
     case "retired":
@@ -88,7 +87,7 @@ function sentence(event: Exclude<NodeEvent, { kind: "saved" }>): string {
   }
 }
 
-export function leaseSentence({ change, holder, forMs }: Omit<LeaseEvent, "kind">): string {
+function leaseText({ change, holder, forMs }: Omit<LeaseEvent, "kind">): string {
   const seconds = `${(forMs / 1000).toFixed(1)} s`;
   switch (change) {
     case "granted":

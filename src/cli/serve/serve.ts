@@ -15,7 +15,7 @@ import { LogWriter } from "./log_writer.ts";
 import { nodeLog } from "./node_log.ts";
 import { onStopSignal } from "../shared/signals.ts";
 
-/** How long to wait for the last lines of the log, in milliseconds. */
+/** How long to wait for the log to flush at exit. */
 const FLUSH_MS = 500;
 
 const DESCRIPTION = {
@@ -29,14 +29,14 @@ const DESCRIPTION = {
     join: "wait until a running cluster admits this node, even under a new name; never start a new cluster",
     "http ADDRESS":
       "also serve values, status, metrics and events over HTTP on PORT, or on HOST:PORT (default host: 127.0.0.1)",
-    "http-write": "with a secret, HTTP is read-only; let every program on this machine write anyway",
-    "http-token FILE": "ask for the token in this file before values are read or written over HTTP",
-    "http-cert FILE": "serve HTTPS with this certificate; with a token, other machines can then use the values",
+    "http-write": "with a secret, HTTP is read-only; let every program on this host write anyway",
+    "http-token FILE": "require the bearer token in this file to read or write values over HTTP",
+    "http-cert FILE": "serve HTTPS with this certificate; with a token, other hosts can then use the values",
     "http-key FILE": "the private key of the certificate",
     "http-host NAMES": "other host names under which clients reach the service, separated by commas",
     "listen ADDRESS":
-      "listen on HOST or HOST:PORT instead of the address in the configuration, as in containers and behind NAT; 0.0.0.0 is every IPv4 address of the machine",
-    insecure: "without a secret, listen on an address that other machines can reach; all of them may then write",
+      "listen on HOST or HOST:PORT instead of the address in the configuration, as in containers and behind NAT; 0.0.0.0 is every IPv4 address of the host",
+    insecure: "without a secret, listen on an address that other hosts can reach; all of them may then write",
     "node FILE.ts":
       "run your own state machine or node class, which this file exports (not in the compiled executables)",
     quiet: "print only start, stop, problems and new masters",
@@ -45,8 +45,8 @@ const DESCRIPTION = {
     rejoin: "has no effect; older versions needed it after a node had lost its state",
   },
   help: [
-    "Start one node on each machine, with the same configuration file. The nodes keep the same values. Three nodes keep working when one of them " +
-    "is down, and five when two are. `paxos init` writes a configuration. Without one, nodes A, B and C run on this machine.",
+    "Start one node on each host, with the same configuration file. The nodes keep the same values. Three nodes keep working when one of them " +
+    "is down, and five when two are. `paxos init` writes a configuration. Without one, nodes A, B and C run on this host.",
     "The node runs until Ctrl+C or SIGTERM, and prints messages and chosen values. If there are more than a person can follow, " +
     "it says how many it has left out. When it starts again, it resumes from its " +
     "saved state. If that is lost, the other nodes readmit it automatically.",
@@ -78,13 +78,13 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
   if (given.quiet && given.verbose) throw new UsageError("--quiet and --verbose contradict each other: leave one out");
   const httpAddress = given.http === undefined ? null : parseHttpAddress(given.http);
   const access = httpAccess(given);
-  // A node without HTTP saves the memory for that code, and for that of the client.
+  // Imported lazily, so that a node without HTTP spends no memory on the HTTP and client code.
   const httpModule = httpAddress && await import("../../http/http_service.ts");
   const configuration = loadConfiguration({ configFile: given.config, env: (name) => terminal.env(name) });
   const output = new LogWriter((text) => terminal.write(text));
-  // Files need the time of each line, and people at a terminal do not. JSON has it already.
-  const isTimed = format === "text" && !terminal.isInteractive;
-  const print = (line: string) => output.print(isTimed ? `${new Date().toISOString()} ${line}` : line);
+  // Redirected text logs get timestamps. JSON lines already have them.
+  const hasTimestamps = format === "text" && !terminal.isInteractive;
+  const print = (line: string) => output.print(hasTimestamps ? `${new Date().toISOString()} ${line}` : line);
   const feed = new EventFeed(name);
   const log = nodeLog({
     name,
@@ -100,16 +100,16 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
     stateDir: stateDirectory(given["state-dir"], configuration, terminal),
     join: given.join,
     listenOn: given.listen,
-    // HTTP may have the number of the node's port, which it did not share before there were connections.
-    withoutConnections: httpAddress?.port === configuration.nodes.get(name)?.port,
+    // Older releases used only UDP, so existing setups may serve HTTP on the node's own port number.
+    withoutTcp: httpAddress?.port === configuration.nodes.get(name)?.port,
     insecure: given.insecure,
     composition: await loadComposition(given.node ?? configuration.node, given.master),
-    log: httpAddress === null ? log : both(log, feed),
+    log: httpAddress === null ? log : tee(log, feed),
   });
   let http: HttpService | null = null;
-  // Requests under way still get their answers. A second signal does not wait for them.
+  // Drain in-flight HTTP requests first. A second signal skips the wait.
   const stop = () => void (http?.close() ?? Promise.resolve()).then(() => server.stop());
-  const ignore = onStopSignal(stop, !terminal.isInteractive);
+  const removeSignalHandler = onStopSignal(stop, !terminal.isInteractive);
   try {
     if (httpAddress !== null) {
       const mayWrite = configuration.secretFile === undefined || given["http-write"];
@@ -124,7 +124,7 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
     throw error;
   }
   const error = await server.finished;
-  ignore();
+  removeSignalHandler();
   await http?.close();
   const lost = await output.flush(FLUSH_MS);
   if (lost > 0) terminal.note(`${lost} lines of the log of node ${name} could not be printed`);
@@ -132,7 +132,7 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
   return EXIT.done;
 }
 
-function both(first: NodeLog, second: NodeLog): NodeLog {
+function tee(first: NodeLog, second: NodeLog): NodeLog {
   return {
     get showsMessages() {
       return first.showsMessages || second.showsMessages;

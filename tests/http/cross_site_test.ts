@@ -1,11 +1,11 @@
 import { parseHttpAddress } from "../../src/cli/serve/http_address.ts";
-import { isFamiliar } from "../../src/http/strangers.ts";
+import { isTrustedHost } from "../../src/http/cross_site.ts";
 import { UsageError } from "../../src/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
 
-/** Sends a request as it stands, as a browser might; gives the status. */
+/** Sends a raw HTTP request and returns the status code. */
 async function send(url: URL, ...lines: string[]): Promise<number> {
   using connection = await Deno.connect({ hostname: "127.0.0.1", port: Number(url.port) });
   await connection.write(new TextEncoder().encode([...lines, "Connection: close", "", ""].join("\r\n")));
@@ -14,7 +14,7 @@ async function send(url: URL, ...lines: string[]): Promise<number> {
 }
 
 systemTest(
-  "no page of another site reads or writes: not by a form, not by fetch, not under a name of its own",
+  "cross-site requests by form, fetch or DNS rebinding get 403",
   async () => {
     await using http = await HttpCluster.start();
     const url = new URL(http.url("/value"));
@@ -46,7 +46,7 @@ systemTest(
   },
 );
 
-Deno.test("a host is familiar if nobody else can have named it: an IP address, localhost, or the one that was configured", () => {
+Deno.test("the Host check trusts only IP addresses and dotless, reserved or configured names", () => {
   for (
     const host of [
       "127.0.0.1:9090",
@@ -59,7 +59,7 @@ Deno.test("a host is familiar if nobody else can have named it: an IP address, l
       "a.internal",
     ]
   ) {
-    assertEquals(isFamiliar(host, ["node-a.example"]), true, host);
+    assertEquals(isTrustedHost(host, ["node-a.example"]), true, host);
   }
   for (
     const host of [
@@ -73,7 +73,7 @@ Deno.test("a host is familiar if nobody else can have named it: an IP address, l
       "1.2.3.4 x",
     ]
   ) {
-    assertEquals(isFamiliar(host, ["node-a.example"]), false, host);
+    assertEquals(isTrustedHost(host, ["node-a.example"]), false, host);
   }
 });
 

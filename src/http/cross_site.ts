@@ -1,10 +1,10 @@
-// Any web page can send requests to this service through the browser. These functions prevent that it reads or writes anything.
+// Protection against CSRF and DNS rebinding: any web page can make a browser send requests to this service.
 
 /** Returns why the request is refused; `null` if it cannot come from a page of another site. */
-export function refusalOf(headers: Headers, ownHosts: readonly string[]): string | null {
+export function crossSiteRefusal(headers: Headers, ownHosts: readonly string[]): string | null {
   const host = headers.get("host");
   // Browsers always send a Host header.
-  if (host !== null && !isFamiliar(host, ownHosts)) {
+  if (host !== null && !isTrustedHost(host, ownHosts)) {
     return `the Host header names ${JSON.stringify(host)}, which could be a web page's own name for this machine: ` +
       "allow the name with --http-host, or let the proxy send another one";
   }
@@ -14,14 +14,11 @@ export function refusalOf(headers: Headers, ownHosts: readonly string[]): string
   return isDirect ? null : "requests from web pages are refused";
 }
 
-/** Names that nobody can register, so that no web page has one (RFC 6761, RFC 8375, and ICANN's resolution 2024.07.29.06). */
+/** Reserved domains, which an attacker cannot register (RFC 6761, RFC 8375, and ICANN's resolution 2024.07.29.06). */
 const PRIVATE = /(^|\.)(localhost|internal|home\.arpa|test)$/;
 
-/**
- * Returns whether the request uses a trustworthy name for this service. Any site can point its own name to this machine (DNS rebinding),
- * but not an IP address, a name without a dot, or a private one.
- */
-export function isFamiliar(hostHeader: string, ownHosts: readonly string[]): boolean {
+/** Returns whether the Host header is safe from DNS rebinding: an IP address, or a dotless, reserved or configured name. */
+export function isTrustedHost(hostHeader: string, ownHosts: readonly string[]): boolean {
   const url = URL.parse(`http://${hostHeader}`);
   if (url === null || url.host !== hostHeader.toLowerCase().replace(/:80$/, "")) return false;
   const { hostname } = url;

@@ -1,4 +1,4 @@
-// What somebody sees who records everything that a cluster sends: with a secret no value, no name of a value and no command.
+// Captures all of a cluster's traffic to check what an eavesdropper can read.
 import type { Applied, Command, StateMachine } from "../../src/node/state/state_machine.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { platform } from "../../src/platform/platform.ts";
@@ -11,7 +11,7 @@ import { Servers } from "../support/servers.ts";
 class Recorder implements Disposable {
   readonly #parts: string[] = [];
   readonly #before = { ...platform };
-  /** Whether sockets that are opened from now on lose what they send. Then their owner has to connect. */
+  /** Makes new sockets drop outgoing datagrams, which forces a fallback to TCP. */
   losesDatagrams = false;
   /** How many lines went over connections. */
   lines = 0;
@@ -19,17 +19,17 @@ class Recorder implements Disposable {
   constructor() {
     platform.listen = (address) => {
       const socket = this.#before.listen(address);
-      const isDeaf = this.losesDatagrams;
+      const dropsDatagrams = this.losesDatagrams;
       const send = socket.send.bind(socket);
       socket.send = (bytes, to) => {
-        this.#take(bytes);
-        return isDeaf ? Promise.resolve(bytes.length) : send(bytes, to);
+        this.#capture(bytes);
+        return dropsDatagrams ? Promise.resolve(bytes.length) : send(bytes, to);
       };
       return socket;
     };
     platform.connect = async (address) => {
       const stream = await this.#before.connect(address);
-      const take = (bytes: Uint8Array) => this.#take(bytes);
+      const take = (bytes: Uint8Array) => this.#capture(bytes);
       return {
         address: stream.address,
         input: (async function* () {
@@ -48,11 +48,11 @@ class Recorder implements Disposable {
     };
   }
 
-  #take(bytes: Uint8Array): void {
+  #capture(bytes: Uint8Array): void {
     this.#parts.push(new TextDecoder("latin1").decode(bytes));
   }
 
-  /** The words that the recording contains, as they are or in base64. */
+  /** Returns the words that appear in the capture, in plaintext or base64. */
   has(words: readonly string[]): string[] {
     const all = this.#parts.join("\n");
     const whole = `${all}\n${all.replace(/[A-Za-z0-9+/]{16,}/g, (text) => atob(text.slice(0, text.length & ~3)))}`;
@@ -64,8 +64,8 @@ class Recorder implements Disposable {
   }
 }
 
-/** A machine whose commands and answers are words of their own. */
-class Parrot implements StateMachine {
+/** A state machine whose results are easy to spot in a capture. */
+class EchoMachine implements StateMachine {
   #last = "";
   apply({ value }: Command): Applied {
     this.#last = `parrot-says-${value}`;
@@ -80,7 +80,7 @@ const VALUES = ["name-of-a-value", "text-of-a-value", "changed-value"];
 const COMMANDS = ["sing-a-song", "parrot-says"];
 const WORDS = ["propose", "accept", "snapshot", "operation", '"value"', "cluster"];
 
-/** Writes, reads and watches while C joins late; gives what the recording has of all words. */
+/** Writes, reads and watches while C joins late. Returns the marker words found in the traffic. */
 async function record(secretFile: string | undefined, createMachine?: () => StateMachine): Promise<string[]> {
   using recorder = new Recorder();
   await using servers = new Servers();
@@ -88,7 +88,7 @@ async function record(secretFile: string | undefined, createMachine?: () => Stat
   if (path !== undefined) Deno.writeTextFileSync(path, newSecret(), { mode: 0o600 });
   const config = { foundingMs: 50, ...(path && { secretFile: path }) };
   const options = { config, ...(createMachine && { createMachine }) };
-  // C is missing at first, so the chain cannot say yet that all members seal.
+  // While C is absent the protocol version cannot be upgraded, so this also covers encryption probes.
   await Promise.all(["A", "B"].map((name) => servers.start(name, options)));
   const open = () => PaxosClient.open({ cluster: servers.cluster, nodes: servers.nodes, secretFile: path });
   const [first, key, value, second] = ["sing-a-song", ...VALUES];
@@ -112,8 +112,8 @@ async function record(secretFile: string | undefined, createMachine?: () => Stat
   return recorder.has([...VALUES, ...COMMANDS, ...WORDS]);
 }
 
-systemTest("a recording of a cluster with a secret has no value, no name of a value and no command", async () => {
+systemTest("with a secret, captured traffic reveals no keys, values or commands", async () => {
   assertEquals(await record("secret"), []);
-  assertEquals(await record("secret", () => new Parrot()), []);
+  assertEquals(await record("secret", () => new EchoMachine()), []);
   assertEquals(await record(undefined), [...VALUES, ...WORDS], "without one, it has them all");
 });

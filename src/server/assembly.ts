@@ -1,0 +1,147 @@
+// Builds a server's parts from its configuration.
+import type { PeerMessage } from "../node/messages.ts";
+import { encodeState, type Owner } from "../node/node_state.ts";
+import type { NodeOptions } from "../node/ports.ts";
+import { rulesOf } from "../node/versions/rules.ts";
+import type { ReplicatedValue } from "../service/replicated_value.ts";
+import type { StateMachine } from "../node/state/state_machine.ts";
+import { AddressBook } from "../net/address_book.ts";
+import { type Lookup, writeAddress } from "../net/addresses.ts";
+import type { Machine } from "../storage/atomic_file.ts";
+import { StepClocks, systemEnv } from "../platform/clock.ts";
+import { type ClusterConfiguration, nodeAddress } from "../config/configuration.ts";
+import { type DatagramSocket, openSocket } from "../net/datagram_socket.ts";
+import { Drops } from "./drops.ts";
+import { ConfigurationError } from "../platform/errors.ts";
+import { upgradeFormat1 } from "../storage/format_1.ts";
+import { Listener } from "../net/listener.ts";
+import type { NodeLog } from "./log.ts";
+import { Messenger } from "./messenger.ts";
+import { MessageSecurity } from "../security/message_security.ts";
+import { NONE } from "../security/secret.ts";
+import { SecretFile } from "../security/secret_file.ts";
+import { savedState } from "../storage/saved_state.ts";
+import { statePath, StateStore } from "../storage/state_store.ts";
+import { VERSION } from "../version.ts";
+import { Timers } from "../platform/timers.ts";
+import { HealthMonitor } from "./health_monitor.ts";
+
+/** The node class and the state machine that a server runs. */
+export interface Composition {
+  readonly nodeClass: new (options: NodeOptions) => ReplicatedValue;
+  /** Creates the state machine. The default is `Values`. */
+  readonly createMachine?: () => StateMachine;
+}
+
+export interface ServerOptions {
+  /** The name of the node to run. */
+  readonly name: string;
+  readonly configuration: ClusterConfiguration;
+  readonly stateDir: string;
+  /** Whether the node only joins an existing cluster. The configuration can also say so. */
+  readonly join?: boolean;
+  /** Whether to allow a non-loopback address without a secret. */
+  readonly insecure?: boolean;
+  /** Where to listen, as `HOST` or `HOST:PORT`, if that is not the address in the configuration. */
+  readonly listenOn?: string | undefined;
+  readonly composition: Composition;
+  readonly log: NodeLog;
+  /** Overrides the file system, for fault injection. */
+  readonly machine?: Machine;
+  /** Overrides how the UDP socket is opened. */
+  readonly listen?: (address: Deno.NetAddr) => DatagramSocket;
+  /** Disables the TCP listener. */
+  readonly withoutTcp?: boolean;
+  /** Overrides DNS resolution. */
+  readonly lookup?: Lookup;
+}
+
+export interface ServerParts {
+  readonly owner: Owner;
+  readonly node: ReplicatedValue;
+  readonly store: StateStore;
+  readonly messenger: Messenger;
+  readonly listener: Listener;
+  readonly drops: Drops;
+  readonly timers: Timers;
+  readonly clocks: StepClocks;
+  readonly monitor: HealthMonitor;
+  readonly log: NodeLog;
+}
+
+/** Restores the node from its state file and opens its sockets. Releases both on failure. */
+export async function assemble(options: ServerOptions): Promise<ServerParts> {
+  const { name, configuration, log, composition, lookup, listenOn, listen = openSocket } = options;
+  const { cluster, nodes, secretFile, settings } = configuration;
+  const address = nodeAddress(configuration, name);
+  const warn = (text: string) => log.event({ kind: "trouble", text });
+  const security = secretFile === undefined ? null : await loadSecurity(name, secretFile);
+  const listener = new Listener({
+    ...{ name, address, listenOn, open: listen, warn, lookup },
+    mayBeExposed: security?.isOpen === false || options.insecure === true,
+    isSingleHost: [...nodes.values()].every(({ host }) => host === address.host),
+  });
+  const found = await listener.find();
+
+  using undo = new DisposableStack();
+  const owner: Owner = { name, cluster };
+  const path = statePath(options.stateDir, cluster, name);
+  const founders = new Map([...nodes].map(([node, at]) => [node, writeAddress(at)]));
+  const { createMachine } = composition;
+  const clocks = new StepClocks();
+  const node = new composition.nodeClass({
+    name,
+    founders,
+    address: writeAddress(address),
+    join: options.join || configuration.join,
+    env: systemEnv(clocks),
+    settings,
+    pid: Deno.pid,
+    program: VERSION,
+    recalls: true,
+    ...(createMachine && { createMachine }),
+  });
+  const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
+  if (upgradeWarning !== null) warn(upgradeWarning);
+  const store = undo.adopt(StateStore.open(path, options.machine), (store) => store.close());
+  const state = savedState(store, owner, options.join === true);
+  const refusal = state && node.machines.refusalOf(state.snapshot);
+  if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
+  if (state !== null) node.restore(state);
+  const monitor = new HealthMonitor(name, warn);
+  const timers = new Timers();
+  const drops = new Drops((counts) => log.event({ kind: "dropped", counts }), timers);
+  const listed = (peer: string) => [node.state.members.find(peer)?.address, founders.get(peer)];
+  const book = new AddressBook(
+    (peer) => listed(peer).filter((text) => text !== undefined),
+    undefined,
+    lookup,
+    (peer, error) => monitor.onLookupFailure(peer, error.message),
+  );
+  const socket = undo.adopt(listener.open(found), (socket) => socket.close());
+  const leaseWindowMs = node.leaseStatus().mode === "master" ? settings.leaseWindowMs : 0;
+  const sender = { cluster, from: name, leaseWindowMs };
+  const allowsMixedMode = (peer: string, message: PeerMessage) =>
+    node.introductions.mixesWith(peer) ||
+    // Heartbeats always pass: they are how two nodes learn whether their modes are compatible.
+    (message.type === "sync" && message.hello?.follows !== undefined);
+  const allEncrypt = () => rulesOf(node.state.version).sealsMessages;
+  const messenger = new Messenger({ socket, sender, book, drops, monitor, log, security, allowsMixedMode, allEncrypt });
+  // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
+  store.save(encodeState(node.save(), owner));
+  const tcpWarning = options.withoutTcp ? null : messenger.transport.listen();
+  if (tcpWarning !== null) warn(tcpWarning);
+  undo.move();
+  return { owner, node, store, messenger, listener, drops, timers, clocks, monitor, log };
+}
+
+/** Loads the secret file. Reloads may not re-enable unauthenticated access, so restoring an old copy cannot expose the node. */
+async function loadSecurity(name: string, path: string): Promise<MessageSecurity> {
+  const file: SecretFile = await SecretFile.open(path, ({ ring }) => {
+    if (!ring.includes(null) || file.secrets.ring.includes(null)) return;
+    throw new ConfigurationError(
+      `Cannot use the secret file ${path}: its line "${NONE}" lets everybody in; remove the line, or start the node again.`,
+    );
+  });
+  return await MessageSecurity.create(name, file);
+}

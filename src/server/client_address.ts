@@ -1,0 +1,42 @@
+// A client's reply address, "[NAME PROTECTION ]HOST:PORT[ tcp]". The node treats it as opaque.
+import type { ClientAddress } from "../node/ports.ts";
+import { formatAddress } from "../net/addresses.ts";
+import { PLAIN, type Protection } from "../security/message_security.ts";
+
+const TCP_SUFFIX = " tcp";
+
+export function formatClient(
+  name: string | null,
+  manner: Protection,
+  from: Deno.NetAddr,
+  isConnected: boolean,
+): ClientAddress {
+  const address = name === null ? formatAddress(from) : `${name} ${manner} ${formatAddress(from)}`;
+  return isConnected ? address + TCP_SUFFIX : address;
+}
+
+interface Client {
+  /** Empty if the client is unauthenticated. */
+  readonly name: string;
+  readonly manner: Protection;
+  readonly address: Deno.NetAddr;
+  readonly isConnected: boolean;
+}
+
+export function parseClient(client: ClientAddress): Client {
+  if (last?.client !== client) last = { client, parts: split(client) };
+  return last.parts;
+}
+
+/** Caches the last result, because each response parses its address twice. */
+let last: { readonly client: ClientAddress; readonly parts: Client } | null = null;
+
+function split(client: ClientAddress): Client {
+  const isConnected = client.endsWith(TCP_SUFFIX);
+  const text = isConnected ? client.slice(0, -TCP_SUFFIX.length) : client;
+  const start = text.lastIndexOf(" ") + 1;
+  const colon = text.lastIndexOf(":");
+  const [name = "", manner = PLAIN] = start === 0 ? [] : text.split(" ");
+  const hostname = text[start] === "[" ? text.slice(start + 1, colon - 1) : text.slice(start, colon);
+  return { name, manner, address: { transport: "udp", hostname, port: Number(text.slice(colon + 1)) }, isConnected };
+}

@@ -1,0 +1,34 @@
+import type { ClientResponse, PeerReport, StatusResult } from "../node/requests.ts";
+import { formatAddress } from "../net/addresses.ts";
+import { URGENT_LOOK_MS } from "../security/secret_file.ts";
+import type { ServerParts } from "./assembly.ts";
+import type { SilentPeer } from "./health_monitor.ts";
+
+/** Sync intervals without a message after which a peer counts as silent. Heartbeats are more frequent. */
+const SILENT_INTERVALS = 4;
+
+/** Adds what a node without I/O cannot know to its status: host diagnostics and the secrets in use. */
+export function withHostStatus(parts: ServerParts, status: ClientResponse & StatusResult): ClientResponse {
+  const { messenger: { inbound: { staleClients } }, monitor } = parts;
+  // An operator who has just replaced the secret file expects the status to reflect it.
+  reloadSecrets(parts);
+  const troubles = [...status.troubles, ...monitor.diagnostics(silentPeers(parts, status))];
+  if (staleClients === null) return { ...status, troubles };
+  const { fingerprints, allowsSigned } = staleClients.security;
+  return { ...status, troubles, secrets: { fingerprints, allowsSigned, stragglers: staleClients.report() } };
+}
+
+export function reloadSecrets({ messenger: { options: { security } }, monitor }: ServerParts): void {
+  security?.refresh(URGENT_LOOK_MS);
+  monitor.onSecretsReload(security?.file?.lastError ?? null);
+}
+
+function silentPeers(parts: ServerParts, { peers }: StatusResult): SilentPeer[] {
+  const { node: { settings: { syncIntervalMs } }, messenger: { options: { book } } } = parts;
+  const isSilent = ({ answers, heardMs }: PeerReport) =>
+    answers === null ? (heardMs ?? Infinity) > SILENT_INTERVALS * syncIntervalMs : !answers;
+  return peers.filter(isSilent).map(({ name }) => ({
+    name,
+    addresses: book.allAddressesOf(name).map(formatAddress),
+  }));
+}

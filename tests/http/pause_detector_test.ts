@@ -1,0 +1,21 @@
+import { PauseDetector, SAMPLE_INTERVAL_MS } from "../../src/http/pause_detector.ts";
+import { assertEquals } from "../assert.ts";
+
+Deno.test("requests count as stale briefly after a process pause or host suspend", () => {
+  let [monotonicMs, wallMs] = [0, 1_000_000];
+  const pauseDetector = new PauseDetector({ monotonicMs: () => monotonicMs, wallMs: () => wallMs });
+  const after = (monotonic: number, wall = monotonic) => {
+    [monotonicMs, wallMs] = [monotonicMs + monotonic, wallMs + wall];
+    return pauseDetector.hasStaleRequests;
+  };
+  assertEquals([after(0), after(SAMPLE_INTERVAL_MS), after(SAMPLE_INTERVAL_MS)], [false, false, false]);
+  assertEquals([after(5000), after(SAMPLE_INTERVAL_MS), after(SAMPLE_INTERVAL_MS), after(SAMPLE_INTERVAL_MS)], [
+    true,
+    true,
+    false,
+    false,
+  ], "stopped");
+  assertEquals([after(1, 60_000), after(SAMPLE_INTERVAL_MS), after(SAMPLE_INTERVAL_MS)], [true, true, false], "asleep");
+  assertEquals([after(1, -60_000), after(SAMPLE_INTERVAL_MS)], [false, false], "the wall clock was set back");
+  pauseDetector.close();
+});
