@@ -128,7 +128,7 @@ function fromEnv(env: Environment, name: string): string {
   const value = env(name);
   if (value) return value;
   throw new ConfigurationError(
-    `Cannot tell where to keep state: the environment variable ${name} is not set. Name a directory with --state-dir.`,
+    `Cannot determine the state directory: the environment variable ${name} is not set. Name a directory with --state-dir.`,
   );
 }
 
@@ -140,7 +140,7 @@ function parseCluster(document: JsonDocument, value: unknown): string {
 }
 
 const NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}$/;
-const NAME_RULE = 'use 1 to 64 letters, digits, "_", "." or "-", the first no "." or "-"';
+const NAME_RULE = 'use 1 to 64 letters, digits, "_", "." or "-", not starting with "." or "-"';
 
 function parseNodes(document: JsonDocument, value: unknown): Map<string, NodeAddress> {
   const entries = Object.entries(fieldsOf(document, "nodes", value));
@@ -158,7 +158,7 @@ function parseNodes(document: JsonDocument, value: unknown): Map<string, NodeAdd
     if (!NAME.test(name)) refuseName(`a node's name becomes a file name, ${NAME_RULE}`);
     // Checked on every platform, because all hosts share one configuration.
     if (/^(con|prn|aux|nul|com\d|lpt\d)(\.|$)/i.test(name)) {
-      refuseName("Windows takes a file of that name for a device, use another name");
+      refuseName("Windows reserves that name for a device, use another name");
     }
     const fields = fieldsOf(document, key, node, ["host", "port"]);
     const host = parseHost(document, `${key}.host`, fields.host);

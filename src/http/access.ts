@@ -26,7 +26,7 @@ export function readRefusal({ isLocal, isEncrypted, token }: AccessRules, header
     return text(403, "values are served on loopback addresses only, or with --http-cert and --http-token");
   }
   if (token === null && !isLocal) {
-    return text(403, "values are served to other machines only with a token: start this node with --http-token");
+    return text(403, "values are served to other hosts only with a token: start this node with --http-token");
   }
   return tokenRefusal(token, headers);
 }
@@ -44,7 +44,7 @@ export function writeRefusal({ token, mayWrite }: AccessRules): Response | null 
   if (token !== null || mayWrite) return null;
   return text(
     403,
-    "the cluster has a secret, which HTTP does not prove: start this node with --http-write to allow writes",
+    "the cluster has a secret, but HTTP clients are not authenticated: start this node with --http-write to allow writes",
   );
 }
 

@@ -5,7 +5,7 @@ export function crossSiteRefusal(headers: Headers, ownHosts: readonly string[]):
   const host = headers.get("host");
   // Browsers always send a Host header.
   if (host !== null && !isTrustedHost(host, ownHosts)) {
-    return `the Host header names ${JSON.stringify(host)}, which could be a web page's own name for this machine: ` +
+    return `the Host header names ${JSON.stringify(host)}, which could be a DNS rebinding attack: ` +
       "allow the name with --http-host, or let the proxy send another one";
   }
   const site = headers.get("sec-fetch-site");

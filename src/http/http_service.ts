@@ -151,7 +151,7 @@ export class HttpService {
       case "/events":
         return this.#events(request.method);
       default:
-        return text(404, `${pathname} was not found; the routes are ${PATHS}`);
+        return text(404, `there is no ${pathname} here, but ${PATHS}`);
     }
   }
 

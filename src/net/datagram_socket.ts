@@ -43,7 +43,7 @@ export function openSocket(address: Pick<Deno.NetAddr, "hostname" | "port">): Da
     const advice = isNamed(error, "AddrInUse")
       ? "Another process listens there, perhaps this node: stop it, or give the node another port in the configuration"
       : isNamed(error, "AddrNotAvailable")
-      ? "This machine has no such address: run the node on the machine that has it, or correct the configuration"
+      ? "This host has no such address: run the node on the host that has it, or correct the configuration"
       : "Remove the cause, or give the node another address in the configuration";
     throw new NetworkError(`Cannot listen on ${formatAddress(address)}: ${osReason(error)}. ${advice}.`, {
       cause: error,

@@ -110,8 +110,8 @@ export class Listener {
       return;
     }
     this.#warnOnce(
-      `on this machine, host ${JSON.stringify(host)} is ${address.hostname}, so node ${name} cannot be reached from ` +
-        `other machines: write the machine's own address into /etc/hosts, or start the node with --listen 0.0.0.0`,
+      `locally, host ${JSON.stringify(host)} is ${address.hostname}, so node ${name} cannot be reached from ` +
+        `other hosts: write this host's network address into /etc/hosts, or start the node with --listen 0.0.0.0`,
     );
   }
 
@@ -132,11 +132,9 @@ function parseListenOn(text: string, port: number): NodeAddress {
 /** Without a secret, anyone who can reach the address could impersonate a node. */
 function refuseExposed(name: string, address: Deno.NetAddr): never {
   throw new ConfigurationError(
-    `Node ${name} is at ${
-      formatAddress(address)
-    }, which other machines can reach, and nothing proves who sends a datagram: ` +
+    `Node ${name} is at ${formatAddress(address)}, which other hosts can reach, but messages are not authenticated: ` +
       `anybody who can reach it can change the value and break agreement. ` +
-      `Give all nodes a shared secret (paxos init --secret), use addresses of this machine (127.0.0.1), ` +
+      `Give all nodes a shared secret (paxos init --secret), use loopback addresses (127.0.0.1), ` +
       `or accept that on a network that you trust with --insecure.`,
   );
 }

@@ -71,7 +71,7 @@ export class HealthMonitor {
       );
     }
     if (pausedMs >= PAUSE_MS) {
-      this.#record("stood_still", this.#name, `the process of node ${this.#name} stood still for ${seconds(pausedMs)}`);
+      this.#record("stood_still", this.#name, `the process of node ${this.#name} was paused for ${seconds(pausedMs)}`);
     }
   }
 
@@ -95,7 +95,7 @@ export class HealthMonitor {
     this.#record(
       "other",
       this.#name,
-      `node ${this.#name} keeps the secrets that it had. ${error.replace(/\.$/, "")}`,
+      `node ${this.#name} keeps its previous secrets. ${error.replace(/\.$/, "")}`,
     );
   }
 

@@ -32,8 +32,8 @@ export interface Machine {
 const advice: Readonly<Record<string, string>> = {
   ENOSPC: "Free space on that disk, then start the node again",
   EDQUOT: "Free space within your quota on that disk, then start the node again",
-  EACCES: "Give the user that runs the node the right to read and write there",
-  EPERM: "Give the user that runs the node the right to read and write there",
+  EACCES: "Give the user that runs the node read and write permission there",
+  EPERM: "Give the user that runs the node read and write permission there",
   EROFS: "The file system is read-only: mount it for writing, then start the node again",
   EIO: "The disk may be failing: check it before the node starts again",
   ENOTDIR: "A part of this path is not a directory: name another state directory",

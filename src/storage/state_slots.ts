@@ -82,7 +82,7 @@ interface Slot {
 function newestSlot(file: Uint8Array): Slot | { damage: string } {
   const halfBytes = file.length / 2;
   const hasValidSize = halfBytes >= SMALLEST_SLOT_BYTES && Number.isInteger(Math.log2(halfBytes));
-  if (!hasValidSize) return { damage: `no save leaves a file of ${file.length} bytes` };
+  if (!hasValidSize) return { damage: `it has an invalid size of ${file.length} bytes` };
   // In a file with two slots, the second quarter of a slot never looks like a header, because JSON has no line breaks.
   const slots = Array.from({ length: COPIES }, (_, index) => {
     const start = index * halfBytes / 2;
@@ -92,7 +92,7 @@ function newestSlot(file: Uint8Array): Slot | { damage: string } {
   const saves = slots.map(({ save }) => save);
   const newest = newestSave(saves);
   return slots.find(({ save }) => save === newest) ??
-    { damage: `it holds the saves ${saves.join(", ")}, which do not follow each other` };
+    { damage: `it holds the saves ${saves.join(", ")}, which are not consecutive` };
 }
 
 /** Decodes a slot; `null` if it is not valid. */

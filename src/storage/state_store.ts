@@ -61,7 +61,7 @@ export class StateStore {
       inheritOwner(machine, lockPath);
       if (!step("lock", lockPath, () => lock.tryLockSync(true))) {
         throw new StateError(
-          `This node already runs: another process holds ${lockPath}. ` +
+          `This node is already running: another process holds ${lockPath}. ` +
             `Stop that process first; two processes with one node's state can break agreement.`,
         );
       }
@@ -171,6 +171,6 @@ export class StateStore {
 
 /** Returns recovery instructions for an unusable state file. */
 export function adviceFor(path: string): string {
-  return `Move it away (mv ${path} ${path}.damaged) and start the node again: the other members admit it anew. ` +
+  return `Move it away (mv ${path} ${path}.damaged) and start the node again: the other members readmit it. ` +
     `Never put an older copy in its place.`;
 }

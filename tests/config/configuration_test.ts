@@ -70,7 +70,7 @@ Deno.test("an invalid setting is rejected with its key, its value and advice", (
     [nodes({ B: A }), "that is the address of node A, give each node its own"],
     [nodes({ a: B }), 'nodes is "a": a file system that ignores case would take it for A'],
     [nodes({ "../B": B }), 'nodes is "../B": a node\'s name becomes a file name'],
-    [nodes({ nul: B }), "Windows takes a file of that name for a device"],
+    [nodes({ nul: B }), "Windows reserves that name for a device"],
   ];
   for (const [document, expected] of cases) {
     const error = assertThrows(() => parse(document), ConfigurationError, "paxos.json: ");

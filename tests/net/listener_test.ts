@@ -69,7 +69,7 @@ Deno.test("the listener binds the first available address, and warns if its host
   assertEquals(await open({ isSingleHost: true }), "127.0.1.1:7");
   assertEquals(host.warnings, []);
   assertEquals(await open(), "127.0.1.1:7");
-  assertStringIncludes(host.warnings[0]!, 'host "db1" is 127.0.1.1, so node A cannot be reached from other machines');
+  assertStringIncludes(host.warnings[0]!, 'host "db1" is 127.0.1.1, so node A cannot be reached from other hosts');
 });
 
 Deno.test("--listen overrides the bind address, and a non-loopback one still requires a secret", async () => {
@@ -83,7 +83,7 @@ Deno.test("--listen overrides the bind address, and a non-loopback one still req
   await assertRejects(
     () => resolve("0.0.0.0", false),
     ConfigurationError,
-    "Node A is at 0.0.0.0:7, which other machines",
+    "Node A is at 0.0.0.0:7, which other hosts",
   );
   for (const bad of ["", ":9", "host:0", "host:70000", "a b"]) {
     assertThrows(() => host.listener({ listenOn: bad }), UsageError, "use HOST or HOST:PORT");

@@ -60,7 +60,7 @@ Deno.test("a process pause is reported, but time spent saving is reported as a s
   fixture.mono += 5000;
   fixture.wall += 5000;
   fixture.monitor.checkClocks();
-  assertEquals(fixture.texts(), ["stood_still A: the process of node A stood still for 4.0 s"]);
+  assertEquals(fixture.texts(), ["stood_still A: the process of node A was paused for 4.0 s"]);
   fixture.advance(61);
   assertEquals(fixture.texts(), []);
   fixture.mono += 4000;

@@ -173,12 +173,11 @@ systemTest(
   async () => {
     await using servers = new Servers();
     await servers.start("A");
-    await assertRejects(() => servers.start("A"), StateError, "This node already runs: another process holds");
+    await assertRejects(() => servers.start("A"), StateError, "This node is already running: another process holds");
     const taken = { nodes: { ...servers.nodes, B: { ...servers.nodes.A, host: "localhost" } } };
     await assertRejects(() => servers.start("B", { config: taken }), NetworkError, "Another process listens there");
     const exposed = { nodes: { ...servers.nodes, B: { host: "192.0.2.7", port: 9 } } };
-    const expected =
-      "Node B is at 192.0.2.7:9, which other machines can reach, and nothing proves who sends a datagram";
+    const expected = "Node B is at 192.0.2.7:9, which other hosts can reach, but messages are not authenticated";
     await assertRejects(() => servers.start("B", { config: exposed }), ConfigurationError, expected);
   },
 );

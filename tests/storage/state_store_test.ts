@@ -206,11 +206,11 @@ Deno.test("load survives a bit flip in one slot, and rejects corruption of all s
   const all = whole.slice();
   for (let slotIndex = 0; slotIndex < COPIES; slotIndex++) all[30 + slotIndex * slotBytes]! ^= 1;
   assertStringIncludes(load(all)!, "The state file state/A.json is damaged: none of its copies has the right checksum");
-  assertStringIncludes(load(all)!, "the other members admit it anew. Never put an older copy in its place.");
+  assertStringIncludes(load(all)!, "the other members readmit it. Never put an older copy in its place.");
   for (const length of [0, 1, 4096, whole.length - 1, whole.length + 1]) {
     const cut = new Uint8Array(length);
     cut.set(whole.subarray(0, length));
-    assertStringIncludes(load(cut)!, `no save leaves a file of ${length} bytes`);
+    assertStringIncludes(load(cut)!, `it has an invalid size of ${length} bytes`);
   }
 });
 
@@ -231,7 +231,7 @@ Deno.test("lost writes to one slot are tolerated, and lost writes to a pair are 
     return loadOrRefuse(left);
   };
   assertEquals([0, 1, 2, 3].map((slotIndex) => without(slotIndex)), ["6", "6", "6", "6"]);
-  assertStringIncludes(without(2, 3)!, "it holds the saves 4, 4, 1, 1, which do not follow each other");
+  assertStringIncludes(without(2, 3)!, "it holds the saves 4, 4, 1, 1, which are not consecutive");
 });
 
 Deno.test("two-slot state files load, and older releases find the newest state in a four-slot file", () => {
