@@ -4,7 +4,7 @@ import { BURST_LINES, FILE_LINES, PERIOD_LINES } from "../../src/cli/serve/log_b
 import { assert, assertEquals } from "../assert.ts";
 import { FakeSystem } from "../platform/fake_system.ts";
 
-/** What a node says in its life, as the log prints it. */
+/** Returns the log output for a sample of node events. */
 function tell(format: "text" | "json", quiet: boolean): string[] {
   const lines: string[] = [];
   const log = nodeLog({ name: "A", format, quiet, print: (line) => lines.push(line) });
@@ -32,7 +32,7 @@ const START = "node A listens on 127.0.0.1:1, keeps its state in /s/A.json and i
 const MASTER = "node B is master, for 2.0 s unless it renews its lease";
 const END = ["trouble: the moon is full", "dropped: 2 malformed, 1 late", "node A has stopped"];
 
-Deno.test("as text, each event is one line that cannot steer the terminal; quiet, only what matters is printed", () => {
+Deno.test("the text log prints one escaped line per event, and --quiet omits messages and decisions", () => {
   assertEquals(tell("text", false), [
     START,
     '-> B sync {"instanceNumber":3}',
@@ -46,7 +46,7 @@ Deno.test("as text, each event is one line that cannot steer the terminal; quiet
   assertEquals(tell("text", true), [START, MASTER, ...END]);
 });
 
-Deno.test("as JSON, each line is one object with its time", () => {
+Deno.test("the JSON log prints one timestamped object per line", () => {
   const objects = tell("json", false).map((line) => JSON.parse(line));
   for (const { time, node } of objects) assertEquals([new Date(time).toISOString(), node], [time, "A"]);
   assertEquals(objects.slice(0, 3).map(({ time: _, node: _node, ...rest }) => rest), [
@@ -56,7 +56,7 @@ Deno.test("as JSON, each line is one object with its time", () => {
   ]);
 });
 
-Deno.test("lines that cannot be printed are counted, and the next one that can says how many", async () => {
+Deno.test("failed log writes are counted and reported by the next successful one", async () => {
   let isFull = true;
   const written: string[] = [];
   const writer = new LogWriter((text) => {
@@ -73,7 +73,7 @@ Deno.test("lines that cannot be printed are counted, and the next one that can s
   assertEquals(written, ["3 lines could not be printed\nd\n"]);
 });
 
-Deno.test("a reader that stands still keeps nobody waiting", async () => {
+Deno.test("a stalled log reader does not block the node", async () => {
   const writer = new LogWriter(() => new Promise(() => {}));
   for (let line = 0; line < 20_000; line++) writer.print(String(line));
   assertEquals(await writer.flush(1), 20_000, "nothing of it is known to have arrived");
@@ -89,7 +89,7 @@ function busyLog(style: Partial<LogStyle>) {
   return { lines, system, log, send };
 }
 
-Deno.test("a busy node prints what a person can follow, counts the rest, and omits no trouble", () => {
+Deno.test("the log rate-limits a busy node and counts omitted lines, but never omits diagnostics", () => {
   const { lines, system, log, send } = busyLog({});
   send(BURST_LINES + 7);
   log.event({ kind: "trouble", text: "the moon is full" });
@@ -106,7 +106,7 @@ Deno.test("a busy node prints what a person can follow, counts the rest, and omi
   assertEquals(system.waiting.size, 0);
 });
 
-Deno.test("messages do not fill a disk, unless all of them are wanted", () => {
+Deno.test("message logging to a file is capped unless --verbose is given", () => {
   const linesOf = (style: Partial<LogStyle>) => {
     const { lines, system, send } = busyLog(style);
     for (let second = 1; second <= 1000; second++) {
@@ -116,7 +116,7 @@ Deno.test("messages do not fill a disk, unless all of them are wanted", () => {
     }
     return lines.length;
   };
-  assert(linesOf({ isKept: true }) < FILE_LINES + 1000);
+  assert(linesOf({ isPersistent: true }) < FILE_LINES + 1000);
   assert(linesOf({}) > 1000 * PERIOD_LINES);
-  assertEquals(linesOf({ isKept: true, verbose: true }), 50_000);
+  assertEquals(linesOf({ isPersistent: true, verbose: true }), 50_000);
 });

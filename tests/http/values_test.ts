@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch } from "../assert.ts";
+import { assertEquals, assertMatch } from "../assert.ts";
 import type { PaxosClient, ProposeOutcome } from "../../src/client/client.ts";
 import { ValueService } from "../../src/http/value_service.ts";
 import type { Command } from "../../src/node/state/state_machine.ts";
@@ -194,20 +194,17 @@ value=$(curl -s "$1"); [ "$(put db-2 "$1")" = 200 ] && changed=True
 echo "$value $changed $(put db-3 "$1")"
 `;
 
-systemTest("conditional writes work with the standard HTTP clients of curl, Python and Node", async () => {
-  await using http = await HttpCluster.start();
-  const programs: [name: string, ...args: string[]][] = [
-    ["curl", "sh", "-c", CURL, "sh"],
-    ["python3", "python3", "-c", PYTHON],
-    ["node", "node", "-e", NODE],
-  ];
-  let tried = 0;
-  for (const [name, command, ...args] of programs) {
-    if (!(await new Deno.Command("sh", { args: ["-c", `command -v ${name}`] }).output()).success) continue;
-    const output = await new Deno.Command(command!, { args: [...args, http.url(`/values/${name}`)] }).output();
+const CLIENTS = [
+  ["curl", "sh", "-c", CURL, "sh"],
+  ["python3", "python3", "-c", PYTHON],
+  ["node", "node", "-e", NODE],
+] as const;
+
+for (const [name, command, ...args] of CLIENTS) {
+  systemTest(`conditional HTTP writes work from ${name} without a client library`, async () => {
+    await using http = await HttpCluster.start();
+    const output = await new Deno.Command(command, { args: [...args, http.url(`/values/${name}`)] }).output();
     const printed = new TextDecoder().decode(output.stdout) + new TextDecoder().decode(output.stderr);
-    assertEquals(printed, "db-1 True 412\n", name);
-    tried++;
-  }
-  assert(tried > 0, "none of them is installed");
-});
+    assertEquals(printed, "db-1 True 412\n");
+  }, { needs: [name] });
+}

@@ -144,7 +144,7 @@ systemTest("commands.md lists every environment variable that elect and watch se
 
 systemTest("formats.md lists the log-only events and the common fields of log lines", () => {
   const code = ["cli/serve/serve", "cli/serve/node_log", "http/event_feed"].map((file) => read(`src/${file}.ts`).text);
-  const calls = [...code.join().matchAll(/(?:write\(|#tell\(|logLine\([\w.]+, )"(\w+)", \{ (\w[^}]*) \}/g)];
+  const calls = [...code.join().matchAll(/(?:write\(|#publish\(|logLine\([\w.]+, )"(\w+)", \{ (\w[^}]*) \}/g)];
   assert(calls.length >= 8, `${calls.length} calls`);
   for (const [, event, fields] of calls) {
     const names = fields!.split(", ").map((field) => field.split(":")[0]!);

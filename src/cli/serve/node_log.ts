@@ -15,13 +15,13 @@ export interface LogStyle {
   /** Disables rate limiting. */
   readonly verbose?: boolean;
   /** Whether the output may be written to disk, which tightens the rate limit. */
-  readonly isKept?: boolean;
+  readonly isPersistent?: boolean;
   readonly print: (line: string) => void;
 }
 
 /** Creates the printing log. Saves are omitted, because the next message shows their effect. */
 export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): NodeLog {
-  const { name, format, quiet, verbose = false, isKept = false, print } = style;
+  const { name, format, quiet, verbose = false, isPersistent = false, print } = style;
   const write = (event: string, fields: Readonly<Record<string, unknown>>, text: () => string, budget?: LogBudget) => {
     const line = format === "json" ? logLine(name, event, fields) : escapeForTerminal(text());
     if (!verbose) budget?.spend(line.length);
@@ -30,7 +30,7 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   const budgetOf = (what: string) => {
     const reportOmitted = (count: number) =>
       write("omitted", { what, count }, () => `... and ${count} more ${what}; --verbose prints all`);
-    return new LogBudget(reportOmitted, isKept, timers);
+    return new LogBudget(reportOmitted, isPersistent, timers);
   };
   // Separate budgets keep message traffic from crowding out decisions.
   const [messages, decisions] = [budgetOf("messages"), budgetOf("decisions")];

@@ -91,7 +91,7 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
     format,
     quiet: given.quiet,
     verbose: given.verbose,
-    isKept: !terminal.isInteractive,
+    isPersistent: !terminal.isInteractive,
     print,
   });
   const server = await Server.start({
