@@ -1,5 +1,6 @@
 // Former names of public types. Released programs import them, so they stay.
-import type { Voter, VoterNode } from "./node/membership/voter.ts";
+import type { Voter } from "./node/membership/voter.ts";
+import type { VoterNode } from "./node/membership/voter_node.ts";
 import type { Bootstrap, BootstrapNode } from "./node/membership/bootstrap.ts";
 import type { RollbackDetector, RollbackDetectorNode } from "./node/membership/rollback_detector.ts";
 import type { PeerProgress } from "./node/messages.ts";

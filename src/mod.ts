@@ -108,7 +108,9 @@ export const MasterNodeBase: typeof PlainNode & Constructor<Leasing> = Leadershi
 /** A node with leases. Only the master proposes updates, in one round trip. It also answers reads alone. */
 export class MasterNode extends MasterNodeBase {}
 
-export { MasterLease, ReplicatedValue, Resolution, Synchronization };
+export { Following, LeadershipTransfer, MasterLease, ReplicatedValue, Resolution, Synchronization };
+export { DistinguishedLearner } from "./strategies/distinguished_learner.ts";
+export { SingleRoundTrip } from "./strategies/single_round_trip.ts";
 export { EffectLoop } from "./node/effect_loop.ts";
 export { describeEntry } from "./node/entry.ts";
 export { DEFAULT_SETTINGS } from "./node/ports.ts";
@@ -118,6 +120,7 @@ export { Values } from "./node/state/values.ts";
 // The deprecated names are internal functions and constants, of which releases exported only the type.
 export type * from "./paxos/core.ts";
 export type { Chain } from "./node/chain.ts";
+export type { Components } from "./node/components.ts";
 export type { ChainState, Snapshot } from "./node/state/chain_state.ts";
 export type { ClusterTime, TimedNode } from "./node/state/cluster_time.ts";
 export type { IdleSessions, ProposingNode } from "./node/state/idle_sessions.ts";
@@ -229,7 +232,8 @@ export type {
   WatchRequest,
 } from "./node/requests.ts";
 export type { /** @deprecated */ NEWEST_VERSION, Rules, /** @deprecated */ rulesOf } from "./node/versions/rules.ts";
-export type { Voter, VoterNode } from "./node/membership/voter.ts";
+export type { Voter, VoterStatus } from "./node/membership/voter.ts";
+export type { VoterNode } from "./node/membership/voter_node.ts";
 export type { /** @deprecated */ NO_SERVICE, Service } from "./node/service.ts";
 export type {
   /** @deprecated */ MAX_SESSIONS,
@@ -274,7 +278,7 @@ export type {
 } from "./service/watchers.ts";
 export type { Writes } from "./service/writes.ts";
 export type { Constructor } from "./strategies/constructor.ts";
-export type { Followed, Following } from "./strategies/lease/following.ts";
+export type { Followed } from "./strategies/lease/following.ts";
 export type { Lease, /** @deprecated */ LEASE_MARGIN, LeaseState } from "./strategies/lease/lease.ts";
 export type { Leasing } from "./strategies/lease/master_lease.ts";
 export type { Resolving } from "./strategies/resolution.ts";

@@ -31,6 +31,9 @@ export class Hooks {
   /** After a while without answers, a majority answers again. */
   quorumAnswers(): void {}
 
+  /** Called about once per `syncIntervalMs`, for periodic work. */
+  syncIntervalElapsed(): void {}
+
   /** Whether this node is master now. */
   get isMaster(): boolean {
     return false;

@@ -1,5 +1,6 @@
 import type { Chain } from "../node/chain.ts";
 import type { ChainMessage, PeerMessage } from "../node/messages.ts";
+import { isPrematureSnapshot } from "../node/versions/protocol_v1.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** A peer gets at most one question and one snapshot in this time, in milliseconds. */
@@ -26,9 +27,7 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
 
     override start(): void {
       super.start();
-      this.introductions.greet();
       for (const name of this.peers) this.#ask(name);
-      this.#setTimer();
     }
 
     override isCurrent(from: string, message: ChainMessage): boolean {
@@ -56,25 +55,22 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
       if (this.#mayAgain(this.#toldAtMs, name)) this.sendSnapshot(name);
     }
 
-    /** Nodes of the first release do send such snapshots. */
     override receive(from: string, message: PeerMessage): void {
-      const isEarly = message.type === "snapshot" && message.lease === "unknown" && message.answers === null;
-      if (!isEarly) super.receive(from, message);
+      if (!isPrematureSnapshot(message)) super.receive(from, message);
     }
 
     override timerFired(name: string): void {
       super.timerFired(name);
       if (name === "catch up" && this.#ahead?.of === this.instanceNumber) this.#ask(this.#ahead.name);
-      if (name !== "sync") return;
-      this.introductions.greet();
-      this.upgrade.timePasses();
-      this.machines.timePasses();
+    }
+
+    override syncIntervalElapsed(): void {
+      super.syncIntervalElapsed();
       const { peers } = this;
       const left = this.#turns.filter((peer) => peers.includes(peer));
       this.#turns = left.length > 0 ? left : [...peers];
       const [peer] = this.#turns.splice(Math.floor(this.env.random() * this.#turns.length), 1);
       if (peer !== undefined && !this.#isInStep(peer)) this.#ask(peer);
-      this.#setTimer();
     }
 
     /** A position would be old when it arrives at such a peer, which would send the whole state for nothing. */
@@ -96,11 +92,6 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
       if (nowMs - (times.get(name) ?? -Infinity) < SYNC_PAUSE_MS) return false;
       times.set(name, nowMs);
       return true;
-    }
-
-    /** A random part, so that nodes started together do not all ask at the same time. */
-    #setTimer(): void {
-      this.out.setTimer("sync", this.settings.syncIntervalMs * (0.75 + this.env.random() / 2));
     }
   };
 }

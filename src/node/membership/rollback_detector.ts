@@ -1,9 +1,7 @@
 import { compareProposalIds } from "../../paxos/proposal_id.ts";
 import type { ChainMessage, Hello, PeerProgress, Progress } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
-
-/** After so many times `foundingMs` a node no longer waits for answers. Peers of the first release give none. */
-const LONGEST_WAIT = 5;
+import { ROLLBACK_CHECK_TIMEOUT, withoutV1Peers } from "../versions/protocol_v1.ts";
 
 /** What recollections need from their node. */
 export interface RollbackDetectorNode extends NodeView {
@@ -63,11 +61,10 @@ export class RollbackDetector {
     const { node, node: { peers, env, state: { members }, settings: { foundingMs, joinIntervalMs } } } = this;
     const silent = peers.filter((name) => !this.#answeredBy.has(name));
     const waitedMs = env.now() - this.#beganAtMs;
-    // As long as the first rules count, a peer that speaks of other things only is of the first release.
-    const missing = silent.filter((name) => node.state.version > 1 || !this.#heardOf.has(name));
+    const missing = withoutV1Peers(silent, this.#heardOf, node.state.version);
     const hasMajority = peers.length - missing.length + 1 >= members.quorumSize;
     const isEnough = silent.length === 0 || (waitedMs >= foundingMs && hasMajority);
-    if (isEnough || waitedMs >= LONGEST_WAIT * foundingMs) {
+    if (isEnough || waitedMs >= ROLLBACK_CHECK_TIMEOUT * foundingMs) {
       this.#restored = null;
       return node.offerSoon();
     }

@@ -1,41 +1,23 @@
-import type { Bootstrap } from "./bootstrap.ts";
-import type { Heartbeats } from "../peers/heartbeats.ts";
-import type { LeaseGuard } from "../lease_guard.ts";
-import type { MachineVersions } from "../versions/machine_versions.ts";
-import { NO_SEAT, OPEN_SEAT } from "./members.ts";
-import type { Applicant, JoinMessage, SnapshotMessage } from "../messages.ts";
-import type { NodeState } from "../node_state.ts";
-import type { NodeView } from "../node_view.ts";
-import type { Poll, Polls } from "../peers/polls.ts";
-import type { PendingUpdates } from "../pending_updates.ts";
 import type { Diagnostic } from "../diagnostic.ts";
-import type { Upgrade } from "../versions/upgrade.ts";
+import { invariant } from "../invariant.ts";
+import type { JoinMessage, SnapshotMessage } from "../messages.ts";
+import type { NodeState } from "../node_state.ts";
+import { forwardJoin, proposeAdmission, screenApplicant } from "./admission.ts";
+import { OPEN_SEAT } from "./members.ts";
+import { Retirement } from "./retirement.ts";
+import type { VoterNode } from "./voter_node.ts";
 
-/** What a seat needs from its node. */
-export interface VoterNode extends NodeView {
-  /** The member changes that wait to be chosen. */
-  readonly proposals: PendingUpdates;
-  /** Asks peers for their position. */
-  readonly polls: Polls;
-  /** Knows whether a lease may be valid. */
-  readonly leaseGuard: LeaseGuard;
-  /** Says what this node is, so that the others admit it. */
-  readonly introductions: Heartbeats;
-  /** Knows which peers belong to this cluster. */
-  readonly foundings: Bootstrap;
-  /** Knows whether a peer can take part. */
-  readonly upgrade: Upgrade;
-  /** The node that can get something chosen, if this one cannot. */
-  readonly delegate: string | null;
-  /** Knows whether a peer has the state machine of the chain. */
-  readonly machines: MachineVersions;
-  /** Proposes what waits, after all inputs at hand. */
-  offerSoon(): void;
-  /** Sends a peer the result of the chain. `answers` is the memory that asked for it. */
-  sendSnapshot(to: string, answers: string | null): void;
-  /** Knows whether the peers have confirmed the state of this node. */
-  readonly recollections: { readonly isAsking: boolean };
-}
+/** Whether a node votes, or why it does not. */
+export type VoterStatus =
+  /** Restarted, and waiting for its peers to confirm that its state file was not rolled back. */
+  | "recovering"
+  /** Waiting for the other initial members in order to create the cluster. */
+  | "bootstrapping"
+  /** Not admitted to the existing cluster yet. */
+  | "joining"
+  | "voting"
+  /** Removed, or replaced by another storage ID. */
+  | "retired";
 
 /**
  * Decides whether this node may vote, and gets it a seat.
@@ -59,8 +41,7 @@ export class Voter {
   #beganAtMs = Infinity;
   #answeredBy = new Set<string>();
   #askedBack = new Set<string>();
-  #farewell: Poll | null = null;
-  #isRetired = false;
+  readonly #retirement = new Retirement();
 
   /** `node` is the node to get a seat for. */
   constructor(readonly node: VoterNode) {
@@ -95,11 +76,19 @@ export class Voter {
     return this.node.leaseGuard.waitMs(this.node.env.now());
   }
 
+  /** The single source of voting eligibility. It is derived on each call, so it cannot disagree with the member list. */
+  get status(): VoterStatus {
+    const { node } = this;
+    if (node.recollections.isAsking) return "recovering";
+    if (this.isMember) return "voting";
+    if (this.#seat === OPEN_SEAT && this.isCleared && node.foundings.rivals.length === 0) return "voting";
+    if (this.wasMember) return "retired";
+    return node.state.members.isFounding && !node.options.join ? "bootstrapping" : "joining";
+  }
+
   /** Whether this node may promise, accept, propose and answer reads in the current instance, unless a lease forbids it. */
   get hasVote(): boolean {
-    if (this.node.recollections.isAsking) return false;
-    return this.isMember ||
-      (this.#seat === OPEN_SEAT && this.isCleared && this.node.foundings.rivals.length === 0);
+    return this.status === "voting";
   }
 
   /** Whether the list names this memory. */
@@ -142,7 +131,7 @@ export class Voter {
     if (this.isMember) return this.#settle();
     const { env, out, settings: { joinIntervalMs, foundingMs, syncIntervalMs } } = this.node;
     if (this.wasMember) {
-      this.#retire();
+      this.#retirement.check(this.node, this.#address);
       return out.setTimer("join", joinIntervalMs);
     }
     this.node.introductions.greet();
@@ -154,40 +143,19 @@ export class Voter {
 
   /** Answers a peer that wants the newest snapshot, and perhaps a seat. */
   receiveJoin(from: string, message: JoinMessage): void {
-    const { node, node: { foundings, state: { members, version } } } = this;
-    const { memory, address, instead } = message;
-    if (message.for !== undefined) return foundings.includes(from) ? this.#admit(message.for, message) : undefined;
-    node.sendSnapshot(from, memory);
+    const { node } = this;
+    if (message.for !== undefined) {
+      if (node.foundings.includes(from) && this.hasVote) proposeAdmission(node, message.for, message);
+      return;
+    }
+    node.sendSnapshot(from, message.memory);
     // The peer may have just started. Ask back only once, or two nodes would never stop asking each other.
     if (!this.hasVote && !this.wasMember && !this.#askedBack.has(from)) this.#ask([from]);
     this.#askedBack.add(from);
-    if (instead === null) return;
-    node.introductions.expect(from, memory);
-    if (!node.upgrade.knows(from, memory, version) || !node.machines.knows(from, memory)) {
-      return node.out.drop("join: its sender is not known to have the version of the chain");
-    }
-    // Other seats have the name of a memory, which only the nodes of this cluster know.
-    if (instead === OPEN_SEAT || instead === NO_SEAT) {
-      if (!members.allows({ kind: "admit", name: from, address, memory, instead })) return;
-      if (!foundings.admits(from, message)) {
-        return node.out.drop("join: its sender has not shown yet that it belongs to this cluster");
-      }
-    }
-    const applicant = { name: from, version };
-    this.#admit(applicant, message);
-    // The master may not hear the node, or may have its name and run on another machine.
-    const { delegate } = node;
-    if (delegate !== null && node.introductions.of(delegate) !== null) {
-      node.out.send(delegate, { ...message, for: applicant });
-    }
-  }
-
-  /** Gets the node admitted. */
-  #admit({ name, version }: Applicant, { address, memory, instead }: JoinMessage): void {
-    const { node } = this;
-    if (instead === null || !this.hasVote || version < node.state.version) return;
-    node.proposals.addChange({ kind: "admit", name, address, memory, instead });
-    node.offerSoon();
+    const applicant = screenApplicant(node, from, message);
+    if (applicant === null) return;
+    if (this.hasVote) proposeAdmission(node, applicant, message);
+    forwardJoin(node, applicant, message);
   }
 
   /** Takes note that a peer has answered. Its snapshot has been applied already. */
@@ -244,6 +212,7 @@ export class Voter {
   }
 
   #ask(names: readonly string[]): void {
+    invariant(this.status !== "retired", "a retired storage ID never asks for a seat");
     const { memory, node: { out, options, peers, state: { members } } } = this;
     // A memory has a seat in one cluster only. So a node that joins asks for one when it knows the cluster.
     const mayAsk = this.#mayAsk && !(options.join && members.isFounding);
@@ -273,32 +242,5 @@ export class Voter {
     if (!node.state.members.allows(change)) return;
     node.proposals.addChange(change);
     node.offerSoon();
-  }
-
-  /**
-   * Another memory has the seat, or this node was removed. The others may still need it to learn that. It ends when a majority of them has
-   * passed that instance.
-   */
-  #retire(): void {
-    const { node, node: { name, polls, state: { members } } } = this;
-    if (this.#farewell !== null) polls.end(this.#farewell);
-    const changedAt = members.changedAt(name);
-    const farewell: Poll = polls.begin(() => {
-      const isPast = (peer: string) => {
-        const position = farewell.answers.get(peer);
-        return position !== undefined && position.instanceNumber > changedAt && members.isVoter(peer, position.voter);
-      };
-      if (this.#isRetired || !members.hasQuorum(isPast)) return;
-      this.#isRetired = true;
-      const member = members.find(name);
-      const isOldCopy = member?.address === this.#address;
-      const text = member === undefined
-        ? `node ${name} was removed from the cluster by instance ${changedAt}`
-        : isOldCopy
-        ? `the state file of node ${name} is an older copy: another one has had its place since instance ${changedAt}`
-        : `node ${name} runs at ${member.address} since instance ${changedAt}: disable this service`;
-      node.out.put({ kind: "retired", text, isReplaced: member !== undefined, isOldCopy });
-    });
-    this.#farewell = farewell;
   }
 }

@@ -1,6 +1,7 @@
 import type { Hello, StateChecksum } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
 import { RoundTrips } from "./round_trips.ts";
+import { MAX_PAUSE_INTERVALS } from "../versions/protocol_v1.ts";
 import { NEWEST_VERSION } from "../versions/rules.ts";
 import { USUAL_MACHINE } from "../state/state_machine.ts";
 
@@ -8,9 +9,6 @@ import { USUAL_MACHINE } from "../state/state_machine.ts";
 const REPEAT_INTERVALS = 2;
 /** How long an introduction counts, in the same units. A node that went back to the first release is not taken for a later one for long. */
 const VALID_INTERVALS = 8;
-/** The longest pause between questions to a peer that does not answer, in the same units. A node of the first release logs each of them. */
-const MAX_PAUSE_INTERVALS = 64;
-
 /** How many nodes to remember. Without a secret anybody can make up names. */
 const MAX_KNOWN = 256;
 

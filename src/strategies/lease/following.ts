@@ -2,9 +2,9 @@ import type { PaxosMessage } from "../../paxos/messages.ts";
 import type { Chain } from "../../node/chain.ts";
 import type { Entry } from "../../node/entry.ts";
 import type { SnapshotMessage } from "../../node/messages.ts";
-import type { StatusResult } from "../../node/requests.ts";
 import type { Constructor } from "../constructor.ts";
-import { Lease } from "./lease.ts";
+import type { Lease } from "./lease.ts";
+import { LeaseTracking } from "./lease_tracking.ts";
 
 /** What `Following` adds to a node. */
 export interface Followed {
@@ -19,18 +19,7 @@ export interface Followed {
  * So `--master` can be switched on and off one node at a time: a lease binds all nodes, whatever they were started with.
  */
 export function Following<B extends Constructor<Chain>>(Base: B): B & Constructor<Followed> {
-  return class Following extends Base implements Followed {
-    readonly lease: Lease = new Lease(this.settings.leaseWindowMs);
-
-    override get leaseGuard(): Lease {
-      return this.lease;
-    }
-
-    override get otherMaster(): string | null {
-      const holder = this.lease.holder(this.env.now());
-      return holder === null || holder.node === this.name ? null : holder.node;
-    }
-
+  return class Following extends LeaseTracking(Base) implements Followed {
     /** Nobody may learn a decision before the master does, because it answers reads alone. */
     override broadcast(message: PaxosMessage<Entry>, beforeSave?: boolean): void {
       if (message.type !== "accepted" || message.proposalId.node !== this.otherMaster) {
@@ -46,9 +35,6 @@ export function Following<B extends Constructor<Chain>>(Base: B): B & Constructo
     }
 
     override catchUp(from: string, message: SnapshotMessage): void {
-      const nowMs = this.env.now();
-      if (message.instanceNumber > this.instanceNumber) this.lease.skipped(message.lease, nowMs);
-      else if (message.instanceNumber === this.instanceNumber) this.lease.hear(message.lease, nowMs);
       super.catchUp(from, message);
       this.#follow();
     }
@@ -58,7 +44,7 @@ export function Following<B extends Constructor<Chain>>(Base: B): B & Constructo
       if (name === "lease") this.#follow();
     }
 
-    override leaseStatus(): Pick<StatusResult, "master" | "leaseRemainingMs" | "leaseWaitMs" | "mode"> {
+    override leaseStatus(): ReturnType<Chain["leaseStatus"]> {
       const { otherMaster: master } = this;
       const leaseRemainingMs = master === null ? null : this.lease.remainingMs(this.env.now());
       return { ...super.leaseStatus(), master, leaseRemainingMs };

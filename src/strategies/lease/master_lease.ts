@@ -4,11 +4,10 @@ import type { Entry, Holder } from "../../node/entry.ts";
 import type { SnapshotMessage } from "../../node/messages.ts";
 import type { LeaseEvent } from "../../node/ports.ts";
 import type { Chain } from "../../node/chain.ts";
-import type { LeaseGuard } from "../../node/lease_guard.ts";
-import type { StatusResult } from "../../node/requests.ts";
 import type { Constructor } from "../constructor.ts";
 import { DistinguishedLearner } from "../distinguished_learner.ts";
-import { Lease } from "./lease.ts";
+import type { Lease } from "./lease.ts";
+import { LeaseTracking } from "./lease_tracking.ts";
 import { SingleRoundTrip } from "../single_round_trip.ts";
 
 /** What `MasterLease` adds to a node. */
@@ -34,18 +33,13 @@ const CANDIDACY_ROUND_TRIPS = 3;
  * itself. The chain is safe even if clocks are wrong. Only reads and the question who is master need clocks that are accurate to 2.5 %.
  */
 export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Constructor<Leasing> {
-  return class MasterLease extends DistinguishedLearner(SingleRoundTrip(Base)) implements Leasing {
-    readonly lease: Lease = new Lease(this.settings.leaseWindowMs);
+  return class MasterLease extends LeaseTracking(DistinguishedLearner(SingleRoundTrip(Base))) implements Leasing {
     #wasMaster = false;
     #lastHolder: Holder | null = null;
     #seeks = false;
     #timerAtMs: number | null = null;
     /** How far the latest possible time was ahead of the clock, in milliseconds. */
     #aheadMs = 0;
-
-    override get leaseGuard(): LeaseGuard {
-      return this.lease;
-    }
 
     get #self(): Holder {
       return { node: this.name, memory: this.seat.memory };
@@ -66,11 +60,6 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       if (Math.abs(sleptMs) < 1) return;
       this.#aheadMs = aheadMs;
       if (sleptMs > 0) this.lease.age(sleptMs);
-    }
-
-    override get otherMaster(): string | null {
-      const holder = this.lease.holder(this.env.now());
-      return holder === null || holder.node === this.name ? null : holder.node;
     }
 
     // Proposing.
@@ -123,9 +112,6 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     }
 
     override catchUp(from: string, message: SnapshotMessage): void {
-      const nowMs = this.env.now();
-      if (message.instanceNumber > this.instanceNumber) this.lease.skipped(message.lease, nowMs);
-      else if (message.instanceNumber === this.instanceNumber) this.lease.hear(message.lease, nowMs);
       super.catchUp(from, message);
       this.tendLease();
     }
@@ -142,7 +128,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       this.tendLease();
     }
 
-    override leaseStatus(): Pick<StatusResult, "master" | "leaseRemainingMs" | "leaseWaitMs" | "mode"> {
+    override leaseStatus(): ReturnType<Chain["leaseStatus"]> {
       const nowMs = this.env.now();
       const master = this.isMaster ? this.name : this.otherMaster;
       const leaseRemainingMs = master === null ? null : this.lease.remainingMs(nowMs);

@@ -179,3 +179,26 @@ Deno.test("nodes that wait for the same cluster ask each other now and then, not
   cluster.run(10_000);
   assert(joins < 100, `${joins} in ten seconds`);
 });
+
+Deno.test("the voter status follows a node through bootstrap, restart, disk loss and removal", () => {
+  const cluster = new VirtualCluster({ founded: false, recalls: true });
+  const startC = (): string[] => {
+    cluster.start("C");
+    const { seat } = cluster.node("C");
+    const seen = new Set<string>();
+    assert(cluster.runUntil(() => seen.add(seat.status).has("voting")));
+    cluster.run(3000);
+    return [...seen];
+  };
+  cluster.start("A");
+  cluster.start("B");
+  assertEquals(startC(), ["bootstrapping", "voting"]);
+  cluster.crash("C");
+  assertEquals(startC(), ["recovering", "voting"]);
+  cluster.wipe("C");
+  assertEquals(startC(), ["bootstrapping", "joining", "voting"]);
+  const { seat } = cluster.node("C");
+  cluster.request("A", { operation: "remove", requestId: "r", member: "C", memory: seat.memory, timeoutMs: 5000 });
+  assert(cluster.runUntil(() => cluster.retired.has("C")));
+  assertEquals([seat.status, seat.hasVote], ["retired", false]);
+});

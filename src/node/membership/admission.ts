@@ -1,0 +1,41 @@
+// How a member handles another node's request for a seat.
+import type { Applicant, JoinMessage } from "../messages.ts";
+import { NO_SEAT, OPEN_SEAT } from "./members.ts";
+import type { VoterNode } from "./voter_node.ts";
+
+/** Returns the sender as an applicant if it wants a seat, supports the chain's versions and belongs to this cluster. */
+export function screenApplicant(node: VoterNode, from: string, message: JoinMessage): Applicant | null {
+  const { foundings, state: { members, version } } = node;
+  const { memory, address, instead } = message;
+  if (instead === null) return null;
+  node.introductions.expect(from, memory);
+  if (!node.upgrade.knows(from, memory, version) || !node.machines.knows(from, memory)) {
+    node.out.drop("join: its sender is not known to have the version of the chain");
+    return null;
+  }
+  // Other seats have the name of a memory, which only the nodes of this cluster know.
+  if (instead === OPEN_SEAT || instead === NO_SEAT) {
+    if (!members.allows({ kind: "admit", name: from, address, memory, instead })) return null;
+    if (!foundings.admits(from, message)) {
+      node.out.drop("join: its sender has not shown yet that it belongs to this cluster");
+      return null;
+    }
+  }
+  return { name: from, version };
+}
+
+/** Queues the membership change that gives the applicant its seat. */
+export function proposeAdmission(node: VoterNode, { name, version }: Applicant, message: JoinMessage): void {
+  const { memory, address, instead } = message;
+  if (instead === null || version < node.state.version) return;
+  node.proposals.addChange({ kind: "admit", name, address, memory, instead });
+  node.offerSoon();
+}
+
+/** Forwards a request to the master, which may be cut off from the applicant, or be the very node that it replaces. */
+export function forwardJoin(node: VoterNode, applicant: Applicant, message: JoinMessage): void {
+  const { delegate } = node;
+  if (delegate !== null && node.introductions.of(delegate) !== null) {
+    node.out.send(delegate, { ...message, for: applicant });
+  }
+}
