@@ -12,20 +12,19 @@ import type { NodeState } from "./node_state.ts";
 import type { Effect, Input } from "./ports.ts";
 
 /**
- * A chain of instances of Paxos. This class has three jobs. It keeps the **chain** and moves on when an instance is decided. It **connects**
- * the roles to the messenger. And it **saves and restores** what must survive a crash.
+ * A sequence of Paxos instances, one open at a time. It passes messages to the roles of the current instance, advances when a value is
+ * chosen, and saves and restores what must survive a crash.
  *
- * It is passive: it only answers. Lost messages, competing proposals and missed instances are handled by strategies, which override its
- * `Hooks`. Clients are answered by its `Service`.
+ * It is passive: it never starts phase 1, retransmits or asks for missed instances. Strategies do that by overriding its `Hooks`.
  */
 export class Chain extends Components {
   /** The current instance, counted from 0. */
   instanceNumber = 0;
   /** The proposal that decided the previous instance, if this node knows it. */
   decidedId: ProposalId | null = null;
-  /** The roles of the current instance. */
+  /** The proposer, acceptor and learner of the current instance. */
   paxos: PaxosInstance<Entry> = this.createInstance();
-  #mayOffer = false;
+  #isOfferScheduled = false;
 
   /** Processes one input without waiting. Call `takeEffects` afterwards. */
   step(input: Input): void {
@@ -36,31 +35,31 @@ export class Chain extends Components {
     this.#deliverToSelf();
   }
 
-  /** Returns what the node wants done since the last call. First it puts all waiting updates into one entry. */
+  /** Batches the pending updates into one proposal, then returns all effects since the last call. */
   takeEffects(): Effect[] {
-    while (this.#mayOffer) {
-      this.#mayOffer = false;
+    while (this.#isOfferScheduled) {
+      this.#isOfferScheduled = false;
       this.offer();
       this.#deliverToSelf();
     }
     return this.out.take();
   }
 
-  /** The node starts. */
+  /** Called once at startup, after `restore`. */
   start(): void {
     lifecycle.startComponents(this);
   }
 
-  /** A timer has gone off. */
+  /** Called when the named timer expires. */
   timerFired(name: string): void {
     lifecycle.dispatchTimer(this, name);
   }
 
-  /** Takes a message from a peer or from this node itself. */
+  /** Handles a message from a peer or from this node. */
   receive(from: string, message: PeerMessage): void {
     const reason = reasonToDrop(this, from, message);
     if (reason !== null) return this.out.drop(`${message.type}: ${reason}`);
-    if ("decidedId" in message && message.decidedId) this.#hearDecision(message.instanceNumber, message.decidedId);
+    if ("decidedId" in message && message.decidedId) this.#learnFromPeer(message.instanceNumber, message.decidedId);
     if (!("proposalId" in message)) return route(this, from, message);
     if (message.type === "promise" || message.type === "accepted") this.recollections.heardVote(from, message);
     if (!this.isCurrent(from, message)) return;
@@ -95,12 +94,12 @@ export class Chain extends Components {
 
   // Proposing and voting.
 
-  /** Proposes what waits, after all inputs at hand. */
+  /** Schedules a proposal for the end of the current batch of inputs. */
   offerSoon(): void {
-    this.#mayOffer = true;
+    this.#isOfferScheduled = true;
   }
 
-  /** Proposes what waits. If an accept has already left, it must be decided first, unchanged. */
+  /** Proposes the pending entry, unless an accept is in flight: a proposal ID must never carry two values. */
   offer(): void {
     if (this.paxos.proposer.accept !== null) return;
     const entry = this.nextEntry();
@@ -116,7 +115,7 @@ export class Chain extends Components {
     this.broadcast(message, true);
   }
 
-  /** Answers a proposer that asks for a vote. */
+  /** Runs the acceptor on a prepare or an accept, and sends its reply. */
   vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
     if (message.proposalId.node !== from) return this.out.drop("a proposal under the ID of another node");
     this.paxos.proposer.observe(message.proposalId);
@@ -138,8 +137,8 @@ export class Chain extends Components {
 
   // Learning.
 
-  /** The sender has counted the votes: this proposal has decided the instance before that one. */
-  #hearDecision(next: number, proposalId: ProposalId): void {
+  /** A peer reports that `proposalId` was chosen in the instance before `next`. If this node accepted it, it knows the value. */
+  #learnFromPeer(next: number, proposalId: ProposalId): void {
     const { instanceNumber, paxos: { acceptor } } = this;
     if (next !== instanceNumber + 1 || !sameProposalId(proposalId, acceptor.acceptedId)) return;
     const chosen = this.paxos.receiveDecision(proposalId);
@@ -163,7 +162,7 @@ export class Chain extends Components {
     lifecycle.resumeWaitingWork(this);
   }
 
-  /** Takes over the state of a peer that is ahead. It never goes back. */
+  /** Installs a peer's snapshot if it is ahead of this node. */
   catchUp(from: string, { instanceNumber, snapshot }: SnapshotMessage): void {
     if (instanceNumber <= this.instanceNumber) return;
     this.state.restore(snapshot);
@@ -181,7 +180,7 @@ export class Chain extends Components {
     this.instanceNumber = instanceNumber;
     this.paxos = this.createInstance({ promisedId, acceptedId: null, acceptedValue: null });
     invariant(compareProposalIds(this.paxos.acceptor.promisedId, promisedId) >= 0, "a promise outlives its instance");
-    // The numbers seen so far remain in use.
+    // Proposal numbers must not be reused in later instances.
     this.paxos.proposer.highestNumber = highestNumber;
   }
 
@@ -194,10 +193,7 @@ export class Chain extends Components {
 
   // Sending.
 
-  /**
-   * Adds the place of this node to a message. The first one about an instance also says how the previous instance was decided, because some
-   * votes may not have reached the others.
-   */
+  /** Adds the instance number to a message. An instance's first message also carries the previous decision, for peers that missed it. */
   addressed(message: PaxosMessage<Entry>): ChainMessage {
     const { instanceNumber, decidedId } = this;
     const isFirst = message.type === "prepare" || (message.type === "accept" && this.promisedEarlier);

@@ -1,8 +1,8 @@
 import type { Env } from "./ports.ts";
 
-/** The two clocks of a machine. */
+/** The two clocks of a host. */
 export interface Clocks {
-  /** A monotonic clock, in milliseconds. It may stop while the machine is suspended. */
+  /** A monotonic clock, in milliseconds. It may stop while the host is suspended. */
   readonly monotonicMs: () => number;
   /** The wall clock, in milliseconds. It continues during suspension, and jumps when somebody sets it. */
   readonly wallMs: () => number;
@@ -11,9 +11,9 @@ export interface Clocks {
 /** The wall clock is rounded and constantly adjusted. Smaller differences are not jumps, in milliseconds. */
 const JUMP_MS = 20;
 
-/** Returns what a node needs from the clocks and the random numbers of its machine. */
+/** Builds a node's `Env` from the host's clocks and a random source. */
 export function envOf({ monotonicMs, wallMs }: Clocks, random: () => number): Required<Env> {
-  // The difference between the clocks. It follows slow changes, so a jump is visible.
+  // The offset between the clocks. A sudden change indicates a suspend or a clock step.
   let aheadMs = wallMs() - monotonicMs();
   let sleptMs = 0;
   return {
@@ -22,7 +22,7 @@ export function envOf({ monotonicMs, wallMs }: Clocks, random: () => number): Re
       const nowMs = monotonicMs();
       const jumpMs = wallMs() - nowMs - aheadMs;
       if (Math.abs(jumpMs) > JUMP_MS) {
-        // A backward jump means that somebody has set the clock, not that the machine was suspended.
+        // A backward jump means that somebody has set the clock, not that the host was suspended.
         sleptMs += Math.max(jumpMs, 0);
         aheadMs += jumpMs;
       }

@@ -28,42 +28,42 @@ import { Values } from "./state/values.ts";
 export abstract class Components extends Hooks {
   /** The name of this node. */
   readonly name: string = this.options.name;
-  /** The clock and the random numbers. */
+  /** The injected clock and random source. */
   readonly env: Env = this.options.env;
-  /** The constants of time. */
+  /** Timing settings. */
   readonly settings: Settings = this.options.settings;
-  /** The result of the chain before the current instance. */
+  /** The replicated state after all earlier instances. */
   readonly state: ChainState = new ChainState(
     new Members(this.options.founders),
     new Sessions(this.options.createMachine?.() ?? new Values(), this.options.maxSessions),
   );
-  /** The effects that this node wants. */
+  /** Effects waiting for the effect loop. */
   readonly out: Outbox = new Outbox(this.name, (to, message) => this.foundings.maySend(to, message));
   /** Decides whether this node has a vote. */
   readonly seat: Voter = new Voter(this);
-  /** The updates and member changes that wait here. */
+  /** Updates and membership changes waiting to be chosen. */
   readonly proposals: PendingUpdates = new PendingUpdates();
   /** Answers clients. */
   readonly clients: Service = NO_SERVICE;
-  /** Remembers how instances were decided. */
+  /** Records recent decisions for `paxos explain`. */
   readonly decisions: Decisions = new Decisions(this);
-  /** Knows what the peers are. */
+  /** Tracks each peer's version and configuration. */
   readonly introductions: Heartbeats = new Heartbeats(this);
-  /** Tells the peers from those of another cluster. */
+  /** Rejects peers from a separately bootstrapped cluster. */
   readonly foundings: Bootstrap = new Bootstrap(this);
-  /** Gives the chain the next version of its rules. */
+  /** Upgrades the protocol version. */
   readonly upgrade: Upgrade = new Upgrade(this);
-  /** Gives the chain the next version of its state machine. */
+  /** Upgrades the state machine version. */
   readonly machines: MachineVersions = new MachineVersions(this);
-  /** Notices when the state of a peer differs. */
+  /** Detects diverged replicas. */
   readonly stateChecksums: StateChecksums = new StateChecksums(this);
-  /** Tells entries the time. */
+  /** Adds the cluster timestamp to proposed entries. */
   readonly time: ClusterTime = new ClusterTime(this);
-  /** Tells entries which sessions to drop. */
+  /** Marks idle sessions for eviction in proposed entries. */
   readonly idleSessions: IdleSessions = new IdleSessions(this);
-  /** Remembers how far the peers have come. */
+  /** Detects a restart from an outdated state file. */
   readonly recollections: RollbackDetector = new RollbackDetector(this);
-  /** Knows whether a majority answers. */
+  /** Tracks whether a majority is reachable. */
   readonly reach: QuorumCheck = new QuorumCheck(this);
   /** Asks peers for their position. */
   readonly polls: Polls = new Polls(this);
@@ -78,7 +78,7 @@ export abstract class Components extends Hooks {
   /** Schedules a proposal for the end of the current batch of inputs. */
   abstract offerSoon(): void;
 
-  /** Answers what the chain asks about leases. */
+  /** Restricts voting while a lease may be valid. */
   get leaseGuard(): LeaseGuard {
     return this.#leaseGuard;
   }
@@ -88,12 +88,12 @@ export abstract class Components extends Hooks {
     return this.state.members.names.filter((name) => name !== this.name);
   }
 
-  /** The node to which clients should turn; `null` if this one can serve them, or knows no better one. */
+  /** The node to redirect clients to; `null` if this node can serve them or knows no better one. */
   get delegate(): string | null {
     return this.otherMaster ?? this.reach.delegate;
   }
 
-  /** Returns whether this node may vote for that one. */
+  /** Returns whether this node may vote for proposals of the named node. */
   mayVoteFor(name: string): boolean {
     return this.seat.hasVote && this.leaseGuard.allowsVoteFor(name, this.env.now());
   }
@@ -108,13 +108,13 @@ export abstract class Components extends Hooks {
     return { ...super.leaseStatus(), leaseWaitMs: this.leaseGuard.waitMs(this.env.now()) };
   }
 
-  /** Returns the entry that this node wants to propose; `null` if nothing waits. */
+  /** Returns the next entry to propose; `null` if nothing is pending. */
   nextEntry(): Entry | null {
     const entry = this.idleSessions.addTo(this.proposals.nextEntry(this.state.members));
     return this.time.addTo(this.machines.addTo(this.upgrade.addTo(entry)));
   }
 
-  /** Sends a peer the whole result of the chain. `answers` is the memory that asked for it, if one did. */
+  /** Sends the replicated state to a peer. `answers` is the storage ID that requested it, if any. */
   sendSnapshot(to: string, answers: string | null = null): void {
     const { instanceNumber, state, seat: { memory, hasLeftFounding, wasMember } } = this;
     const content = { instanceNumber, snapshot: state.save(), lease: this.leaseView(), answers };

@@ -2,13 +2,13 @@ import { type ProposalId, sameProposalId } from "../paxos/proposal_id.ts";
 import type { Chosen, PaxosInstance } from "../paxos/instance.ts";
 import { describeEntry, type Entry } from "./entry.ts";
 
-/** What is needed of a node to explain its decisions. */
+/** The parts of a node that `Decisions` uses. */
 export interface DecidingNode {
-  /** Its name. */
+  /** The node's name. */
   readonly name: string;
   /** The current instance. */
   readonly instanceNumber: number;
-  /** The roles of the current instance. */
+  /** The proposer, acceptor and learner of the current instance. */
   readonly paxos: PaxosInstance<Entry>;
   /** The members that decide the current instance. */
   readonly state: { readonly members: { readonly names: readonly string[] } };
@@ -16,7 +16,7 @@ export interface DecidingNode {
   readonly promisedEarlier: boolean;
 }
 
-/** A promise, as far as it matters for the value. */
+/** The part of a promise that determines which value is proposed. */
 export interface PromiseRecord {
   /** The acceptor that promised. */
   readonly acceptor: string;
@@ -36,7 +36,7 @@ export interface Decision {
   readonly acceptedBy: readonly string[];
   /** The promises behind the proposal; `null` on nodes that did not make it. */
   readonly promises: readonly PromiseRecord[] | null;
-  /** Whether the promises come from an earlier instance. A master asks only once. */
+  /** Whether phase 1 was skipped by reusing promises from an earlier instance. */
   readonly promisedEarlier: boolean;
 }
 
@@ -56,7 +56,7 @@ const LOOK_BACK = 4;
 
 /** Remembers how the last instances were decided, for `paxos explain`. */
 export class Decisions {
-  /** A ring, by the number of the instance. */
+  /** A ring buffer indexed by instance number. */
   readonly #kept: { readonly instanceNumber: number; readonly text: string; readonly votes: Votes }[] = [];
   /** The promises behind the accepts that this node has sent in the current instance, by proposal number. */
   #own = new Map<number, Pick<Decision, "promises" | "promisedEarlier">>();
@@ -82,7 +82,7 @@ export class Decisions {
     return kept?.instanceNumber === instanceNumber ? kept : undefined;
   }
 
-  /** Call this when an accept leaves. It may win even if the node has moved on to another ID by then. */
+  /** Records the promises behind an outgoing accept, which may still be chosen after the proposer has moved to a higher ID. */
   proposed({ number }: ProposalId): void {
     const { paxos: { proposer }, promisedEarlier } = this.node;
     const promises: PromiseRecord[] = [];
@@ -109,7 +109,7 @@ export class Decisions {
     if (this.#own.size > 0) this.#own = new Map();
   }
 
-  /** Under a master most decisions have equal votes. A copy for each would make the pauses of the garbage collector longer. */
+  /** Reuses an equal recent record. Under a master most are equal, and copies would lengthen garbage collection pauses. */
   #shared(votes: Votes): Votes {
     for (let back = 1; back <= LOOK_BACK; back++) {
       const earlier = this.#find(this.node.instanceNumber - back)?.votes;

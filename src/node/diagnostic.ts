@@ -1,4 +1,4 @@
-// Problems with a node, its machine or its peers.
+// Problems with a node, its host or its peers.
 
 /** The kinds of problems. */
 export type DiagnosticKind =
@@ -6,7 +6,7 @@ export type DiagnosticKind =
   | "waiting"
   /** This node is no longer a member, or never was. */
   | "not_a_member"
-  /** A peer has another cluster name, other founders, another mode or another lease length. */
+  /** A peer has another cluster name, other initial members, another mode or another lease length. */
   | "other_configuration"
   /** A peer uses another secret, or none. */
   | "wrong_secret"

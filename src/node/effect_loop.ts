@@ -5,21 +5,21 @@ import { type NodeState, sameState } from "./node_state.ts";
 export interface Steppable {
   /** Takes one input. */
   step(input: Input): void;
-  /** Returns what the node wants done since the last call. */
+  /** Returns the effects produced since the last call. */
   takeEffects(): Effect[];
   /** Returns everything that must be durable. */
   save(): NodeState;
 }
 
 /**
- * Runs a node. It steps all waiting inputs, saves the state once if it has changed and a message must leave, and then sends the messages.
+ * Runs a node: processes all queued inputs, saves the state if it has changed and a message depends on it, and then sends.
  *
- * This is the only place that makes a node save before it speaks. Inputs wait during a save, so a hundred datagrams can share one. If a
- * save fails, the node stops, and none of its messages leave.
+ * This is the only place that enforces save-before-send. Inputs queue up during a save and share the next one (group commit). If a save
+ * fails, the node stops without sending the messages that depended on it.
  */
 export class EffectLoop {
   #inbox: Input[] = [];
-  /** The ticket of each timer; `null` if it is not set. Deleting from a Map again and again takes longer. */
+  /** The generation of each timer; `null` if it is not set, which is faster than deleting the key. */
   #timers = new Map<string, number | null>();
   #timerCount = 0;
   #lastSaved: NodeState;
@@ -45,23 +45,23 @@ export class EffectLoop {
   /** Stops the node. Nothing happens afterwards. */
   stop(): void {
     this.#stopped = true;
-    for (const [name, ticket] of this.#timers) if (ticket !== null) this.outside.cancelTimer(name);
+    for (const [name, generation] of this.#timers) if (generation !== null) this.outside.cancelTimer(name);
     this.#timers.clear();
   }
 
   #run(): void {
     while (this.#inbox.length > 0 && !this.#saving && !this.#stopped) {
-      const burst = this.#inbox;
+      const batch = this.#inbox;
       this.#inbox = [];
-      for (const input of burst) this.node.step(input);
-      this.#settle();
+      for (const input of batch) this.node.step(input);
+      this.#flush();
     }
   }
 
-  #settle(): void {
+  #flush(): void {
     const effects = this.node.takeEffects();
-    // The node may forget what it has told nobody. It will be saved together with the next message.
-    if (!effects.some(speaks)) return this.#perform(effects);
+    // State that no message has revealed may be lost in a crash, so its save is deferred.
+    if (!effects.some(needsSave)) return this.#perform(effects);
     const state = this.node.save();
     if (sameState(state, this.#lastSaved)) return this.#perform(effects);
     for (const effect of effects) if (isSafeBefore(effect)) this.#performOne(effect);
@@ -105,10 +105,10 @@ export class EffectLoop {
 
   #setTimer(name: string, delayMs: number): void {
     this.#forgetTimer(name);
-    const ticket = ++this.#timerCount;
-    this.#timers.set(name, ticket);
+    const generation = ++this.#timerCount;
+    this.#timers.set(name, generation);
     this.outside.setTimer(name, delayMs, () => {
-      if (this.#timers.get(name) !== ticket) return;
+      if (this.#timers.get(name) !== generation) return;
       this.#timers.set(name, null);
       this.push({ kind: "timer", name });
     });
@@ -123,8 +123,8 @@ export class EffectLoop {
   }
 }
 
-/** Whether the node must not forget what led to the effect. An accept may leave before the save, but the node also votes for it itself. */
-function speaks(effect: Effect): boolean {
+/** Whether the effect requires a save. An accept may be sent early, but still needs one for the proposer's own vote. */
+function needsSave(effect: Effect): boolean {
   return effect.kind === "send" || ((effect.kind === "respond" || effect.kind === "chosen") && !effect.beforeSave);
 }
 

@@ -11,11 +11,11 @@ export interface Update extends Command {
   readonly session: SessionTag;
 }
 
-/** The master. It is one state file of a node, because another file of the same node knows nothing of the lease. */
+/** A lease holder. It includes the storage ID, because a replacement under the same name knows nothing of the lease. */
 export interface Holder {
   /** The node's name. */
   readonly node: string;
-  /** The name of its memory. */
+  /** The node's storage ID. */
   readonly memory: string;
 }
 
@@ -29,11 +29,11 @@ export interface Entry {
   readonly idleUpTo?: number;
   /** The updates of clients. */
   readonly updates?: readonly Update[];
-  /** The version of the rules by which the next instances are applied. */
+  /** The protocol version from the next instance on. */
   readonly version?: number;
   /** The version of the state machine that runs the next commands. */
   readonly machineVersion?: number;
-  /** The time of the cluster, in milliseconds since 1970, if the state machine wants to know it. */
+  /** The cluster timestamp in Unix milliseconds, if the state machine uses time. */
   readonly now?: number;
 }
 

@@ -1,4 +1,4 @@
-// The methods that strategies override. A node calls them at certain moments, and they do nothing by themselves.
+// The methods that strategies override. The defaults do nothing.
 import type { AcceptMessage } from "../paxos/messages.ts";
 import type { Entry } from "./entry.ts";
 import type { LeaseView } from "./messages.ts";
@@ -10,25 +10,25 @@ export class Hooks {
   /** Creates a node with these options. It does nothing until `restore` and the input `start`. */
   constructor(readonly options: NodeOptions) {}
 
-  /** The node needs a decision of the current instance. */
+  /** Called when the current instance needs to be decided. */
   decisionWanted(): void {}
 
-  /** An accept of this node leaves. */
+  /** Called just before this node broadcasts an accept. */
   acceptLeaves(_message: AcceptMessage<Entry>): void {}
 
-  /** A proposal of this node was refused, because another node has used a higher ID. */
+  /** Called when an acceptor rejects this node's proposal because it has promised a higher ID. */
   proposalRefused(): void {}
 
-  /** A peer asks for a vote. `isNew` says whether its ID is new to this node. */
+  /** Called after replying to a peer's prepare or accept. `isNew` is true if its ID exceeded the previous promise. */
   peerDrives(_isNew: boolean): void {}
 
-  /** A peer has reached a later instance than this node. */
+  /** Called when a peer is at a later instance. */
   peerIsAhead(_name: string): void {}
 
-  /** A peer has only reached an earlier instance than this node. */
+  /** Called when a peer is at an earlier instance. */
   peerIsBehind(_name: string): void {}
 
-  /** After a while without answers, a majority answers again. */
+  /** Called when a majority becomes reachable again. */
   quorumAnswers(): void {}
 
   /** Called about once per `syncIntervalMs`, for periodic work. */

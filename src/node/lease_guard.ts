@@ -1,10 +1,7 @@
 import type { Holder } from "./entry.ts";
 import type { LeaseView } from "./messages.ts";
 
-/**
- * Answers what the chain asks about leases. Without leases of its own, a node only waits for one that may be left from an earlier run with a
- * master.
- */
+/** Restricts voting while a lease may be valid. This base class only waits out a lease left from an earlier run with a master. */
 export class LeaseGuard {
   /** The length of a lease that may be left from an earlier run, in milliseconds; 0 if there is none. It comes from the state file. */
   savedWindowMs = 0;
@@ -13,7 +10,7 @@ export class LeaseGuard {
   /** `windowMs` is the length of a lease; 0 on a node without leases. */
   constructor(readonly windowMs: number = 0) {}
 
-  /** The node starts with this memory. */
+  /** Starts the wait for a lease from before the restart. */
   begin(_memory: string, nowMs: number, savedWindowMs: number): void {
     this.savedWindowMs = savedWindowMs;
     this.#beganAtMs = nowMs;
@@ -29,14 +26,14 @@ export class LeaseGuard {
     return Math.max((this.#beganAtMs ?? nowMs) + this.savedWindowMs - nowMs, 0);
   }
 
-  /** Returns what this node tells the others. */
+  /** Returns the lease information to send to peers. */
   view(nowMs: number): LeaseView {
     return this.holder(nowMs) ?? (this.waitMs(nowMs) > 0 ? "unknown" : "none");
   }
 
   /**
-   * Returns whether this node may vote for that one. A new memory of the holder is no exception. It gets its seat from the next master, and
-   * the lease has ended by then, or from the holder, which stops being master at once.
+   * Returns whether this node may vote for the named one. Comparing names is enough: a new storage ID under the holder's name is admitted
+   * either after the lease has expired, or by the holder, which then steps down immediately.
    */
   allowsVoteFor(name: string, nowMs: number): boolean {
     const holder = this.holder(nowMs);

@@ -11,7 +11,7 @@ export function startComponents(node: Components): void {
   node.idleSessions.review();
   node.recollections.start();
   node.seat.start();
-  // One more millisecond, because a timer that fires early would change nothing.
+  // Add a millisecond, so that a timer that fires slightly early still sees the deadline as passed.
   const waitMs = leaseGuard.waitMs(nowMs);
   if (waitMs > 0) node.out.setTimer("lease", waitMs + 1);
   node.offerSoon();

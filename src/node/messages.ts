@@ -5,20 +5,20 @@ import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { Snapshot } from "./state/chain_state.ts";
 import type { Entry, Holder } from "./entry.ts";
 
-/** The place of the sender in the chain. */
+/** The sender's position in the chain. */
 export interface Place {
   /** Its current instance. */
   readonly instanceNumber: number;
   /** The proposal that decided the previous instance, if the sender knows it. */
   readonly decidedId?: ProposalId | null;
-  /** In an accept with a lease for the receiver: its ticket, which is older than the proposal. */
+  /** In a leadership transfer: the receiver's ticket, which proves that the proposal was made after the ticket was issued. */
   readonly ticket?: number;
 }
 
 /** A message of Paxos together with its instance. */
 export type ChainMessage = PaxosMessage<Entry> & Place;
 
-/** What every other message has. */
+/** The base of all non-Paxos messages. */
 export interface Typed<Type extends string> {
   /** The type of the message. */
   readonly type: Type;
@@ -26,31 +26,31 @@ export interface Typed<Type extends string> {
 
 /** Tells a peer which instance the sender has reached. Then the one that is behind can catch up. */
 export interface SyncMessage extends Typed<"sync">, Place {
-  /** What the sender is. Nodes of the first release drop a message that says so. */
+  /** Makes the message a heartbeat. Protocol version 1 nodes drop such messages. */
   readonly hello?: Hello;
 }
 
-/** What a node says about itself. Later versions may add keys, which earlier ones ignore. */
+/** A heartbeat: the sender's versions and configuration. Receivers ignore unknown keys. */
 export interface Hello {
-  /** The highest version of the chain's rules that it knows. */
+  /** The highest protocol version that the sender supports. */
   readonly version: number;
-  /** The name of its memory. */
+  /** The node's storage ID. */
   readonly memory: string;
-  /** Whether it wants to know the same of the receiver. */
+  /** Whether the sender requests a heartbeat in reply. */
   readonly asks: boolean;
   /** The version of its program. */
   readonly program?: string;
-  /** The founders that its configuration names. It must be the same list on all of them. A node that only joins names none. */
+  /** The configured initial members, which must match on all of them. Absent on a joining node. */
   readonly founders?: readonly string[];
-  /** Whether it may become master. */
+  /** `master` if the sender may become master, otherwise `plain`. */
   readonly mode?: string;
-  /** The version of the rules of its chain. Only nodes that vote for nobody but the master during a lease say so. */
+  /** The protocol version of the sender's chain. Present only if the sender respects leases. */
   readonly follows?: number;
   /** The length of its leases, in milliseconds. This must be the same on all nodes that have a master. */
   readonly leaseWindowMs?: number;
-  /** The state machine that it can run. Without it, the usual values. */
+  /** The sender's state machine. Absent for the default, `Values`. */
   readonly machine?: MachineIdentity;
-  /** The reading of its wall clock, in milliseconds since 1970, if its state machine wants to know the time. */
+  /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
   readonly timeMs?: number;
   /** The last checksum of its state machine. */
   readonly checksum?: StateChecksum;
@@ -58,9 +58,9 @@ export interface Hello {
   readonly stampMs?: number;
   /** The last `stampMs` of the receiver, plus the time since that arrived. The receiver's clock is one round trip ahead of it. */
   readonly echoMs?: number;
-  /** How far its state has come, if it has a vote. */
+  /** The sender's progress, if it votes. */
   readonly progress?: Progress;
-  /** What it remembers of that memory of the receiver; `null` if nothing. */
+  /** The progress that the sender has recorded for the receiver's storage ID. */
   readonly recalls?: { readonly memory: string; readonly progress: Progress | null };
 }
 
@@ -72,7 +72,7 @@ export interface StateChecksum {
   readonly sum: number;
 }
 
-/** How far the state of a node has come. It never goes back, so a state file that is behind is an older copy. */
+/** A node's durable progress. It is monotonic, so a state file that is behind it has been rolled back. */
 export interface Progress {
   /** The current instance. */
   readonly instanceNumber: number;
@@ -82,13 +82,13 @@ export interface Progress {
   readonly acceptedId: ProposalId | null;
 }
 
-/** What a node remembers of a peer. */
+/** A peer's recorded progress. */
 export interface PeerProgress {
   /** The peer. */
   readonly name: string;
-  /** The memory that has voted for it. */
+  /** The peer's storage ID. */
   readonly memory: string;
-  /** How far that memory has come, at least. */
+  /** A lower bound on the progress of that storage ID. */
   readonly progress: Progress;
 }
 
@@ -99,33 +99,33 @@ export type LeaseView = Holder | "none" | "unknown";
 export interface SnapshotMessage extends Typed<"snapshot"> {
   /** The current instance of the sender. */
   readonly instanceNumber: number;
-  /** The result of the chain before that instance. */
+  /** The replicated state before that instance. */
   readonly snapshot: Snapshot;
   /** What the sender knows of the lease. */
   readonly lease: LeaseView;
-  /** The memory whose `join` this answers; `null` if this is not an answer. */
+  /** The storage ID whose `join` this answers; `null` if this is not an answer. */
   readonly answers: string | null;
-  /** The memory of a sender that has left another founding, and has no seat here yet. Its earlier memories must get none. */
+  /** The sender's storage ID, if it abandoned another bootstrap and awaits admission. Its earlier IDs must not be admitted. */
   readonly memory?: string;
 }
 
-/** A node that wants a seat, and perhaps does not reach the master. */
+/** A node that requests admission. */
 export interface Applicant {
-  /** Its name. */
+  /** The node's name. */
   readonly name: string;
-  /** A version of the chain's rules that it knows. */
+  /** A protocol version that the applicant supports. */
   readonly version: number;
 }
 
-/** Asks for the newest snapshot and for a seat. Sent by a node whose memory is not in the list. */
+/** Asks for the newest snapshot and for a seat. Sent by a node whose storage ID is not in the list. */
 export interface JoinMessage extends Typed<"join"> {
-  /** The memory of the sender. */
+  /** The storage ID of the sender. */
   readonly memory: string;
   /** Where the sender listens. */
   readonly address: string;
   /** The current state of the seat it wants; `null` if it only wants a snapshot. */
   readonly instead: string | null;
-  /** The node that wants the seat, if the sender only passes on its request. Nodes of the first release drop such a message. */
+  /** The applicant, if the request is forwarded. Protocol version 1 nodes drop such messages. */
   readonly for?: Applicant;
 }
 
@@ -133,7 +133,7 @@ export interface JoinMessage extends Typed<"join"> {
 export interface PositionRequestMessage extends Typed<"position_request"> {
   /** A number that identifies the poll. */
   readonly poll: number;
-  /** Whether the sender is a master that stops, and looks for a successor. */
+  /** Whether the sender is a master that is shutting down and needs a successor. */
   readonly wantsTicket?: boolean;
 }
 
@@ -141,11 +141,11 @@ export interface PositionRequestMessage extends Typed<"position_request"> {
 export interface Position {
   /** Its current instance. */
   readonly instanceNumber: number;
-  /** The memory with which it votes there; `null` if it has no vote. */
+  /** The storage ID with which it votes there; `null` if it has no vote. */
   readonly voter: string | null;
   /** Whether it has accepted a proposal there. */
   readonly hasAccepted: boolean;
-  /** Whether a majority answers it, as far as it knows. Nodes of the first release neither say nor read this. */
+  /** Whether the node reaches a majority. Not exchanged with protocol version 1 nodes. */
   readonly hasQuorum?: boolean;
 }
 
@@ -153,7 +153,7 @@ export interface Position {
 export interface PositionMessage extends Position, Typed<"position"> {
   /** The number of the poll. */
   readonly poll: number;
-  /** For a master that stops: a random number whose time the sender remembers. */
+  /** For a leadership transfer: a nonce whose issue time the sender records. */
   readonly ticket?: number;
 }
 

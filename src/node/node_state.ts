@@ -8,27 +8,27 @@ import { NEWEST_VERSION } from "./versions/rules.ts";
 
 /** Everything that is durable. */
 export interface NodeState {
-  /** The random name of this state file. It distinguishes the file from any later one of the same node. */
+  /** The storage ID: a random string that distinguishes this file from any other of the same node. */
   readonly memory: string;
-  /** Whether this memory has ever been in the list of members. */
+  /** Whether this storage ID has ever been in the list of members. */
   readonly wasMember: boolean;
-  /** Whether the node wanted to found another cluster before. */
+  /** Whether the node abandoned the bootstrap of another cluster. */
   readonly hasLeftFounding?: boolean;
   /** The current instance. */
   readonly instanceNumber: number;
-  /** The result of the chain before it. */
+  /** The replicated state after all earlier instances. */
   readonly snapshot: Snapshot;
   /** What the acceptor has promised and accepted. */
   readonly acceptor: AcceptorState<Entry>;
   /** The longest lease that may still be valid, in milliseconds; 0 if there is none. */
   readonly leaseWindowMs: number;
-  /** What the node remembers of its peers. */
+  /** The peers' recorded progress, for rollback detection. */
   readonly peers?: readonly PeerProgress[];
 }
 
-/** The version of the state file while the chain follows the rules of the first release, which can then go on with it. */
+/** The file format under protocol version 1. Keeping it allows a downgrade. */
 export const STATE_FORMAT = 2;
-/** The version of the state file after that. The first release refuses it. */
+/** The file format from protocol version 2, which older programs refuse. */
 const LATER_FORMAT = 3;
 
 /** The state cannot be used. The node must not start without it, because it would forget its promises. */
@@ -87,7 +87,7 @@ export function decodeState(text: string, owner: Owner): NodeState {
   return state;
 }
 
-/** Returns the highest version of the rules that the state needs. */
+/** Returns the highest protocol version that the state needs. */
 function versionOf({ snapshot, acceptor: { acceptedValue } }: NodeState): number {
   return Math.max(snapshot.version ?? 1, acceptedValue?.version ?? 1);
 }

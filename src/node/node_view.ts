@@ -4,23 +4,23 @@ import type { Entry } from "./entry.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Env, NodeOptions, Settings } from "./ports.ts";
 
-/** What the parts of a node see of it. */
+/** The view of a node that all its components share. */
 export interface NodeView {
-  /** Its name. */
+  /** The node's name. */
   readonly name: string;
-  /** Its options. */
+  /** The node's options. */
   readonly options: NodeOptions;
-  /** The clock and the random numbers. */
+  /** The injected clock and random source. */
   readonly env: Env;
-  /** The constants of time. */
+  /** Timing settings. */
   readonly settings: Settings;
-  /** Collects what the node wants done. */
+  /** Effects waiting for the effect loop. */
   readonly out: Outbox;
   /** The current instance. */
   readonly instanceNumber: number;
-  /** The roles of the current instance. */
+  /** The proposer, acceptor and learner of the current instance. */
   readonly paxos: PaxosInstance<Entry>;
-  /** The result of the chain before the current instance. */
+  /** The replicated state after all earlier instances. */
   readonly state: ChainState;
   /** All other members. */
   readonly peers: readonly string[];

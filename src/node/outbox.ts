@@ -2,7 +2,7 @@ import type { PeerMessage } from "./messages.ts";
 import type { ClientAddress, Effect } from "./ports.ts";
 import type { ClientResponse } from "./requests.ts";
 
-/** Collects what the node wants done until the effect loop takes it. */
+/** Buffers the node's effects until the effect loop takes them. */
 export class Outbox {
   /** Whether the node has voted since `take` was last called. */
   hasVoted = false;
@@ -38,7 +38,7 @@ export class Outbox {
     this.put({ kind: "cancel_timer", name });
   }
 
-  /** Counts a message that has to be ignored. */
+  /** Reports a dropped message. */
   drop(reason: string): void {
     this.put({ kind: "dropped", reason });
   }

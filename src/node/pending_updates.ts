@@ -1,4 +1,3 @@
-// The updates and member changes that a node wants to see chosen.
 import type { Entry, Update } from "./entry.ts";
 import { MAX_ENTRY_BYTES, MAX_SESSIONS_AT_WORK } from "./state/limits.ts";
 import type { MemberChange, Members } from "./membership/members.ts";
@@ -25,22 +24,22 @@ export interface Proposal {
   readonly deadlineMs: number;
 }
 
-/** How many updates may wait on a node. */
+/** Maximum number of pending updates. */
 export const MAX_PROPOSALS: number = 2 * MAX_SESSIONS_AT_WORK;
 
-/** How many updates may wait on a node that cannot keep up. In a longer queue, each would get its turn just when its client gives up. */
+/** The queue limit under overload. In a longer queue, updates would reach the front just as they time out. */
 export const SHORT_QUEUE = 1024;
 
-/** A node cannot keep up if so many updates have run out of time in a longer queue. */
-const MANY_LATE = 200;
+/** Number of timeouts in a long queue that indicates overload. */
+const OVERLOAD_TIMEOUTS = 200;
 
-/** An update overtakes others if its client gives up this much earlier, in milliseconds. Less is not worth the sorting. */
+/** The queue is sorted only if deadlines are out of order by more than this. */
 const URGENT_MS = 100;
 
-/** So few updates that have left the queue are not worth a new one. */
-const FEW_REMOVED = 16;
+/** Minimum number of removals before the map is rebuilt. */
+const MIN_REMOVALS = 16;
 
-/** How many bytes of updates may wait on a node. */
+/** Maximum total size of pending updates. */
 export const MAX_WAITING_BYTES = 32_000_000;
 
 /**
@@ -54,24 +53,24 @@ export class PendingUpdates {
   #updates = new Map<string, Proposal>();
   #changes = new Map<string, MemberChange>();
   #bytes = 0;
-  /** How many updates have left `#updates` since it was made. */
+  /** Number of removals since `#updates` was rebuilt. */
   #removed = 0;
   /** The latest deadline since the updates were last put in order. */
   #latestMs = -Infinity;
   #isInOrder = true;
-  /** How many updates have run out of time in a long queue since none waited. */
-  #late = 0;
+  /** Number of timeouts in a long queue since it was last empty. */
+  #timeouts = 0;
 
-  /** How many updates wait. */
+  /** The number of pending updates. */
   get size(): number {
     return this.#updates.size;
   }
 
   get #maxSize(): number {
-    return this.#late < MANY_LATE ? MAX_PROPOSALS : SHORT_QUEUE;
+    return this.#timeouts < OVERLOAD_TIMEOUTS ? MAX_PROPOSALS : SHORT_QUEUE;
   }
 
-  /** Whether half of the room is used. The rest is for the sessions that are already open. */
+  /** Whether the queue is half full. The other half is reserved for existing sessions. */
   get isCrowded(): boolean {
     return 2 * this.size >= this.#maxSize || 2 * this.#bytes >= MAX_WAITING_BYTES;
   }
@@ -81,14 +80,14 @@ export class PendingUpdates {
     return [...this.#updates.values()];
   }
 
-  /** The next deadline on the clock of the node; `null` if nothing waits. */
+  /** The next deadline on the clock of the node; `null` if nothing is pending. */
   get nextDeadlineMs(): number | null {
     let first: number | null = null;
     for (const { deadlineMs } of this.#updates.values()) first = Math.min(first ?? deadlineMs, deadlineMs);
     return first;
   }
 
-  /** Adds an update, or updates the client if it has asked again. Returns `false` if there is no room. */
+  /** Queues an update, or replaces it on a retry. Returns `false` if the queue is full. */
   add(proposal: Proposal): boolean {
     const { asker: { requestId }, update: { session: [, id, sequence] } } = proposal;
     const waiting = this.#updates.get(id);
@@ -105,37 +104,37 @@ export class PendingUpdates {
     return true;
   }
 
-  /** Adds a member change. It replaces an earlier one for the same name. */
+  /** Adds a membership change. It replaces an earlier one for the same name. */
   addChange(change: MemberChange): void {
     this.#changes.set(change.name, change);
   }
 
-  /** Drops all member changes, because they were meant for another cluster. */
+  /** Drops all membership changes, because they were meant for another cluster. */
   dropChanges(): void {
     this.#changes.clear();
   }
 
-  /** Returns an entry with as many updates as fit; `null` if nothing waits. */
+  /** Returns an entry with as many updates as fit; `null` if nothing is pending. */
   nextEntry(members: Members): Entry | null {
     for (const [name, change] of this.#changes) if (!members.allows(change)) this.#changes.delete(name);
     const entry = this.#updates.size === 0 ? null : { updates: this.#batch() };
     return this.#changes.size === 0 ? entry : { members: [...this.#changes.values()], ...entry };
   }
 
-  /** If some updates must wait for a later entry, those go first whose clients give up first. */
+  /** Selects the next batch, earliest deadline first if not all updates fit. */
   #batch(): Update[] {
-    // Until the next full collection, V8 keeps everything that a Map has ever contained. A new Map has no past.
-    if (this.#removed >= Math.max(this.size / 4, FEW_REMOVED)) this.#renew(this.#updates);
-    const updates = this.#first();
+    // V8 retains a Map's deleted entries until the next major collection. Rebuilding the map releases them.
+    if (this.#removed >= Math.max(this.size / 4, MIN_REMOVALS)) this.#rebuild(this.#updates);
+    const updates = this.#fillEntry();
     if (this.#isInOrder || updates.length === this.size) return updates;
     const sorted = [...this.#updates].sort((a, b) => a[1].deadlineMs - b[1].deadlineMs);
-    this.#renew(sorted);
+    this.#rebuild(sorted);
     this.#latestMs = sorted.at(-1)![1].deadlineMs;
     this.#isInOrder = true;
-    return this.#first();
+    return this.#fillEntry();
   }
 
-  #renew(updates: Iterable<readonly [string, Proposal]>): void {
+  #rebuild(updates: Iterable<readonly [string, Proposal]>): void {
     this.#updates = new Map(updates);
     this.#removed = 0;
   }
@@ -144,14 +143,14 @@ export class PendingUpdates {
     this.#updates.delete(update.session[1]);
     this.#bytes -= bytes;
     this.#removed++;
-    if (this.size === 0) this.#late = 0;
+    if (this.size === 0) this.#timeouts = 0;
   }
 
   /**
    * A conditional update is always the last in its entry. So no two of them share an instance, and the instance can serve as a fencing
    * token.
    */
-  #first(): Update[] {
+  #fillEntry(): Update[] {
     const updates: Update[] = [];
     let entryBytes = 0;
     for (const { update, bytes } of this.#updates.values()) {
@@ -176,7 +175,7 @@ export class PendingUpdates {
   /** Removes and returns all updates whose deadline has passed. */
   expire(nowMs: number): Proposal[] {
     const late = this.all.filter(({ deadlineMs }) => deadlineMs <= nowMs);
-    if (this.size > SHORT_QUEUE) this.#late += late.length;
+    if (this.size > SHORT_QUEUE) this.#timeouts += late.length;
     for (const proposal of late) this.#remove(proposal);
     return late;
   }

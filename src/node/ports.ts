@@ -1,5 +1,4 @@
-// The interface between a node and its surroundings: inputs, effects, and the clock. The node never waits and does nothing by itself; see
-// `effect_loop.ts`.
+// The interface between a node and its host: inputs, effects and the clock.
 import type { Entry } from "./entry.ts";
 import type { PeerMessage } from "./messages.ts";
 import type { NodeState } from "./node_state.ts";
@@ -11,7 +10,7 @@ import type { StateMachine } from "./state/state_machine.ts";
 export interface Env {
   /** Milliseconds on a monotonic clock. */
   now(): number;
-  /** The latest possible time on that clock. It is ahead of `now` if the machine was suspended. Not needed where that cannot happen. */
+  /** The latest possible time on that clock. It is ahead of `now` if the host was suspended. Not needed where that cannot happen. */
   nowAtLatest?(): number;
   /** The wall clock, in milliseconds since 1970. State machines that ask for the time get none without it. */
   wallNow?(): number;
@@ -19,7 +18,7 @@ export interface Env {
   random(): number;
 }
 
-/** The constants of time, in milliseconds. */
+/** Timing settings, in milliseconds. */
 export interface Settings {
   /** How often a node tells a random peer its position. */
   readonly syncIntervalMs: number;
@@ -27,21 +26,21 @@ export interface Settings {
   readonly retransmitMinMs: number;
   /** The longest delay before a message is resent. */
   readonly retransmitMaxMs: number;
-  /** A refused proposer waits for a random time of up to this. It doubles up to `backoffMaxMs`. */
+  /** The initial window for a rejected proposer's random backoff. It doubles up to `backoffMaxMs`. */
   readonly backoffMinMs: number;
-  /** The longest such time. */
+  /** The maximum backoff window. */
   readonly backoffMaxMs: number;
   /** How long after an accept another node takes over the instance. */
   readonly takeoverMs: number;
   /** The first delay before a node without a vote asks again. It doubles up to `syncIntervalMs`. */
   readonly joinIntervalMs: number;
-  /** How long a founder waits for the answers of all others before it is content with a majority. */
+  /** How long bootstrap waits for all initial members before it proceeds with a majority. */
   readonly foundingMs: number;
   /** How long a lease lasts. It must be the same on all nodes. */
   readonly leaseWindowMs: number;
 }
 
-/** The usual settings. Nodes wait longer by themselves if their round trips are long. */
+/** The default settings. Nodes extend their timeouts automatically on high-latency networks. */
 export const DEFAULT_SETTINGS: Settings = {
   syncIntervalMs: 1000,
   retransmitMinMs: 50,
@@ -56,30 +55,27 @@ export const DEFAULT_SETTINGS: Settings = {
 
 /** The options of a node. */
 export interface NodeOptions {
-  /** Its name. */
+  /** The node's name. */
   readonly name: string;
-  /** The founders of the cluster, with their addresses. */
+  /** The initial members of the cluster, with their addresses. */
   readonly founders: ReadonlyMap<string, string>;
-  /** Its own address, if it is not a founder. */
+  /** Its own address, if it is not an initial member. */
   readonly address?: string;
-  /** Whether it joins an existing cluster. Then it never founds one, and may ask for a seat under a new name. */
+  /** Whether the node joins an existing cluster. It then never bootstraps, and may request admission under a new name. */
   readonly join?: boolean;
-  /** The clock and the random numbers. */
+  /** The injected clock and random source. */
   readonly env: Env;
-  /** The constants of time. */
+  /** Timing settings. */
   readonly settings: Settings;
   /** The process ID, for `status`. */
   readonly pid?: number;
   /** The version of the program, for the peers. */
   readonly program?: string;
-  /**
-   * Whether to notice that an older copy of the state was restored. The node then remembers how far its peers have come. After `restore` it
-   * has no vote until they have confirmed that its own state is the newest.
-   */
+  /** Enables rollback detection: after `restore`, the node does not vote until its peers confirm that its state is current. */
   readonly recalls?: boolean;
   /** Creates the replicated state machine. The default is `Values`. */
   readonly createMachine?: () => StateMachine;
-  /** The highest version of the rules that it knows. It is only changed in simulations. */
+  /** The highest protocol version that it knows. It is only changed in simulations. */
   readonly newestVersion?: number;
   /** How many sessions to keep. It must be the same on all nodes, and is only changed in simulations. */
   readonly maxSessions?: number;
@@ -90,13 +86,13 @@ export type ClientAddress = string;
 
 /** An input of a node. */
 export type Input =
-  /** The node starts. */
+  /** Called once at startup, after `restore`. */
   | { readonly kind: "start" }
   | { readonly kind: "message"; readonly from: string; readonly message: PeerMessage }
   | { readonly kind: "timer"; readonly name: string }
   | { readonly kind: "request"; readonly from: ClientAddress; readonly request: ClientRequest };
 
-/** What a node wants done. By default it waits until the state of this step is saved. */
+/** An action for the host to perform. By default it is delayed until the state is saved. */
 export type Effect =
   /** `beforeSave` means that it is safe to do this before the state is saved. */
   | { readonly kind: "send"; readonly to: string; readonly message: PeerMessage; readonly beforeSave?: boolean }
@@ -124,7 +120,7 @@ export type Effect =
   | { readonly kind: "caught_up"; readonly instanceNumber: number; readonly from: string }
   /** The lease has changed, as far as this node knows. */
   | LeaseEvent
-  /** A sentence for the log. */
+  /** A warning for the log. */
   | { readonly kind: "trouble"; readonly text: string }
   /** A valid message that was ignored. These are counted by reason. */
   | { readonly kind: "dropped"; readonly reason: string }
@@ -132,9 +128,9 @@ export type Effect =
   | {
     readonly kind: "retired";
     readonly text: string;
-    /** Whether another memory has its place. */
+    /** Whether another storage ID has replaced this one. */
     readonly isReplaced: boolean;
-    /** Whether that memory had the same address, so the state file of this node is an older copy. */
+    /** Whether that storage ID had the same address, so the state file of this node is an older copy. */
     readonly isOldCopy?: boolean;
   };
 

@@ -29,7 +29,7 @@ export interface ProposeRequest extends Request<"propose"> {
 
 /** Reads a value. */
 export interface GetRequest extends Request<"get"> {
-  /** The name of the value. Without it, the value without a name. */
+  /** The key to read. Absent for the default key. */
   readonly key?: string;
   /** Whether the node may answer at once with its own value, which may be out of date. */
   readonly local: boolean;
@@ -39,7 +39,7 @@ export interface GetRequest extends Request<"get"> {
 
 /** Waits for updates from an instance on. */
 export interface WatchRequest extends Request<"watch"> {
-  /** The name of the value to watch; without it, the value that has none. */
+  /** The key to watch. Absent for the default key. */
   readonly key?: string;
   /** The first instance of interest. `null` asks where the next updates will be. */
   readonly from: number | null;
@@ -63,7 +63,7 @@ export interface ExplainRequest extends Request<"explain"> {
 export interface RemoveRequest extends Request<"remove"> {
   /** The member's name. */
   readonly member: string;
-  /** The memory to remove; `null` for a founder that never ran. It prevents that a late request removes a newer memory. */
+  /** The storage ID to remove, so that a delayed request cannot remove a replacement; `null` for an initial member that never ran. */
   readonly memory: string | null;
   /** How long the node may try, in milliseconds. */
   readonly timeoutMs: number;
@@ -119,7 +119,7 @@ export interface ValueResult extends Result<"value"> {
 export interface UpdatesResult extends Result<"updates"> {
   /** The first instance covered. It is later than requested if the node has forgotten the earlier ones. */
   readonly from: number;
-  /** The first instance of the next question. */
+  /** The `from` of the next request. */
   readonly next: number;
   /** The new values, each with its instance; `null` if the value was deleted. */
   readonly updates: readonly (readonly [instanceNumber: number, value: string | null])[];
@@ -129,7 +129,7 @@ export interface UpdatesResult extends Result<"updates"> {
 export interface StatusResult extends Result<"status"> {
   /** The current instance of the node. */
   readonly nodeInstanceNumber: number;
-  /** The value without a name, as this node knows it. Of more than 60,000 characters, only the first 100 and `...`. */
+  /** The local value of the default key. Above 60,000 characters, it is cut to the first 100 and `...`. */
   readonly value: string | null;
   /** The highest ID that its acceptor has promised. */
   readonly promisedId: ProposalId | null;
@@ -149,32 +149,29 @@ export interface StatusResult extends Result<"status"> {
   readonly uptimeMs: number;
   /** Whether it has a vote. */
   readonly votes: boolean;
-  /** The name of its state file. Nodes of the first release do not say so. */
+  /** The node's storage ID. Absent from protocol version 1 nodes. */
   readonly memory?: string;
   /** The members that decide the current instance. */
   readonly members: readonly Member[];
   /** The connections to its peers. */
   readonly peers: readonly PeerReport[];
-  /**
-   * The members that have just told this node that they vote, and this node if it votes itself. Nobody has told it if it was not asked to ask
-   * them. Nodes of the first release do not say so.
-   */
+  /** The members confirmed as voting, including this node. Peers appear only with `reach`. Absent from protocol version 1 nodes. */
   readonly voters?: readonly string[];
   /** The problems that this node knows of. */
   readonly troubles: readonly Diagnostic[];
-  /** Which rules the chain follows. Nodes of the first release do not say so. */
+  /** The chain's protocol version. Absent from protocol version 1 nodes. */
   readonly rules?: VersionReport;
-  /** Its secrets, if it has any. Nodes of the first release do not say so. */
+  /** Its secrets, if it has any. Absent from protocol version 1 nodes. */
   readonly secrets?: SecretsReport;
-  /** The state machine that the chain runs, and its version. Without it, the usual values. */
+  /** The state machine's name and version. Absent for the default, `Values`. */
   readonly machine?: VersionReport & { readonly name: string };
 }
 
-/** Which rules the chain follows. */
+/** The progress of a protocol or state machine upgrade. */
 export interface VersionReport {
-  /** Their version. */
+  /** The version in use. */
   readonly version: number;
-  /** The next version that this node knows; `null` if there is none. It counts as soon as every member has it. */
+  /** The next version that this node supports, or `null`. It takes effect once every member supports it. */
   readonly next: number | null;
   /** The members that are not known to have the next version; if there is none, those that lack the current one. */
   readonly lacking: readonly string[];
@@ -182,15 +179,15 @@ export interface VersionReport {
 
 /** The secrets of a node, and who uses them. */
 export interface SecretsReport {
-  /** Their fingerprints. The first one seals. `none` stands for messages without a secret. */
+  /** The secrets' fingerprints. The first secret encrypts; `none` stands for unprotected messages. */
   readonly fingerprints: readonly string[];
-  /** Whether messages that are only signed count too. */
+  /** Whether signed but unencrypted messages are accepted. */
   readonly allowsSigned: boolean;
-  /** The machines whose clients have lately not sealed with the first secret. */
+  /** Hosts with recent clients that did not encrypt with the first secret. */
   readonly stragglers: readonly StaleKeyClient[];
 }
 
-/** A machine with a client that uses another secret than the node's first, or only signs. */
+/** A host whose client uses a secret other than the node's first, or signs without encrypting. */
 export interface StaleKeyClient {
   /** Its address. */
   readonly host: string;
@@ -218,7 +215,7 @@ export interface ExplainedResult extends Result<"explained"> {
   readonly nodeInstanceNumber: number;
   /** How the instance was decided; `null` if the node has not seen it, or has forgotten. */
   readonly decision: Decision | null;
-  /** The members that decided the instance, if the node remembers it. Nodes of the first release do not say so. */
+  /** The members that decided the instance, if the node remembers it. Absent from protocol version 1 nodes. */
   readonly members?: readonly string[];
 }
 

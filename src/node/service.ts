@@ -2,7 +2,7 @@ import type { ClientAddress } from "./ports.ts";
 import type { ClientRequest } from "./requests.ts";
 import type { UpdateResult } from "./state/sessions.ts";
 
-/** What the chain needs from the room above it, which answers clients. */
+/** The chain's interface to the layer that serves clients. */
 export interface Service {
   /** Whether a client waits for the decision of the current instance. */
   readonly wantDecision: boolean;
@@ -16,11 +16,11 @@ export interface Service {
   skipped(): void;
   /** Sends clients that wait here to the node that can serve them, if there is one. */
   redirectAll(): void;
-  /** A timer has gone off. */
+  /** Called when the named timer expires. */
   timerFired(name: string): void;
 }
 
-/** A chain alone answers nobody. */
+/** The service of a bare `Chain`, which ignores clients. */
 export const NO_SERVICE: Service = {
   wantDecision: false,
   receive() {},

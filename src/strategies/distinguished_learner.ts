@@ -3,7 +3,7 @@ import type { Entry } from "../node/entry.ts";
 import type { Chain } from "../node/chain.ts";
 import type { Constructor } from "./constructor.ts";
 
-/** If no other proposal follows a decision within this time, the proposer tells the others in a message of its own, in milliseconds. */
+/** How long the proposer waits to piggyback a decision on its next proposal before it sends a separate message. */
 export const TELL_MS = 10;
 
 /**
@@ -29,7 +29,7 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B): B {
       super.timerFired(name);
       const { instanceNumber, decidedId } = this;
       if (name !== "tell" || decidedId === null) return;
-      // The next accept has told them. If votes take longer than this timer, it is still under way.
+      // An accept in flight already carries the decision.
       if (this.paxos.proposer.accept !== null) return;
       for (const peer of this.peers) this.out.send(peer, { type: "sync", instanceNumber, decidedId });
     }

@@ -11,15 +11,15 @@ export interface Resolving {
 }
 
 /**
- * Gets instances decided. It resends unanswered messages, waits for a random time after a refusal, and takes over if the proposer has gone
- * silent. It leaves all this to others while no majority answers this node.
+ * Drives instances to a decision. It retransmits unanswered messages, backs off randomly after a nack, and takes over from a silent
+ * proposer. It sends no prepares while no majority is reachable.
  */
 export function Resolution<B extends Constructor<Chain>>(Base: B): B & Constructor<Resolving> {
   return class Resolution extends Base implements Resolving {
     #phase: "idle" | "driving" | "backing off" = "idle";
     #backoffWindowMs = 0;
     #retransmitMs = 0;
-    /** When the last prepare or accept first left. */
+    /** When the latest prepare or accept was first sent. */
     #askedAtMs = -Infinity;
     /** The accept that led to the last backoff. */
     #refused: AcceptMessage<Entry> | null = null;
@@ -27,16 +27,16 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
     override start(): void {
       super.start();
       this.#backoffWindowMs = this.settings.backoffMinMs;
-      if (this.paxos.acceptor.acceptedId !== null) this.#watchDriver();
+      if (this.paxos.acceptor.acceptedId !== null) this.#setTakeoverTimer();
     }
 
-    /** If this node is already proposing, the next attempt includes everything that waits. After a refusal the backoff decides when. */
+    /** While driving or backing off there is nothing to do: the next attempt includes all pending updates. */
     override decisionWanted(): void {
       super.decisionWanted();
       if (this.#phase === "idle") this.drive();
     }
 
-    /** An accept that was refused and then given up must not block what comes later. */
+    /** A rejected and abandoned accept must not block later updates. */
     override offer(): void {
       super.offer();
       const isBlocked = this.#refused !== null && this.#refused === this.paxos.proposer.accept;
@@ -77,7 +77,7 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
 
     override peerDrives(isNew: boolean): void {
       super.peerDrives(isNew);
-      if (this.paxos.acceptor.acceptedId !== null) this.#watchDriver();
+      if (this.paxos.acceptor.acceptedId !== null) this.#setTakeoverTimer();
     }
 
     override advance(instanceNumber: number): void {
@@ -111,7 +111,7 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
       for (const name of ["retransmit", "backoff"]) this.out.cancelTimer(name);
     }
 
-    /** Whether a decision of the current instance is of use to anybody. */
+    /** Whether an accepted value, a pending entry or a client is waiting for this instance. */
     #isNeeded(): boolean {
       return this.paxos.acceptor.acceptedId !== null || this.nextEntry() !== null || this.clients.wantDecision;
     }
@@ -128,7 +128,7 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
       if (proposalId === null || this.#phase !== "driving") return;
       const answeredBy = accept === null ? [...promises.keys()] : learner.acceptedBy(proposalId);
       this.reach.asked(this.peers.filter((name) => !answeredBy.includes(name)));
-      // An accept disturbs nobody, because its ID is not new.
+      // Retransmitting an accept preempts nobody, because its ID is not new.
       if (accept === null && !this.reach.hasQuorum) return this.#waitForQuorum();
       if (accept !== null) this.#sendAgain(accept, answeredBy);
       else if (!leading) this.#sendAgain({ type: "prepare", proposalId }, answeredBy);
@@ -145,13 +145,13 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
       }
     }
 
-    /** A random part, so that two proposers do not stay in step. */
+    /** The jitter keeps two proposers from retrying in lockstep. */
     #setRetransmitTimer(): void {
       this.out.setTimer("retransmit", this.#retransmitMs * (1 + this.env.random() / 2));
     }
 
-    /** A random part, so that the waiting nodes do not all take over at once. */
-    #watchDriver(): void {
+    /** The jitter keeps the waiting nodes from all taking over at once. */
+    #setTakeoverTimer(): void {
       this.out.setTimer("takeover", this.settings.takeoverMs * (1 + this.env.random() / 4));
     }
   };

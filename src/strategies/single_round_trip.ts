@@ -8,7 +8,7 @@ import type { MemberList } from "../node/membership/members.ts";
 import type { Chain } from "../node/chain.ts";
 import type { Constructor } from "./constructor.ts";
 
-/** Everything that a stable proposer knows, as plain data. */
+/** The state of a `StableProposer` as plain data. */
 export interface StableProposerState extends ProposerState<Entry> {
   /** Whether its promises come from an earlier instance. */
   readonly continued: boolean;
@@ -61,7 +61,7 @@ export class StableProposer extends Proposer<Entry> {
     }
   }
 
-  /** All that it knows, as plain data. */
+  /** Returns the state as plain data. */
   override save(): StableProposerState {
     const { continued, overtaken } = this;
     return { ...super.save(), continued, overtaken };

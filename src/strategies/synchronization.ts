@@ -3,26 +3,24 @@ import type { ChainMessage, PeerMessage } from "../node/messages.ts";
 import { isPrematureSnapshot } from "../node/versions/protocol_v1.ts";
 import type { Constructor } from "./constructor.ts";
 
-/** A peer gets at most one question and one snapshot in this time, in milliseconds. */
+/** Minimum interval between sync requests, and between snapshots, to one peer. */
 export const SYNC_PAUSE_MS = 50;
 
 /**
- * Keeps the chain up to date. It regularly tells a random peer its position, and asks at once when a message shows that a peer is ahead.
- * That peer answers with a snapshot.
- *
- * A node that is behind cannot vote, so bring it up to date.
+ * Catches up on missed instances, since a lagging node cannot vote. It sends its instance number to a random peer periodically, and
+ * immediately to a peer that is seen to be ahead. A peer that is ahead replies with a snapshot.
  */
 export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
   return class Synchronization extends Base {
     #askedAtMs = new Map<string, number>();
-    #toldAtMs = new Map<string, number>();
-    /** The peers that have not had their turn yet. Only one of them may be within reach, so chance must not pass it over for long. */
-    #turns: string[] = [];
+    #snapshotSentAtMs = new Map<string, number>();
+    /** Peers not yet asked in this round. Drawing without replacement bounds the wait when only one peer is reachable. */
+    #unasked: string[] = [];
     /** The instance at which this node asked last. */
     #askedAt = -1;
-    /** A peer that has moved on again during the pause. */
+    /** A peer that was seen to be ahead again while requests were rate-limited. */
     #ahead: { readonly name: string; readonly of: number } | null = null;
-    /** Until when each far peer counts as working on the same instances as this node. */
+    /** Until when each high-latency peer is presumed to be in sync. */
     #inStepUntilMs = new Map<string, number>();
 
     override start(): void {
@@ -43,16 +41,16 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
       super.peerIsAhead(name);
       this.#ask(name);
       if (this.#askedAt === this.instanceNumber || this.#ahead?.of === this.instanceNumber) return;
-      // Without another question this node could follow one instance behind for ever, and never vote.
+      // Without a retry, this node could trail by one instance forever and never vote.
       this.#ahead = { name, of: this.instanceNumber };
       this.out.setTimer("catch up", SYNC_PAUSE_MS + 1);
     }
 
     override peerIsBehind(name: string): void {
       super.peerIsBehind(name);
-      // The peer would wait for a whole lease from now on, and so for longer than this node does.
+      // A snapshot with an unknown lease would stop the peer from voting for a full lease window.
       if (this.leaseView() === "unknown") return;
-      if (this.#mayAgain(this.#toldAtMs, name)) this.sendSnapshot(name);
+      if (this.#passesRateLimit(this.#snapshotSentAtMs, name)) this.sendSnapshot(name);
     }
 
     override receive(from: string, message: PeerMessage): void {
@@ -67,27 +65,27 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
     override syncIntervalElapsed(): void {
       super.syncIntervalElapsed();
       const { peers } = this;
-      const left = this.#turns.filter((peer) => peers.includes(peer));
-      this.#turns = left.length > 0 ? left : [...peers];
-      const [peer] = this.#turns.splice(Math.floor(this.env.random() * this.#turns.length), 1);
+      const left = this.#unasked.filter((peer) => peers.includes(peer));
+      this.#unasked = left.length > 0 ? left : [...peers];
+      const [peer] = this.#unasked.splice(Math.floor(this.env.random() * this.#unasked.length), 1);
       if (peer !== undefined && !this.#isInStep(peer)) this.#ask(peer);
     }
 
-    /** A position would be old when it arrives at such a peer, which would send the whole state for nothing. */
+    /** A sync message to a busy high-latency peer is stale on arrival, and would trigger a needless snapshot. */
     #isInStep(name: string): boolean {
       return this.env.now() < (this.#inStepUntilMs.get(name) ?? -Infinity) && this.leaseView() !== "unknown";
     }
 
     /** Tells the peer the position of this node. If the peer is ahead, it answers with a snapshot. */
     #ask(name: string): void {
-      if (!this.#mayAgain(this.#askedAtMs, name)) return;
+      if (!this.#passesRateLimit(this.#askedAtMs, name)) return;
       this.#askedAt = this.instanceNumber;
       // A node that does not know the master needs a snapshot as well.
       const missing = this.leaseView() === "unknown" ? 1 : 0;
       this.out.send(name, { type: "sync", instanceNumber: Math.max(this.instanceNumber - missing, 0) });
     }
 
-    #mayAgain(times: Map<string, number>, name: string): boolean {
+    #passesRateLimit(times: Map<string, number>, name: string): boolean {
       const nowMs = this.env.now();
       if (nowMs - (times.get(name) ?? -Infinity) < SYNC_PAUSE_MS) return false;
       times.set(name, nowMs);

@@ -1,4 +1,4 @@
-// The chain without any strategy: it answers, and does nothing by itself.
+// The chain without strategies, which only reacts to messages.
 import { Proposer } from "../../src/paxos/proposer.ts";
 import type { PromiseMessage } from "../../src/paxos/messages.ts";
 import { Chain } from "../../src/node/chain.ts";
@@ -17,14 +17,14 @@ function choose(node: ReplicatedValue, proposalId: string, value: string): strin
   return answers(node, "C", accepted(proposalId));
 }
 
-Deno.test("a node answers a prepare to the one that asks, and an accept to everybody", () => {
+Deno.test("a promise goes to the proposer, and an accepted message to all members", () => {
   const node = begin(ReplicatedValue);
   assertEquals(answers(node, "B", prepare("1.B")), ["B: promise 1.B @1, accepted nothing"]);
   assertEquals(answers(node, "B", accept("1.B", entry("x"))), ["B: accepted 1.B @1", "C: accepted 1.B @1"]);
   assertEquals(answers(node, "C", prepare("0.C")), ["C: nack 0.C @1, promised 1.B"]);
 });
 
-Deno.test("a node votes for no proposal under the ID of another node than its sender (S3)", () => {
+Deno.test("a proposal is dropped if its ID names a node other than the sender (S3)", () => {
   const node = begin(ReplicatedValue);
   const before = copy(node.save());
   assertEquals(answers(node, "B", prepare("9.C")), ["ignores a proposal under the ID of another node"]);
@@ -37,14 +37,14 @@ Deno.test("an instance is decided when a quorum has accepted, and the node moves
   assertEquals([node.instanceNumber, node.state.sessions.machine.read("")], [2, "x"]);
 });
 
-Deno.test("promises outlive the instance, what was accepted does not (S4)", () => {
+Deno.test("advancing keeps the promise and clears the accepted proposal (S4)", () => {
   const node = begin(ReplicatedValue);
   choose(node, "5.B", "x");
   assertEquals(node.save().acceptor, { promisedId: id("5.B"), acceptedId: null, acceptedValue: null });
   assertEquals(answers(node, "C", prepare("4.C")), ["C: nack 4.C @2, promised 5.B"]);
 });
 
-Deno.test("a snapshot takes a node forward and never back, and its promises stay (S4)", () => {
+Deno.test("a snapshot only moves a node forward, and keeps its promise (S4)", () => {
   const [node, ahead] = [begin(ReplicatedValue), begin(ReplicatedValue)];
   const old = {
     type: "snapshot",
@@ -63,7 +63,7 @@ Deno.test("a snapshot takes a node forward and never back, and its promises stay
   assertEquals(node.paxos.prepare(), prepare("6.A"), "numbers that were seen in use are in use still");
 });
 
-Deno.test("the roles work on the current instance alone, and take nothing from a message about another one (S5)", () => {
+Deno.test("Paxos messages for other instances never reach the roles (S5)", () => {
   const node = begin(ReplicatedValue);
   choose(node, "1.B", "x");
   const before = copy(node.save());
@@ -81,7 +81,7 @@ Deno.test("the roles work on the current instance alone, and take nothing from a
   assertEquals(node.paxos.prepare(), prepare("2.A"));
 });
 
-Deno.test("a proposer that leads sends its accept to all, and its own acceptor votes within the same step (S1)", () => {
+Deno.test("a proposer with a quorum of promises broadcasts its accept and votes in the same step (S1)", () => {
   const node = begin(ReplicatedValue);
   node.paxos.proposeValue(entry("x"));
   node.broadcast(node.paxos.prepare());
@@ -96,7 +96,7 @@ Deno.test("a proposer that leads sends its accept to all, and its own acceptor v
   assertEquals(node.save().acceptor.acceptedId, id("1.A"), "so its vote is saved before it leaves");
 });
 
-Deno.test("a node that is restored keeps its word, and never prepares under an ID that it has used (S3)", () => {
+Deno.test("a restored node keeps its promise and never reuses a proposal ID (S3)", () => {
   const [before, after] = [begin(ReplicatedValue), begin(ReplicatedValue)];
   before.broadcast(before.paxos.prepare());
   answers(before, "B", accept("2.B", entry("y")));
@@ -106,7 +106,7 @@ Deno.test("a node that is restored keeps its word, and never prepares under an I
   assertEquals(after.paxos.prepare(), prepare("4.A"));
 });
 
-Deno.test("a node without strategies drives nothing, and answers its clients honestly", () => {
+Deno.test("a node without strategies never prepares, and reports a timed-out update as unknown", () => {
   const node = begin(ReplicatedValue);
   const update = { value: "x", session: [1, "s", 1] } as const;
   node.step({ kind: "request", from: "", request: { operation: "propose", requestId: "r", update, timeoutMs: 0 } });
@@ -115,7 +115,7 @@ Deno.test("a node without strategies drives nothing, and answers its clients hon
   assertEquals(answers(node, "B", { type: "sync", instanceNumber: 9 }), ["unknown"]);
 });
 
-Deno.test("a chain decides though nobody answers clients", () => {
+Deno.test("a chain decides instances without a client service", () => {
   const env = { now: () => 0, random: () => 0 };
   const node = new (Resolution(Chain))({
     name: "A",
@@ -129,7 +129,7 @@ Deno.test("a chain decides though nobody answers clients", () => {
   assertEquals([node.instanceNumber, kinds.includes("chosen"), kinds.includes("respond")], [1, true, false]);
 });
 
-Deno.test("a promise passes at most five methods between the node's entry and the proposer", () => {
+Deno.test("at most five calls lie between Chain.step and the proposer", () => {
   let methods: string[] = [];
   class Traced extends Proposer<Entry> {
     override receivePromise(from: string, message: PromiseMessage<Entry>) {

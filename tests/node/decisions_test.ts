@@ -1,4 +1,4 @@
-// How an instance was decided, for those who ask.
+// The decision records behind `paxos explain`.
 import { explanationLines, forcingPromise } from "../../src/cli/explain/explanation.ts";
 import { type Decision, MAX_DECISIONS } from "../../src/node/decisions.ts";
 import { MasterNode, PlainNode } from "../../src/mod.ts";
@@ -13,7 +13,7 @@ function explain(cluster: VirtualCluster, name: string, instanceNumber: number):
   return answer?.result === "explained" ? answer.decision : null;
 }
 
-Deno.test("the node that made the proposal tells what it rests on, the others who has accepted it", () => {
+Deno.test("explain lists the promises on the proposer, and only the acceptors on other nodes", () => {
   const cluster = new VirtualCluster();
   cluster.propose("A", "x", { key: "k" });
   cluster.run(20);
@@ -24,7 +24,7 @@ Deno.test("the node that made the proposal tells what it rests on, the others wh
   assertEquals(explain(cluster, "A", 2), null, "it is not decided");
 });
 
-Deno.test("a node that was told of a decision names nobody whose vote it has not seen, and no quorum is made up", () => {
+Deno.test("explain lists only votes that the node has seen, even if they are no quorum", () => {
   const cluster = new VirtualCluster({ nodeClass: MasterNode });
   assert(cluster.runUntil(() => cluster.masters.length === 1));
   const [master] = cluster.masters;
@@ -41,7 +41,7 @@ Deno.test("a node that was told of a decision names nobody whose vote it has not
   assertStringIncludes(text, "any 2 members include one of those that accepted");
 });
 
-Deno.test("a value that had to be adopted is told by the promise that reported it", () => {
+Deno.test("explain shows which promise reported an adopted value", () => {
   const cluster = new VirtualCluster();
   cluster.abandonX();
   cluster.propose("C", "y");
@@ -53,7 +53,7 @@ Deno.test("a value that had to be adopted is told by the promise that reported i
   }]);
 });
 
-Deno.test("a node remembers the last 1,024 decisions, and no more of a long text than fits an answer", () => {
+Deno.test("a node keeps the last 1,024 decisions and truncates long descriptions", () => {
   const node = begin(PlainNode);
   for (let i = 1; i <= MAX_DECISIONS + 1; i++) {
     answers(node, "B", accept("1.B", entry("x".repeat(1000), { session: [0, "s", i] })));
@@ -62,7 +62,7 @@ Deno.test("a node remembers the last 1,024 decisions, and no more of a long text
   assertEquals([node.decisions.recall(1), node.decisions.recall(2)?.text], [null, `${"x".repeat(200)}...`]);
 });
 
-Deno.test("a node remembers on what its proposal rests that wins after it has gone on to another ID", () => {
+Deno.test("explain shows the promises of a proposal that is chosen after its proposer has moved to a higher ID", () => {
   const node = begin(PlainNode);
   const update = { value: "x", session: [0, "s", 1] } as const;
   const request = { operation: "propose", requestId: "r", update, timeoutMs: 1000 } as const;

@@ -37,7 +37,7 @@ class Scripted implements Steppable {
   }
 }
 
-/** A loop around it, and all that reaches the outside; saves end when the test says so. */
+/** An effect loop around a scripted node, with a log of its effects. The test completes each save. */
 function scripted() {
   const node = new Scripted();
   const log: string[] = [];
@@ -63,7 +63,7 @@ function scripted() {
   return { node, loop, log, push, saved: (error: Error | null = null) => saves.shift()!(error), timers };
 }
 
-Deno.test("a node saves before it speaks, sets timers or tells people (S1)", () => {
+Deno.test("the effect loop saves before it sends, sets timers or announces events (S1)", () => {
   const { log, push, saved } = scripted();
   push("send, set t, tell, save");
   assertEquals(log.splice(0), ["save 1"]);
@@ -71,7 +71,7 @@ Deno.test("a node saves before it speaks, sets timers or tells people (S1)", () 
   assertEquals(log, ["send B", "set t", "announce trouble"]);
 });
 
-Deno.test("what nobody was told is saved with the next thing that is said", () => {
+Deno.test("a state change is not saved until a message reveals it", () => {
   const { log, push, saved } = scripted();
   push("save, set t");
   push("save");
@@ -83,7 +83,7 @@ Deno.test("what nobody was told is saved with the next thing that is said", () =
   assertEquals(log, ["send B", "send B"], "and not saved again");
 });
 
-Deno.test("what reveals nothing that the node could forget leaves before the save, once", () => {
+Deno.test("an effect marked beforeSave is performed once, before the save", () => {
   const { log, push, saved } = scripted();
   push("send, hurry, save");
   assertEquals(log, ["send C", "save 1"]);
@@ -102,7 +102,7 @@ Deno.test("inputs wait while a save is under way, and then share the next one", 
   assertEquals(log, Array(100).fill("send B"));
 });
 
-Deno.test("a save that fails ends the node: it sends nothing, and nothing happens any more (S1)", () => {
+Deno.test("a failed save stops the node before it sends anything (S1)", () => {
   const { loop, log, push, saved } = scripted();
   push("set t");
   push("save, send, tell");
@@ -114,7 +114,7 @@ Deno.test("a save that fails ends the node: it sends nothing, and nothing happen
   assert(loop.stopped);
 });
 
-Deno.test("a node that is stopped during a save says nothing when the save ends", () => {
+Deno.test("a node stopped during a save sends nothing when the save completes", () => {
   const { loop, log, push, saved } = scripted();
   push("save, send");
   loop.stop();
@@ -122,7 +122,7 @@ Deno.test("a node that is stopped during a save says nothing when the save ends"
   assertEquals(log, ["save 1"]);
 });
 
-Deno.test("a timer goes off once, and not at all if it was cancelled or set anew", () => {
+Deno.test("a timer fires once, and not at all after it is cancelled or replaced", () => {
   const { node, push, timers } = scripted();
   push("set t");
   const first = timers.get("t")!;
@@ -133,7 +133,7 @@ Deno.test("a timer goes off once, and not at all if it was cancelled or set anew
   assertEquals(node.seen, ["set t", "set t", "t"]);
 });
 
-Deno.test("a timer that goes off during a save is void if what is being saved has cancelled it or set it anew", () => {
+Deno.test("a timer that expires during a save is ignored if the saved step cancelled or reset it", () => {
   for (const [verb, isVoid] of [["cancel t", true], ["set t", true], ["cancel other", false]] as const) {
     const { node, push, timers, saved } = scripted();
     push("set t");

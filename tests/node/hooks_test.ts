@@ -1,11 +1,11 @@
-// What programs use of a node: they override its methods, and reach its parts.
+// The node's extension points: overridable methods and public components.
 import { MasterNode } from "../../src/mod.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { elect } from "../support/masters.ts";
 import { formatResult } from "../support/story.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 
-/** All that a strategy could override in the first release. */
+/** The methods that released strategies may override. */
 const HOOKS = [
   ...["start", "step", "takeEffects", "receive", "timerFired", "isCurrent", "vote", "broadcast", "sendSnapshot"],
   ...["offerSoon", "offer", "nextEntry", "learn", "catchUp", "advance", "save", "restore", "createInstance"],
@@ -42,7 +42,7 @@ Deno.test("a node calls each method that a strategy overrides", () => {
   assertEquals(HOOKS.filter((name) => !called.has(name)), []);
 });
 
-Deno.test("the parts of a node can be used directly", () => {
+Deno.test("a node's public components can be called directly", () => {
   const cluster = new VirtualCluster({ nodeClass: MasterNode });
   const node = cluster.node(elect(cluster));
   const asker = (requestId: string) => ({ address: "client", requestId });

@@ -19,7 +19,7 @@ function tally(all: readonly Answers[]): Record<string, number> {
   return counts;
 }
 
-/** So many clients write at once, with sessions from instance 1. */
+/** Writes from this many clients concurrently, with sessions opened at instance 1. */
 function write(cluster: VirtualCluster, clients: number, sequence: number): Record<string, number> {
   const [node = "A"] = cluster.masters;
   const told = Array.from(
@@ -32,7 +32,7 @@ function write(cluster: VirtualCluster, clients: number, sequence: number): Reco
 
 const sizes = ({ nodes }: VirtualCluster) => nodes.map(({ state }) => state.save().sessions.length);
 
-Deno.test("5,000 clients write each second, and all nodes drop their sessions only when they are idle", () => {
+Deno.test("with 5,000 clients writing every second, only idle sessions are evicted", () => {
   for (const nodeClass of [PlainNode, MasterNode]) {
     const cluster = new VirtualCluster({ nodeClass });
     cluster.run(3000);
@@ -47,14 +47,14 @@ Deno.test("5,000 clients write each second, and all nodes drop their sessions on
   }
 });
 
-Deno.test("a session whose update waits is kept, however long ago it was used", () => {
+Deno.test("a session with a pending update is never evicted", () => {
   const cluster = new VirtualCluster();
   write(cluster, 2000, 1);
   cluster.run(2 * AT_WORK_MS);
   assertEquals(write(cluster, 2000, 2), { chosen: 2000 });
 });
 
-Deno.test("clients above the limit are refused without an instance, and find room when others are idle", () => {
+Deno.test("clients over the session limit are refused without using an instance, and admitted once others are idle", () => {
   const cluster = new VirtualCluster();
   const open = (requestId: string) => tally([cluster.request("B", { operation: "open", requestId })]);
   assertEquals(write(cluster, MAX_SESSIONS_AT_WORK + 50, 1), { chosen: MAX_SESSIONS_AT_WORK, not_chosen: 50 });
@@ -68,7 +68,7 @@ Deno.test("clients above the limit are refused without an instance, and find roo
   assertEquals(tally([told]), { chosen: 1 });
 });
 
-Deno.test("an update whose client gives up soon overtakes those that can wait", () => {
+Deno.test("an update with an early deadline is proposed before those with later ones", () => {
   const cluster = new VirtualCluster({ latencyMs: 10 });
   const large = "x".repeat(20_000);
   const patient = Array.from({ length: 40 }, () => cluster.propose("A", large));
@@ -77,7 +77,7 @@ Deno.test("an update whose client gives up soon overtakes those that can wait", 
   assertEquals(tally([...patient, urgent]), { chosen: 41 });
 });
 
-Deno.test("a node that cannot keep up keeps its queue short, so that some updates are still in time", () => {
+Deno.test("an overloaded node shortens its queue so that some updates meet their deadline", () => {
   const cluster = new VirtualCluster({ latencyMs: 25 });
   const offer = (ticks: number) =>
     tally(
@@ -92,7 +92,7 @@ Deno.test("a node that cannot keep up keeps its queue short, so that some update
   assertEquals(offer(4).unknown, undefined, "a burst finds room again");
 });
 
-Deno.test("a full table with the longest results fits into a line, beside all values and in base64", () => {
+Deno.test("a snapshot with a full session table and state fits the message size limit in base64", () => {
   const sessions = new Sessions(Object.assign(new Values(), {
     apply: ({ value }: Update) => ({ applied: true, ...(value && { result: value }) }),
   }));
@@ -137,7 +137,7 @@ function storms(restored: (state: SessionsState) => SessionsState): string[] {
   return [...seen].sort();
 }
 
-Deno.test("an update that found no room is never applied later, whenever sessions are dropped", () => {
+Deno.test("an update refused by a full session table is never applied after later evictions", () => {
   assertEquals(storms((state) => state), ["chosen", "not chosen", "unknown"]);
   assert(storms((state) => ({ ...state, closedUpTo: -1 })).includes("outcome changed"));
   assert(storms((state) => ({ ...state, watermark: -1 })).includes("applied twice"));

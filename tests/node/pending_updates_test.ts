@@ -1,4 +1,4 @@
-// What a node puts into an entry, and that all of it fits one datagram.
+// Batching of updates into entries, and the size limits.
 import { ChainState } from "../../src/node/state/chain_state.ts";
 import type { Update } from "../../src/node/entry.ts";
 import { jsonBytes, MAX_COMMAND_BYTES, MAX_DATAGRAM_BYTES, tooLarge } from "../../src/node/state/limits.ts";
@@ -10,7 +10,7 @@ import { Values } from "../../src/node/state/values.ts";
 import { encodePeerMessage } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 
-/** What texts may be made of: the dearer in JSON, the less fits. */
+/** Characters with different encoded sizes in JSON. */
 const CHARACTERS = ["a", '"', "\\", "\u0001", "\ud800", "\u00e9", "\u20ac", "\u{1f600}"];
 
 const MEMBERS = new Members([["A", "A"], ["B", "B"], ["C", "C"]]);
@@ -40,7 +40,7 @@ function bytesOf(message: PeerMessage): number {
   return new TextEncoder().encode(encodePeerMessage(message, sender)).length;
 }
 
-Deno.test("all that waits goes into the next entry together, and stays until the chain says what became of it", () => {
+Deno.test("pending updates are batched into one entry and stay queued until they are applied", () => {
   const proposals = waiting(update("a"), update("b"));
   assertEquals(valuesOf(proposals), ["a", "b"]);
   const known = { instanceNumber: 1, applied: true, expired: false, isNew: true };
@@ -49,18 +49,18 @@ Deno.test("all that waits goes into the next entry together, and stays until the
   assertEquals(valuesOf(proposals), ["b"]);
 });
 
-Deno.test("an entry has at most one conditional update, its last: so the instance that chose it is a fencing token", () => {
+Deno.test("a conditional update ends its entry, so that the instance number is a fencing token", () => {
   const proposals = waiting(update("a"), update("b", { expect: null }), update("c", { expectInstance: 1 }));
   assertEquals(valuesOf(proposals), ["a", "b"]);
 });
 
-Deno.test("what may wait is bounded, but who asks again keeps its place", () => {
+Deno.test("a full queue rejects new updates but accepts retries", () => {
   const proposals = waiting(...Array.from({ length: MAX_PROPOSALS }, (_, i) => update(`${i}`)));
   assert(!proposals.add(waitingFor(update("one more"), "again")));
   assert(proposals.add(waitingFor(update("7"), "again")));
 });
 
-Deno.test("an entry fits its datagram, and is not needlessly small, whatever the values are made of", () => {
+Deno.test("an entry fills its datagram without exceeding it, however the values are escaped", () => {
   for (const character of CHARACTERS) {
     const updates = Array.from({ length: 1000 }, (_, i) => update(`${i} ${character.repeat(i % 97)}`));
     const entry = waiting(...updates).nextEntry(MEMBERS)!;
@@ -80,7 +80,7 @@ Deno.test("a command that is too large is refused, with its size in bytes and th
   }
 });
 
-Deno.test("the fullest snapshot fits a datagram", () => {
+Deno.test("the largest possible snapshot fits a datagram", () => {
   const state = new ChainState(new Members([]), new Sessions(new Values()));
   for (let i = 0; i < 41; i++) {
     const seat = { name: `node-${i}`, address: `192.168.100.${i}:50000` };

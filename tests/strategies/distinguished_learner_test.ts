@@ -5,7 +5,7 @@ import { formatMessage } from "../support/story.ts";
 import type { VirtualCluster } from "../support/virtual_cluster.ts";
 
 /** A cluster with a master, and the types of the messages that are sent from now on. */
-function mastered(): { cluster: VirtualCluster; master: string; others: string[]; sent: string[] } {
+function tracedCluster(): { cluster: VirtualCluster; master: string; others: string[]; sent: string[] } {
   const { cluster, master, others } = withMaster();
   const sent: string[] = [];
   cluster.isLost = (_from, _to, message) => sent.push(message.type) < 0;
@@ -15,8 +15,8 @@ function mastered(): { cluster: VirtualCluster; master: string; others: string[]
 const valuesOf = (cluster: VirtualCluster, names: readonly string[]) =>
   names.map((name) => cluster.node(name).state.sessions.machine.read(""));
 
-Deno.test("a decision takes four messages, and the next accept tells the others (S9)", () => {
-  const { cluster, master, others, sent } = mastered();
+Deno.test("a decision takes four messages, and is piggybacked on the next accept (S9)", () => {
+  const { cluster, master, others, sent } = tracedCluster();
   cluster.propose(master, "x");
   cluster.run(2);
   assertEquals(sent, ["accept", "accept", "accepted", "accepted"]);
@@ -26,8 +26,8 @@ Deno.test("a decision takes four messages, and the next accept tells the others 
   assertEquals([sent.length, valuesOf(cluster, others)], [8, ["x", "x"]]);
 });
 
-Deno.test("if no accept follows, the master tells the others in a message of its own", () => {
-  const { cluster, master, others, sent } = mastered();
+Deno.test("the master announces a decision separately if no accept follows", () => {
+  const { cluster, master, others, sent } = tracedCluster();
   cluster.propose(master, "x");
   cluster.run(15);
   assertEquals(sent.slice(4), ["sync", "sync"]);

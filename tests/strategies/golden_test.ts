@@ -1,10 +1,9 @@
-// Golden dialogues: short stories, a line for each event, a save before the datagrams that it covers. A change to one of them is a change
-// of what the nodes say: review it like code, then accept it with `deno test -A -u`.
+// Golden traces, one line per event. A difference is a protocol change: review it, then accept it with `deno test -A -u`.
 import { MasterNode } from "../../src/mod.ts";
 import { assert } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
 
-/** Nodes that have started, and ask nobody where the chain stands unless they see a reason. */
+/** A running cluster without periodic synchronization. */
 function quiet(options: ClusterOptions = {}): VirtualCluster {
   const cluster = new VirtualCluster({ ...options, settings: { syncIntervalMs: 600_000, ...options.settings } });
   if (options.founded !== false) cluster.run(100);

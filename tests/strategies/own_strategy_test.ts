@@ -3,7 +3,7 @@ import { formatResult } from "../support/story.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import StubbornNode from "./own_strategy.ts";
 
-Deno.test("nodes with a strategy of one's own found a cluster, and decide though datagrams are lost and a node dies", () => {
+Deno.test("nodes with a custom resolution strategy bootstrap and decide despite message loss and a crash", () => {
   const cluster = new VirtualCluster({ nodeClass: StubbornNode, founded: false });
   cluster.isLost = () => cluster.random() < 0.1;
   for (const name of ["A", "B", "C"]) cluster.start(name);

@@ -24,7 +24,7 @@ Deno.test("a proposal is driven at once, and chosen after two round trips", () =
   assertEquals([cluster.nowMs, told.map(formatResult)], [40, ["chosen 1"]]);
 });
 
-Deno.test("nodes that duel come to an end, and every value is chosen", () => {
+Deno.test("dueling proposers converge, and every value is chosen", () => {
   for (let seed = 1; seed <= 30; seed++) {
     const cluster = new VirtualCluster({ latencyMs: 2 * seed, seed });
     const told = ["A", "B", "C"].map((name) => cluster.propose(name, name, {}, 60_000));
@@ -33,7 +33,7 @@ Deno.test("nodes that duel come to an end, and every value is chosen", () => {
   }
 });
 
-Deno.test("each refusal doubles the window out of which the wait is drawn, up to 2 s, and a decision resets it", () => {
+Deno.test("each nack doubles the backoff window up to 2 s, and a decision resets it", () => {
   const node = begin(PlainNode);
   const { settings } = node;
   node.proposals.add({
@@ -53,7 +53,7 @@ Deno.test("each refusal doubles the window out of which the wait is drawn, up to
     for (let i = 0; i < 2; i++) node.step({ kind: "message", from: "B", message });
     return waits();
   };
-  // Chance always draws the middle.
+  // The random source always returns the middle of the window.
   const windows = Array.from({ length: 11 }, () => refuse().map((ms) => 2 * ms));
   assertEquals(windows.map((window) => window.length), Array(11).fill(1), "a second refusal says nothing new");
   assertEquals(windows.flat().slice(0, 4), [5, 10, 20, 40]);
@@ -62,7 +62,7 @@ Deno.test("each refusal doubles the window out of which the wait is drawn, up to
   assertEquals(refuse().map((ms) => 2 * ms), [5]);
 });
 
-Deno.test("an accept is sent again to those alone that have not answered, ever later and unchanged (S3)", () => {
+Deno.test("an accept is retransmitted unchanged, with backoff, only to peers that have not replied (S3)", () => {
   const cluster = new VirtualCluster({ nodes: ["A", "B", "C", "D", "E"] });
   cluster.isLost = (_from, to, { type }) => type === "accept" && to !== "B";
   const [toB, toC] = [sentTo(cluster, "B", "accept"), sentTo(cluster, "C", "accept")];
@@ -79,7 +79,7 @@ Deno.test("an accept is sent again to those alone that have not answered, ever l
   }
 });
 
-Deno.test("when the driver goes silent after its accept, another node finishes its value after 3 s", () => {
+Deno.test("another node completes a silent proposer's accepted value after 3 s", () => {
   const cluster = new VirtualCluster();
   cluster.abandonX();
   cluster.run(2900);
@@ -88,7 +88,7 @@ Deno.test("when the driver goes silent after its accept, another node finishes i
   assertEquals(cluster.node("C").state.sessions.machine.read(""), "x");
 });
 
-Deno.test("a node that comes back with an accepted value finishes it, though nobody else knows of it any more", () => {
+Deno.test("a restarted node completes a value that only it has accepted", () => {
   const cluster = new VirtualCluster();
   cluster.isLost = (_from, _to, { type }) => type === "accept";
   cluster.propose("A", "x");
@@ -104,7 +104,7 @@ Deno.test("a proposer that has given up a refused accept proposes again for the 
   const cluster = new VirtualCluster();
   cluster.isLost = (_from, _to, { type }) => type === "accept";
   cluster.propose("A", "x", {}, 3);
-  // A promises more before its own promises arrive, so not even A accepts. C never goes on.
+  // A promises a higher ID before its own phase 1 completes, so even A rejects the accept. C never continues.
   cluster.send("C", "A", { type: "prepare", instanceNumber: 1, proposalId: { number: 9, node: "C" } });
   cluster.run(10_000);
   const { proposer, acceptor } = cluster.node("A").paxos;

@@ -15,14 +15,14 @@ function leader(): StableProposer {
   return proposer;
 }
 
-Deno.test("a proposer goes on under the ID that a quorum has promised in an earlier instance (S4)", () => {
+Deno.test("a proposer reuses the ID that a quorum promised in an earlier instance (S4)", () => {
   const [led, unled] = [new StableProposer("A", 2), new StableProposer("A", 2)];
   led.continueFrom(leader());
   unled.continueFrom(new StableProposer("A", 2));
   assertEquals([led.propose(entry("x")), unled.propose(entry("x"))], [accept("1.A", entry("x")), null]);
 });
 
-Deno.test("after any higher ID a real prepare comes first, whenever it was seen (L9)", () => {
+Deno.test("a proposer that has seen a higher ID must run phase 1 again (L9)", () => {
   const [before, after] = [leader(), leader()];
   before.observe(id("1.B"));
   const [next, later] = [new StableProposer("A", 2), new StableProposer("A", 2)];
@@ -33,8 +33,8 @@ Deno.test("after any higher ID a real prepare comes first, whenever it was seen 
   assertEquals(later.prepare(), prepare("2.A"));
 });
 
-/** A cluster with a master, and what its nodes ask of each other from now on, once for all receivers. */
-function mastered(): { cluster: VirtualCluster; master: string; sent: string[] } {
+/** A cluster with a master, and a log of later requests with one line per broadcast. */
+function tracedCluster(): { cluster: VirtualCluster; master: string; sent: string[] } {
   const { cluster, master } = withMaster();
   const sent: string[] = [];
   cluster.isLost = (_from, _to, message) => {
@@ -46,7 +46,7 @@ function mastered(): { cluster: VirtualCluster; master: string; sent: string[] }
 }
 
 Deno.test("the master gets a value chosen in one round trip, without a prepare", () => {
-  const { cluster, master, sent } = mastered();
+  const { cluster, master, sent } = tracedCluster();
   for (const value of ["x", "y"]) {
     const told = cluster.propose(master, value);
     cluster.run(2);
@@ -55,8 +55,8 @@ Deno.test("the master gets a value chosen in one round trip, without a prepare",
   assert(sent.length === 2 && sent.every((text) => text.startsWith("accept")), sent.join(", "));
 });
 
-Deno.test("after a change of the members the master prepares anew: another list has other quorums (M6)", () => {
-  const { cluster, master, sent } = mastered();
+Deno.test("the master runs phase 1 again after a membership change (M6)", () => {
+  const { cluster, master, sent } = tracedCluster();
   cluster.start("D", { join: true });
   assert(cluster.runUntil(() => cluster.node("D").seat.hasVote, 2000));
   const changed = sent.length;
@@ -67,8 +67,8 @@ Deno.test("after a change of the members the master prepares anew: another list 
   assertEquals(sent.slice(changed).map((text) => text.split(" ")[0]), ["prepare", "accept", "accept"]);
 });
 
-Deno.test("a master that was refused prepares above the higher ID, and goes on under its new one (L9)", () => {
-  const { cluster, master, sent } = mastered();
+Deno.test("after a nack the master prepares a higher ID and reuses it in later instances (L9)", () => {
+  const { cluster, master, sent } = tracedCluster();
   const { proposalId } = cluster.node(master).paxos.proposer;
   const refusal = {
     ...nack(`${proposalId!.number}.${master}`, "7.Z"),

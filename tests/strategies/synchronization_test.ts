@@ -14,26 +14,26 @@ function behind(): VirtualCluster {
   return cluster;
 }
 
-Deno.test("a node that sees a newer instance asks at once, and is brought up to date a round trip later (S5)", () => {
+Deno.test("a node that sees a later instance catches up in one round trip (S5)", () => {
   const cluster = behind();
   cluster.propose("A", "y");
   cluster.run(3);
   assertEquals(cluster.node("C").instanceNumber, 2);
 });
 
-Deno.test("a node that drives an old instance is told where the chain stands, and its value goes into the right one (S5)", () => {
+Deno.test("a lagging proposer receives a snapshot and proposes its value in the current instance (S5)", () => {
   const cluster = behind();
   const told = cluster.propose("C", "y");
   cluster.run(20);
   assertEquals(told.map(formatResult), ["chosen 2"]);
 });
 
-Deno.test("a node that is behind finds out by itself, though nobody says a word", () => {
+Deno.test("a lagging node catches up in an idle cluster", () => {
   const cluster = behind();
   assert(cluster.runUntil(() => cluster.node("C").instanceNumber === 2, 3000));
 });
 
-Deno.test("a node that starts asks at once where the chain stands", () => {
+Deno.test("a node synchronizes immediately at startup", () => {
   const cluster = behind();
   cluster.crash("C");
   cluster.start("C");
@@ -41,7 +41,7 @@ Deno.test("a node that starts asks at once where the chain stands", () => {
   assertEquals(cluster.node("C").instanceNumber, 2);
 });
 
-Deno.test("a node asks a peer, and tells a peer, at most once in 50 ms, however often it has a reason", () => {
+Deno.test("sync requests and snapshots are limited to one per peer every 50 ms", () => {
   const cluster = behind();
   cluster.isLost = (_from, _to, { type }) => type === "snapshot";
   cluster.trace.length = 0;
@@ -54,7 +54,7 @@ Deno.test("a node asks a peer, and tells a peer, at most once in 50 ms, however 
   assertEquals([count("C -> A sync @1"), count("A -> C snapshot")], [2, 2]);
 });
 
-Deno.test("a node that falls behind again just after it has caught up asks when the pause is over", () => {
+Deno.test("a node that falls behind during the sync rate limit retries when it ends", () => {
   const cluster = behind();
   cluster.isLost = (from, to, { type }) => to === "C" && (type === "accept" || from === "B");
   cluster.propose("A", "y");
@@ -64,7 +64,7 @@ Deno.test("a node that falls behind again just after it has caught up asks when 
   assertEquals(cluster.node("C").instanceNumber, 3);
 });
 
-Deno.test("each peer has its turn before a node asks any of them again", () => {
+Deno.test("periodic synchronization asks every peer once before repeating any", () => {
   const cluster = new VirtualCluster({ nodes: ["A", "B", "C", "D", "E", "F", "G"] });
   cluster.run(100);
   const asked: string[] = [];

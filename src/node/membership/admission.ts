@@ -13,7 +13,7 @@ export function screenApplicant(node: VoterNode, from: string, message: JoinMess
     node.out.drop("join: its sender is not known to have the version of the chain");
     return null;
   }
-  // Other seats have the name of a memory, which only the nodes of this cluster know.
+  // A request for any other seat quotes a storage ID, which already proves that the sender knows this cluster.
   if (instead === OPEN_SEAT || instead === NO_SEAT) {
     if (!members.allows({ kind: "admit", name: from, address, memory, instead })) return null;
     if (!foundings.admits(from, message)) {

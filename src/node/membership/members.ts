@@ -2,17 +2,17 @@
 
 /** A node whose vote counts. */
 export interface Member {
-  /** Its name. */
+  /** The node's name. */
   readonly name: string;
   /** Where it listened last. This is only a hint. */
   readonly address: string;
-  /** The state file that may vote for this node; `null` if nobody has taken the seat yet. */
+  /** The storage ID that may vote under this name; `null` while the seat is open. */
   readonly memory: string | null;
-  /** The instance that admitted this memory. */
+  /** The instance that admitted this storage ID. */
   readonly since: number;
 }
 
-/** The list, as plain data. */
+/** The member list as plain data. */
 export interface MemberList {
   /** The members, by name. */
   readonly members: readonly Member[];
@@ -20,7 +20,7 @@ export interface MemberList {
   readonly removed: readonly Member[];
 }
 
-/** A change of the list. It has no effect unless the seat still has the state `instead`, because requests may arrive late. */
+/** A membership change. Requests can be delayed, so it applies only if `seatOf(name)` still equals `instead`. */
 export type MemberChange =
   | {
     readonly kind: "admit";
@@ -31,7 +31,7 @@ export type MemberChange =
   }
   | { readonly kind: "remove"; readonly name: string; readonly instead: string };
 
-/** The seat of a founder before any memory has taken it. */
+/** The seat of an initial member before any storage ID has taken it. */
 export const OPEN_SEAT = "open";
 /** The seat of a name that was never in the list. */
 export const NO_SEAT = "none";
@@ -45,7 +45,7 @@ export class Members {
   #names: readonly string[] = [];
   #byName = new Map<string, Member>();
 
-  /** Starts with the founders, whose seats are open. */
+  /** Starts with the initial members, whose seats are open. */
   constructor(founders: Iterable<readonly [name: string, address: string]>) {
     const members = [...founders].map(([name, address]) => ({ name, address, memory: null, since: 0 }));
     this.#list = { members, removed: [] };
@@ -62,7 +62,7 @@ export class Members {
     return Math.floor(this.#names.length / 2) + 1;
   }
 
-  /** Whether no memory is in the list yet. Then no instance has been decided. */
+  /** Whether the cluster is still bootstrapping: all seats are open. */
   get isFounding(): boolean {
     return this.#list.members.every(({ memory }) => memory === null);
   }
@@ -72,7 +72,7 @@ export class Members {
     return this.#byName.get(name);
   }
 
-  /** Returns the state of a seat: the name of a memory, `OPEN_SEAT`, `NO_SEAT`, or `removed` and the last memory. */
+  /** Returns the state of a member's seat: a storage ID, `OPEN_SEAT`, `NO_SEAT`, or `removed` followed by the last storage ID. */
   seatOf(name: string): string {
     const member = this.find(name);
     if (member !== undefined) return member.memory ?? OPEN_SEAT;
@@ -82,11 +82,11 @@ export class Members {
 
   /** Returns the last instance that changed this seat. */
   changedAt(name: string): number {
-    const mark = this.#list.removed.findLast((member) => member.name === name);
-    return (this.find(name) ?? mark)?.since ?? 0;
+    const tombstone = this.#list.removed.findLast((member) => member.name === name);
+    return (this.find(name) ?? tombstone)?.since ?? 0;
   }
 
-  /** Returns whether this memory may vote for the node, according to the list. Any memory may take an open seat. */
+  /** Returns whether this storage ID may vote for the node, according to the list. Any storage ID may take an open seat. */
   isVoter(name: string, memory: string | null): boolean {
     const member = this.find(name);
     return member !== undefined && memory !== null && (member.memory === null || member.memory === memory);
@@ -113,14 +113,14 @@ export class Members {
     const member = this.find(change.name);
     const others = members.filter(({ name }) => name !== change.name);
     if (change.kind === "remove") {
-      const mark = { ...member!, since: instanceNumber };
-      return this.restore({ members: others, removed: [...removed, mark].slice(-MAX_REMOVED) });
+      const tombstone = { ...member!, since: instanceNumber };
+      return this.restore({ members: others, removed: [...removed, tombstone].slice(-MAX_REMOVED) });
     }
     const { name, address, memory } = change;
     const since = member?.memory === memory ? member.since : instanceNumber;
     this.restore({
       members: [...others, { name, address, memory, since }],
-      removed: removed.filter((mark) => mark.name !== name),
+      removed: removed.filter((tombstone) => tombstone.name !== name),
     });
   }
 

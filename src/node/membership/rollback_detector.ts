@@ -3,37 +3,36 @@ import type { ChainMessage, Hello, PeerProgress, Progress } from "../messages.ts
 import type { NodeView } from "../node_view.ts";
 import { ROLLBACK_CHECK_TIMEOUT, withoutV1Peers } from "../versions/protocol_v1.ts";
 
-/** What recollections need from their node. */
+/** The parts of a node that `RollbackDetector` uses. */
 export interface RollbackDetectorNode extends NodeView {
   /** Decides whether the node may vote. */
   readonly seat: { readonly memory: string; readonly hasVote: boolean; renew(): void };
-  /** Introduces the node to its peers. */
+  /** Sends a heartbeat that requests a reply. */
   readonly introductions: { ask(name: string): void };
-  /** Proposes what waits, after all inputs at hand. */
+  /** Schedules a proposal for the end of the current batch of inputs. */
   offerSoon(): void;
 }
 
 /**
- * Notices that an older copy of a state file was put back. Such a node has forgotten promises and votes.
+ * Detects a restart from an outdated copy of the state file, which has lost promises and votes.
  *
- * Each node remembers how far its peers have come. A node that starts from a file first asks them, and has no vote until all of them have
- * answered. One of them may be down, so after a while a majority is enough. If a peer remembers more than the file does, the node takes a new
- * memory, and the others have to admit it like a node that has lost its disk.
+ * Each node records its peers' progress. A restarted node does not vote until all peers, or after a timeout a majority, have reported what
+ * they recorded. If a report is ahead of the file, the node takes a new storage ID and must be readmitted, as after a disk loss.
  */
 export class RollbackDetector {
   #peers = new Map<string, PeerProgress>();
-  /** What the state file said when this node started; `null` once the peers have confirmed it. */
+  /** The progress in the state file at startup; `null` once the check has ended. */
   #restored: Progress | null = null;
   #beganAtMs = 0;
   /** When to ask again, in milliseconds after the start. */
   #askFromMs = 0;
   #answeredBy = new Set<string>();
-  #heardOf = new Set<string>();
+  #heardFrom = new Set<string>();
 
-  /** `node` is the node that remembers. */
+  /** Inactive unless the node has the `recalls` option. */
   constructor(readonly node: RollbackDetectorNode) {}
 
-  /** Whether this node still asks whether its state is the newest. Until then it has no vote. */
+  /** Whether the rollback check is running. The node does not vote meanwhile. */
   get isAsking(): boolean {
     return this.#restored !== null;
   }
@@ -43,32 +42,32 @@ export class RollbackDetector {
     return [...this.#peers.values()];
   }
 
-  /** Restores what `save` returned. The state of the node comes from a file, too. */
+  /** Restores what `save` returned, and arms the check. */
   restore(peers: readonly PeerProgress[]): void {
     this.#peers = new Map(peers.map((peer) => [peer.name, peer]));
-    if (this.#isOn) this.#restored = this.#progress;
+    if (this.#isEnabled) this.#restored = this.#progress;
   }
 
-  /** The node starts. Its list may be older than its seat, so even a node that is no member asks. */
+  /** Starts the check. Non-members run it too, because the restored file may predate their admission. */
   start(): void {
     this.#beganAtMs = this.node.env.now();
     this.review();
   }
 
-  /** Asks those who have not answered, or stops asking. Called by the timer `recall`. */
+  /** Queries the peers that have not replied, or ends the check. Called by the `recall` timer. */
   review(): void {
     if (this.#restored === null) return;
     const { node, node: { peers, env, state: { members }, settings: { foundingMs, joinIntervalMs } } } = this;
     const silent = peers.filter((name) => !this.#answeredBy.has(name));
     const waitedMs = env.now() - this.#beganAtMs;
-    const missing = withoutV1Peers(silent, this.#heardOf, node.state.version);
+    const missing = withoutV1Peers(silent, this.#heardFrom, node.state.version);
     const hasMajority = peers.length - missing.length + 1 >= members.quorumSize;
     const isEnough = silent.length === 0 || (waitedMs >= foundingMs && hasMajority);
     if (isEnough || waitedMs >= ROLLBACK_CHECK_TIMEOUT * foundingMs) {
       this.#restored = null;
       return node.offerSoon();
     }
-    // The pauses grow, because nodes of the first release log each question.
+    // Back off, because protocol version 1 nodes log every query.
     if (waitedMs >= this.#askFromMs) {
       this.#askFromMs = 2 * waitedMs + joinIntervalMs;
       for (const name of silent) node.introductions.ask(name);
@@ -76,28 +75,28 @@ export class RollbackDetector {
     node.out.setTimer("recall", joinIntervalMs);
   }
 
-  /** Any message of a peer has arrived. */
+  /** Records that a peer is alive. */
   heard(from: string): void {
-    if (this.isAsking && this.node.state.members.find(from)) this.#heardOf.add(from);
+    if (this.isAsking && this.node.state.members.find(from)) this.#heardFrom.add(from);
   }
 
-  /** A peer has voted. The vote may be late, and then it must be younger than the memory that the list names. */
+  /** Records a vote as the peer's progress, unless it predates the admission of the peer's current storage ID. */
   heardVote(from: string, { type, instanceNumber, proposalId }: ChainMessage & { type: "promise" | "accepted" }): void {
     const { name, state: { members }, instanceNumber: current } = this.node;
-    const member = this.#isOn && from !== name ? members.find(from) : undefined;
+    const member = this.#isEnabled && from !== name ? members.find(from) : undefined;
     if (!member?.memory || instanceNumber <= member.since || instanceNumber > current) return;
     const progress = { instanceNumber, promisedId: proposalId, acceptedId: type === "accepted" ? proposalId : null };
     this.#remember({ name: from, memory: member.memory, progress });
   }
 
-  /** Whether this node wants to know what the peer remembers. */
+  /** Returns whether the check still awaits this peer's reply. */
   asks(name: string): boolean {
     return this.isAsking && !this.#answeredBy.has(name);
   }
 
-  /** What this node tells a peer with that memory: how far it has come itself, and what it remembers of the peer. */
+  /** Returns the heartbeat fields with this node's progress and the progress recorded for the recipient. */
   tell(name: string, memory: string | undefined): Pick<Hello, "progress" | "recalls"> {
-    if (!this.#isOn) return {};
+    if (!this.#isEnabled) return {};
     const known = this.#peers.get(name);
     return {
       ...(this.node.seat.hasVote && { progress: this.#progress }),
@@ -105,20 +104,20 @@ export class RollbackDetector {
     };
   }
 
-  /** Takes note of what a peer tells. */
+  /** Records the progress in a heartbeat, and compares the sender's record of this node with the local state. */
   hear(from: string, { memory, progress, recalls }: Hello): void {
-    if (!this.#isOn) return;
+    if (!this.#isEnabled) return;
     if (progress !== undefined) this.#remember({ name: from, memory, progress });
     if (recalls?.memory !== this.node.seat.memory) return;
     const mine = this.#restored ?? this.#progress;
     if (recalls.progress !== null && isBehind(mine, recalls.progress)) {
-      return this.#giveUp(from, mine, recalls.progress);
+      return this.#handleRollback(from, mine, recalls.progress);
     }
     this.#answeredBy.add(from);
     this.review();
   }
 
-  get #isOn(): boolean {
+  get #isEnabled(): boolean {
     return this.node.options.recalls === true;
   }
 
@@ -132,7 +131,7 @@ export class RollbackDetector {
     if (known?.memory !== peer.memory || isBehind(known.progress, peer.progress)) this.#peers.set(peer.name, peer);
   }
 
-  #giveUp(from: string, mine: Progress, recalled: Progress): void {
+  #handleRollback(from: string, mine: Progress, recalled: Progress): void {
     const { node, node: { name } } = this;
     const text = `node ${name} has started from an older copy of its state file: it ends at instance ` +
       `${mine.instanceNumber}, and node ${from} remembers node ${name} at instance ${recalled.instanceNumber}. ` +
@@ -143,7 +142,7 @@ export class RollbackDetector {
   }
 }
 
-/** Returns whether a state has not come as far as the other one. */
+/** Returns whether `state` lacks an instance, promise or vote that `other` has. */
 export function isBehind(state: Progress, other: Progress): boolean {
   if (state.instanceNumber < other.instanceNumber) return true;
   if (compareProposalIds(state.promisedId, other.promisedId) < 0) return true;

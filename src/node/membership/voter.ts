@@ -20,22 +20,21 @@ export type VoterStatus =
   | "retired";
 
 /**
- * Decides whether this node may vote, and gets it a seat.
+ * Decides whether this node may vote, and requests admission if it may not.
  *
- * Every state file has a random name, its memory. The list of members says which memory may vote for a node. So a node that has lost its
- * file cannot vote until the others admit its new memory, and forgotten promises do no harm.
+ * Every state file has a random storage ID, spelled `memory` in fields and JSON. A member's seat in the member list holds the one storage
+ * ID that may vote under its name. So a node that loses its disk, and with it its promises, cannot vote until it is readmitted.
  *
- * Founders begin with open seats, and two of three are enough to start. A founder takes its own seat when a majority, including itself, has
- * reported the newest state and no other memory has the seat.
+ * Initial members start with open seats. Each claims its own once a majority, itself included, has reported that it is still open.
  */
 export class Voter {
-  /** The name of this node's state file. */
+  /** The storage ID of this node's state file. */
   memory: string;
-  /** Whether the list has ever contained this memory. Then it never asks for a seat again, because it must not evict its replacement. */
+  /** Whether this storage ID was ever a member. If so it never requests a seat again, which could evict its replacement. */
   wasMember = false;
-  /** Whether this node wanted to found another cluster before. An earlier memory may have a seat there. */
+  /** Whether this node abandoned the bootstrap of another cluster, where an earlier storage ID may hold a seat. */
   hasLeftFounding = false;
-  /** Whether this founder may take its own seat. */
+  /** Whether a majority has confirmed that this initial member's seat is open. */
   isCleared = false;
   #pauseMs: number;
   #beganAtMs = Infinity;
@@ -43,19 +42,19 @@ export class Voter {
   #askedBack = new Set<string>();
   readonly #retirement = new Retirement();
 
-  /** `node` is the node to get a seat for. */
+  /** Generates a storage ID, which `restore` replaces if a state file exists. */
   constructor(readonly node: VoterNode) {
-    this.memory = this.#newMemory();
+    this.memory = this.#newStorageId();
     this.#pauseMs = node.settings.joinIntervalMs;
   }
 
-  /** Returns its part of the state file. */
+  /** Returns the voter's fields of the state file. */
   save(): Pick<NodeState, "memory" | "wasMember" | "leaseWindowMs"> {
     const { memory, wasMember, node: { leaseGuard, env } } = this;
     return { memory, wasMember, leaseWindowMs: leaseGuard.windowToSave(env.now()) };
   }
 
-  /** Restores its part of the state file. */
+  /** Restores the voter's fields of the state file. */
   restore({ memory, wasMember, leaseWindowMs, hasLeftFounding = false }: NodeState): void {
     this.node.leaseGuard.savedWindowMs = leaseWindowMs;
     this.hasLeftFounding = hasLeftFounding;
@@ -91,21 +90,21 @@ export class Voter {
     return this.status === "voting";
   }
 
-  /** Whether the list names this memory. */
+  /** Whether the member list contains this storage ID. */
   get isMember(): boolean {
     return this.#seat === this.memory;
   }
 
-  /** The node starts. */
+  /** Called once at startup, after `restore`. */
   start(): void {
     this.#beganAtMs = this.node.env.now();
     this.review();
   }
 
-  /** Takes a new memory, because the old one has forgotten promises or votes. The others have to admit it. */
+  /** Switches to a new storage ID, which needs admission, because the old one has lost promises or votes. */
   renew(): void {
     const { env, introductions, leaseGuard, out } = this.node;
-    this.memory = this.#newMemory();
+    this.memory = this.#newStorageId();
     this.wasMember = false;
     introductions.renew();
     leaseGuard.begin(this.memory, env.now(), Math.max(leaseGuard.windowMs, leaseGuard.savedWindowMs));
@@ -113,7 +112,7 @@ export class Voter {
     this.review();
   }
 
-  /** Another cluster exists, and this node wants to be a member there. This memory may get a seat in the one that it wanted to found. */
+  /** Abandons the bootstrap to join an existing cluster. The storage ID changes, because the abandoned cluster may still admit it. */
   leaveFounding(): void {
     const { env, introductions, leaseGuard, paxos: { acceptor } } = this.node;
     this.hasLeftFounding = true;
@@ -121,23 +120,23 @@ export class Voter {
     this.#answeredBy.clear();
     this.node.proposals.dropChanges();
     if (acceptor.promisedId !== null) return this.renew();
-    this.memory = this.#newMemory();
+    this.memory = this.#newStorageId();
     leaseGuard.begin(this.memory, env.now(), leaseGuard.savedWindowMs);
     introductions.renew();
   }
 
-  /** Checks whether this memory has its seat, and acts accordingly. Also called by the timer `join`. */
+  /** Confirms membership, retires or requests a seat, depending on the member list. Also called by the `join` timer. */
   review(): void {
-    if (this.isMember) return this.#settle();
+    if (this.isMember) return this.#confirmMembership();
     const { env, out, settings: { joinIntervalMs, foundingMs, syncIntervalMs } } = this.node;
     if (this.wasMember) {
       this.#retirement.check(this.node, this.#address);
       return out.setTimer("join", joinIntervalMs);
     }
     this.node.introductions.greet();
-    this.#ask(this.#acquaintances);
-    const foundingLeftMs = this.#beganAtMs + foundingMs - env.now();
-    out.setTimer("join", foundingLeftMs > 0 ? Math.min(this.#pauseMs, foundingLeftMs + 1) : this.#pauseMs);
+    this.#sendJoin(this.#joinRecipients);
+    const bootstrapLeftMs = this.#beganAtMs + foundingMs - env.now();
+    out.setTimer("join", bootstrapLeftMs > 0 ? Math.min(this.#pauseMs, bootstrapLeftMs + 1) : this.#pauseMs);
     this.#pauseMs = Math.min(2 * this.#pauseMs, syncIntervalMs);
   }
 
@@ -150,7 +149,7 @@ export class Voter {
     }
     node.sendSnapshot(from, message.memory);
     // The peer may have just started. Ask back only once, or two nodes would never stop asking each other.
-    if (!this.hasVote && !this.wasMember && !this.#askedBack.has(from)) this.#ask([from]);
+    if (!this.hasVote && !this.wasMember && !this.#askedBack.has(from)) this.#sendJoin([from]);
     this.#askedBack.add(from);
     const applicant = screenApplicant(node, from, message);
     if (applicant === null) return;
@@ -158,35 +157,35 @@ export class Voter {
     forwardJoin(node, applicant, message);
   }
 
-  /** Takes note that a peer has answered. Its snapshot has been applied already. */
+  /** Counts a reply to this node's `join`. The snapshot in it has already been applied. */
   receiveAnswer(from: string, { answers }: SnapshotMessage): void {
     if (answers !== this.memory || this.hasVote || this.node.foundings.rivals.includes(from)) return;
     this.#answeredBy.add(from);
-    this.#takeOpenSeat();
+    this.#claimOpenSeat();
   }
 
   /** Returns the reasons why this node cannot vote. */
   get troubles(): Diagnostic[] {
-    const { name, state: { members }, peers, foundings: { troubles: strangers } } = this.node;
-    if (this.hasVote) return strangers;
+    const { name, state: { members }, peers, foundings: { troubles: foreign } } = this.node;
+    if (this.hasVote) return foreign;
     if (this.isMember) {
       const text = `node ${name} has no vote yet and asks the others whether its state file is the newest`;
-      return [{ kind: "waiting", about: name, text }, ...strangers];
+      return [{ kind: "waiting", about: name, text }, ...foreign];
     }
-    if (!this.#mayAsk) {
+    if (!this.#mayRequestSeat) {
       const text = `node ${name} is not a member of this cluster: start it with --join to make it one`;
-      return [{ kind: "not_a_member", about: name, text }, ...strangers];
+      return [{ kind: "not_a_member", about: name, text }, ...foreign];
     }
     const silent = peers.filter((peer) => !this.#answeredBy.has(peer));
     const what = members.isFounding && !this.node.options.join ? "found the cluster" : "be admitted";
     const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
     return [
       { kind: "waiting", about: name, text: `node ${name} has no vote yet and waits to ${what}${missing}` },
-      ...strangers,
+      ...foreign,
     ];
   }
 
-  #newMemory(): string {
+  #newStorageId(): string {
     return Math.floor(this.node.env.random() * 2 ** 52).toString(36);
   }
 
@@ -194,8 +193,8 @@ export class Voter {
     return this.node.state.members.seatOf(this.node.name);
   }
 
-  /** A node may ask for the seat of a founder or of a current member with its name. For any other seat it needs `join`. */
-  get #mayAsk(): boolean {
+  /** A node whose name is not in the member list may request a seat only with the `join` option. */
+  get #mayRequestSeat(): boolean {
     const { name, options, state: { members } } = this.node;
     return members.find(name) !== undefined || options.join === true;
   }
@@ -205,25 +204,25 @@ export class Voter {
     return address ?? founders.get(name) ?? "";
   }
 
-  /** The nodes to ask. If all members are new, a node from the configuration may still know them. */
-  get #acquaintances(): string[] {
+  /** Recipients of `join`. Configured nodes are included in case every known member has been replaced. */
+  get #joinRecipients(): string[] {
     const { name, state: { members }, options: { founders }, foundings: { rivals } } = this.node;
     return [...new Set([...members.names, ...founders.keys(), ...rivals])].filter((other) => other !== name);
   }
 
-  #ask(names: readonly string[]): void {
+  #sendJoin(names: readonly string[]): void {
     invariant(this.status !== "retired", "a retired storage ID never asks for a seat");
     const { memory, node: { out, options, peers, state: { members } } } = this;
-    // A memory has a seat in one cluster only. So a node that joins asks for one when it knows the cluster.
-    const mayAsk = this.#mayAsk && !(options.join && members.isFounding);
+    // A storage ID may belong to only one cluster, so a joining node requests a seat only after it has seen a snapshot.
+    const mayAsk = this.#mayRequestSeat && !(options.join && members.isFounding);
     const instead = mayAsk ? this.#seat : null;
     for (const to of names) out.send(to, { type: "join", memory, address: this.#address, instead });
-    // Otherwise the answers decide. A node that stood still has not heard them yet.
-    if (peers.length === 0) this.#takeOpenSeat();
+    // With peers, only a reply may trigger the claim: after a process pause, the timeout can expire while replies are still unread.
+    if (peers.length === 0) this.#claimOpenSeat();
   }
 
-  /** It prefers an answer from every founder, but one of them may be down. After a while a majority is enough. */
-  #takeOpenSeat(): void {
+  /** Waits for all initial members to reply, or for a majority once `foundingMs` has passed. */
+  #claimOpenSeat(): void {
     const { node, memory, node: { state: { members }, peers, settings, env } } = this;
     if (this.isCleared || node.options.join || this.#seat !== OPEN_SEAT || node.foundings.rivals.length > 0) return;
     const answers = peers.filter((peer) => this.#answeredBy.has(peer)).length;
@@ -234,8 +233,8 @@ export class Voter {
     node.offerSoon();
   }
 
-  /** This memory has its seat. The list should also have its current address. */
-  #settle(): void {
+  /** Records the membership, and proposes an address update if this node has moved. */
+  #confirmMembership(): void {
     const { node, memory } = this;
     this.wasMember = true;
     const change = { kind: "admit", name: node.name, address: this.#address, memory, instead: memory } as const;

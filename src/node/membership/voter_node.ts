@@ -7,28 +7,28 @@ import type { Polls } from "../peers/polls.ts";
 import type { PendingUpdates } from "../pending_updates.ts";
 import type { Upgrade } from "../versions/upgrade.ts";
 
-/** What a seat needs from its node. */
+/** The parts of a node that `Voter` uses. */
 export interface VoterNode extends NodeView {
-  /** The member changes that wait to be chosen. */
+  /** Queues membership changes. */
   readonly proposals: PendingUpdates;
   /** Asks peers for their position. */
   readonly polls: Polls;
   /** Knows whether a lease may be valid. */
   readonly leaseGuard: LeaseGuard;
-  /** Says what this node is, so that the others admit it. */
+  /** Advertises this node's versions, which admission requires. */
   readonly introductions: Heartbeats;
   /** Knows which peers belong to this cluster. */
   readonly foundings: Bootstrap;
-  /** Knows whether a peer can take part. */
+  /** Checks an applicant's protocol version. */
   readonly upgrade: Upgrade;
   /** The node that can get something chosen, if this one cannot. */
   readonly delegate: string | null;
-  /** Knows whether a peer has the state machine of the chain. */
+  /** Checks an applicant's state machine. */
   readonly machines: MachineVersions;
-  /** Proposes what waits, after all inputs at hand. */
+  /** Schedules a proposal for the end of the current batch of inputs. */
   offerSoon(): void;
-  /** Sends a peer the result of the chain. `answers` is the memory that asked for it. */
+  /** Sends the replicated state to a peer. `answers` is the storage ID that requested it. */
   sendSnapshot(to: string, answers: string | null): void;
-  /** Knows whether the peers have confirmed the state of this node. */
+  /** Whether the rollback check is still running. */
   readonly recollections: { readonly isAsking: boolean };
 }

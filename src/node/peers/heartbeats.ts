@@ -5,24 +5,24 @@ import { MAX_PAUSE_INTERVALS } from "../versions/protocol_v1.ts";
 import { NEWEST_VERSION } from "../versions/rules.ts";
 import { USUAL_MACHINE } from "../state/state_machine.ts";
 
-/** How often a node introduces itself to a peer that it knows, in units of `syncIntervalMs`. */
+/** Heartbeat interval for a responsive peer, in units of `syncIntervalMs`. */
 const REPEAT_INTERVALS = 2;
-/** How long an introduction counts, in the same units. A node that went back to the first release is not taken for a later one for long. */
+/** Lifetime of a heartbeat, in units of `syncIntervalMs`. It bounds how long a peer's downgrade goes unnoticed. */
 const VALID_INTERVALS = 8;
-/** How many nodes to remember. Without a secret anybody can make up names. */
+/** Maximum number of tracked peers. Without a secret, senders can invent names. */
 const MAX_KNOWN = 256;
 
-/** What introductions need from their node. */
+/** The parts of a node that `Heartbeats` uses. */
 export interface HeartbeatNode extends NodeView {
-  /** The memory of the node. */
+  /** The storage ID of the node. */
   readonly seat: { readonly memory: string };
-  /** Says whether it may become master. */
+  /** Reports whether the node may become master. */
   leaseStatus(): { readonly mode: string };
-  /** Knows whether it respects leases. */
+  /** The lease duration; 0 if the node ignores leases. */
   readonly leaseGuard: { readonly windowMs: number };
   /** Remembers checksums of the state. */
   readonly stateChecksums: { readonly newest: StateChecksum | undefined };
-  /** Remembers how far the peers have come. */
+  /** Detects a restart from an outdated state file. */
   readonly recollections: {
     asks(name: string): boolean;
     tell(name: string, memory: string | undefined): Partial<Hello>;
@@ -30,42 +30,41 @@ export interface HeartbeatNode extends NodeView {
   };
 }
 
-/**
- * Knows what the peers are, because they introduce themselves: which rules they know, and how they are configured. A node says `hello` when
- * it starts, and repeats it now and then. Nodes of the first release never do, so nothing is known about them.
- */
+/** Exchanges periodic `hello` messages with each node's versions and configuration. Protocol version 1 nodes send none. */
 export class Heartbeats {
-  /** Knows how far away the peers are. */
+  /** Round-trip times measured from heartbeats. */
   readonly roundTrips: RoundTrips;
-  #heard = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
-  #told = new Map<string, { readonly atMs: number; readonly pauseMs: number }>();
+  #received = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
+  #sent = new Map<string, { readonly atMs: number; readonly pauseMs: number }>();
 
-  /** `node` is the node that introduces itself. */
+  /** Sends nothing until `greet` is called or a heartbeat arrives. */
   constructor(readonly node: HeartbeatNode) {
     this.roundTrips = new RoundTrips(node);
   }
 
-  /** Returns what the peer has said about itself; `null` if it has not done so recently. */
+  /** Returns the peer's latest heartbeat; `null` if there is none or it has expired. */
   of(name: string): Hello | null {
-    const heard = this.#heard.get(name);
-    const sinceMs = this.node.env.now() - (heard?.atMs ?? -Infinity);
-    return heard !== undefined && sinceMs < VALID_INTERVALS * this.node.settings.syncIntervalMs ? heard.hello : null;
+    const received = this.#received.get(name);
+    const sinceMs = this.node.env.now() - (received?.atMs ?? -Infinity);
+    return received !== undefined && sinceMs < VALID_INTERVALS * this.node.settings.syncIntervalMs
+      ? received.hello
+      : null;
   }
 
-  /** Returns what the peer's wall clock reads; `null` if that is not known. */
+  /** Estimates the peer's wall-clock time; `null` if unknown. */
   timeOf(name: string): number | null {
     const timeMs = this.of(name)?.timeMs;
-    return timeMs === undefined ? null : timeMs + this.node.env.now() - this.#heard.get(name)!.atMs;
+    return timeMs === undefined ? null : timeMs + this.node.env.now() - this.#received.get(name)!.atMs;
   }
 
-  /** Returns the last thing that the peer has said about itself, however long ago; `null` if it never has. */
+  /** Returns the peer's latest heartbeat even if it has expired; `null` if there is none. */
   last(name: string): Hello | null {
-    return this.#heard.get(name)?.hello ?? null;
+    return this.#received.get(name)?.hello ?? null;
   }
 
   /**
-   * Returns whether this node and the peer can work together although only one of them may become master. Both must respect leases, and so
-   * must all others. Nodes of the first release do not, and take no part in a chain with later rules.
+   * Returns whether this node can work with a peer whose `--master` setting differs. That requires all nodes to respect leases, which is
+   * guaranteed only from protocol version 2.
    */
   mixesWith(name: string): boolean {
     const { state: { version }, leaseGuard, settings } = this.node;
@@ -74,7 +73,7 @@ export class Heartbeats {
     return hello.leaseWindowMs === settings.leaseWindowMs && Math.max(version, hello.follows) > 1;
   }
 
-  /** What this node says to the peer. */
+  /** Builds the heartbeat for a peer. */
   helloTo(name: string): Hello {
     const {
       seat: { memory },
@@ -107,52 +106,52 @@ export class Heartbeats {
     };
   }
 
-  /** Introduces this node to every peer and founder that is due. Call it at the start and regularly afterwards. */
+  /** Sends the heartbeats that are due, to peers and initial members. Call it at startup and periodically. */
   greet(): void {
     const { name: self, env, peers, options: { founders }, settings: { syncIntervalMs } } = this.node;
     this.roundTrips.keep((name) => this.of(name) !== null);
     for (const name of new Set([...peers, ...founders.keys()])) {
-      const told = this.#told.get(name);
-      if (name === self || (told !== undefined && env.now() < told.atMs + told.pauseMs)) continue;
+      const sent = this.#sent.get(name);
+      if (name === self || (sent !== undefined && env.now() < sent.atMs + sent.pauseMs)) continue;
       const isKnown = this.of(name) !== null;
-      const units = isKnown || told === undefined ? REPEAT_INTERVALS : 2 * told.pauseMs / syncIntervalMs;
-      this.#tell(name, Math.min(units, MAX_PAUSE_INTERVALS) * syncIntervalMs);
+      const units = isKnown || sent === undefined ? REPEAT_INTERVALS : 2 * sent.pauseMs / syncIntervalMs;
+      this.#send(name, Math.min(units, MAX_PAUSE_INTERVALS) * syncIntervalMs);
     }
   }
 
-  /** Introduces this node again, because it has a new memory. */
+  /** Sends all heartbeats immediately, to announce a new storage ID. */
   renew(): void {
-    this.#told.clear();
+    this.#sent.clear();
     this.greet();
   }
 
-  /** Introduces this node to the peer now, and asks for an answer. */
+  /** Sends a heartbeat to the peer immediately. */
   ask(name: string): void {
-    this.#tell(name, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
+    this.#send(name, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
   }
 
-  /** A peer with this memory wants a seat. After a long cut the next greeting may be a minute away, and the admission would wait for it. */
+  /** Requests a heartbeat from an applicant. After a long partition, backoff could otherwise delay its admission by a minute. */
   expect(name: string, memory: string): void {
     const { env, settings: { syncIntervalMs } } = this.node;
-    const told = this.#told.get(name);
-    if (told === undefined || this.of(name)?.memory === memory) return;
-    if (env.now() - told.atMs > REPEAT_INTERVALS * syncIntervalMs) this.ask(name);
+    const sent = this.#sent.get(name);
+    if (sent === undefined || this.of(name)?.memory === memory) return;
+    if (env.now() - sent.atMs > REPEAT_INTERVALS * syncIntervalMs) this.ask(name);
   }
 
-  /** Takes note of what a peer says about itself. */
+  /** Records a peer's heartbeat, and replies if needed. */
   receive(from: string, hello: Hello): void {
-    this.#heard.delete(from);
-    this.#heard.set(from, { hello, atMs: this.node.env.now() });
-    const [oldest] = this.#heard.keys();
-    if (this.#heard.size > MAX_KNOWN) this.#heard.delete(oldest!);
+    this.#received.delete(from);
+    this.#received.set(from, { hello, atMs: this.node.env.now() });
+    const [oldest] = this.#received.keys();
+    if (this.#received.size > MAX_KNOWN) this.#received.delete(oldest!);
     const isFar = this.roundTrips.hear(from, hello);
     this.node.recollections.hear(from, hello);
-    if (hello.asks || isFar) this.#tell(from, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
+    if (hello.asks || isFar) this.#send(from, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
   }
 
-  #tell(name: string, pauseMs: number): void {
+  #send(name: string, pauseMs: number): void {
     const { instanceNumber, env, out } = this.node;
-    this.#told.set(name, { atMs: env.now(), pauseMs });
+    this.#sent.set(name, { atMs: env.now(), pauseMs });
     out.send(name, { type: "sync", instanceNumber, hello: this.helloTo(name) });
   }
 }

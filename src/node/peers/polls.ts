@@ -3,19 +3,19 @@ import type { Heartbeats } from "./heartbeats.ts";
 import type { NodeView } from "../node_view.ts";
 import type { QuorumCheck } from "./quorum_check.ts";
 
-/** What polls need from their node. */
+/** The parts of a node that `Polls` uses. */
 export interface PollingNode extends NodeView {
-  /** Knows which peers understand what this one says. */
+  /** Provides peer versions and round-trip times. */
   readonly introductions: Heartbeats;
-  /** Knows whether a majority answers. */
+  /** Tracks whether a majority is reachable. */
   readonly reach: QuorumCheck;
-  /** With which memory it votes. */
+  /** Whether the node votes, and its storage ID. */
   readonly seat: { readonly hasVote: boolean; readonly memory: string };
   /** A peer has reached a later instance. */
   peerIsAhead(name: string): void;
 }
 
-/** A question to all members: which instance are you at? */
+/** A request for every member's position in the chain. */
 export interface Poll {
   /** A number that identifies the poll. */
   readonly number: number;
@@ -25,7 +25,7 @@ export interface Poll {
   readonly answered: () => void;
 }
 
-/** Asks all members for their position, and repeats the question until they answer. */
+/** Asks all members for their position, and repeats the request until they answer. */
 export class Polls {
   #open = new Map<number, Poll>();
   #lastNumber = 0;
@@ -42,7 +42,7 @@ export class Polls {
 
   /** Begins a poll. Call `end` when you no longer need it. `answered` is called after each answer. */
   begin(answered: () => void): Poll {
-    // The first number is random. So a late answer to the previous run of this node is not counted.
+    // Start at a random number, so that replies to polls from before a restart do not match.
     if (this.#lastNumber === 0) this.#lastNumber = Math.floor(this.node.env.random() * 2 ** 40);
     const answers = new Map<string, Position>();
     const poll: Poll = { number: ++this.#lastNumber, answers, answered };
@@ -64,7 +64,7 @@ export class Polls {
     out.send(from, { type: "position", poll, ...this.position, ...(isKnown && { hasQuorum }) });
   }
 
-  /** Takes note of an answer. */
+  /** Records a reply to an open poll. */
   receiveAnswer(from: string, { poll, instanceNumber, voter, hasAccepted }: PositionMessage): void {
     const open = this.#open.get(poll);
     if (open === undefined) return;
@@ -73,24 +73,24 @@ export class Polls {
     open.answered();
   }
 
-  /** Repeats the questions. Called by the timer `poll`. */
+  /** Retransmits open polls. Called by the `poll` timer. */
   askAgain(): void {
     for (const poll of this.#open.values()) {
       this.#ask(poll);
-      // This node may have a vote by now, too.
+      // This node's own position may have changed too.
       poll.answered();
     }
     if (this.#open.size > 0) this.#setTimer();
   }
 
-  /** A node that had no vote when it answered may have one by now. */
+  /** Also asks peers that replied as non-voters, since they may have been admitted since. */
   #ask({ number, answers }: Poll): void {
     const { name: self, peers, out, reach, instanceNumber } = this.node;
     answers.set(self, this.position);
     const open = peers.filter((name) => (answers.get(name)?.voter ?? null) === null);
     for (const name of open) out.send(name, { type: "position_request", poll: number });
     reach.asked(open);
-    // The last question for a snapshot, or its answer, may be lost.
+    // The last snapshot request or its reply may have been lost.
     const ahead = peers.filter((name) => !open.includes(name) && answers.get(name)!.instanceNumber > instanceNumber);
     for (const name of ahead) this.node.peerIsAhead(name);
   }

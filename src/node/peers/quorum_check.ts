@@ -2,13 +2,13 @@ import type { Heartbeats } from "./heartbeats.ts";
 import type { PeerMessage, Position } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
 
-/** A peer is silent after so many questions without an answer. */
-const PATIENCE = 3;
+/** Number of unanswered requests after which a peer counts as unreachable. */
+const MAX_UNANSWERED = 3;
 const NOT_ASKED = { times: 0, atMs: -Infinity };
 
-/** What it needs from its node. */
+/** The parts of a node that `QuorumCheck` uses. */
 export interface QuorumCheckNode extends NodeView {
-  /** Knows what the peers are, and how long their answers take. */
+  /** Provides peers' storage IDs and round-trip times. */
   readonly introductions: Heartbeats;
   /** A peer has reached a later instance. */
   peerIsAhead(name: string): void;
@@ -17,21 +17,20 @@ export interface QuorumCheckNode extends NodeView {
 }
 
 /**
- * Knows whether a majority answers this node.
+ * Tracks whether a majority is reachable, like CheckQuorum and PreVote in Raft.
  *
- * Connections may be lost while all machines work. Then one node may still reach a majority, and others reach only that one. Their prepares
- * could never succeed, and would end the promises that it has collected. So they send none. They ask a harmless question until a majority
- * answers, and send their clients to the node that can serve them.
+ * In a partial partition, prepares from a node without a majority cannot succeed, but would preempt a node that has one. Such a node
+ * therefore sends only probes until a majority replies, and redirects its clients meanwhile.
  */
 export class QuorumCheck {
-  /** How often each peer was asked without an answer, and when last. */
+  /** Per peer, the number of unanswered requests and the time of the last one. */
   #asked = new Map<string, { readonly times: number; readonly atMs: number }>();
-  #silent = new Set<string>();
-  /** What peers have said: whether a majority answers them. */
-  #told = new Map<string, boolean | undefined>();
-  /** The seat that each member has last asked for. Its introduction may be lost. */
-  #wanted = new Map<string, string>();
-  /** The pause before the next question, in milliseconds; 0 if nobody is being asked. */
+  #unreachable = new Set<string>();
+  /** Whether each peer reports that it reaches a majority. */
+  #peerHasQuorum = new Map<string, boolean | undefined>();
+  /** The seat that each member last requested. This reveals a disk loss even if the member's heartbeat is lost. */
+  #requestedSeats = new Map<string, string>();
+  /** The delay before the next probe; 0 when not probing. */
   #pauseMs = 0;
 
   /** `node` is the node that asks. */
@@ -43,79 +42,78 @@ export class QuorumCheck {
     const atMs = env.now();
     for (const name of names) {
       const { times, atMs: lastMs } = this.#asked.get(name) ?? NOT_ASKED;
-      // Several questions at one moment are one: all of them may still be answered.
+      // Requests within one retransmission timeout count once, since their replies may still be in flight.
       if (atMs - lastMs < resendMs) continue;
       this.#asked.set(name, { times: times + 1, atMs });
-      if (times + 1 >= PATIENCE) this.#silent.add(name);
+      if (times + 1 >= MAX_UNANSWERED) this.#unreachable.add(name);
     }
     this.review();
   }
 
-  /** If no majority answers, asks until one does. Call it after a change of the members. */
+  /** Starts probing if no majority is reachable. Call it after a membership change. */
   review(): void {
     if (this.#pauseMs > 0 || this.hasQuorum) return;
     this.#pauseMs = this.node.introductions.roundTrips.resendMs;
     this.askAgain();
   }
 
-  /** Takes note of any message from a peer. Only answers show that messages pass in both directions. */
+  /** Marks the sender as reachable if the message is a reply. Only replies prove that both directions work. */
   heard(from: string, message: PeerMessage): void {
     if (message.type === "join" && message.for === undefined && message.instead !== null) {
-      if (this.node.state.members.find(from)?.memory === message.instead) this.#wanted.set(from, message.instead);
+      if (this.node.state.members.find(from)?.memory === message.instead) {
+        this.#requestedSeats.set(from, message.instead);
+      }
     }
     if (!isAnswerTo(this.node.name, message)) return;
     if (message.type === "position" && message.voter === null && this.#hasLostSeat(from)) return;
     if (this.#asked.has(from)) this.#asked.set(from, NOT_ASKED);
-    if (this.#silent.size > 0) this.#silent.delete(from);
+    if (this.#unreachable.size > 0) this.#unreachable.delete(from);
     if (this.#pauseMs === 0 || !this.hasQuorum) return;
     this.#pauseMs = 0;
     this.node.out.cancelTimer("reach");
     this.node.quorumAnswers();
   }
 
-  /** Takes note of what a peer says about its connections. */
+  /** Records whether a peer reaches a majority. */
   receivePosition(from: string, { instanceNumber, hasQuorum }: Position): void {
-    this.#told.set(from, hasQuorum);
+    this.#peerHasQuorum.set(from, hasQuorum);
     if (instanceNumber > this.node.instanceNumber) this.node.peerIsAhead(from);
   }
 
-  /** Whether a majority answers, as far as this node knows. A peer that was not asked counts. */
+  /** Whether a majority is reachable. Peers are presumed reachable until requests go unanswered. */
   get hasQuorum(): boolean {
-    return this.#silent.size === 0 || this.node.state.members.hasQuorum((name) => this.#answers(name));
+    return this.#unreachable.size === 0 || this.node.state.members.hasQuorum((name) => this.#isReachable(name));
   }
 
-  /**
-   * A node that can serve the clients of this one; `null` if none is known, or if it can serve them itself. A node that does not say whether
-   * a majority answers it is better than none.
-   */
+  /** The peer to redirect clients to while this node has no majority, or `null`. Prefers a peer that reports having one. */
   get delegate(): string | null {
     if (this.hasQuorum) return null;
-    const answering = this.node.peers.filter((name) => this.#told.has(name) && this.#answers(name));
-    return answering.find((name) => this.#told.get(name)) ??
-      answering.find((name) => this.#told.get(name) === undefined) ?? null;
+    const answering = this.node.peers.filter((name) => this.#peerHasQuorum.has(name) && this.#isReachable(name));
+    return answering.find((name) => this.#peerHasQuorum.get(name)) ??
+      answering.find((name) => this.#peerHasQuorum.get(name) === undefined) ?? null;
   }
 
-  /** Repeats the question. Called by the timer `reach`. */
+  /** Probes all peers. Called by the `reach` timer. */
   askAgain(): void {
     const { env, out, peers, introductions: { roundTrips } } = this.node;
     if (this.#pauseMs === 0) return;
-    // The number belongs to no poll. Everybody answers it, even the first release.
+    // No real poll has number 0, and every protocol version answers this request.
     for (const name of peers) out.send(name, { type: "position_request", poll: 0 });
-    // A peer that falls silent now must not get this node's clients.
+    // Count the probes too, so that clients are not redirected to a peer that has since become unreachable.
     this.asked(peers);
     out.setTimer("reach", this.#pauseMs * (1 + env.random() / 2));
     this.#pauseMs = roundTrips.nextPauseMs(this.#pauseMs);
   }
 
-  /** Such a peer answers questions, but cannot vote until a majority without it has admitted it. */
+  /** A peer that has lost its disk replies to probes, but cannot vote until it is readmitted. */
   #hasLostSeat(name: string): boolean {
     const listed = this.node.state.members.find(name)?.memory ?? null;
     if (listed === null) return false;
-    return this.#wanted.get(name) === listed || (this.node.introductions.of(name)?.memory ?? listed) !== listed;
+    return this.#requestedSeats.get(name) === listed || (this.node.introductions.of(name)?.memory ?? listed) !== listed;
   }
 
-  #answers(name: string): boolean {
-    return !this.#silent.has(name);
+  #isReachable(name: string): boolean {
+    return !this.#unreachable.has(name);
   }
 }
 

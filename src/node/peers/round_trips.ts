@@ -1,25 +1,24 @@
 import type { Hello } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
 
-/** The shortest of so many measurements counts. The others may have waited for a busy machine. */
+/** The estimate is the minimum of this many samples, which filters out scheduling delays. */
 const SAMPLES = 3;
-/** The longest round trip of a network, in milliseconds. After a longer one, something has stood still. */
+/** Longer samples are attributed to a process pause and ignored. */
 const MAX_ROUND_TRIP_MS = 800;
-/** An answer is late after so many round trips. The peer also has to save. */
-const LATE = 1.25;
-/** How long the time of a majority's answers counts, in milliseconds. */
+/** The retransmission timeout in round trips. The margin covers the peer's disk write. */
+const TIMEOUT_FACTOR = 1.25;
+/** How long a measured quorum response time stays valid. */
 const ANSWERED_MS = 5000;
 
 interface Peer {
-  /** The last stamp of the peer, less the time of this node at its arrival. */
+  /** The peer's last timestamp minus the local time of its arrival. */
   readonly offsetMs: number;
   readonly samplesMs: readonly number[];
 }
 
 /**
- * Measures the round trip to each peer, without messages of its own. Each `hello` has a stamp of its sender's clock. The peer returns the
- * stamp in its next `hello`, and adds how long it has kept it. So even a node that never proposes knows how long an election will take.
- * Only timers depend on the result, and safety does not.
+ * Measures round-trip times from heartbeats. Each `hello` carries a timestamp, which the peer echoes after adding the time it held it. So
+ * even a node that never proposes can estimate how long an election takes. Only timers depend on the result, never safety.
  *
  * Source: RFC 3550, section 6.4.1.
  */
@@ -31,7 +30,7 @@ export class RoundTrips {
   /** `node` is the node that measures. */
   constructor(readonly node: NodeView) {}
 
-  /** The round trip to the nearest majority, in milliseconds; 0 if it is unknown, or shorter than the least pause in the settings. */
+  /** The round trip to the nearest majority, in milliseconds; 0 if unknown or below `backoffMinMs`. */
   get quorumMs(): number {
     const { env, settings: { backoffMinMs } } = this.node;
     if (this.#stampedMs < backoffMinMs) return 0;
@@ -40,7 +39,7 @@ export class RoundTrips {
     return quorumMs < backoffMinMs ? 0 : quorumMs;
   }
 
-  /** Call this when a majority has answered a message that first left at this time. Stamps take seconds to show that a jam is over. */
+  /** Records a quorum's reply to a message first sent at `askedAtMs`. Heartbeats alone take seconds to show that congestion has ended. */
   quorumAnswered(askedAtMs: number): void {
     const atMs = this.node.env.now();
     this.#answered = { tookMs: atMs - askedAtMs, atMs };
@@ -48,35 +47,35 @@ export class RoundTrips {
 
   /** How long to wait for an answer before a message is sent again, in milliseconds. */
   get resendMs(): number {
-    return Math.max(LATE * this.quorumMs, this.node.settings.retransmitMinMs);
+    return Math.max(TIMEOUT_FACTOR * this.quorumMs, this.node.settings.retransmitMinMs);
   }
 
-  /** Returns the pause that follows this one while there is no answer, in milliseconds. */
+  /** Returns the next retransmission delay, with exponential backoff. */
   nextPauseMs(pauseMs: number): number {
     return Math.max(Math.min(2 * pauseMs, this.node.settings.retransmitMaxMs), this.resendMs);
   }
 
-  /** Returns the stamps for a `hello` to this peer. */
+  /** Returns the timestamps for a heartbeat to this peer. */
   stampsFor(name: string): Pick<Hello, "stampMs" | "echoMs"> {
     const nowMs = this.node.env.now();
     const peer = this.#peers.get(name);
     return { stampMs: Math.round(nowMs), ...(peer && { echoMs: Math.round(nowMs + peer.offsetMs) }) };
   }
 
-  /** Reads the stamps of a `hello`. Returns whether the peer has just turned out to be far. It needs an echo to learn that too. */
+  /** Samples a heartbeat. Returns true if a first sample shows high latency, so that the peer should get its echo immediately. */
   hear(from: string, { stampMs, echoMs }: Hello): boolean {
     const { env, peers, settings: { retransmitMinMs } } = this.node;
     if (stampMs === undefined || !peers.includes(from)) return false;
     const nowMs = env.now();
-    // A peer without an echo has started anew, perhaps in another place.
+    // A missing echo means that the peer has restarted, possibly on another host.
     const before = this.#peers.get(from)?.samplesMs ?? [];
     const samplesMs = echoMs === undefined ? [] : [...before, nowMs - echoMs].slice(-SAMPLES);
     this.#peers.set(from, { offsetMs: stampMs - nowMs, samplesMs });
     this.keep((name) => peers.includes(name));
-    return samplesMs.length === 1 && LATE * samplesMs[0]! > retransmitMinMs;
+    return samplesMs.length === 1 && TIMEOUT_FACTOR * samplesMs[0]! > retransmitMinMs;
   }
 
-  /** Forgets all other peers. */
+  /** Drops the peers that fail the predicate, and recomputes the estimate. */
   keep(counts: (name: string) => boolean): void {
     for (const name of this.#peers.keys()) if (!counts(name)) this.#peers.delete(name);
     const timesMs = [...this.#peers.values()].map(({ samplesMs }) => Math.min(...samplesMs));

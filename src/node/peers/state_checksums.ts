@@ -8,13 +8,13 @@ export const CHECKSUM_INSTANCES = 1024;
 /** How many checksums to remember. In a busy cluster, the last one that a peer has sent is several checksums old. */
 const MAX_KEPT = 64;
 
-/** What checksums need from their node. */
+/** The parts of a node that `StateChecksums` uses. */
 export interface ComparingNode extends NodeView {
   /** Knows the last checksum of each peer. */
   readonly introductions: { of(name: string): Hello | null };
 }
 
-/** Notices when nodes differ. No guard can prevent that if a state machine uses the clock or the files of its own host. */
+/** Detects diverged replicas, as caused by a state machine that reads its host's clock or files. */
 export class StateChecksums {
   #kept: StateChecksum[] = [];
 
@@ -29,19 +29,19 @@ export class StateChecksums {
   /** Call this when the node has applied an instance. */
   applied(instanceNumber: number): void {
     const { state } = this.node;
-    // By the first rules, a node that has restarted may save an equal state in another order.
+    // Under protocol version 1, a restarted node may serialize an equal state in a different order.
     if ((instanceNumber + 1) % CHECKSUM_INSTANCES !== 0 || !rulesOf(state.version).restoresState) return;
     const sum = fnv1a(JSON.stringify(state.save().machine));
     this.#kept = [...this.#kept, { instanceNumber, sum }].slice(-MAX_KEPT);
   }
 
-  /** Names the peers that had another state than this node after the same instance. */
+  /** One diagnostic for each peer whose checksum differs at the same instance. */
   get troubles(): Diagnostic[] {
     const { name: self, peers, introductions } = this.node;
     return peers.flatMap((name): Diagnostic[] => {
-      const told = introductions.of(name)?.checksum;
-      const own = this.#kept.find(({ instanceNumber }) => instanceNumber === told?.instanceNumber);
-      if (own === undefined || own.sum === told?.sum) return [];
+      const theirs = introductions.of(name)?.checksum;
+      const own = this.#kept.find(({ instanceNumber }) => instanceNumber === theirs?.instanceNumber);
+      if (own === undefined || own.sum === theirs?.sum) return [];
       const text = `${[self, name].sort().join(" and ")} have different states after instance ${own.instanceNumber}: ` +
         "compare their files of the state machine, and test it with `paxos sim --node FILE.ts`";
       return [{ kind: "other", about: null, text }];
@@ -49,7 +49,7 @@ export class StateChecksums {
   }
 }
 
-/** The hash of Fowler, Noll and Vo. A node cannot use the hashes of a runtime. */
+/** FNV-1a, because this layer has no access to the runtime's hash functions. */
 function fnv1a(text: string): number {
   let sum = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) sum = Math.imul(sum ^ text.charCodeAt(i), 0x01000193);

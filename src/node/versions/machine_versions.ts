@@ -8,29 +8,29 @@ import { rulesOf } from "./rules.ts";
 import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } from "../state/state_machine.ts";
 import type { Diagnostic } from "../diagnostic.ts";
 
-/** What the versions of a machine need from their node. */
+/** The parts of a node that `MachineVersions` uses. */
 export interface MachineNode extends NodeView {
-  /** Knows what the peers run. */
+  /** Provides each peer's state machine name and versions. */
   readonly introductions: Heartbeats;
-  /** Knows whether this node takes part. */
+  /** Whether this node votes. */
   readonly seat: { readonly hasVote: boolean };
-  /** Proposes what waits, after all inputs at hand. */
+  /** Schedules a proposal for the end of the current batch of inputs. */
   offerSoon(): void;
 }
 
 /**
- * Keeps nodes with different state machines apart, and gives the chain the next version of its machine as soon as every member has it. A node
- * that lacks the version of the chain ignores it, so it never applies an entry wrongly.
+ * Upgrades the state machine once every member supports the next version. Messages for another state machine or an unsupported version are
+ * dropped, so that no entry is applied incorrectly.
  */
 export class MachineVersions {
-  #trouble: string | null = null;
+  #mismatch: string | null = null;
   #wasDue = false;
   #isOverdue = false;
 
   /** `node` is the node that runs the machine. */
   constructor(readonly node: MachineNode) {}
 
-  /** Returns whether this memory of a node can run this version of the machine. `null` stands for any memory. */
+  /** Returns whether the peer supports this state machine version. A `memory` of `null` matches any storage ID. */
   knows(name: string, memory: string | null, version: number = this.#current): boolean {
     const { introductions, state: { sessions: { identity } } } = this.node;
     const hello = introductions.of(name);
@@ -46,7 +46,7 @@ export class MachineVersions {
     return members.names.filter((name) => name !== self && !this.knows(name, members.find(name)!.memory, next));
   }
 
-  /** What the chain runs, for a status. */
+  /** The state machine's name and version, for `status`. */
   get report(): Pick<StatusResult, "machine"> {
     const { name, newest } = this.node.state.sessions.identity;
     if (name === USUAL_MACHINE.name) return {};
@@ -55,10 +55,10 @@ export class MachineVersions {
     return { machine: { name, version, next, lacking: next === null ? [] : this.lacking } };
   }
 
-  /** Adds the next version of the machine to an entry, if it is time. */
+  /** Adds the next state machine version to an entry once all members support it. */
   addTo(entry: Entry | null): Entry | null {
     if ((entry === null && !this.#isOverdue) || !this.#isDue) return entry;
-    // Whoever is admitted by the same entry must have it as well.
+    // Nodes admitted by this entry must support the version too.
     const machineVersion = this.#current + 1;
     const areReady = (entry?.members ?? []).every((change) =>
       change.kind === "remove" || change.name === this.node.name ||
@@ -67,28 +67,28 @@ export class MachineVersions {
     return areReady ? { ...entry, machineVersion } : entry;
   }
 
-  /** A cluster in which nothing happens takes the version too, a little later. Call it regularly. */
+  /** Call periodically. Proposes the upgrade by itself if no other entry has carried it for a full interval. */
   timePasses(): void {
     this.#isOverdue = this.#wasDue && this.#isDue;
     this.#wasDue = this.#isDue;
     if (this.#isOverdue) this.node.offerSoon();
   }
 
-  /** Returns whether this node can apply what the message says. It ignores nodes with another machine. */
+  /** Returns whether the message is compatible with this node's state machine. */
   understands(from: string, message: PeerMessage): boolean {
     const { name: self, introductions, state: { sessions: { identity } } } = this.node;
     if (from === self || message.type === "sync") return true;
     const hello = introductions.of(from);
     const theirs = hello === null ? null : hello.machine ?? USUAL_MACHINE;
-    const trouble = theirs !== null && isOther(identity.name, theirs.name)
-      ? `node ${from} runs ${inWords(theirs.name)}, and this node, ${self}, ${inWords(identity.name)}: ${
+    const mismatch = theirs !== null && isOther(identity.name, theirs.name)
+      ? `node ${from} runs ${describe(theirs.name)}, and this node, ${self}, ${describe(identity.name)}: ${
         advice(theirs.name)
       }`
       : message.type === "snapshot"
       ? this.refusalOf(message.snapshot)
       : this.#refusal(identity, { name: identity.name, version: entryIn(message)?.machineVersion ?? this.#current });
-    if (trouble !== null) this.#trouble = trouble;
-    return trouble === null;
+    if (mismatch !== null) this.#mismatch = mismatch;
+    return mismatch === null;
   }
 
   /** Returns why this node cannot use a state; `null` if it can. */
@@ -100,22 +100,22 @@ export class MachineVersions {
   get troubles(): Diagnostic[] {
     const { name, seat, state: { sessions: { upgradeFailure } } } = this.node;
     if (upgradeFailure !== null) {
-      // A corrected file beside a faulty one of the same version would make the nodes differ.
+      // Fixing the file on only some nodes, under the same version number, would make replicas diverge.
       const text =
         `the state machine of node ${name} ${upgradeFailure}; go back to the old file on all nodes, then bring in a corrected one`;
       return [{ kind: "other", about: name, text }];
     }
-    return this.#trouble === null || seat.hasVote ? [] : [{ kind: "other", about: name, text: this.#trouble }];
+    return this.#mismatch === null || seat.hasVote ? [] : [{ kind: "other", about: name, text: this.#mismatch }];
   }
 
   #refusal({ name, oldest, newest }: MachineIdentity, runs: RunningMachine): string | null {
     if (isOther(name, runs.name)) {
-      return `the cluster runs ${inWords(runs.name)}, and this node ${inWords(name)}: ${advice(runs.name)}`;
+      return `the cluster runs ${describe(runs.name)}, and this node ${describe(name)}: ${advice(runs.name)}`;
     }
     if (runs.version >= oldest && runs.version <= newest) return null;
     const known = oldest === newest ? `${newest}` : `${oldest} to ${newest}`;
     return `the cluster runs version ${runs.version} of ${
-      inWords(runs.name)
+      describe(runs.name)
     }, and the file of this node has ${known}: ` +
       "start it with the file of the other nodes";
   }
@@ -136,7 +136,7 @@ function entryIn(message: PeerMessage): Entry | null {
   return message.type === "promise" ? message.acceptedValue : null;
 }
 
-function inWords(name: string): string {
+function describe(name: string): string {
   return name === USUAL_MACHINE.name ? "the usual values" : `the state machine ${JSON.stringify(name)}`;
 }
 

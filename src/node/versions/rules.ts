@@ -1,4 +1,4 @@
-// The rules by which the chain's entries are applied. All nodes must apply an entry alike, so a rule only changes when the chain says so.
+// Protocol versions. All replicas must apply an entry identically, so these rules change only through a chosen entry.
 import {
   MAX_BYTES_AT_WORK,
   MAX_COMMAND_BYTES,
@@ -9,15 +9,15 @@ import {
   MAX_STATE_BYTES,
 } from "../state/limits.ts";
 
-/** What depends on the version of the chain. */
+/** Limits and behaviour that depend on the protocol version. */
 export interface Rules {
   /** How many sessions to keep. */
   readonly maxSessions: number;
   /** The largest table of sessions, in bytes. */
   readonly maxSessionBytes: number;
-  /** Up to how many sessions the table grows while they are at work. */
+  /** Maximum number of active sessions. */
   readonly maxSessionsAtWork: number;
-  /** Up to how many bytes it grows. */
+  /** Maximum size of the table of active sessions, in bytes. */
   readonly maxBytesAtWork: number;
   /** The largest state of the state machine, in bytes. */
   readonly maxStateBytes: number;
@@ -25,20 +25,20 @@ export interface Rules {
   readonly maxCommandBytes: number;
   /** The longest result that a session remembers, in bytes. */
   readonly maxResultBytes: number;
-  /** Whether results become text, and a state machine that returns none is undone. */
+  /** Whether results are converted to text, and commands without a valid result are rolled back. */
   readonly checksResults: boolean;
-  /** Whether a state machine restores what it has saved after each entry, as it does when its node starts again. */
+  /** Whether the state machine is reloaded from its saved state after each entry, as on a restart. */
   readonly restoresState: boolean;
-  /** Whether entries tell the time. */
+  /** Whether entries carry a timestamp. */
   readonly tellsTime: boolean;
-  /** Whether the chain names its state machine, and decides its version. */
+  /** Whether the replicated state records the state machine's name and version. */
   readonly namesMachine: boolean;
   /** Whether all members encrypt their messages, if they have a secret. */
   readonly sealsMessages: boolean;
 }
 
-/** The rules of the first release. */
-const FIRST: Rules = {
+/** Protocol version 1. */
+const VERSION_1: Rules = {
   maxSessions: MAX_SESSIONS,
   maxSessionBytes: MAX_SESSION_BYTES,
   maxSessionsAtWork: MAX_SESSIONS,
@@ -53,11 +53,11 @@ const FIRST: Rules = {
   sealsMessages: false,
 };
 
-/** The rules by version, the first one first. Never change those of a released version. Add a version that says what is different. */
+/** The rules in version order. Never change a released version; append a new one. */
 const VERSIONS: readonly Rules[] = [
-  FIRST,
+  VERSION_1,
   {
-    ...FIRST,
+    ...VERSION_1,
     maxSessionsAtWork: MAX_SESSIONS_AT_WORK,
     maxBytesAtWork: MAX_BYTES_AT_WORK,
     maxStateBytes: MAX_STATE_BYTES,

@@ -7,25 +7,24 @@ import type { VersionReport } from "../requests.ts";
 import { NEWEST_VERSION } from "./rules.ts";
 import type { Diagnostic } from "../diagnostic.ts";
 
-/** What an upgrade needs from its node. */
+/** The parts of a node that `Upgrade` uses. */
 export interface UpgradingNode extends NodeView {
-  /** Knows what the peers are. */
+  /** Tracks each peer's version and configuration. */
   readonly introductions: Heartbeats;
-  /** Proposes what waits, after all inputs at hand. */
+  /** Schedules a proposal for the end of the current batch of inputs. */
   offerSoon(): void;
 }
 
-/** How long to report a version that this program does not know, in units of `syncIntervalMs`. Peers use it again and again. */
+/** How long an unsupported version is reported after it was last seen, in units of `syncIntervalMs`. */
 const VALID_INTERVALS = 8;
 
 /**
- * Gives the chain the next version of its rules as soon as every member is known to have it. Until then each node can go back to the program
- * that it had.
+ * Upgrades the protocol version once every member is known to support the next one. Until then any node can be downgraded.
  *
- * A node that lacks the version takes no part from then on: it ignores the entry that says so, and every snapshot after it.
+ * A node without support for the new version drops the upgrade entry and all later snapshots.
  */
 export class Upgrade {
-  /** The last version that a peer has used and this program does not know. */
+  /** The unsupported version most recently seen from a peer. */
   #unknown: { readonly version: number; readonly atMs: number } | null = null;
   #wasDue = false;
   #isOverdue = false;
@@ -42,18 +41,18 @@ export class Upgrade {
     return members.names.filter((name) => name !== self && !this.knows(name, members.find(name)!.memory, version));
   }
 
-  /** Returns whether this memory of a node knows the version. `null` stands for any memory. */
+  /** Returns whether the peer supports this protocol version. A `memory` of `null` matches any storage ID. */
   knows(name: string, memory: string | null, version: number): boolean {
     const hello = this.node.introductions.of(name);
     return version === 1 ||
       (hello !== null && hello.version >= version && (memory === null || memory === hello.memory));
   }
 
-  /** Adds the next version to an entry, if it is time. */
+  /** Adds the next protocol version to an entry once all members support it. */
   addTo(entry: Entry | null): Entry | null {
     const version = this.node.state.version + 1;
     if ((entry === null && !this.#isOverdue) || !this.#isDue) return entry;
-    // Whoever is admitted by the same entry must have it as well.
+    // Nodes admitted by this entry must support the version too.
     const isKnown = (change: MemberChange) =>
       change.kind === "remove" || change.name === this.node.name || this.knows(change.name, change.memory, version);
     return entry?.members?.every(isKnown) === false ? entry : { ...entry, version };
@@ -64,14 +63,14 @@ export class Upgrade {
     return version <= this.#newest && this.lacking(version).length === 0;
   }
 
-  /** A cluster in which nothing happens takes the version too, a little later. Call it regularly. */
+  /** Call periodically. Proposes the upgrade by itself if no other entry has carried it for a full interval. */
   timePasses(): void {
     this.#isOverdue = this.#wasDue && this.#isDue;
     this.#wasDue = this.#isDue;
     if (this.#isOverdue) this.node.offerSoon();
   }
 
-  /** Returns whether this program can apply what the message says about the chain. */
+  /** Returns whether this node supports the protocol version of the message's entry or snapshot. */
   understands(from: string, message: PeerMessage): boolean {
     const { env, peers } = this.node;
     const version = versionIn(message) ?? 1;
@@ -79,7 +78,7 @@ export class Upgrade {
     return version <= this.#newest;
   }
 
-  /** Returns what the operator should know. */
+  /** The upgrade's progress, for `status`. */
   get report(): VersionReport {
     const { version } = this.node.state;
     const next = version < this.#newest ? version + 1 : null;

@@ -50,12 +50,12 @@ export function Following<B extends Constructor<Chain>>(Base: B): B & Constructo
       return { ...super.leaseStatus(), master, leaseRemainingMs };
     }
 
-    /** Sends clients to the master, and goes on with what waits when its lease has ended. */
+    /** Redirects clients to the master, and sets a timer to resume pending work when the lease expires. */
     #follow(): void {
       const nowMs = this.env.now();
       const nextMs = this.lease.nextChangeMs(nowMs);
       this.clients.redirectAll();
-      // One more millisecond, because a timer that fires early would change nothing.
+      // Add a millisecond, so that a timer that fires slightly early still sees the deadline as passed.
       if (nextMs !== null) this.out.setTimer("lease", nextMs - nowMs + 1);
     }
   };

@@ -8,21 +8,20 @@ import type { Leasing } from "./master_lease.ts";
 /** The timer with which a server tells its node that it will stop soon. */
 export const LEAVE = "leave";
 
-/** What a node has said to a master that stops. */
+/** A nonce issued to a departing master, with its issue time. */
 interface Ticket {
   readonly number: number;
   readonly atMs: number;
-  /** How far the latest possible time was ahead of the clock. */
+  /** `nowAtLatest() - now()` at the issue time, to detect a later suspend. */
   readonly aheadMs: number;
 }
 
 /**
- * A master that stops hands its lease over first, so that nobody has to wait until it ends.
+ * Hands the lease over before the master shuts down, so that nobody waits for it to expire.
  *
- * It asks its peers for a ticket: a random number whose time the peer remembers. Then it proposes a lease for the first peer that answers,
- * and shows that peer its ticket in the accept. So the proposal is younger than the ticket, and so is all that others learn of it. The new
- * master counts from the time of the ticket, and its lease ends first, like any other. Without a ticket that it remembers, it has to get a
- * lease of its own.
+ * The master asks its peers for a ticket: a nonce whose issue time the peer records. It proposes a lease for the first peer to reply, and
+ * echoes the ticket in the accept. The successor measures its lease from the issue time, which precedes the proposal, so the lease still
+ * expires on the master first. A successor that does not recognize the ticket must acquire a lease of its own.
  */
 export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base: B): B {
   return class LeadershipTransfer extends Base {
@@ -35,7 +34,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       super.timerFired(name);
       if (name !== LEAVE || !this.isMaster) return;
       const { introductions, out } = this;
-      // Nodes of the first release do not know the question.
+      // Skip peers without a heartbeat: protocol version 1 has no tickets.
       for (const peer of this.peers.filter((peer) => introductions.of(peer) !== null)) {
         out.send(peer, { type: "position_request", poll: 0, wantsTicket: true });
       }
@@ -77,13 +76,13 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       super.learn(entry);
       if (entry.lease === undefined) return;
       this.#successor = null;
-      // This node stops, so the others must learn it now.
+      // Announce the decision now, because this node is about to stop.
       if (isHandedOver) this.timerFired("tell");
-      // A successor has no promises yet. With them, its first write takes one round trip.
+      // Run phase 1 now, so that the successor's first write takes one round trip.
       if (succeeds && this.isMaster) this.decisionWanted();
     }
 
-    /** Returns a new ticket, or the last one again if it is still of use. */
+    /** Issues a ticket, reusing the previous one if it is recent. */
     protected drawTicket(): number {
       const { env, settings: { leaseWindowMs } } = this;
       const atMs = env.now();
@@ -100,7 +99,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
     #useTicket({ instanceNumber, value }: { instanceNumber: number; value: Entry }, number: number): void {
       const ticket = this.#ticket;
       const isOwn = value.lease?.memory === this.seat.memory && instanceNumber === this.instanceNumber;
-      // The time of a ticket says nothing if the machine was suspended since.
+      // The issue time is unreliable if the host has been suspended since.
       if (!isOwn || ticket?.number !== number || Math.abs(this.#aheadMs - ticket.aheadMs) >= 1) return;
       this.lease.originate(instanceNumber, ticket.atMs);
       this.#succeedsAt = instanceNumber;

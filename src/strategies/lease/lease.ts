@@ -17,10 +17,10 @@ export interface LeaseState {
   readonly renewFromMs: number;
 }
 
-/** A master stops this much earlier, as part of the lease, because each clock may be wrong by up to 2.5 %. */
+/** The fraction of the lease by which a master steps down early, to tolerate 2.5 % drift on each clock. */
 export const LEASE_MARGIN = 0.05;
 
-/** A master renews its lease after this part of it. This leaves time to retry. */
+/** The fraction of the lease after which it is renewed. The rest leaves time for retries. */
 const RENEW_AFTER = 1 / 3;
 
 const NOTHING: LeaseState = {
@@ -85,8 +85,8 @@ export class Lease extends LeaseGuard {
   }
 
   /**
-   * Starts with this memory. `savedWindowMs` is the length of a lease that may be left from an earlier run; 0 if there is none, so that the
-   * node can vote at once.
+   * Starts with this storage ID. `savedWindowMs` is the length of a lease that may be left from an earlier run; 0 if there is none, so that
+   * the node can vote at once.
    */
   override begin(memory: string, nowMs: number, savedWindowMs: number): void {
     super.begin(memory, nowMs, savedWindowMs);
@@ -107,7 +107,7 @@ export class Lease extends LeaseGuard {
   }
 
   /**
-   * Call this when the machine was suspended for this long, or may have been. The lease of this node, and one that it has proposed, are then
+   * Call this when the host was suspended for this long, or may have been. The lease of this node, and one that it has proposed, are then
    * older than its clock says. Later ones are not.
    */
   age(byMs: number): void {
@@ -144,7 +144,7 @@ export class Lease extends LeaseGuard {
     this.hear(view, nowMs);
   }
 
-  /** Takes what a peer at the same instance knows. This can end a wait, but does not replace the node's own knowledge. */
+  /** Adopts the lease view of a peer at the same instance, but only while this node's own view is unknown. */
   hear(view: LeaseView, nowMs: number): void {
     if (view === "unknown" || this.waitMs(nowMs) === 0) return;
     const known = view === "none" ? null : { holder: view, untilMs: nowMs + this.windowMs };
@@ -169,7 +169,7 @@ export class Lease extends LeaseGuard {
     return this.#state.origin!.atMs;
   }
 
-  /** All that it knows, as plain data. */
+  /** Returns the state as plain data. */
   save(): LeaseState {
     return this.#state;
   }

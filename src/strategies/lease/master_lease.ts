@@ -18,12 +18,12 @@ export interface Leasing {
   tendLease(): void;
 }
 
-/** Candidates wait for a random time, up to this part of a lease and up to this many milliseconds. This keeps them from competing. */
+/** Candidates delay randomly to avoid duels, by at most this fraction of the lease and at most `MAX_ELECTION_SPREAD_MS`. */
 const ELECTION_SPREAD = 1 / 4;
 const MAX_ELECTION_SPREAD_MS = 100;
 /** How long a node waits after it has voted for another candidate, in milliseconds. */
 const MAX_CANDIDACY_MS = 500;
-/** It waits at least for so many round trips: two for the election, and one to hear of it. */
+/** The minimum wait for another candidate, in round trips: two for the election and one to learn the result. */
 const CANDIDACY_ROUND_TRIPS = 3;
 
 /**
@@ -36,27 +36,27 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
   return class MasterLease extends LeaseTracking(DistinguishedLearner(SingleRoundTrip(Base))) implements Leasing {
     #wasMaster = false;
     #lastHolder: Holder | null = null;
-    #seeks = false;
+    #isCandidate = false;
     #timerAtMs: number | null = null;
-    /** How far the latest possible time was ahead of the clock, in milliseconds. */
+    /** The last observed `nowAtLatest() - now()`. An increase indicates a suspend. */
     #aheadMs = 0;
 
     get #self(): Holder {
       return { node: this.name, memory: this.seat.memory };
     }
 
-    /** A master that gives its seat to a new memory is the first to learn that, and stops at once. */
+    /** A master that admits its own replacement learns of it first, and steps down immediately. */
     override get isMaster(): boolean {
-      this.#noticeSleep();
+      this.#detectSuspend();
       return this.seat.hasVote && this.lease.isMaster(this.env.now());
     }
 
-    /** A clock that was set forward looks like a machine that was suspended. Both cost one lease at most. */
-    #noticeSleep(): void {
+    /** Ages the lease after a suspend. A forward clock step looks the same, and costs at most one lease. */
+    #detectSuspend(): void {
       const nowMs = this.env.now();
       const aheadMs = (this.env.nowAtLatest?.() ?? nowMs) - nowMs;
       const sleptMs = aheadMs - this.#aheadMs;
-      // So much may pass between the two readings.
+      // Up to a millisecond may pass between the two clock readings.
       if (Math.abs(sleptMs) < 1) return;
       this.#aheadMs = aheadMs;
       if (sleptMs > 0) this.lease.age(sleptMs);
@@ -72,7 +72,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     /** The master adds a renewal to its entries when it is due. Other nodes propose only a lease for themselves, and no updates. */
     override nextEntry(): Entry | null {
       const entry = super.nextEntry();
-      // A renewal in an instance of its own would make the next update wait. So an earlier update takes it along.
+      // Piggyback the renewal on an update slightly early, because an instance of its own would delay the next update.
       const earlyMs = entry === null ? 0 : 3 * this.introductions.roundTrips.quorumMs;
       if (this.isMaster && !this.lease.isRenewalDue(this.env.now() + earlyMs)) return entry;
       const { updates = [], ...rest } = entry ?? {};
@@ -82,7 +82,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     override acceptLeaves(message: AcceptMessage<Entry>): void {
       super.acceptLeaves(message);
       const isOwn = message.value.lease?.memory === this.seat.memory;
-      this.#noticeSleep();
+      this.#detectSuspend();
       if (isOwn && this.paxos.proposer.free) this.lease.originate(this.instanceNumber, this.env.now());
     }
 
@@ -95,7 +95,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
         const change = this.lease.holder(nowMs)?.memory === entry.lease.memory ? "renewed" : "granted";
         if (this.#hasLostElection) this.lease.withdraw();
         this.lease.learn(entry.lease, this.instanceNumber, nowMs);
-        this.#tell(change, entry.lease.node, this.lease.remainingMs(nowMs));
+        this.#announce(change, entry.lease.node, this.lease.remainingMs(nowMs));
       }
       super.learn(entry);
       this.tendLease();
@@ -105,7 +105,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       if ((hasDriven || isHolder) && !this.isMaster) this.decisionWanted();
     }
 
-    /** Whether this node is a candidate, and the instance has chosen something else than its own free proposal. */
+    /** Whether this node is a candidate and the chosen proposal is not one whose value it picked itself. */
     get #hasLostElection(): boolean {
       const { proposer: { proposalId, free }, learner: { chosenId } } = this.paxos;
       return proposalId !== null && !this.isMaster && !(free && sameProposalId(proposalId, chosenId));
@@ -122,7 +122,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       const nowMs = this.env.now();
       super.start();
       const waitMs = this.lease.waitMs(nowMs);
-      if (waitMs > 0) this.#tell("waits", null, waitMs);
+      if (waitMs > 0) this.#announce("waits", null, waitMs);
       // The chain has set the timer.
       this.#timerAtMs = this.lease.nextChangeMs(nowMs);
       this.tendLease();
@@ -141,7 +141,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       super.timerFired(name);
       if (name === "election" && this.mayVoteFor(this.name) && !this.isMaster) {
         this.decisionWanted();
-        this.#giveRoom();
+        this.#deferElection();
       }
       if (name !== "lease") return;
       this.#timerAtMs = null;
@@ -151,49 +151,49 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     tendLease(): void {
       const nowMs = this.env.now();
       const { isMaster } = this;
-      if (this.#wasMaster && !isMaster) this.#tell("lost", this.name, 0);
+      if (this.#wasMaster && !isMaster) this.#announce("lost", this.name, 0);
       this.#wasMaster = isMaster;
       const holder = this.lease.holder(nowMs);
       if (this.#lastHolder !== null && holder === null && this.#lastHolder.node !== this.name) {
-        this.#tell("expired", this.#lastHolder.node, 0);
+        this.#announce("expired", this.#lastHolder.node, 0);
       }
       this.#lastHolder = holder;
       if (isMaster && this.lease.isRenewalDue(nowMs)) this.offerSoon();
       this.clients.redirectAll();
-      this.#stand(!isMaster && this.mayVoteFor(this.name));
+      this.#setCandidate(!isMaster && this.mayVoteFor(this.name));
       const nextMs = this.lease.nextChangeMs(nowMs);
       if (nextMs === null || nextMs === this.#timerAtMs) return;
       this.#timerAtMs = nextMs;
-      // One more millisecond, because a timer that fires early would change nothing.
+      // Add a millisecond, so that a timer that fires slightly early still sees the deadline as passed.
       this.out.setTimer("lease", nextMs - nowMs + 1);
     }
 
     /** Wait only if the proposal is new. A repeated one may come from a node that receives nothing. */
     override peerDrives(isNew: boolean): void {
       super.peerDrives(isNew);
-      if (isNew) this.#giveRoom();
+      if (isNew) this.#deferElection();
     }
 
     /** Becomes a candidate after a random time, or stops being one. */
-    #stand(seeks: boolean): void {
-      if (seeks === this.#seeks) return;
-      this.#seeks = seeks;
-      if (!seeks) return this.out.cancelTimer("election");
+    #setCandidate(isCandidate: boolean): void {
+      if (isCandidate === this.#isCandidate) return;
+      this.#isCandidate = isCandidate;
+      if (!isCandidate) return this.out.cancelTimer("election");
       const spreadMs = Math.min(this.lease.windowMs * ELECTION_SPREAD, MAX_ELECTION_SPREAD_MS);
       this.out.setTimer("election", this.env.random() * spreadMs);
     }
 
-    /** Tries again if nobody has won by then. */
-    #giveRoom(): void {
-      if (!this.#seeks) return;
-      const roomMs = Math.max(
+    /** Gives the current candidate time to win before this node tries again. */
+    #deferElection(): void {
+      if (!this.#isCandidate) return;
+      const delayMs = Math.max(
         Math.min(this.lease.windowMs / 2, MAX_CANDIDACY_MS),
         CANDIDACY_ROUND_TRIPS * this.introductions.roundTrips.quorumMs,
       );
-      this.out.setTimer("election", roomMs * (1 + this.env.random()));
+      this.out.setTimer("election", delayMs * (1 + this.env.random()));
     }
 
-    #tell(change: LeaseEvent["change"], holder: string | null, forMs: number): void {
+    #announce(change: LeaseEvent["change"], holder: string | null, forMs: number): void {
       this.out.put({ kind: "lease", change, holder, forMs });
     }
   };

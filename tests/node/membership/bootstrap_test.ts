@@ -1,4 +1,4 @@
-// Configuration files that name different founders.
+// Configuration files that name different initial members.
 import { Storm } from "../../../src/sim/storm.ts";
 import { listOf } from "../../../src/sim/world/cluster.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
@@ -14,7 +14,7 @@ function choose(cluster: VirtualCluster, name: string, value: string): void {
 }
 
 /** What a node says about a peer that does not belong to its cluster. */
-function complaint(cluster: VirtualCluster, name: string, about: string): string {
+function diagnosticAbout(cluster: VirtualCluster, name: string, about: string): string {
   const { troubles } = cluster.node(name).seat;
   return troubles.find((trouble) => trouble.kind === "other_configuration" && trouble.about === about)?.text ?? "";
 }
@@ -23,8 +23,8 @@ function valueAt(cluster: VirtualCluster, name: string): string | null {
   return cluster.node(name).state.sessions.machine.read("");
 }
 
-/** C, D and E found a cluster. A and B are cut off: they ask each other for seats, and decide nothing. */
-function withStalledFounding(): VirtualCluster {
+/** C, D and E bootstrap a cluster. A and B are partitioned from them, and their own bootstrap stalls. */
+function withStalledBootstrap(): VirtualCluster {
   const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
   cluster.isLost = (from, to, { type }) =>
     "AB".includes(from) !== "AB".includes(to) || ("AB".includes(to) && type === "accept");
@@ -33,13 +33,13 @@ function withStalledFounding(): VirtualCluster {
   return cluster;
 }
 
-Deno.test("founders whose files differ found nothing until the files agree, and both name the lists (M12)", () => {
+Deno.test("bootstrap waits until the lists of initial members match, and reports both lists (M12)", () => {
   const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
   for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
   cluster.run(20_000);
   assertEquals(cluster.chain.size, 0);
   for (const [name, about] of [["A", "D"], ["D", "A"]] as const) {
-    const text = complaint(cluster, name, about);
+    const text = diagnosticAbout(cluster, name, about);
     assertStringIncludes(text, `node ${about} is configured to found a cluster of A, B, C`);
     assertStringIncludes(text, `node ${name} a cluster of A, B, C`);
   }
@@ -51,7 +51,7 @@ Deno.test("founders whose files differ found nothing until the files agree, and 
   assertEquals(cluster.node("A").state.members.names, FIVE);
 });
 
-Deno.test("a node that only joins may name other founders (M12)", () => {
+Deno.test("a joining node may be configured with different initial members (M12)", () => {
   const cluster = new VirtualCluster({ nodes: ["A", "B", "C"], founded: false });
   cluster.start("D", { join: true, founders: listOf(["A", "B", "C", "D"]) });
   for (const name of ["A", "B", "C"]) cluster.start(name);
@@ -59,9 +59,9 @@ Deno.test("a node that only joins may name other founders (M12)", () => {
   assert(cluster.runUntil(() => cluster.node("D").seat.isMember, 5000));
 });
 
-Deno.test("clusters that were founded apart never mix, and name each other (M12)", () => {
+Deno.test("separately bootstrapped clusters never merge, and report each other (M12)", () => {
   const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
-  // Here two chains are right.
+  // Two different chains are expected here.
   cluster.chain.get = () => undefined;
   for (const name of ["A", "B"]) cluster.start(name, THREE);
   choose(cluster, "A", "x");
@@ -81,21 +81,21 @@ Deno.test("clusters that were founded apart never mix, and name each other (M12)
   assertEquals(["A", "B", "C", "D", "E"].map((name) => valueAt(cluster, name)), ["6", "6", "3", "3", "3"]);
   cluster.run(5000);
   for (const [name, about] of [["A", "D"], ["D", "A"]] as const) {
-    assertStringIncludes(complaint(cluster, name, about), "they were founded apart");
+    assertStringIncludes(diagnosticAbout(cluster, name, about), "they were founded apart");
   }
 });
 
-Deno.test("once a cluster is founded, a file may name other nodes (M12)", () => {
+Deno.test("the configured nodes may change after bootstrap (M12)", () => {
   const cluster = new VirtualCluster({ founded: false });
   for (const name of ["A", "B", "C"]) cluster.start(name);
   choose(cluster, "A", "x");
   cluster.crash("C");
   cluster.start("C", { founders: listOf(["B", "C", "F"]) });
   choose(cluster, "C", "y");
-  assertEquals(complaint(cluster, "A", "C") + complaint(cluster, "C", "A"), "");
+  assertEquals(diagnosticAbout(cluster, "A", "C") + diagnosticAbout(cluster, "C", "A"), "");
 });
 
-Deno.test("storms found clusters apart, and find that they do not mix", () => {
+Deno.test("separately bootstrapped clusters stay apart in storms", () => {
   let apart = 0;
   for (let seed = 0; seed < 40; seed++) {
     const storm = new Storm({ seed, forks: [] }, { nodes: 5, stormMs: 4000, faults: ["files"] });
@@ -105,7 +105,7 @@ Deno.test("storms found clusters apart, and find that they do not mix", () => {
   assert(apart > 0);
 });
 
-Deno.test("a founder that has a seat in one cluster and enters another carries nothing back (M12)", () => {
+Deno.test("a node that switches clusters leaks no state into the one it left (M12)", () => {
   const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
   cluster.chain.get = () => undefined;
   // C asks A and B for its seat, and never hears that it has got it.
@@ -119,7 +119,7 @@ Deno.test("a founder that has a seat in one cluster and enters another carries n
   for (const name of ["C", "D", "E"]) cluster.start(name);
   for (const value of ["1", "2", "3", "4"]) choose(cluster, "C", value);
 
-  // Without its introductions, A and B take C for their member.
+  // Without C's heartbeats, A and B still treat it as their member.
   const proposals: string[] = [];
   cluster.isLost = (from, to, message) => {
     if (from === "C" && "AB".includes(to) && "proposalId" in message) proposals.push(message.type);
@@ -133,7 +133,7 @@ Deno.test("a founder that has a seat in one cluster and enters another carries n
   assertEquals(proposals, []);
 });
 
-Deno.test("a vote for one list of founders does not count for the list of a corrected file (M12)", () => {
+Deno.test("a bootstrap vote does not count after the configured initial members change (M12)", () => {
   const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
   cluster.isLost = (_from, _to, { type }) => type === "accepted";
   for (const name of ["A", "B"]) cluster.start(name, THREE);
@@ -143,15 +143,15 @@ Deno.test("a vote for one list of founders does not count for the list of a corr
   for (const name of ["A", "D"]) cluster.start(name);
   cluster.run(3000);
   assertEquals(cluster.node("A").state.members.names, ["A", "B", "C"]);
-  assertStringIncludes(complaint(cluster, "A", "D"), "before its file was changed");
+  assertStringIncludes(diagnosticAbout(cluster, "A", "D"), "before its file was changed");
 
   for (const name of ["C", "E"]) cluster.start(name);
   choose(cluster, "D", "y");
   assert(cluster.runUntil(() => cluster.node("A").seat.isMember && valueAt(cluster, "A") === "y", 10_000));
 });
 
-Deno.test("a founder that enters another cluster does not admit its former peers there (M12)", () => {
-  const cluster = withStalledFounding();
+Deno.test("a node that abandons a bootstrap does not admit its former peers to its new cluster (M12)", () => {
+  const cluster = withStalledBootstrap();
   cluster.crash("A");
   cluster.heal();
   assert(cluster.runUntil(() => cluster.node("B").seat.isMember, 20_000));
@@ -159,7 +159,7 @@ Deno.test("a founder that enters another cluster does not admit its former peers
   assertEquals(cluster.node("B").state.members.seatOf("A"), "open");
 });
 
-Deno.test("founders answer no read before they have decided something, because a cluster may exist already (M12)", () => {
+Deno.test("bootstrapping nodes serve no reads before their first decision (M12)", () => {
   const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
   cluster.isLost = (from, to, { type }) =>
     "AB".includes(from) !== "AB".includes(to) || (!"AB".includes(to) && type === "prepare");
@@ -174,7 +174,7 @@ Deno.test("founders answer no read before they have decided something, because a
   assertEquals(Object(told[0]).value, "x");
 });
 
-Deno.test("a founder that enters another cluster gets no seat there for its former memory (M12)", () => {
+Deno.test("a node that abandons a bootstrap is not admitted under its former storage ID (M12)", () => {
   const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
   for (const name of "CDE") cluster.start(name);
   choose(cluster, "C", "y");
@@ -188,8 +188,8 @@ Deno.test("a founder that enters another cluster gets no seat there for its form
   assert(cluster.runUntil(() => cluster.node("A").seat.isMember, 10_000));
 });
 
-Deno.test("a founder that enters another cluster asks its former peers for no seat (M12)", () => {
-  const cluster = withStalledFounding();
+Deno.test("a node that abandons a bootstrap does not request admission from its former peers (M12)", () => {
+  const cluster = withStalledBootstrap();
   const former = cluster.node("A").seat.memory;
   const asked = new Set<string>();
   cluster.isLost = (from, to, message) => {

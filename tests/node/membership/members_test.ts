@@ -9,12 +9,12 @@ function found(...names: string[]): Members {
   return new Members(names.map((name) => [name, name]));
 }
 
-Deno.test("a majority of the list decides, whatever its length, and any two majorities share a member (M2)", () => {
+Deno.test("any two quorums intersect, for every cluster size (M2)", () => {
   const sizes = [1, 2, 3, 4, 5].map((length) => found(..."ABCDE".slice(0, length)).quorumSize);
   assertEquals(sizes, [1, 2, 2, 3, 3]);
 });
 
-Deno.test("an admission is void unless the seat still is what it says, since requests arrive late (M5)", () => {
+Deno.test("a delayed admission has no effect if the seat has changed (M5)", () => {
   const members = found("A", "B");
   members.apply(admit("A", "first", OPEN_SEAT), 0);
   members.apply(admit("A", "second", OPEN_SEAT), 1);
@@ -24,7 +24,7 @@ Deno.test("an admission is void unless the seat still is what it says, since req
   assertEquals([members.seatOf("A"), members.changedAt("A")], ["second", 2]);
 });
 
-Deno.test("a newcomer enlarges the list, and a member's address may change without another memory (M2)", () => {
+Deno.test("admitting a new name adds a member, and an address change keeps the storage ID (M2)", () => {
   const members = found("B", "C");
   members.apply(admit("A", "a", NO_SEAT), 4);
   members.apply(admit("A", "a", "a", "elsewhere"), 5);
@@ -32,7 +32,7 @@ Deno.test("a newcomer enlarges the list, and a member's address may change witho
   assertEquals(members.find("A"), { name: "A", address: "elsewhere", memory: "a", since: 4 });
 });
 
-Deno.test("a removed name keeps its last memory as a mark, and returns only in the place of that one (M7)", () => {
+Deno.test("a removed member leaves a tombstone that its readmission must quote (M7)", () => {
   const members = found("A", "B");
   members.apply(admit("A", "a", OPEN_SEAT), 0);
   members.apply({ kind: "remove", name: "A", instead: "a" }, 1);
@@ -49,7 +49,7 @@ Deno.test("the last member cannot be removed (M7)", () => {
   assertEquals(members.names, ["B"]);
 });
 
-Deno.test("the marks of removed members are bounded: the oldest one goes (M7)", () => {
+Deno.test("the oldest tombstone is dropped when too many members have been removed (M7)", () => {
   const members = found("A");
   for (let i = 0; i < 33; i++) {
     members.apply(admit(`N${i}`, `n${i}`, NO_SEAT), 2 * i);

@@ -1,4 +1,4 @@
-// What nodes remember of each other, so that an older copy of a state file does no harm.
+// Restarts from an outdated copy of the state file.
 import { MasterNode, PlainNode } from "../../../src/mod.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
@@ -28,7 +28,7 @@ function withOldCopy(options: ClusterOptions = {}, prepare: (cluster: VirtualClu
   return { cluster, memory: JSON.parse(copy).memory };
 }
 
-Deno.test("a node that starts from an older copy of its state is admitted anew, and has no vote until then (M10)", () => {
+Deno.test("a node with a rolled-back state file does not vote until it is readmitted (M10)", () => {
   for (const nodeClass of [PlainNode, MasterNode]) {
     const { cluster, memory } = withOldCopy({ nodeClass });
     const { seat } = cluster.node("B");
@@ -41,7 +41,7 @@ Deno.test("a node that starts from an older copy of its state is admitted anew, 
   }
 });
 
-Deno.test("the others remember it even if all of them were restarted", () => {
+Deno.test("a rollback is detected even after all peers have restarted", () => {
   const { cluster, memory } = withOldCopy({}, (cluster) => {
     for (const name of ["A", "C"]) cluster.crash(name);
     for (const name of ["A", "C"]) cluster.start(name);
@@ -50,7 +50,7 @@ Deno.test("the others remember it even if all of them were restarted", () => {
   assert(cluster.node("B").seat.memory !== memory);
 });
 
-Deno.test("a node that starts from its newest state votes as soon as all have answered, or a majority after a second", () => {
+Deno.test("a node with a current state file votes once all peers confirm it, or a majority after one second", () => {
   const cluster = new VirtualCluster({ recalls: true });
   cluster.run(5000);
   write(cluster, "1");
@@ -67,13 +67,13 @@ Deno.test("a node that starts from its newest state votes as soon as all have an
   cluster.crash("C");
   assert(restart(1200) >= 1000);
   write(cluster, "2");
-  // Nodes of the first release never answer.
+  // Protocol version 1 nodes never answer.
   cluster.isLost = (_from, _to, message) => "hello" in message;
   assert(restart(5200) >= 5000);
   write(cluster, "3");
 });
 
-Deno.test("beside nodes of the first release, a node votes after a second if it hears them", () => {
+Deno.test("a restarted node votes after one second if its live peers speak protocol version 1", () => {
   const cluster = new VirtualCluster({ recalls: true, version: 1 });
   cluster.isLost = (_from, _to, message) => "hello" in message;
 

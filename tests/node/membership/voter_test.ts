@@ -1,4 +1,4 @@
-// How a node comes by its vote: founding, admission, and what a lost disk means.
+// How a node becomes a voter: bootstrap, admission and recovery from disk loss.
 import type { JoinMessage } from "../../../src/node/messages.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
@@ -17,7 +17,7 @@ function isVoter(cluster: VirtualCluster, name: string): boolean {
   return cluster.isUp(name) && cluster.node(name).seat.hasVote;
 }
 
-Deno.test("two of three founders decide, and the third comes at any time, in whatever order they start (M4)", () => {
+Deno.test("two of three initial members bootstrap in any start order, and the third joins later (M4)", () => {
   for (const order of ["ABC", "ACB", "BAC", "BCA", "CAB", "CBA"]) {
     const [first, second, third] = [...order] as [string, string, string];
     for (const dead of [null, first, second]) {
@@ -35,7 +35,7 @@ Deno.test("two of three founders decide, and the third comes at any time, in wha
   }
 });
 
-Deno.test("founders that are all there need not wait, and name each other's memories (M4)", () => {
+Deno.test("bootstrap does not wait when all initial members are up, and records their storage IDs (M4)", () => {
   const cluster = new VirtualCluster({ founded: false });
   for (const name of ["A", "B", "C"]) cluster.start(name);
   assert(cluster.runUntil(() => cluster.nodes.every(({ state }) => !state.members.isFounding), 500));
@@ -46,7 +46,7 @@ Deno.test("founders that are all there need not wait, and name each other's memo
   }
 });
 
-Deno.test("a founder waits a second for whoever does not answer, since that node may know a chain already (M4)", () => {
+Deno.test("bootstrap waits one second for a silent initial member, which may know an existing chain (M4)", () => {
   const cluster = new VirtualCluster({ founded: false });
   for (const name of ["A", "B"]) cluster.start(name);
   choose(cluster, "A", "x");
@@ -59,7 +59,7 @@ Deno.test("a founder waits a second for whoever does not answer, since that node
   assertEquals(cluster.node("C").instanceNumber, cluster.chain.size, "no instance is decided twice");
 });
 
-Deno.test("an answer to an earlier memory clears nobody (M4)", () => {
+Deno.test("a reply addressed to an earlier storage ID does not count towards bootstrap (M4)", () => {
   const node = new PlainNode(optionsFor("A"));
   node.step({ kind: "start" });
   const snapshot = { type: "snapshot", instanceNumber: 0, snapshot: node.state.save(), lease: "none" } as const;
@@ -69,14 +69,14 @@ Deno.test("an answer to an earlier memory clears nobody (M4)", () => {
   }
 });
 
-Deno.test("nodes that are told to join never found a cluster (M4)", () => {
+Deno.test("nodes started with join never bootstrap a cluster (M4)", () => {
   const cluster = new VirtualCluster({ founded: false });
   for (const name of ["A", "B", "C"]) cluster.start(name, { join: true });
   cluster.run(5000);
   assertEquals(cluster.chain.size, 0);
 });
 
-Deno.test("founders with different lists do not clear each other, and both say so (M9)", () => {
+Deno.test("nodes with different initial members do not bootstrap, and both report it (M9)", () => {
   const cluster = new VirtualCluster({ nodes: ["A", "B"], founded: false });
   cluster.start("A");
   cluster.start("B", { founders: new Map([["A", "A"], ["B", "B"], ["C", "C"]]) });
@@ -88,7 +88,7 @@ Deno.test("founders with different lists do not clear each other, and both say s
   }
 });
 
-Deno.test("a node whose memory the list does not name is silent: no promise, and a position without a vote (M3)", () => {
+Deno.test("a node with an unlisted storage ID makes no promises and reports that it has no vote (M3)", () => {
   const node = begin(PlainNode);
   node.seat.memory = "another";
   assertEquals(answers(node, "B", prepare("1.B")), ["ignores prepare: this node may not vote for its sender now"]);
@@ -98,7 +98,7 @@ Deno.test("a node whose memory the list does not name is silent: no promise, and
   assertEquals(effect.message.voter, null);
 });
 
-Deno.test("a node that has lost its disk is admitted again by the usual command, and its vote counts (M5)", () => {
+Deno.test("a node that restarts with an empty disk is readmitted and votes (M5)", () => {
   const cluster = new VirtualCluster();
   choose(cluster, "A", "x");
   cluster.wipe("A");
@@ -108,7 +108,7 @@ Deno.test("a node that has lost its disk is admitted again by the usual command,
   choose(cluster, "A", "y");
 });
 
-Deno.test("disks may be lost one after another, each after the node before has caught up (M5)", () => {
+Deno.test("the cluster survives losing every disk in turn if each node catches up first (M5)", () => {
   const cluster = new VirtualCluster();
   choose(cluster, "A", "x");
   for (const name of ["A", "B", "C", "A"]) {
@@ -121,7 +121,7 @@ Deno.test("disks may be lost one after another, each after the node before has c
   assertEquals(read[0]?.result === "value" && read[0].value, "x");
 });
 
-Deno.test("a late request of a memory that is lost as well does not take the seat from its successor (M5)", () => {
+Deno.test("a delayed join from a lost storage ID does not evict its successor (M5)", () => {
   const cluster = new VirtualCluster();
   const joins: JoinMessage[] = [];
   cluster.isLost = (_from, _to, message) => message.type === "join" && joins.push(message) > 0;
@@ -138,7 +138,7 @@ Deno.test("a late request of a memory that is lost as well does not take the sea
   assertEquals(cluster.node("B").state.members.seatOf("A"), memory);
 });
 
-Deno.test("a memory that was replaced has no say, never asks for the seat again, and ends (M3, M5)", () => {
+Deno.test("a replaced storage ID does not vote, never requests readmission, and retires (M3, M5)", () => {
   const cluster = new VirtualCluster();
   const old = cluster.disks.get("A")!;
   cluster.wipe("A");
@@ -161,14 +161,14 @@ Deno.test("a memory that was replaced has no say, never asks for the seat again,
   assertEquals(cluster.node("B").state.members.seatOf("A"), memory);
 });
 
-Deno.test("a node whose address has changed has the list say so (M2)", () => {
+Deno.test("a node updates the member list when its address changes (M2)", () => {
   const cluster = new VirtualCluster();
   cluster.crash("C");
   cluster.start("C", { address: "elsewhere" });
   assert(cluster.runUntil(() => cluster.node("A").state.members.find("C")?.address === "elsewhere", 1000));
 });
 
-Deno.test("nodes that wait for the same cluster ask each other now and then, not without end", () => {
+Deno.test("nodes awaiting admission do not exchange join messages in an endless loop", () => {
   const cluster = new VirtualCluster({ founded: false });
   for (const name of ["A", "B", "C"]) cluster.start(name, { join: true });
   let joins = 0;

@@ -3,7 +3,7 @@ import { assertEquals } from "../../assert.ts";
 
 const isHello = (message: { readonly type: string }) => "hello" in message;
 
-Deno.test("nodes know what their peers are, from the start on", () => {
+Deno.test("nodes learn their peers' versions and configuration at startup", () => {
   const cluster = new VirtualCluster({ settings: { leaseWindowMs: 500 } });
   cluster.run(10);
   const { founders, mode, leaseWindowMs, memory, asks } = cluster.node("A").introductions.of("B")!;
@@ -18,7 +18,7 @@ Deno.test("nodes know what their peers are, from the start on", () => {
   assertEquals(cluster.node("C").introductions.of("A")?.memory, cluster.node("A").seat.memory);
 });
 
-Deno.test("a peer that goes back to a program without hello is soon forgotten, and seldom asked", () => {
+Deno.test("a downgraded peer's heartbeat expires, and heartbeats to it back off", () => {
   const cluster = new VirtualCluster();
   cluster.run(10);
   const asked: number[] = [];

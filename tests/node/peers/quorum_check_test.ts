@@ -1,4 +1,4 @@
-// Connections are lost, and all machines work.
+// Partial partitions: links fail while all hosts stay up.
 import { MasterNode } from "../../../src/mod.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
@@ -10,7 +10,7 @@ function leaveOnly(hub: string, cluster: VirtualCluster): void {
   for (const a of NODES) for (const b of NODES) if (a < b && a !== hub && b !== hub) cluster.cut(a, b);
 }
 
-Deno.test("one node reaches everybody and the others only that one: they leave proposing to it, and send it their clients", () => {
+Deno.test("in a star partition only the hub proposes, and the other nodes redirect clients to it", () => {
   const cluster = new VirtualCluster({ nodes: NODES });
   cluster.run(3000);
   leaveOnly("A", cluster);
@@ -37,7 +37,7 @@ Deno.test("one node reaches everybody and the others only that one: they leave p
   assertEquals(answer[0]!.result, "proposed");
 });
 
-Deno.test("a single lost answer makes nobody silent, however long ago it was", () => {
+Deno.test("one lost reply never marks a peer as unreachable", () => {
   const cluster = new VirtualCluster();
   cluster.isLost = (_from, _to, { type }) => type === "accepted";
   cluster.propose("A", "x", {}, 20);
@@ -47,7 +47,7 @@ Deno.test("a single lost answer makes nobody silent, however long ago it was", (
   assert(cluster.nodes.every(({ reach }) => reach.hasQuorum));
 });
 
-Deno.test("a node that has lost its disk and does not reach the master is admitted with the help of others (M5)", () => {
+Deno.test("peers forward the join of a wiped node that cannot reach the master (M5)", () => {
   const cluster = new VirtualCluster({ nodeClass: MasterNode });
   assert(cluster.runUntil(() => cluster.masters.length === 1));
   const [master] = cluster.masters;
@@ -60,7 +60,7 @@ Deno.test("a node that has lost its disk and does not reach the master is admitt
   assertEquals(cluster.masters, [master!]);
 });
 
-Deno.test("a master that is started on another machine is admitted there while the old one runs, and is never master twice (L2)", () => {
+Deno.test("replacing a running master from another host never yields two masters (L2)", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const cluster = new VirtualCluster({ nodeClass: MasterNode, seed });
     assert(cluster.runUntil(() => cluster.masters.length === 1));
@@ -77,7 +77,7 @@ Deno.test("a master that is started on another machine is admitted there while t
   }
 });
 
-Deno.test("a node stops sending its clients to a peer that has fallen silent since", () => {
+Deno.test("a node stops redirecting clients to a peer that becomes unreachable", () => {
   const cluster = new VirtualCluster({ nodes: NODES });
   cluster.run(3000);
   leaveOnly("A", cluster);
@@ -101,7 +101,7 @@ Deno.test("a peer that has lost its disk answers, but does not count towards a m
   }
 });
 
-Deno.test("a node that has lost its disk is admitted soon after a cut ends, however long the cut was (M5)", () => {
+Deno.test("a wiped node is readmitted promptly after a long partition heals (M5)", () => {
   const cluster = new VirtualCluster();
   const { syncIntervalMs } = cluster.node("A").settings;
   cluster.run(3000);

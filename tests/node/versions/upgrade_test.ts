@@ -3,11 +3,11 @@ import { foundedStates } from "../../../src/sim/world/bootstrap.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 
-/** Three nodes of a cluster of the first release. Those in `old` still run it: they neither say nor hear `hello`. */
+/** Three nodes at protocol version 1. Those in `old` imitate the old program: they neither send nor receive heartbeats. */
 function upgrading(...old: string[]): VirtualCluster {
   const cluster = new VirtualCluster({ version: 1 });
   cluster.isLost = (from, to, message) => "hello" in message && (old.includes(from) || old.includes(to));
-  // What they have said so far is lost.
+  // Restart, to discard the heartbeats sent so far.
   for (const name of cluster.founders.keys()) cluster.crash(name);
   cluster.run(10);
   for (const name of cluster.founders.keys()) cluster.start(name);
@@ -16,7 +16,7 @@ function upgrading(...old: string[]): VirtualCluster {
 
 const formats = (cluster: VirtualCluster) => [...cluster.disks.values()].map((text) => JSON.parse(text).format);
 
-Deno.test("the chain takes the next version as soon as all members have it, and with the next update", () => {
+Deno.test("the next update carries the protocol upgrade once all members support it", () => {
   const cluster = upgrading();
   cluster.run(100);
   assertEquals(cluster.node("A").upgrade.report, { version: 1, next: 2, lacking: [] });
@@ -30,14 +30,14 @@ Deno.test("the chain takes the next version as soon as all members have it, and 
   assertEquals(formats(cluster), [3, 3, 3]);
 });
 
-Deno.test("a cluster in which nothing is proposed takes the next version too", () => {
+Deno.test("an idle cluster upgrades its protocol version", () => {
   const cluster = upgrading();
   cluster.run(5_000);
   assertEquals(cluster.nodes.map(({ state }) => state.version), [2, 2, 2]);
   assert(cluster.chain.size <= 3, `${cluster.chain.size} instances`);
 });
 
-Deno.test("values get ten times the room when the last member has the version", () => {
+Deno.test("the state size limit grows tenfold when the last member supports protocol version 2", () => {
   const cluster = upgrading("C");
   const told = (key: string, length: number) => {
     const answers = cluster.propose("A", "x".repeat(length), { key });
@@ -53,7 +53,7 @@ Deno.test("values get ten times the room when the last member has the version", 
   assertStringIncludes(told("b", 100), "and 300000 is the limit");
 });
 
-Deno.test("while a member lacks the version nothing changes: every file is still one of the first release", () => {
+Deno.test("state files keep format 2 while a member supports only protocol version 1", () => {
   const cluster = upgrading("C");
   cluster.propose("A", "x");
   cluster.run(20_000);
@@ -65,7 +65,7 @@ Deno.test("while a member lacks the version nothing changes: every file is still
   assert([...cluster.disks.values()].every((text) => !text.includes("version")));
 });
 
-Deno.test("a member that is down delays the version, and its removal ends the delay", () => {
+Deno.test("a member that is down blocks the protocol upgrade until it is removed", () => {
   const cluster = upgrading("C");
   cluster.crash("C");
   const { memory } = cluster.node("A").state.members.find("C")!;
@@ -76,7 +76,7 @@ Deno.test("a member that is down delays the version, and its removal ends the de
   assertEquals(cluster.nodes.map(({ state }) => state.version), [2, 2]);
 });
 
-Deno.test("after the change a node of the first release is not admitted", () => {
+Deno.test("a protocol version 1 node is not admitted after the upgrade", () => {
   const cluster = upgrading();
   cluster.run(5_000);
   cluster.isLost = (from, to, message) => "hello" in message && (from === "C" || to === "C");
@@ -93,7 +93,7 @@ Deno.test("after the change a node of the first release is not admitted", () => 
   assertEquals(cluster.node("A").state.members.find("C")!.memory, cluster.node("C").seat.memory);
 });
 
-Deno.test("a node ignores a chain whose version it does not know, and says what to install", () => {
+Deno.test("a node ignores a chain with an unsupported protocol version, and reports what to install", () => {
   const cluster = new VirtualCluster();
   const node = cluster.node("A");
   const { snapshot } = foundedStates(["A", "B", "C"]).get("A")!;

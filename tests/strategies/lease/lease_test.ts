@@ -8,7 +8,7 @@ const WINDOW_MS = 1000;
 const A: Holder = { node: "A", memory: "a" };
 const B: Holder = { node: "B", memory: "b" };
 
-/** A node with this memory that begins at 0; it may have known of a lease before. */
+/** A lease tracker started at time 0, optionally with a lease window saved before a restart. */
 function begun(memory: string, savedWindowMs = 0): Lease {
   const lease = new Lease(WINDOW_MS);
   lease.begin(memory, 0, savedWindowMs);
@@ -23,7 +23,7 @@ function master(): Lease {
   return lease;
 }
 
-Deno.test("the master counts from when it first proposed the grant, all others from when they learned it (L1)", () => {
+Deno.test("the master measures a lease from its first proposal, and followers from learning it (L1)", () => {
   const [own, other] = [master(), begun("b")];
   own.originate(3, 900);
   other.learn(A, 3, 150);
@@ -31,17 +31,17 @@ Deno.test("the master counts from when it first proposed the grant, all others f
   assertEquals([other.holder(1149), other.holder(1150)], [A, null]);
 });
 
-Deno.test("a master that learns the grant of another node is master no longer (L2)", () => {
+Deno.test("a master steps down when it learns of another node's lease (L2)", () => {
   const lease = master();
   lease.learn(B, 4, 200);
   assertEquals([lease.isMaster(200), lease.holder(200)], [false, B]);
 });
 
-Deno.test("a node that may have known of a lease waits for the longer of its own window and the saved one (L3)", () => {
+Deno.test("a restarted node waits for the longer of the configured and the saved lease window (L3)", () => {
   assertEquals([0, 500, 10_000].map((savedMs) => begun("a", savedMs).waitMs(0)), [0, 1000, 10_000]);
 });
 
-Deno.test("a node that skipped instances takes over what its peer says of the lease, or waits a window (L3)", () => {
+Deno.test("after a snapshot a node adopts the sender's lease view, or waits one window (L3)", () => {
   const views: readonly [LeaseView, Holder | null, number][] = [[B, B, 0], ["none", null, 0], ["unknown", null, 1000]];
   for (const [view, holder, waitMs] of views) {
     const lease = begun("a");
@@ -50,7 +50,7 @@ Deno.test("a node that skipped instances takes over what its peer says of the le
   }
 });
 
-Deno.test("a peer at the same instance ends a wait, but tells nothing new to a node that knows by itself (L3)", () => {
+Deno.test("a peer's lease view replaces an unknown view but never a known one (L3)", () => {
   const waiting = begun("a", 500);
   waiting.hear("unknown", 100);
   assertEquals(waiting.waitMs(100), 900);
@@ -62,7 +62,7 @@ Deno.test("a peer at the same instance ends a wait, but tells nothing new to a n
 });
 
 Deno.test("the margin of 5 % covers clocks that are each off by 2.5 %, and not by 3 % (L4)", () => {
-  /** How long before the first voter is free the master stops, in true time, if both began at one moment. */
+  /** The real time between the master stepping down and the lease expiring on a voter, if both started together. */
   const leadMs = (drift: number) => WINDOW_MS / (1 + drift) - (1 - LEASE_MARGIN) * WINDOW_MS / (1 - drift);
   assert(leadMs(0.025) > 0 && leadMs(0.03) < 0);
 });
@@ -72,7 +72,7 @@ Deno.test("renewal begins after a third of the window, so that there is time to 
   assertEquals([lease.isRenewalDue(433), lease.isRenewalDue(434)], [false, true]);
 });
 
-Deno.test("only a grant that the node has proposed freely at that instance, since it was started, makes it master (L8)", () => {
+Deno.test("a lease makes a node master only if it originated the proposal in that instance since its start (L8)", () => {
   const adopted = begun("a");
   adopted.originate(2, 100);
   adopted.learn(A, 3, 150);
@@ -85,7 +85,7 @@ Deno.test("only a grant that the node has proposed freely at that instance, sinc
   for (const lease of [adopted, restarted, told]) assertEquals([lease.isMaster(200), lease.holder(200)], [false, A]);
 });
 
-Deno.test("a master that skipped instances stays master for as long as it was, unless the peer knows another lease (L8)", () => {
+Deno.test("a master keeps its lease across a snapshot unless the sender knows another lease (L8)", () => {
   const lease = master();
   lease.skipped(A, 500);
   assertEquals([lease.isMaster(1049), lease.isMaster(1050)], [true, false]);
@@ -96,7 +96,7 @@ Deno.test("a master that skipped instances stays master for as long as it was, u
   }
 });
 
-Deno.test("a lease names what changes next: the renewal, the master's end, the end of the window", () => {
+Deno.test("nextChangeMs returns the renewal time, then the step-down time, then the expiry", () => {
   const lease = master();
   const moments: number[] = [];
   for (let atMs = lease.nextChangeMs(150); atMs !== null; atMs = lease.nextChangeMs(atMs)) {

@@ -1,9 +1,9 @@
-// What clients have of a master.
+// Reads and redirects under a master.
 import { assert, assertEquals } from "../../assert.ts";
 import { formatResult } from "../../support/story.ts";
 import { WINDOW_MS, withMaster } from "../../support/masters.ts";
 
-Deno.test("the master answers a read at once, and asks nobody (L6)", () => {
+Deno.test("the master serves reads without contacting peers (L6)", () => {
   const { cluster, master } = withMaster();
   cluster.propose(master, "x");
   cluster.run(20);
@@ -12,7 +12,7 @@ Deno.test("the master answers a read at once, and asks nobody (L6)", () => {
   assertEquals(cluster.trace.slice(sent).filter((line) => line.includes("->")), []);
 });
 
-Deno.test("the master reads while an accept of its own is under way, since nobody learns a decision before it does (L6)", () => {
+Deno.test("the master serves reads while its own accept is in flight (L6)", () => {
   const { cluster, master, others } = withMaster();
   cluster.isLost = (_from, to, { type }) => to === master && (type === "accepted" || type === "snapshot");
   cluster.propose(master, "x");
@@ -25,7 +25,7 @@ Deno.test("the master reads while an accept of its own is under way, since nobod
   assertEquals(cluster.get(master).map(formatResult), ["value x"]);
 });
 
-Deno.test("a node that was master and is cut off answers no read until a majority has told it what is new (L6)", () => {
+Deno.test("a partitioned former master serves no reads until it reaches a majority (L6)", () => {
   const { cluster, master, others: [other] } = withMaster();
   cluster.isolate(master);
   assert(cluster.runUntil(() => cluster.masters.length > 0 && !cluster.masters.includes(master), 2 * WINDOW_MS));
@@ -38,7 +38,7 @@ Deno.test("a node that was master and is cut off answers no read until a majorit
   assertEquals(read.map(formatResult), ["value new"]);
 });
 
-Deno.test("another node names the master to whoever wants to write, and answers reads by itself (L7)", () => {
+Deno.test("a follower redirects writes to the master and serves reads itself (L7)", () => {
   const { cluster, master, others: [other] } = withMaster();
   const [write] = cluster.propose(other!, "x");
   assertEquals(write?.result === "redirected" && [write.master, write.address], [master, master]);
@@ -47,7 +47,7 @@ Deno.test("another node names the master to whoever wants to write, and answers 
   assertEquals(read.map(formatResult), ["value null"]);
 });
 
-Deno.test("what waits at a node when another one becomes master is sent there, and applied once (L7)", () => {
+Deno.test("updates pending on a follower are redirected to a new master and applied once (L7)", () => {
   const { cluster, master } = withMaster();
   cluster.isolate(master);
   const update = { session: [1, "s", 1] } as const;

@@ -1,4 +1,4 @@
-// Who is master, and for how long.
+// Master election, lease renewal and expiry.
 import { MasterNode } from "../../../src/mod.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { accept, prepare } from "../../paxos/ids.ts";
@@ -47,7 +47,7 @@ Deno.test("while a lease is known, nodes vote for its holder alone (L2)", () => 
   assertEquals(answers(node, "B", prepare("9.B")), ["B: promise 9.B @2, accepted nothing"]);
 });
 
-Deno.test("a master that is cut off is master no longer before another one is elected (L4)", () => {
+Deno.test("a partitioned master steps down before another is elected (L4)", () => {
   const { cluster, master } = withMaster();
   cluster.isolate(master);
   runWatched(cluster, 1.5 * WINDOW_MS);
@@ -58,7 +58,7 @@ Deno.test("a master that is cut off is master no longer before another one is el
   assertEquals([cluster.masters, cluster.node(master).otherMaster], [[second], second]);
 });
 
-Deno.test("the lease of a machine that was suspended is over, though its clock stood still (L4)", () => {
+Deno.test("a lease expires during a host suspend although the monotonic clock stops (L4)", () => {
   const node = begin(MasterNode);
   node.lease.originate(1, 0);
   node.learn({ lease: { node: "A", memory: "a0" } });
@@ -67,7 +67,7 @@ Deno.test("the lease of a machine that was suspended is over, though its clock s
   assert(!node.isMaster);
 });
 
-Deno.test("a clock that is set ends the lease under way at most, a hundred times (L4)", () => {
+Deno.test("each of a hundred wall-clock steps costs at most the current lease (L4)", () => {
   const node = begin(MasterNode);
   let aheadMs = 0;
   Object.assign(node.env, { nowAtLatest: () => aheadMs });
@@ -81,7 +81,7 @@ Deno.test("a clock that is set ends the lease under way at most, a hundred times
   }
 });
 
-Deno.test("a lease that was proposed before the machine was suspended is that much older (L4)", () => {
+Deno.test("time spent suspended counts against a lease proposed before the suspend (L4)", () => {
   const node = begin(MasterNode);
   let aheadMs = 0;
   Object.assign(node.env, { nowAtLatest: () => aheadMs });
@@ -92,7 +92,7 @@ Deno.test("a lease that was proposed before the machine was suspended is that mu
   assert(!node.isMaster);
 });
 
-Deno.test("a master that hears nobody, or is heard by nobody, loses the lease to a node that works", () => {
+Deno.test("a master behind a one-way partition loses its lease to a connected node", () => {
   for (const isDeaf of [true, false]) {
     const { cluster, master } = withMaster();
     cluster.isLost = (from, to) => (isDeaf ? to : from) === master;
@@ -120,7 +120,7 @@ Deno.test("a node that was restarted votes for nobody for a window, unless a pee
     const { cluster, master, others: [other] } = withMaster();
     cluster.propose(master, "x");
     cluster.run(20);
-    // To ask the others it has to save where it is: so it comes back at their instance.
+    // The node saves before it sends, so it restarts at the same instance as its peers.
     cluster.get(other!);
     cluster.crash(other!);
     cluster.isLost = (_from, to, { type }) => to === other && (!isTold || type === "accept");
@@ -132,7 +132,7 @@ Deno.test("a node that was restarted votes for nobody for a window, unless a pee
   }
 });
 
-Deno.test("after all nodes were restarted there is no master for a window, and then one (L3)", () => {
+Deno.test("after a full cluster restart, a master is elected only after one lease window (L3)", () => {
   const { cluster, master } = withMaster();
   cluster.propose(master, "x");
   cluster.run(100);
@@ -144,7 +144,7 @@ Deno.test("after all nodes were restarted there is no master for a window, and t
   assertEquals(cluster.node("A").state.sessions.machine.read(""), "x");
 });
 
-Deno.test("a node that had to adopt its own grant of an earlier run is no master by it, and gets a further one (L8)", () => {
+Deno.test("a node that adopts its own lease from before a restart needs a new lease to become master (L8)", () => {
   const cluster = new VirtualCluster({ nodeClass: MasterNode });
   let first = "";
   cluster.isLost = (from, _to, { type }) => {
@@ -182,7 +182,7 @@ Deno.test("a lease from before a restart makes nobody master, even if the node h
     node.drive();
     const own = node.paxos.proposer.proposalId!;
     node.step({ kind: "timer", name: "none" });
-    // The node has stood still, so this promise is old. B has since finished what A proposed before its restart.
+    // The node was paused, so this promise is stale. B has since completed A's proposal from before the restart.
     answers(node, "C", { type: "promise", proposalId: own, acceptedId: null, acceptedValue: null });
     const old = accept("9.B", { lease: { node: "A", memory: "a0" } });
     if (decider === "B") answers(node, "B", old);
@@ -197,7 +197,7 @@ Deno.test("a master that restarts with a decision that nobody else knows does no
     const { cluster, master } = withMaster({ seed });
     const told = cluster.propose(master, "x");
     assert(cluster.runUntil(() => told.length > 0));
-    // It saves the decision when it speaks next.
+    // The decision is saved with the next outgoing message.
     cluster.isolate(master);
     cluster.run(20);
     cluster.crash(master);

@@ -1,4 +1,4 @@
-// A cluster that is given a master, or does without one from now on.
+// Restarting a cluster with or without `--master`.
 import { MasterNode, PlainNode } from "../../../src/mod.ts";
 import { assertEquals } from "../../assert.ts";
 import { elect, WINDOW_MS, withMaster } from "../../support/masters.ts";
@@ -13,7 +13,7 @@ function restartedAs(nodeClass: typeof PlainNode | typeof MasterNode, before: Vi
   return cluster;
 }
 
-Deno.test("what one mode has accepted and left undecided, the other decides (L10)", () => {
+Deno.test("a value accepted before switching master mode on or off is chosen afterwards (L10)", () => {
   for (const [from, to] of [[PlainNode, MasterNode], [MasterNode, PlainNode]] as const) {
     const before = new VirtualCluster({ nodeClass: from });
     const asked = from === MasterNode ? elect(before) : "A";
@@ -29,7 +29,7 @@ Deno.test("what one mode has accepted and left undecided, the other decides (L10
   }
 });
 
-Deno.test("a node without leases votes for nobody until a lease that it may know of is over (L10)", () => {
+Deno.test("a node restarted without leases does not vote until its saved lease window has passed (L10)", () => {
   const { cluster: before, master } = withMaster();
   before.propose(master, "x");
   before.run(100);
