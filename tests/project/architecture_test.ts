@@ -36,7 +36,7 @@ systemTest("a proposal calls the methods that architecture.md lists, in that ord
 });
 
 systemTest("the reading order lists every layer after the layers that it imports", () => {
-  const rows = sectionOf(page(), "Read the source in this order").split("\n").filter((line) => /^\| +\d+ /.test(line));
+  const rows = sectionOf(page(), "Layers").split("\n").filter((line) => /^\| +\d+ /.test(line));
   const layers = rows.map((row) => /\]\(\.\.\/\.\.\/([\w.]+)\)/.exec(row)![1]!);
   const source = [...Deno.readDirSync(new URL("../../src/", import.meta.url))];
   const folders = source.filter(({ isDirectory }) => isDirectory).map(({ name }) => name);
@@ -59,3 +59,9 @@ function filesOf(path: string): string[] {
     return isDirectory || name.endsWith(".ts") ? filesOf(`${path}/${name}`) : [];
   });
 }
+
+systemTest("the files of the Multi-Paxos reading list total about 1,200 lines", () => {
+  const rows = sectionOf(page(), "Multi-Paxos in 1,200 lines").matchAll(/^\| \[([\w/.]+)\]/gm);
+  const lines = [...rows].reduce((sum, [, path]) => sum + read(`src/${path}`).text.trimEnd().split("\n").length, 0);
+  assert(Math.abs(lines - 1200) < 100, `${lines} lines`);
+});
