@@ -1,6 +1,7 @@
 // Converts node responses and timeouts into client outcomes.
 import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../node/requests.ts";
 import { isIpv6, isLoopback } from "../net/addresses.ts";
+import { legacyCauseOf } from "./legacy_causes.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause } from "./outcomes.ts";
 import type { BestResponse, Verdict } from "./failover.ts";
 
@@ -12,7 +13,7 @@ export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome>
   const { node } = response;
   if (response.result !== "proposed") {
     const reason = reasonOf(response);
-    return { kind: "refusal", value: { outcome: "not_chosen", reason, cause: causeOf(reason, "busy"), node } };
+    return { kind: "refusal", value: { outcome: "not_chosen", reason, cause: causeOf(response) ?? "busy", node } };
   }
   const { outcome, instanceNumber, text } = response;
   if (outcome === "chosen" && instanceNumber !== null) {
@@ -21,29 +22,22 @@ export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome>
   if (outcome === "not_chosen") {
     const reason = text ?? "the state machine has refused it";
     const refusedBy = instanceNumber !== null && { instanceNumber };
-    return { kind: "final", value: { outcome, reason, cause: causeOf(reason, "refused"), ...refusedBy, node } };
+    return { kind: "final", value: { outcome, reason, cause: causeOf(response) ?? "refused", ...refusedBy, node } };
   }
   return { kind: "inconclusive", value: { outcome: "unknown", reason: text ?? "the node does not know", node } };
 }
 
-/** Nodes answer in words, and their words are part of the protocol. */
-const CAUSES: readonly (readonly [words: RegExp, cause: RefusalCause])[] = [
-  [/^the value takes \d+ bytes /, "too_large"],
-  [/^too many clients are at work /, "busy"],
-  [/^all values together would take \d+ bytes/, "no_room"],
-  [/^the value is .+, not (".*|none)$/s, "condition"],
-  [/^(there is no value|instance \d+ decided the value), not instance \d+$/, "condition"],
-];
-
-/** Returns the kind of a reason; `otherwise` if its words say nothing special. */
-export function causeOf(reason: string, otherwise: RefusalCause): RefusalCause {
-  return CAUSES.find(([words]) => words.test(reason))?.[1] ?? otherwise;
+/** Returns a response's error code, ignoring unknown ones from newer nodes. */
+function causeOf(response: ClientResponse): RefusalCause | undefined {
+  const code = "cause" in response ? response.cause : legacyCauseOf(response);
+  return (["condition", "too_large", "no_room", "refused", "busy"] as const).find((cause) => cause === code);
 }
 
 /** Interprets the answer to a read. */
 export function judgeValue(response: ClientResponse): Verdict<GetOutcome> {
   if (response.result !== "value") {
-    return { kind: "refusal", value: { outcome: "refused", reason: reasonOf(response) } };
+    const cause = causeOf(response);
+    return { kind: "refusal", value: { outcome: "refused", reason: reasonOf(response), ...(cause && { cause }) } };
   }
   const { value, instanceNumber, nodeInstanceNumber, node, read } = response;
   return { kind: "final", value: { outcome: "value", value, instanceNumber, nodeInstanceNumber, node, read } };
@@ -51,7 +45,7 @@ export function judgeValue(response: ClientResponse): Verdict<GetOutcome> {
 
 /** Returns whether the state machine rejected a read, in which case retrying is pointless. */
 export function isRefusedByMachine(found: GetOutcome): boolean {
-  return found.outcome === "refused" && found.reason.startsWith("the state machine cannot read ");
+  return found.outcome === "refused" && found.cause === "refused";
 }
 
 /** Returns the session, or the reason why none was opened. */

@@ -14,7 +14,7 @@ import { fingerprintIn, type MessageSecurity, PLAIN, type Protection } from "../
 import { ROUTINE_LOOK_MS, URGENT_LOOK_MS } from "../security/secret_file.ts";
 import { clientRequest } from "../wire/client_shapes.ts";
 import { decodeDatagram, encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
-import { ASK_OVER_TCP } from "../wire/large_answers.ts";
+import { legacyCauseOf } from "./legacy_causes.ts";
 import { RetryTiming, workOf } from "./retry_timing.ts";
 
 /** Number of unanswered datagrams before TCP is tried. */
@@ -271,7 +271,7 @@ export class Exchange {
       );
       if (pending === undefined || (sender !== null && sender !== pending.node)) continue;
       this.#authFailures.delete(pending.node);
-      if (response.result === "refused" && response.reason === ASK_OVER_TCP) {
+      if (response.result === "refused" && (response.cause ?? legacyCauseOf(response)) === "use_tcp") {
         if (!isRead(pending.request)) pending.connection = null;
         this.#connections.insist(pending.node);
         if (!isInFlightOverTcp(pending)) this.#sendOverTcp(pending.node, [pending], () => pending.finish(response));

@@ -66,6 +66,8 @@ export type GetOutcome =
   | {
     readonly outcome: "refused";
     readonly reason: string;
+    /** The machine-readable counterpart of `reason`, if there is one. */
+    readonly cause?: RefusalCause;
   }
   /** No node has answered in time. */
   | {

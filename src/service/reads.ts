@@ -1,7 +1,7 @@
 import type { Poll } from "../node/peers/polls.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ChainView } from "./chain_view.ts";
-import { redirection, respond, respondValue } from "./replies.ts";
+import { redirection, refuse, respond, respondValue } from "./replies.ts";
 
 interface Read {
   readonly asker: Asker;
@@ -49,7 +49,7 @@ export class Reads {
     if (this.#waiting.has(requestId)) return;
     if (this.#waiting.size >= MAX_READS) {
       const reason = `node ${this.node.name} has too many reads waiting: try again later, or ask another node`;
-      return respond(this.node, asker, { result: "refused", reason });
+      return refuse(this.node, asker, "busy", reason);
     }
     const read = { asker, key, deadlineMs, poll: null };
     this.#waiting.set(requestId, read);

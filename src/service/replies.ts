@@ -10,6 +10,11 @@ export function respond({ out, name }: ChainView, { address, requestId }: Asker,
   out.respond(address, { ...result, requestId, node: name });
 }
 
+/** Refuses a request with an error code. Older clients match the wording of `reason` instead, so keep it stable. */
+export function refuse(node: ChainView, asker: Asker, cause: "busy" | "too_large" | "refused", reason: string): void {
+  respond(node, asker, { result: "refused", reason, cause });
+}
+
 /** Responds with the local value of a key, or refuses if the read throws or its result is too large. */
 export function respondValue(node: ChainView, asker: Asker, key: string, read: ValueResult["read"]): void {
   const { instanceNumber, state: { sessions } } = node;
@@ -22,12 +27,12 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
     const reason = `the state machine cannot read ${JSON.stringify(key)}: ${
       describeMistake(error) ?? refusalOf(error)
     }`;
-    return respond(node, asker, { result: "refused", reason });
+    return refuse(node, asker, "refused", reason);
   }
   const bytes = valueBytes(value);
   if (bytes > MAX_READ_BYTES) {
     const reason = `the answer takes ${bytes} bytes as JSON, and ${MAX_READ_BYTES} is the limit`;
-    return respond(node, asker, { result: "refused", reason });
+    return refuse(node, asker, "too_large", reason);
   }
   node.out.respond(asker.address, {
     result: "value",

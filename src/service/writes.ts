@@ -8,11 +8,12 @@ import {
 import { OPEN_SEAT } from "../node/membership/members.ts";
 import { type Asker, SHORT_QUEUE } from "../node/pending_updates.ts";
 import type { ProposedResult, ProposeRequest, RemoveRequest } from "../node/requests.ts";
+import { causeOfResult } from "../node/state/result_causes.ts";
 import { rememberedResult } from "../node/state/results.ts";
 import { NO_ROOM, type UpdateResult } from "../node/state/sessions.ts";
 import { updateBytes } from "../node/state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
-import { redirection, respond } from "./replies.ts";
+import { redirection, refuse, respond } from "./replies.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 const SESSIONS_FULL =
@@ -38,8 +39,8 @@ export class Writes {
   /** Opens a session unless the node is overloaded. Shedding load here is cheap, and leaves no outcome unknown. */
   open(asker: Asker): void {
     const { node } = this;
-    if (!node.idleSessions.hasRoom) return respond(node, asker, { result: "refused", reason: SESSIONS_FULL });
-    if (node.proposals.isCrowded) return respond(node, asker, { result: "refused", reason: this.#queueFullReason });
+    if (!node.idleSessions.hasRoom) return refuse(node, asker, "busy", SESSIONS_FULL);
+    if (node.proposals.isCrowded) return refuse(node, asker, "busy", this.#queueFullReason);
     const id = Math.floor(node.env.random() * 2 ** 52).toString(36);
     respond(node, asker, { result: "opened", session: [node.instanceNumber, id] });
   }
@@ -54,7 +55,7 @@ export class Writes {
     const { node } = this;
     const bytes = updateBytes(update);
     const reason = tooLarge(bytes, node.state.sessions.rules.maxCommandBytes);
-    if (reason !== null) return respond(node, asker, { result: "refused", reason });
+    if (reason !== null) return refuse(node, asker, "too_large", reason);
     const known = node.state.sessions.resultOf(update, node.instanceNumber);
     if (known !== null) return respond(this.node, asker, this.outcomeOf(known));
     const redirect = redirection(node, node.delegate);
@@ -75,16 +76,10 @@ export class Writes {
       const proposal = this.node.proposals.settle(result);
       if (proposal === undefined) continue;
       const { address, requestId } = proposal.asker;
-      const { outcome, instanceNumber, text } = this.outcomeOf(result);
+      const { outcome, instanceNumber, text, cause } = this.outcomeOf(result);
       // Hot path: an object literal is faster than the polymorphic spread in `respond`.
-      this.node.out.respond(address, {
-        result: "proposed",
-        outcome,
-        instanceNumber,
-        text,
-        requestId,
-        node: this.node.name,
-      });
+      const response = { result: "proposed", outcome, instanceNumber, text, requestId, node: this.node.name } as const;
+      this.node.out.respond(address, cause === undefined ? response : { ...response, cause });
     }
     if (this.#removals.size > 0) this.#completeRemovals();
   }
@@ -118,12 +113,12 @@ export class Writes {
   /** Builds the response for an update's result. */
   protected outcomeOf({ applied, expired, result, instanceNumber }: UpdateResult): ProposedResult {
     if (expired) return { result: "proposed", outcome: "unknown", instanceNumber: null, text: EXPIRED };
-    return {
-      result: "proposed",
-      outcome: applied ? "chosen" : "not_chosen",
-      instanceNumber,
-      text: !applied && result === NO_ROOM ? SESSIONS_FULL : fitToDatagram(result ?? null),
-    };
+    const text = fitToDatagram(result ?? null);
+    if (applied) return { result: "proposed", outcome: "chosen", instanceNumber, text };
+    const why = result === NO_ROOM
+      ? { text: SESSIONS_FULL, cause: "busy" }
+      : { text, cause: causeOfResult(text ?? "") };
+    return { result: "proposed", outcome: "not_chosen", instanceNumber, ...why };
   }
 
   /** Builds the response for a timed-out update. Its outcome is unknown, because an accept may be in flight. */

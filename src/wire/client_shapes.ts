@@ -58,7 +58,7 @@ export const clientResponse: Shape = variant("result", {
     outcome: oneOf("chosen", "not_chosen", "unknown"),
     instanceNumber: maybeWhole,
     text: maybeText,
-  }),
+  }, { cause: text() }),
   value: response({
     value: maybeText,
     instanceNumber: maybeWhole,
@@ -83,6 +83,6 @@ export const clientResponse: Shape = variant("result", {
     troubles: listOf(diagnostic),
   }, { rules, memory: name, secrets, machine, voters: listOf(name) }),
   explained: response({ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }),
-  refused: response({ reason: text() }),
+  refused: response({ reason: text() }, { cause: text() }),
   redirected: response({ master: name, address: text(300) }),
 });

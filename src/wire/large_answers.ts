@@ -10,5 +10,5 @@ export function shortAnswer(response: ClientResponse): ClientResponse | null {
   const { requestId, node } = response;
   // A refusal would say that the update was not chosen.
   if (response.result === "proposed") return null;
-  return truncatedV1Status(response) ?? { result: "refused", reason: ASK_OVER_TCP, requestId, node };
+  return truncatedV1Status(response) ?? { result: "refused", reason: ASK_OVER_TCP, cause: "use_tcp", requestId, node };
 }

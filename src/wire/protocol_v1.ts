@@ -6,6 +6,8 @@ import { excerptOf } from "../node/state/limits.ts";
 const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
   status: ["rules", "memory", "secrets", "machine", "voters"],
   explained: ["members"],
+  proposed: ["cause"],
+  refused: ["cause"],
 };
 
 /** Strips the newer keys, unless the request ID shows that the client tolerates them. */
