@@ -8,7 +8,6 @@ import type { BestResponse, Verdict } from "./failover.ts";
 /** Maximum margin by which a node times out before its client, so that the node's reason still arrives. */
 const MAX_ANSWER_MARGIN_MS = 100;
 
-/** Interprets the answer to a proposal. */
 export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome> {
   const { node } = response;
   if (response.result !== "proposed") {
@@ -33,7 +32,6 @@ function causeOf(response: ClientResponse): RefusalCause | undefined {
   return (["condition", "too_large", "no_room", "refused", "busy"] as const).find((cause) => cause === code);
 }
 
-/** Interprets the answer to a read. */
 export function judgeValue(response: ClientResponse): Verdict<GetOutcome> {
   if (response.result !== "value") {
     const cause = causeOf(response);

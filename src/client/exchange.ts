@@ -35,18 +35,14 @@ const AUTH_FAILURE_MS = 3000;
 export type Question = ClientRequest extends infer R ? R extends ClientRequest ? Omit<R, "requestId"> : never : never;
 
 export interface AskOptions {
-  /** How long to wait for an answer, in milliseconds. */
   readonly timeoutMs: number;
-  /** Ends the wait. */
   readonly signal?: AbortSignal;
 }
 
 export interface ExchangeOptions {
   /** The socket. `close` closes it. */
   readonly socket: DatagramSocket;
-  /** The cluster's name. */
   readonly cluster: string;
-  /** The addresses of the nodes. */
   readonly book: AddressBook;
   /** Protects messages, if there is a secret. */
   readonly security: MessageSecurity | null;

@@ -22,13 +22,11 @@ export interface BestResponse<T> extends Verdict<T> {
   readonly allRefused: boolean;
 }
 
-/** The nodes to ask, and how long to wait. */
 export interface FailoverOptions {
   /** The nodes, in the order in which to ask them. */
   readonly nodes: readonly string[];
   /** How long to wait in total, in milliseconds. */
   readonly timeoutMs: number;
-  /** Ends the wait. */
   readonly signal?: AbortSignal;
   /** Called on a redirect, before its target is contacted. */
   readonly redirected: (master: RedirectedResult) => void;

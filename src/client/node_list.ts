@@ -2,7 +2,6 @@ import { AddressBook } from "../net/address_book.ts";
 import { type NodeAddress, writeAddress } from "../net/addresses.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 
-/** The known nodes of a cluster. */
 export class NodeList {
   readonly book: AddressBook = new AddressBook((name) => new Set(this.#addresses.get(name)));
   /** The node that answered last. It is asked first. */

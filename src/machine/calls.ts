@@ -1,7 +1,6 @@
 // The encoding of commands and queries: `["add",{"item":"chair"}]`, or a bare name if there is no argument.
 import type { Command } from "../node/state/state_machine.ts";
 
-/** A name with its argument. */
 export type Call = readonly [name: string, argument?: unknown];
 
 /** Maximum characters of the input quoted in an error. */

@@ -5,7 +5,6 @@ import type { ClientResult, RedirectedResult, ValueResult } from "../node/reques
 import { valueBytes } from "../node/state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
 
-/** Answers a client. */
 export function respond({ out, name }: ChainView, { address, requestId }: Asker, result: ClientResult): void {
   out.respond(address, { ...result, requestId, node: name });
 }

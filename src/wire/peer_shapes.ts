@@ -27,10 +27,8 @@ const replicatedRecord = (required: Keys, optional?: Keys): Shape => record(requ
 /** A node name or storage ID. */
 export const name: Shape = text(64, 1);
 
-/** A proposal ID. */
 export const proposalId: Shape = openRecord({ number: whole(), node: name });
 
-/** An update with its session. */
 export function update(unknownKeys: UnknownKeys): Shape {
   return record(
     { value: orNull(text()), session: tuple([whole(), text(16), whole()]) },
@@ -53,7 +51,6 @@ const entry = replicatedRecord({}, {
   now: whole(),
 });
 
-/** A member of the cluster. */
 export function member(unknownKeys: UnknownKeys): Shape {
   return record({ name, address: text(300), memory: orNull(name), since: whole() }, {}, unknownKeys);
 }
@@ -100,7 +97,6 @@ const instance = { instanceNumber: whole() };
 const proposal = { ...instance, proposalId };
 const decided = { decidedId: orNull(proposalId) };
 
-/** Any message between nodes. */
 export const peerMessage: Shape = variant("type", {
   prepare: (type) => openRecord({ ...type, ...proposal }, decided),
   promise: (type) => openRecord({ ...type, ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }),

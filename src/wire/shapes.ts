@@ -35,15 +35,12 @@ export function oneOf(...texts: readonly string[]): Shape {
   return (json) => texts.includes(json as string) ? null : ` must be ${texts.map((text) => `"${text}"`).join(" or ")}`;
 }
 
-/** Any value. */
 export const anything: Shape = (): null => null;
 
-/** A value of this shape, or `null`. */
 export function orNull(shape: Shape): Shape {
   return (json) => json === null ? null : shape(json);
 }
 
-/** A list of values of this shape. */
 export function listOf(shape: Shape, maxLength = Infinity): Shape {
   return (json) => {
     if (!Array.isArray(json) || json.length > maxLength) return " must be a list";

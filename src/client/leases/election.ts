@@ -50,7 +50,6 @@ export interface Lease {
 
 export type Condition = Pick<ProposeOptions, "expect" | "expectInstance">;
 
-/** What to do next. */
 export type ElectionStep =
   /** Wait until this time on the local clock. */
   | { readonly kind: "wait"; readonly untilMs: number }

@@ -51,7 +51,6 @@ export function utf8Bytes(text: string): number {
   return bytes;
 }
 
-/** Returns the size of the data as JSON, in bytes. */
 export function jsonBytes(data: unknown): number {
   return utf8Bytes(JSON.stringify(data));
 }

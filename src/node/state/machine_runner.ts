@@ -134,7 +134,6 @@ export class MachineRunner {
     return String(value);
   }
 
-  /** Returns the state as plain data. */
   save({ restoresState }: Rules): unknown {
     return restoresState && !this.#isBuiltIn ? JSON.parse(this.#checkpoint) : this.machine.save();
   }
@@ -192,7 +191,6 @@ export class MachineRunner {
     return this.#errors.splice(0);
   }
 
-  /** Whether the machine uses the cluster time. */
   get wantsTime(): boolean {
     return PLACE in this.machine;
   }

@@ -39,7 +39,6 @@ export function measureList(list: readonly unknown[], earlier: MeasuredList | nu
   return { list, bytes };
 }
 
-/** Returns the size of an update as JSON, in bytes. */
 export function updateBytes(update: Update): number {
   let bytes = 1;
   for (const key in update) {
