@@ -64,22 +64,10 @@
  *
  * @module
  */
-export {
-  compareProposalIds,
-  formatProposalId,
-  MAX_PROPOSAL_NUMBER,
-  type ProposalId,
-  sameProposalId,
-} from "./proposal_id.ts";
-export type {
-  AcceptedMessage,
-  AcceptMessage,
-  NackMessage,
-  PaxosMessage,
-  PrepareMessage,
-  PromiseMessage,
-  ProposalMessage,
-} from "./messages.ts";
+export { compareProposalIds, formatProposalId, MAX_PROPOSAL_NUMBER, sameProposalId } from "./proposal_id.ts";
+export type { ProposalId } from "./proposal_id.ts";
+export type { AcceptedMessage, AcceptMessage, NackMessage, PrepareMessage, PromiseMessage } from "./messages.ts";
+export type { PaxosMessage, ProposalMessage } from "./messages.ts";
 export { Acceptor, type AcceptorState } from "./acceptor.ts";
 export { Proposer, type ProposerState } from "./proposer.ts";
 export { Learner, type LearnerState } from "./learner.ts";
