@@ -7,15 +7,14 @@ import { commandLine } from "./shared/findings.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { asTyped } from "./shared/self.ts";
 
-/** The content of a backup. */
+/** The JSON format of a backup file. */
 export interface Backup {
-  /** The cluster that had these values. */
   readonly cluster: string;
-  /** The instance that the node was at. */
+  /** The node's instance number when the values were read. */
   readonly instance: number;
-  /** The value without a name; `null` if there is none. */
+  /** The unnamed value; `null` if unset. */
   readonly value: string | null;
-  /** The others, by name. */
+  /** All other values, by key. */
   readonly values: Readonly<Record<string, string>>;
 }
 
@@ -24,7 +23,7 @@ export const backup: Command = command({
   summary: "save all values to a file",
   parameters: ["FILE"],
   options: {
-    local: "ask the nodes for their own copies, and save the newest; for a cluster that has lost its majority",
+    local: "save the newest local copy of any node; works without a quorum",
     ...TIMEOUT,
     ...CONFIG,
   },
@@ -34,7 +33,7 @@ export const backup: Command = command({
   ],
   examples: {
     "paxos backup values.json": "bring them back with: paxos restore values.json",
-    "paxos backup --local values.json": "what is left, if most nodes are gone for good",
+    "paxos backup --local values.json": "save what is left after losing a majority of the nodes",
   },
 }, async ({ FILE: file, local, config, timeout }, terminal) => {
   const waitMs = timeoutMs(timeout);
@@ -42,7 +41,7 @@ export const backup: Command = command({
     const found = local ? await newestCopy(client, waitMs) : await readAll(client, { timeoutMs: waitMs });
     if ("reason" in found) {
       const next = found.outcome === "refused"
-        ? `A backup needs the usual values. To print the state of your own machine: ${
+        ? `Backups need the built-in key-value store. To print a custom state machine's state: ${
           asTyped(commandLine("get", { config }))
         }`
         : local
@@ -71,7 +70,7 @@ export const backup: Command = command({
 type Found = Omit<Backup, "cluster"> & { readonly node: string };
 type Failure = Exclude<GetOutcome, { outcome: "value" }>;
 
-/** Reads the named values and the one without a name. Returns the reason if that fails. */
+/** Reads all keys and the unnamed value. */
 async function readAll(
   client: PaxosClient,
   options: { readonly timeoutMs: number; readonly node?: string; readonly local?: boolean },
@@ -84,7 +83,7 @@ async function readAll(
   return { instance, value: unnamed.value, values: JSON.parse(named.value ?? "{}"), node: named.node };
 }
 
-/** Returns the copy of the node that has learned most. */
+/** Returns the local copy of the node with the highest instance number. */
 async function newestCopy(client: PaxosClient, timeoutMs: number): Promise<Found | Failure> {
   const copies = await Promise.all(client.nodes.map((node) => readAll(client, { timeoutMs, node, local: true })));
   const found = copies.filter((copy) => "values" in copy).sort((a, b) => b.instance - a.instance);

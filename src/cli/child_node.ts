@@ -1,13 +1,13 @@
 import { type Command, command } from "./shared/command.ts";
 import { serve } from "./serve/serve.ts";
 
-/** `paxos child-node`: a node that ends with the process that started it. */
+/** `paxos child-node`: a node that exits with its parent process. */
 export const childNode: Command = command({
   name: "child-node",
   summary: "run `paxos serve` until standard input ends",
   parameters: ["-- ARGUMENTS..."],
 }, (given, terminal) => {
   terminal.readInput(0).then(() => Deno.exit());
-  // A person reads what the parent prints of it.
+  // The parent shows this output to the user, so use the interactive log format.
   return serve.run(given.ARGUMENTS, { ...terminal, isInteractive: true });
 });

@@ -1,9 +1,9 @@
 import { loadConfiguration } from "../config/configuration.ts";
 import { UsageError } from "../platform/errors.ts";
-import { type Catalogue, type Command, command, EXIT } from "./shared/command.ts";
+import { type Command, command, type CommandRegistry, EXIT } from "./shared/command.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
-/** The scripts pass on what was typed. If they get no answer, the shell completes file names. */
+/** Each script passes the typed words to `paxos completion-words`, and falls back to file names. */
 const SCRIPTS: Readonly<Record<string, string>> = {
   bash: `_paxos() {
   COMPREPLY=($(compgen -W "$(paxos completion-words -- "\${COMP_WORDS[@]:1:COMP_CWORD-1}" 2>/dev/null)" -- "$2"))
@@ -17,10 +17,9 @@ compdef _paxos paxos`,
   fish: `complete -c paxos -a '(paxos completion-words -- (commandline -opc)[2..] 2>/dev/null)'`,
 };
 
-/** `paxos completions`: prints a script that makes a shell complete command lines. */
 export const completions: Command = command({
   name: "completions",
-  summary: "let your shell complete command lines with the Tab key",
+  summary: "print a shell completion script",
   parameters: ["SHELL"],
   help: [
     "Put one of these lines into the startup file of your shell:\n" +
@@ -37,8 +36,8 @@ export const completions: Command = command({
   return EXIT.done;
 });
 
-/** `paxos completion-words`: tells the scripts what can follow. */
-export function completionWordsFor(commands: Catalogue): Command {
+/** `paxos completion-words`: prints the candidates for the shell completion scripts. */
+export function completionWordsFor(commands: CommandRegistry): Command {
   return command({
     name: "completion-words",
     summary: "print what may follow on a command line",
@@ -49,10 +48,10 @@ export function completionWordsFor(commands: Catalogue): Command {
   });
 }
 
-/** Returns what can follow these words. The result is empty for files and free text. */
+/** Returns the candidates for the next word; none for file names and free text. */
 async function nextWords(
   words: readonly string[],
-  commands: Catalogue,
+  commands: CommandRegistry,
   terminal: Terminal,
 ): Promise<readonly string[]> {
   const [name, ...rest] = words;

@@ -4,7 +4,7 @@ import { UsageError } from "../platform/errors.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
-import { explainWait } from "./shared/patience.ts";
+import { explainWait } from "./shared/explain_wait.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
 export const get: Command = command({
@@ -12,9 +12,9 @@ export const get: Command = command({
   summary: "print a value",
   parameters: ["NODE?"],
   options: {
-    "key NAME": "read the value of this name; without it, the value that has no name",
-    all: "print all named values, one per line: NAME VALUE",
-    local: "ask only this node for its copy, which may be old",
+    "key KEY": "the key to read (default: the unnamed value)",
+    all: "print all keys, one per line: KEY VALUE",
+    local: "read the node's local copy, which may be stale",
     raw: "print no newline after the value",
     ...TIMEOUT,
     json: "print one JSON object",
@@ -22,11 +22,11 @@ export const get: Command = command({
   },
   help: [
     "The answer includes every write that finished before you asked. Without NODE, any node may answer.",
-    "Exit codes: 0 there is a value, 1 there is none or the node refuses, 3 no answer came in time.",
+    "Exit codes: 0 found, 1 no value or the request was refused, 3 timed out.",
   ],
   examples: {
     "paxos get": "the value, from any node that answers",
-    "paxos get --key dark-mode": "one of several named values",
+    "paxos get --key dark-mode": "read the key dark-mode",
     "paxos get B --json": "from node B, with the instance that chose it",
     "paxos get --raw > backup": "restore it with: paxos propose A - < backup",
   },
@@ -59,7 +59,7 @@ function toJson({ value, instanceNumber, nodeInstanceNumber, node, read }: GetOu
 
 function printAll(text: string | null, json: boolean, terminal: Terminal): number {
   const values = Object.entries(JSON.parse(text ?? "{}"));
-  if (values.length === 0) terminal.note("there are no named values");
+  if (values.length === 0) terminal.note("there are no keys");
   const lines = json
     ? [JSON.stringify(Object.fromEntries(values))]
     : values.map(([name, value]) => escapeForTerminal(`${name} ${value}`));

@@ -1,18 +1,16 @@
 import { UsageError } from "../platform/errors.ts";
-import { type Catalogue, type Command, command, EXIT } from "./shared/command.ts";
+import { type Command, command, type CommandRegistry, EXIT, type ListedCommand } from "./shared/command.ts";
 import { asTyped, ENVIRONMENT_VARIABLES } from "./shared/self.ts";
 
-/** Help fits into a usual terminal. */
 const COLUMNS = 88;
 const MAX_NAME_COLUMNS = 38;
 
-/** `paxos help`, which explains these commands. */
-export function helpFor(commands: Catalogue): Command {
+export function helpFor(commands: CommandRegistry): Command {
   return command({
     name: "help",
-    summary: "explain a command",
+    summary: "show help for a command",
     parameters: ["COMMAND?"],
-    help: ["Without COMMAND: all commands, one line each."],
+    help: ["Without COMMAND, lists all commands."],
     examples: { "paxos help propose": "how to set a value, and what the outcomes mean" },
   }, async ({ COMMAND: name }, terminal) => {
     const text = name === undefined
@@ -23,7 +21,7 @@ export function helpFor(commands: Catalogue): Command {
   });
 }
 
-/** `typed` replaces `paxos` in a text by what a reader has to type. */
+/** `typed` replaces `paxos` with the command that starts this installation. */
 export function commandHelp(command: Command, typed: (text: string) => string = asTyped): string {
   const { usage, summary, help = [], options = {}, tables = {}, examples = {} } = command;
   return [
@@ -36,14 +34,17 @@ export function commandHelp(command: Command, typed: (text: string) => string = 
   ].join("\n\n");
 }
 
-export function generalHelp(commands: readonly Command[], typed: (text: string) => string = asTyped): string {
+export function generalHelp(commands: readonly ListedCommand[], typed: (text: string) => string = asTyped): string {
+  const width = Math.max(...commands.map(({ name }) => name.length));
   return [
     typed("usage: paxos <COMMAND> [ARGUMENTS]"),
     wrap(
-      "Keeps a few small values on several machines. All of them have the same values, and they keep working when a minority of " +
-        "the machines is down. It can also run a job or a service on exactly one of the machines.",
+      "Replicates a small key-value store across several hosts with Multi-Paxos, and stays available while a majority " +
+        "of them is up. It can also run a job or a service on exactly one of the hosts.",
     ),
-    ...section("Commands:", commands.map(({ name, summary }) => [name, summary])),
+    ...[...Map.groupBy(commands, ({ group }) => group)].flatMap(([group, members]) =>
+      section(`${group}:`, members.map(({ name, summary }) => [name.padEnd(width), summary]))
+    ),
     ...section("Try it:", [
       [typed("paxos demo"), "run three nodes in this terminal"],
       [typed("paxos serve A"), "run one node; start B and C in two more terminals"],
@@ -53,12 +54,12 @@ export function generalHelp(commands: readonly Command[], typed: (text: string) 
     ...section("Environment:", Object.entries(ENVIRONMENT_VARIABLES)),
     wrap(typed(
       "`paxos help COMMAND` explains a command, with examples.\n" +
-        "Exit codes: 0 done, 1 a definite no, 2 wrong usage or configuration, 3 the outcome is unknown.",
+        "Exit codes: 0 success, 1 definite failure, 2 invalid usage or configuration, 3 unknown outcome.",
     )),
   ].join("\n\n");
 }
 
-/** A table with two columns. The text of a long name begins on a line of its own. */
+/** Formats a two-column table. A long name gets a line of its own. */
 function section(title: string, rows: readonly (readonly [string, string])[]): string[] {
   if (rows.length === 0) return [];
   const fitting = rows.map(([name]) => name.length).filter((length) => length <= MAX_NAME_COLUMNS);
@@ -71,7 +72,7 @@ function section(title: string, rows: readonly (readonly [string, string])[]): s
   return [[title, ...lines].join("\n")];
 }
 
-/** Breaks long lines between words, but not in a command. Keeps existing breaks and indented lines. */
+/** Wraps at word boundaries outside backticks. Keeps existing line breaks and indented lines. */
 function wrap(text: string, indent: string = ""): string {
   const lines = text.split("\n").flatMap((line) => {
     if (line.startsWith(" ")) return [line];
@@ -87,16 +88,16 @@ function wrap(text: string, indent: string = ""): string {
   return lines.map((line) => indent + line).join("\n");
 }
 
-/** Returns an error for an unknown command, with a suggestion. */
+/** Throws a `UsageError` for an unknown command, suggesting the closest name. */
 export function refuseCommand(name: string, names: readonly string[]): never {
-  const ranked = names.map((known) => ({ known, errors: known.startsWith(name) ? 0 : errorsIn(name, known) }));
-  const { known, errors } = ranked.sort((a, b) => a.errors - b.errors)[0]!;
-  const hint = errors > 2 ? "`paxos help` lists all commands" : `did you mean ${known}?`;
+  const ranked = names.map((known) => ({ known, distance: known.startsWith(name) ? 0 : editDistance(name, known) }));
+  const { known, distance } = ranked.sort((a, b) => a.distance - b.distance)[0]!;
+  const hint = distance > 2 ? "`paxos help` lists all commands" : `did you mean ${known}?`;
   throw new UsageError(`there is no command ${JSON.stringify(name)}: ${hint}`);
 }
 
-/** Returns how many characters must be inserted, removed or replaced. */
-function errorsIn(typed: string, meant: string): number {
+/** Levenshtein distance. */
+function editDistance(typed: string, meant: string): number {
   let row = Array.from({ length: meant.length + 1 }, (_, index) => index);
   for (const [i, character] of [...typed].entries()) {
     const next = [i + 1];

@@ -13,24 +13,25 @@ type Key = Exclude<keyof ClusterConfiguration, "source" | "settings">;
 const KEYS: Readonly<Record<Key, string>> = {
   cluster: "the name of the cluster; nodes ignore messages from clusters with other names (default: unnamed)",
   nodes:
-    'the nodes of the initial cluster, 2 to 31, each as "NAME": { "host": HOST, "port": PORT }; machines also find running nodes here',
-  join: "true: the nodes only join a running cluster, and never found one (default: false)",
-  stateDir: "where nodes keep their state (default: a directory of this user, see `paxos help`)",
+    'the initial members, 2 to 31, each as "NAME": { "host": HOST, "port": PORT }; also used to find a running cluster',
+  join: "true: nodes only join a running cluster, and never bootstrap one (default: false)",
+  stateDir: "the state directory (default: a per-user directory, see `paxos help`)",
   secretFile: "the file with the secret of the cluster (default: no secret)",
-  node: "the file of your own state machine, for `serve` and `sim` without --node (default: the built-in machine)",
+  node:
+    "the source file of a custom state machine, for `serve` and `sim` without --node (default: the key-value store)",
 };
 
 /** All in milliseconds. */
 const TIMES: Readonly<Record<keyof Settings, string>> = {
-  leaseWindowMs: "how long a master keeps its lease, the same on all nodes",
-  retransmitMinMs: "the shortest pause before a message is sent again; it doubles",
-  retransmitMaxMs: "the longest such pause",
-  backoffMinMs: "how long a refused proposer waits at most, the first time; it doubles",
-  backoffMaxMs: "the longest such wait",
-  takeoverMs: "when another node finishes an instance that its proposer has left undecided",
-  syncIntervalMs: "how often a node sends a random peer its instance",
-  joinIntervalMs: "the first pause before a node without a vote asks again; it doubles up to syncIntervalMs",
-  foundingMs: "how long a founder waits for all others before a majority is enough",
+  leaseWindowMs: "duration of the master lease, the same on all nodes",
+  retransmitMinMs: "initial retransmission interval; doubles with each attempt",
+  retransmitMaxMs: "maximum retransmission interval",
+  backoffMinMs: "initial limit of a rejected proposer's random backoff; doubles with each attempt",
+  backoffMaxMs: "maximum backoff",
+  takeoverMs: "delay before another node finishes an instance that its proposer left undecided",
+  syncIntervalMs: "how often a node sends its instance number to a random peer",
+  joinIntervalMs: "initial interval between a node's requests to be admitted; doubles up to syncIntervalMs",
+  foundingMs: "how long bootstrap waits for all initial members before a majority is enough",
 };
 
 const TIME_ROWS = Object.entries(TIMES).map(([key, text]) => [
@@ -41,20 +42,20 @@ const TIME_ROWS = Object.entries(TIMES).map(([key, text]) => [
 export const init: Command = command({
   name: "init",
   summary: `write a configuration file, ${FILE}`,
-  options: { secret: `also write ${SECRET_FILE}, a password for all nodes and clients` },
+  options: { secret: `also write ${SECRET_FILE}, the shared secret of all nodes and clients` },
   help: [
-    `Writes ${FILE} into this directory: a new cluster, with nodes A, B and C on this machine. Edit the addresses, and copy the file to ` +
-    "all machines. Existing files are never changed.",
-    "A cluster that other machines can reach needs the secret. With it, nodes ignore everybody who does not have it. A cluster " +
-    "that already runs gets one with `paxos secret add`.",
+    `Writes ${FILE} into this directory: a new cluster, with nodes A, B and C on this host. Edit the addresses, and copy the file to ` +
+    "all hosts. Existing files are never changed.",
+    "A cluster that other hosts can reach needs a secret: nodes then ignore unauthenticated messages. To add one to " +
+    "a running cluster, use `paxos secret add`.",
   ],
   tables: {
     [`Keys of ${FILE}; relative paths start at its directory:`]: KEYS,
-    "Keys for times, in milliseconds, which few clusters need:": Object.fromEntries(TIME_ROWS),
+    "Timing keys, in milliseconds (rarely needed):": Object.fromEntries(TIME_ROWS),
   },
   examples: {
-    "paxos init": "a cluster on this machine",
-    "paxos init --secret": "a cluster on several machines",
+    "paxos init": "a cluster on this host",
+    "paxos init --secret": "a cluster on several hosts",
   },
 }, ({ secret }, terminal) => {
   if (secret) {
@@ -83,7 +84,7 @@ function write(terminal: Terminal, path: string, text: string, mode?: number): b
     if (error instanceof Deno.errors.NotCapable) throw error;
     const whatToDo = error instanceof Deno.errors.AlreadyExists
       ? "edit it, or move it away first"
-      : "go to a directory in which you may write";
+      : "change to a writable directory";
     terminal.note(`error: cannot write ${path}: ${osReason(error)}: ${whatToDo}`);
     return false;
   }

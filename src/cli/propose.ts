@@ -6,7 +6,7 @@ import { integerInRange } from "./shared/arguments.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
-import { explainWait } from "./shared/patience.ts";
+import { explainWait } from "./shared/explain_wait.ts";
 import { onStopSignal } from "./shared/signals.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
@@ -15,13 +15,13 @@ export const propose: Command = command({
   summary: "set a value, and wait for the outcome",
   parameters: ["NODE", "VALUE?"],
   options: {
-    "key NAME": "set the value of this name; without it, the value that has no name",
-    delete: "delete the value; leave VALUE out",
+    "key KEY": "the key to set (default: the unnamed value)",
+    delete: "delete the value; omit VALUE",
     "expect VALUE": "write only if this is the current value",
     "expect-none": "write only if there is no value",
     "expect-instance N": "write only if instance N chose the current value (`paxos get --json` prints it)",
     ...TIMEOUT,
-    "no-wait": "send the value and end at once; it may get lost",
+    "no-wait": "send the value and exit immediately; it may be lost",
     json: "print one JSON object",
     ...CONFIG,
   },
@@ -36,7 +36,7 @@ export const propose: Command = command({
   examples: {
     "paxos propose A hello": "set the value through node A",
     "paxos propose B v2 --expect v1": "set v2 only if the value is still v1",
-    "paxos propose A on --key dark-mode": "set one of several named values",
+    "paxos propose A on --key dark-mode": "set the key dark-mode",
     "paxos propose A - < notes.txt": "store a small file",
   },
 }, async (given, terminal) => {
@@ -44,11 +44,11 @@ export const propose: Command = command({
   const waitMs = timeoutMs(given.timeout);
   const { key } = given;
   const value = await valueOf(given.VALUE, given.delete, terminal);
-  const trouble = tooLarge(jsonBytes({ value, ...(key !== undefined && { key }), ...condition }));
-  if (trouble !== null) throw new UsageError(trouble);
+  const problem = tooLarge(jsonBytes({ value, ...(key !== undefined && { key }), ...condition }));
+  if (problem !== null) throw new UsageError(problem);
   const others = [key, given.timeout, ...Object.values(condition)].some((option) => option !== undefined);
   if (given["no-wait"] && (value === null || given.json || others)) {
-    throw new UsageError("--no-wait takes NODE, VALUE and --config only: nothing tells the outcome");
+    throw new UsageError("--no-wait takes only NODE, VALUE and --config, because it does not report an outcome");
   }
   return await withClient(terminal, given.config, async (client, configuration) => {
     if (given["no-wait"] && value !== null) {
@@ -60,7 +60,7 @@ export const propose: Command = command({
     terminal.print(
       given.json ? JSON.stringify(outcomeToJson(value, outcome)) : escapeForTerminal(outcomeText(value, outcome)),
     );
-    // This applies even if the result could not be printed, because the exit code says it too.
+    // The exit code reports the outcome even if printing failed.
     return { chosen: EXIT.done, not_chosen: EXIT.no, unknown: EXIT.unknown }[outcome.outcome];
   });
 });
@@ -88,7 +88,7 @@ async function readValue(terminal: Terminal): Promise<string> {
   const bytes = await terminal.readInput(MAX_COMMAND_BYTES);
   if (bytes === null) throw new UsageError("standard input is closed; to set the empty value, write '' for VALUE");
   if (bytes.length > MAX_COMMAND_BYTES) {
-    throw new UsageError(`standard input has more than ${MAX_COMMAND_BYTES} bytes, which no value may have`);
+    throw new UsageError(`standard input exceeds the limit of ${MAX_COMMAND_BYTES} bytes for a value`);
   }
   const isUtf16 = (bytes[0] === 0xff && bytes[1] === 0xfe) || (bytes[0] === 0xfe && bytes[1] === 0xff);
   if (isUtf16) throw new UsageError(`standard input is UTF-16 text; ${convertFrom("UTF-16")}`);
@@ -108,12 +108,12 @@ function convertFrom(encoding: string): string {
   return `convert it first, for example: iconv -f ${encoding} -t UTF-8 notes.txt | paxos propose A -`;
 }
 
-/** Returns the outcome. It is unknown if somebody interrupts the command. */
+/** Awaits the outcome, or returns `unknown` on a stop signal. */
 async function orInterruption(outcome: Promise<ProposeOutcome>): Promise<ProposeOutcome> {
   const { promise, resolve } = Promise.withResolvers<ProposeOutcome>();
   const reason = "interrupted; the value may still be chosen";
-  const ignore = onStopSignal(() => resolve({ outcome: "unknown", reason, node: null }));
-  return await Promise.race([outcome, promise]).finally(ignore);
+  const removeListeners = onStopSignal(() => resolve({ outcome: "unknown", reason, node: null }));
+  return await Promise.race([outcome, promise]).finally(removeListeners);
 }
 
 /** Formats an outcome, such as `chosen 7 hello`. */

@@ -2,20 +2,19 @@ import type { PaxosClient } from "../client/client.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
-import { explainWait } from "./shared/patience.ts";
+import { explainWait } from "./shared/explain_wait.ts";
 import { answersOf, askNodes, membersOf } from "./shared/reports.ts";
 
-/** How often to ask the remaining members for their progress, and how long they may take to answer, in milliseconds. */
-const [LOOK_MS, ANSWER_MS] = [50, 500];
+const [POLL_MS, STATUS_TIMEOUT_MS] = [50, 500];
 
 export const remove: Command = command({
   name: "remove",
-  summary: "remove a node from the cluster for good",
+  summary: "permanently remove a node from the cluster",
   parameters: ["NODE"],
   options: { ...TIMEOUT, ...CONFIG },
   help: [
-    "Use it when a machine is retired. The other nodes keep working, and no longer count its vote. When the command returns, the machine " +
-    "may be switched off. If the node still runs, it ends.",
+    "Use it to retire a host. The other nodes keep working, and no longer count its vote. When the command returns, " +
+    "the host may be switched off. If the node is still running, it exits.",
     "To let a removed node return, start it with: `paxos serve NODE --join`",
   ],
   examples: { "paxos remove C": "continue without C" },
@@ -23,7 +22,7 @@ export const remove: Command = command({
   const waitMs = timeoutMs(timeout);
   const untilMs = performance.now() + waitMs;
   terminal.note(
-    escapeForTerminal(`note: disable the service of ${name} on its machine first, or it will be started again`),
+    escapeForTerminal(`note: disable the service of ${name} on its host first, or it will be started again`),
   );
   return await withClient(terminal, config, async (client, configuration) => {
     const outcome = await explainWait(client, configuration, terminal, client.remove(name, { timeoutMs: waitMs }));
@@ -32,7 +31,7 @@ export const remove: Command = command({
       return outcome.outcome === "unknown" ? EXIT.unknown : EXIT.no;
     }
     const { instanceNumber } = outcome;
-    while (!await isKnown(client, name, instanceNumber)) {
+    while (!await majorityHasLearned(client, name, instanceNumber)) {
       if (performance.now() > untilMs) {
         terminal.print(
           escapeForTerminal(
@@ -41,17 +40,17 @@ export const remove: Command = command({
         );
         return EXIT.unknown;
       }
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
-    terminal.print(escapeForTerminal(`removed ${name} by instance ${instanceNumber}: its machine may be switched off`));
+    terminal.print(escapeForTerminal(`removed ${name} by instance ${instanceNumber}: its host may be switched off`));
     return EXIT.done;
   });
 });
 
 /** Returns whether a majority of the remaining members has passed the instance. */
-async function isKnown(client: PaxosClient, removed: string, instanceNumber: number): Promise<boolean> {
+async function majorityHasLearned(client: PaxosClient, removed: string, instanceNumber: number): Promise<boolean> {
   const names = client.nodes.filter((name) => name !== removed);
-  const reports = await askNodes(client, { timeoutMs: ANSWER_MS, reach: false }, names);
+  const reports = await askNodes(client, { timeoutMs: STATUS_TIMEOUT_MS, reach: false }, names);
   const members = membersOf(reports).map(({ name }) => name);
   const past = answersOf(reports).filter((answer) =>
     members.includes(answer.name) && answer.nodeInstanceNumber > instanceNumber

@@ -7,13 +7,13 @@ import { escapeForTerminal } from "./shared/escape.ts";
 
 export const restore: Command = command({
   name: "restore",
-  summary: "set the values of a backup",
+  summary: "load values from a backup",
   parameters: ["FILE"],
   options: { overwrite: "also replace values that are different in the cluster", ...TIMEOUT, ...CONFIG },
   help: [
     "Sets all values that `paxos backup` has saved in FILE. It keeps existing values, unless you add --overwrite. You can " +
     "repeat it after an interruption.",
-    "Exit codes: 0 the cluster has all values of the file, 1 it has other values under some names, 3 some outcomes are unknown.",
+    "Exit codes: 0 all values were restored, 1 some keys have different values, 3 some outcomes are unknown.",
   ],
   examples: { "paxos restore values.json": "into a new cluster" },
 }, async ({ FILE: file, overwrite, config, timeout }, terminal) => {
@@ -28,11 +28,11 @@ export const restore: Command = command({
     for (const [key, value] of all) {
       const options = { key, timeoutMs: waitMs, ...(!overwrite && { expect: null }) };
       const outcome = await client.propose(value, options);
-      const trouble = await troubleOf(client, outcome, key, value);
-      if (trouble === null) continue;
+      const problem = await failureReason(client, outcome, key, value);
+      if (problem === null) continue;
       code = Math.max(code, outcome.outcome === "unknown" ? EXIT.unknown : EXIT.no);
-      const name = key === "" ? "the value without a name" : key;
-      terminal.note(escapeForTerminal(`${name} was not restored: ${trouble}`));
+      const name = key === "" ? "the unnamed value" : key;
+      terminal.note(escapeForTerminal(`${name} was not restored: ${problem}`));
       if (outcome.outcome === "unknown") break;
     }
     if (code === EXIT.done) terminal.print(escapeForTerminal(`the cluster has all ${all.length} values of ${file}`));
@@ -40,8 +40,8 @@ export const restore: Command = command({
   });
 });
 
-/** Returns why the cluster does not have the value; `null` if it does. */
-async function troubleOf(
+/** Returns why the key was not restored, or `null` if it has the value from the backup. */
+async function failureReason(
   client: PaxosClient,
   outcome: ProposeOutcome,
   key: string,
@@ -56,7 +56,7 @@ async function troubleOf(
   return outcome.reason;
 }
 
-/** Also takes what `paxos get --all --json` has printed: the named values alone. */
+/** Also accepts a flat JSON object, such as the output of `paxos get --all --json`. */
 function readBackup(file: string): Pick<Backup, "value" | "values"> {
   let json: unknown;
   try {
@@ -67,12 +67,12 @@ function readBackup(file: string): Pick<Backup, "value" | "values"> {
     throw new ConfigurationError(`Cannot read the backup ${file}: ${reason}.`, { cause: error });
   }
   const saved = Object(json) as Record<string, unknown>;
-  const { value, values } = isTexts(saved) ? { value: null, values: saved } : saved;
-  if (isTexts(values) && (value === null || typeof value === "string")) return { value, values };
+  const { value, values } = isStringRecord(saved) ? { value: null, values: saved } : saved;
+  if (isStringRecord(values) && (value === null || typeof value === "string")) return { value, values };
   throw new ConfigurationError(`${file} is not a backup: make one with: paxos backup ${file}`);
 }
 
-function isTexts(json: unknown): json is Record<string, string> {
+function isStringRecord(json: unknown): json is Record<string, string> {
   const isObject = typeof json === "object" && json !== null && !Array.isArray(json);
   return isObject && Object.values(json).every((value) => typeof value === "string");
 }

@@ -5,10 +5,10 @@ import { escapeForTerminal } from "./shared/escape.ts";
 import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
-/** The first version of Deno that has all that the program uses. */
+/** Minimum supported Deno version. */
 export const LEAST_DENO = "2.9.0";
 
-/** Runs the command line and returns the exit code. Errors go to standard error. `deno` is the version that runs the program. */
+/** Runs the command line and returns the exit code. Errors go to standard error. */
 export async function run(
   args: readonly string[],
   terminal: Terminal,
@@ -43,10 +43,10 @@ export async function run(
 
 const ALIASES: ReadonlyMap<string, string> = new Map([["--help", "help"], ["-h", "help"], ["--version", "version"]]);
 
-function isOlder(version: string, least: string): boolean {
+function isOlder(version: string, min: string): boolean {
   const [major = 0, minor = 0] = version.split(".").map(Number);
-  const [leastMajor = 0, leastMinor = 0] = least.split(".").map(Number);
-  return major < leastMajor || (major === leastMajor && minor < leastMinor);
+  const [minMajor = 0, minMinor = 0] = min.split(".").map(Number);
+  return major < minMajor || (major === minMajor && minor < minMinor);
 }
 
 function asksForHelp(args: readonly string[]): boolean {

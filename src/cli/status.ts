@@ -9,18 +9,17 @@ import { type Answer, askNodes, membersOf, type NodeReport } from "./shared/repo
 import { asTyped } from "./shared/self.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "./shared/summary.ts";
 
-/** How long a node may take to answer, in milliseconds. */
 const TIMEOUT_MS = 1000;
 
 export const status: Command = command({
   name: "status",
-  summary: "show the nodes, and whether they can set values",
+  summary: "show the nodes, and whether they have a quorum",
   parameters: ["NODE..."],
-  options: { json: "print a JSON array with one object per node; the verdict goes to standard error", ...CONFIG },
+  options: { json: "print a JSON array with one object per node; the summary goes to standard error", ...CONFIG },
   help: [
     "Prints a table of all nodes, or of the named ones. The lines below it say whether a majority is available, and what to do if something is " +
     "wrong.",
-    "Exit codes: 0 these nodes answer, reach each other and report no trouble, 1 otherwise.",
+    "Exit codes: 0 the nodes respond, reach each other and report no problems, 1 otherwise.",
   ],
   examples: { "paxos status": "all nodes", "paxos status B --json": "one node, for a script" },
 }, (given, terminal) =>
@@ -30,29 +29,29 @@ export const status: Command = command({
     const findings = findingsOf(reports, { config: given.config });
     const isHealthy = findings.length === 0;
     const colour = colours(terminal.isInteractive && !given.json, terminal.env("NO_COLOR"));
-    const say = (text: string, paint = (text: string) => text) => {
+    const print = (text: string, paint = (text: string) => text) => {
       const line = paint(escapeForTerminal(asTyped(text)));
       if (given.json) terminal.note(line);
       else terminal.print(line);
     };
     const missing = missingConfiguration(reports, configuration);
     if (missing !== null && !given.json) {
-      say(`no node answers: ${missing}`, colour.red);
+      print(`no node answers: ${missing}`, colour.red);
       return EXIT.no;
     }
     if (given.json) terminal.print(await toJson(reports, client));
     else for (const line of table(reports)) terminal.print(line);
-    for (const sentence of summaryOf(reports)) say(sentence, isHealthy ? colour.green : colour.red);
-    for (const { text } of findings) say(text, colour.red);
-    if (names === undefined) { for (const advice of adviceOf(reports, configuration)) say(advice); }
-    // No closer look helps a cluster that has lost its majority.
+    for (const sentence of summaryOf(reports)) print(sentence, isHealthy ? colour.green : colour.red);
+    for (const { text } of findings) print(text, colour.red);
+    if (names === undefined) { for (const advice of adviceOf(reports, configuration)) print(advice); }
+    // `doctor` cannot help a cluster that has permanently lost its majority.
     const next = findings.find(({ kind }) => kind === "majority_lost")?.next ??
       commandLine("doctor", { config: given.config });
-    if (!isHealthy) say(`what to do: ${next}`);
+    if (!isHealthy) print(`what to do: ${next}`);
     return isHealthy ? EXIT.done : EXIT.no;
   }));
 
-/** The status does not contain the instance of the value, so read the value at the same node. */
+/** A status report lacks the instance that chose the value, so this also does a local read on each node. */
 async function toJson(reports: readonly NodeReport[], client: PaxosClient): Promise<string> {
   const nodes = await Promise.all(reports.map(async ({ name, status }) => {
     const read = status && await client.get({ node: name, local: true, timeoutMs: TIMEOUT_MS });

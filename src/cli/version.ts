@@ -11,7 +11,7 @@ export const version: Command = command({
   return EXIT.done;
 });
 
-/** Returns the commit, if it is known. Git knows that of a checkout. */
+/** Returns the commit embedded in a release, or asks Git in a checkout. */
 function commit(): string[] {
   if (!COMMIT.startsWith("$")) return [`commit ${COMMIT}`];
   const cwd = new URL("../../", import.meta.url);

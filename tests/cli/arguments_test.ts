@@ -13,19 +13,19 @@ function refuses(args: readonly string[], message: string): void {
   assertEquals(assertThrows(() => parse(...args), UsageError, message).exitCode, 2);
 }
 
-Deno.test("options and parameters may stand in any order, and what is not given is absent", () => {
+Deno.test("options and parameters parse in any order, and omitted ones are undefined or false", () => {
   const all = { NODE: "A", VALUE: "hello", expect: "x", timeout: "5", json: true, delete: false };
   assertEquals<unknown>(parse("A", "hello", "--expect", "x", "--timeout=5", "--json"), all);
   assertEquals<unknown>(parse("--json", "--timeout", "5", "A", "--expect=x", "hello"), all);
   assertEquals([parse("A").VALUE, parse("A").expect, parse("A").json], [undefined, undefined, false]);
 });
 
-Deno.test("a text stays as it was typed", () => {
+Deno.test("string arguments are never coerced", () => {
   for (const text of ["007", "0x10", "1e3", "true", "", " ", "-", "a=b", "two\nlines", "null"]) {
     const given = parse("A", text, "--expect", text);
     assertEquals([given.VALUE, given.expect, parse("A", `--expect=${text}`).expect], [text, text, text]);
   }
-  assertEquals(parse("A", "--json", "true").VALUE, "true", "and an option without a value takes none");
+  assertEquals(parse("A", "--json", "true").VALUE, "true", "a flag does not consume the next argument");
 });
 
 Deno.test("a value that begins with a dash needs -- or an equals sign, and the error says so", () => {
@@ -35,7 +35,7 @@ Deno.test("a value that begins with a dash needs -- or an equals sign, and the e
   assertEquals(parse("A", "--expect=-5").expect, "-5");
 });
 
-Deno.test("what a command does not take is refused", () => {
+Deno.test("unknown, repeated, missing and extra arguments are rejected", () => {
   for (const bad of ["--bogus", "--bogus=1", "-j", "---", "--no-json", "--constructor", "--__proto__=1"]) {
     refuses(["A", "v", bad], `"${bad}" is not an option of this command (it has --expect, --timeout`);
   }
@@ -47,13 +47,13 @@ Deno.test("what a command does not take is refused", () => {
   refuses(["A", "two", "words", "more"], 'unexpected argument "words" "more"; quote values that contain spaces');
 });
 
-Deno.test("a parameter may take all that follows, options of another program included", () => {
+Deno.test("a trailing command line captures all arguments after --, including options", () => {
   const elect = { parameters: ["NAME", "-- COMMAND..."], options: { "ttl SECONDS": "" } } as const;
   const given = parseCommandLine(["job", "--ttl", "9", "--", "sleep", "--ttl", "--"], elect);
   assertEquals<unknown>(given, { NAME: "job", ttl: "9", COMMAND: ["sleep", "--ttl", "--"] });
 });
 
-Deno.test("the compiler knows what a command takes", () => {
+Deno.test("the types of parsed arguments are inferred from the syntax", () => {
   const given = parse("A", "v");
   // @ts-expect-error: there is no such option
   assertEquals(given.bogus, undefined);
@@ -64,7 +64,7 @@ Deno.test("the compiler knows what a command takes", () => {
   assertEquals(node, "A");
 });
 
-Deno.test("numbers are decimal and within their range", () => {
+Deno.test("numeric arguments must be decimal and in range", () => {
   assertEquals(["5", "2.5", ".5", "5.", "007"].map((text) => positiveNumber("--ttl", text)), [5, 2.5, 0.5, 5, 7]);
   for (const bad of ["abc", "", " ", "0", "0.0", "-1", "1e3", "0x10", "Infinity", "NaN", "5s", ".", "61"]) {
     assertThrows(() => positiveNumber("--ttl", bad, 60), UsageError, `--ttl is ${JSON.stringify(bad)}: use a number`);

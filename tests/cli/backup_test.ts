@@ -3,8 +3,8 @@ import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { paxos } from "./fake_terminal.ts";
 
-/** Starts these nodes, and writes their configuration. */
-async function founded(servers: Servers, name: string): Promise<string> {
+/** Bootstraps three nodes, and returns the path of their configuration file. */
+async function bootstrap(servers: Servers, name: string): Promise<string> {
   await Promise.all(["A", "B", "C"].map((node) => servers.start(node)));
   await servers.admitted("A", "B", "C");
   const config = `${servers.directory}/${name}.json`;
@@ -12,9 +12,9 @@ async function founded(servers: Servers, name: string): Promise<string> {
   return config;
 }
 
-systemTest("a backup brings all values into another cluster, and replaces none that is there already", async () => {
+systemTest("restore copies a backup into another cluster, and overwrites only with --overwrite", async () => {
   await using old = new Servers("old");
-  const from = await founded(old, "old");
+  const from = await bootstrap(old, "old");
   const file = `${old.directory}/values.json`;
   const client = await old.client();
   const values = { "dark-mode": "on", value: "tricky", "a\nb": 'quo"te' };
@@ -24,7 +24,7 @@ systemTest("a backup brings all values into another cluster, and replaces none t
   assertEquals(Object.values(JSON.parse(Deno.readTextFileSync(file))).slice(2), ["unnamed", values]);
 
   await using fresh = new Servers("fresh");
-  const to = await founded(fresh, "fresh");
+  const to = await bootstrap(fresh, "fresh");
   const other = await fresh.client();
   await other.propose("off", { key: "dark-mode" });
   const first = await paxos(["restore", file, "--config", to]);
@@ -37,9 +37,9 @@ systemTest("a backup brings all values into another cluster, and replaces none t
   assertEquals(found.outcome === "value" && JSON.parse(found.value!), values);
 });
 
-systemTest("what one node still has can be saved when the majority is gone", async () => {
+systemTest("backup --local works without a quorum", async () => {
   await using servers = new Servers();
-  const config = await founded(servers, "lost");
+  const config = await bootstrap(servers, "lost");
   const file = `${servers.directory}/values.json`;
   await (await servers.client()).propose("v", { key: "k", node: "C" });
   await servers.until("C has the value", () => servers.running.get("C")!.node.state.sessions.machine.read("k") === "v");
@@ -50,7 +50,7 @@ systemTest("what one node still has can be saved when the majority is gone", asy
   assertMatch(failed.noted[0]!, /^error: nothing was saved: .* paxos backup --local .*values.json$/);
   assertEquals((await paxos(["backup", file, "--local", "--config", config, "--timeout", "0.2"])).code, 0);
   assertEquals(JSON.parse(Deno.readTextFileSync(file)).values, { k: "v" });
-  // The list that `paxos get --all --json` prints works as well.
+  // restore also accepts the flat object that `paxos get --all --json` prints.
   Deno.writeTextFileSync(file, '{"value":"text"}');
   assertEquals((await paxos(["restore", file, "--config", config, "--timeout", "0.1"])).code, 3);
 });

@@ -1,11 +1,9 @@
-// Makes src/docs/reference/commands.md out of what `paxos help` says: `deno task commands`.
+// Generates src/docs/reference/commands.md from `paxos help`. Run with `deno task commands`.
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { commandHelp, generalHelp } from "../../src/cli/help.ts";
 
-/** Where the page is. */
 export const COMMANDS_PAGE: URL = new URL("../../src/docs/reference/commands.md", import.meta.url);
 
-/** The page as it should be. */
 export async function commandsPage(): Promise<string> {
   const commands = await COMMANDS.loadAll();
   const sections = commands.map((command) => `## ${command.name}\n\n${block(commandHelp(command, asWritten))}`);

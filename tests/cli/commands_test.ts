@@ -1,33 +1,36 @@
-// What the commands promise to say, against nodes in this process.
+// Output and exit codes of the commands, against in-process nodes.
 import { programName } from "../../src/cli/shared/self.ts";
 import { join } from "../../src/platform/paths.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
-import { FakeTerminal, paxos, type Said } from "./fake_terminal.ts";
+import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
 
-/** Runs a command against these nodes; they are found by the environment, so that this way is tried as well. */
-async function ask(servers: Servers, args: readonly string[], input: string | Uint8Array | null = ""): Promise<Said> {
+/** Runs a command against the nodes. Passes the configuration through PAXOS_CONFIG, to cover that path too. */
+async function ask(
+  servers: Servers,
+  args: readonly string[],
+  input: string | Uint8Array | null = "",
+): Promise<CommandResult> {
   const file = join(servers.directory, "paxos.json");
   Deno.writeTextFileSync(file, JSON.stringify({ cluster: servers.cluster, nodes: servers.nodes, join: true }));
   const bytes = typeof input === "string" ? new TextEncoder().encode(input) : input;
   return await paxos(args, new FakeTerminal(bytes, { PAXOS_CONFIG: file }));
 }
 
-/** Three nodes that have admitted each other. */
-async function founded(): Promise<Servers> {
+async function bootstrap(): Promise<Servers> {
   const servers = new Servers();
   await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
   await servers.admitted("A", "B", "C");
   return servers;
 }
 
-systemTest("values are set, read, watched and explained as the contract says", async (t) => {
-  await using servers = await founded();
+systemTest("propose, get, watch and explain have the documented output and exit codes", async (t) => {
+  await using servers = await bootstrap();
   const run = (...args: string[]) => ask(servers, args);
   const first = servers.running.get("A")!.node.instanceNumber;
 
-  await t.step("before the first value, get is a definite no", async () => {
+  await t.step("get exits with code 1 if no value is set", async () => {
     assertEquals(await run("get", "A"), { code: 1, printed: [], noted: ["there is no value"] });
     const { code, printed: [json] } = await run("get", "B", "--json");
     const nothing = {
@@ -40,7 +43,7 @@ systemTest("values are set, read, watched and explained as the contract says", a
     assertEquals([code, json], [1, JSON.stringify(nothing)]);
   });
 
-  await t.step("propose names the instance and the value", async () => {
+  await t.step("propose prints the instance and the value", async () => {
     assertEquals((await run("propose", "A", "hello")).printed, [`chosen ${first} hello`]);
     assertEquals((await run("propose", "B", "a b", "--json")).printed, [
       `{"outcome":"chosen","instance_number":${first + 1},"value":"a b","node":"B","reason":null}`,
@@ -49,7 +52,7 @@ systemTest("values are set, read, watched and explained as the contract says", a
     assertEquals(JSON.parse((await run("get", "C", "--local", "--json")).printed[0]!).read, "local");
   });
 
-  await t.step("a condition that does not hold is a definite no, with the reason", async () => {
+  await t.step("a conditional write that fails prints the reason and exits with code 1", async () => {
     assertEquals((await run("propose", "C", "v2", "--expect", "a b")).code, 0);
     assertEquals(await run("propose", "C", "v3", "--expect", "a b"), {
       code: 1,
@@ -61,7 +64,7 @@ systemTest("values are set, read, watched and explained as the contract says", a
     assertEquals((await run("propose", "A", "v4", "--expect-instance", String(first + 2))).code, 1);
   });
 
-  await t.step("a value is the text that was typed, and is shown without what steers a terminal", async () => {
+  await t.step("values are stored verbatim, and propose escapes control characters in its output", async () => {
     for (const [value, shown] of [["007", "007"], ["", ""], ["-5", "-5"], ["a\n\x1b[31mb", "a\\n\\u001b[31mb"]]) {
       const { printed } = await run("propose", "C", "--", value!);
       assertEquals(printed[0]!.replace(/^chosen \d+ /, ""), shown);
@@ -74,12 +77,12 @@ systemTest("values are set, read, watched and explained as the contract says", a
     assertMatch((await ask(servers, ["propose", "A", "-"], null)).noted[0]!, /standard input is closed/);
   });
 
-  await t.step("a value from a file loses a byte-order mark, and must be UTF-8", async () => {
+  await t.step("standard input must be UTF-8, and a byte-order mark is stripped", async () => {
     const marked = await ask(servers, ["propose", "A", "-"], "\ufefföl");
     assertEquals([marked.code, marked.noted], [0, ["removed the byte-order mark at the start of standard input"]]);
     assertEquals((await run("get")).printed, ["öl"]);
     for (
-      const [bytes, says] of [
+      const [bytes, message] of [
         [[0xff, 0xfe, 0xf6, 0], /is UTF-16 text; convert it first, for example: iconv -f UTF-16 -t UTF-8 /],
         [[0xfe, 0xff, 0, 0xf6], /is UTF-16 text; /],
         [[0xf6, 0x6c], /is not UTF-8 text; convert it first, for example: iconv -f ISO-8859-1 -t UTF-8 /],
@@ -87,11 +90,11 @@ systemTest("values are set, read, watched and explained as the contract says", a
     ) {
       const { code, noted } = await ask(servers, ["propose", "A", "-"], new Uint8Array(bytes));
       assertEquals(code, 2);
-      assertMatch(noted[0]!, says);
+      assertMatch(noted[0]!, message);
     }
   });
 
-  await t.step("several values have names, and each can be deleted", async () => {
+  await t.step("keys can be set, listed and deleted", async () => {
     assertEquals((await run("propose", "A", "on", "--key", "dark-mode")).code, 0);
     assertEquals((await run("propose", "A", "db-1", "--key", "primary", "--expect-none")).code, 0);
     assertEquals((await run("get", "--key", "primary")).printed, ["db-1"]);
@@ -99,10 +102,10 @@ systemTest("values are set, read, watched and explained as the contract says", a
     assertEquals((await run("get", "--all", "--json")).printed, ['{"dark-mode":"on","primary":"db-1"}']);
     assertMatch((await run("propose", "B", "--delete", "--key", "primary")).printed[0]!, /^chosen \d+ \(deleted\)$/);
     assertEquals((await run("get", "--key", "primary")).code, 1);
-    assertEquals((await run("propose", "A", "x", "--key", "*")).code, 1, "under this name all are read");
+    assertEquals((await run("propose", "A", "x", "--key", "*")).code, 1, "the key * is reserved for reading all keys");
   });
 
-  await t.step("watch prints what was changed, until nobody reads on", async () => {
+  await t.step("watch prints changes until its output is closed", async () => {
     const terminal = new FakeTerminal(null, { PAXOS_CONFIG: join(servers.directory, "paxos.json") });
     const seen: string[] = [];
     terminal.print = (line) => seen.push(line) < 2;
@@ -110,7 +113,7 @@ systemTest("values are set, read, watched and explained as the contract says", a
     assertEquals(seen, [`${first} hello`, `${first + 1} a b`]);
   });
 
-  await t.step("explain says why a value won", async () => {
+  await t.step("explain reports the value that an instance chose", async () => {
     const { code, printed } = await run("explain", String(first));
     assertEquals(code, 0);
     assertStringIncludes(printed[0]!, `Instance ${first} chose: hello.`);
@@ -118,7 +121,7 @@ systemTest("values are set, read, watched and explained as the contract says", a
     assertMatch((await run("explain", "999")).noted[0]!, /^instance 999 is not decided yet/);
   });
 
-  await t.step("what cannot be asked ends with 2, and a node that does not exist is named", async () => {
+  await t.step("invalid arguments and unknown nodes exit with code 2", async () => {
     for (
       const args of [
         ["propose", "A"],
@@ -134,8 +137,8 @@ systemTest("values are set, read, watched and explained as the contract says", a
   });
 });
 
-systemTest("status shows the members and a verdict; whoever waits is told why", async () => {
-  await using servers = await founded();
+systemTest("status reports the members and the quorum, and a blocked propose prints the reason", async () => {
+  await using servers = await bootstrap();
   const healthy = await ask(servers, ["status"]);
   assertEquals([healthy.code, healthy.printed.slice(4)], [0, ["quorum: yes, 3 of 3 members vote and 2 are needed"]]);
   assertMatch(healthy.printed[0]!, /^NODE +STATE +INSTANCE +PROMISED +ACCEPTED +MASTER +PID +UP +VALUE$/);
@@ -149,8 +152,8 @@ systemTest("status shows the members and a verdict; whoever waits is told why", 
     "unknown: no quorum has answered in time; the value may still be chosen",
   ]]);
   assertEquals(late.noted, [
-    "waits: 2 of 3 nodes do not answer (B, C)",
-    `waits: the remaining nodes need a majority to serve this request; \`${programName()} doctor\` says what to do`,
+    "waiting: 2 of 3 nodes do not answer (B, C)",
+    `waiting: the remaining nodes need a majority to serve this request; \`${programName()} doctor\` says what to do`,
   ]);
 
   const { code, printed: [json], noted } = await ask(servers, ["status", "--json"]);
@@ -165,19 +168,19 @@ systemTest("status shows the members and a verdict; whoever waits is told why", 
   ]);
 });
 
-systemTest("remove returns when a majority of the others knows, and the node ends by itself", async () => {
-  await using servers = await founded();
+systemTest("remove takes a node out of the membership, and the node exits", async () => {
+  await using servers = await bootstrap();
   const { code, printed, noted } = await ask(servers, ["remove", "C"]);
   assertEquals(code, 0);
   assertMatch(noted[0]!, /^note: disable the service of C/);
-  assertMatch(printed[0]!, /^removed C by instance \d+: its machine may be switched off$/);
+  assertMatch(printed[0]!, /^removed C by instance \d+: its host may be switched off$/);
   assertEquals(await servers.running.get("C")!.finished, null);
   const again = await ask(servers, ["remove", "C"]);
   assertEquals([again.code, again.printed], [1, ["not chosen: C is no member: the members are A, B"]]);
   assertStringIncludes((await ask(servers, ["status"])).printed.join("\n"), "out of date: C is not a member");
 });
 
-systemTest("init writes a new cluster and a secret, and changes no file", async () => {
+systemTest("init writes a configuration and a secret, and never overwrites a file", async () => {
   const directory = Deno.makeTempDirSync();
   const before = Deno.cwd();
   try {

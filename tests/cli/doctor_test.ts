@@ -1,4 +1,4 @@
-// Each thing that the doctor names, done to real processes, sockets and files while other nodes run.
+// Reproduces the faults that `paxos doctor` diagnoses, with real processes, sockets and files.
 import type { Finding } from "../../src/cli/shared/findings.ts";
 import { programName } from "../../src/cli/shared/self.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
@@ -10,7 +10,7 @@ import { Cluster } from "../support/cluster.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
 import { paxos } from "./fake_terminal.ts";
 
-/** What the doctor finds; by default with the configuration of the whole cluster. */
+/** Runs `paxos doctor --json`, checks its exit code, and returns the findings. */
 async function findings(cluster: Cluster, config = cluster.configFile, ...more: string[]): Promise<Finding[]> {
   const { code, printed, noted } = await paxos(["doctor", "--json", "--config", config, ...more]);
   assertEquals(noted, []);
@@ -24,7 +24,7 @@ function kinds(found: readonly Finding[]): string[] {
   return found.map(({ kind, node }) => `${kind} ${node}`).sort();
 }
 
-/** Another configuration of the same nodes. */
+/** Writes a modified copy of the cluster's configuration, and returns its path. */
 function configure(cluster: Cluster, name: string, change: Record<string, unknown>): string {
   const file = join(cluster.directory, name);
   const { cluster: own, nodes, directory: stateDir, secretFile } = cluster;
@@ -36,7 +36,7 @@ function configure(cluster: Cluster, name: string, change: Record<string, unknow
 
 const start = (cluster: Cluster, name: string) => `${programName()} serve ${name} --config ${cluster.configFile}`;
 
-systemTest("the doctor finds nothing in a cluster that is well, and names what a silent node needs", async () => {
+systemTest("doctor passes a healthy cluster, and diagnoses a stopped, dead or damaged node", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   await cluster.founded();
@@ -50,7 +50,7 @@ systemTest("the doctor finds nothing in a cluster that is well, and names what a
 
   await cluster.kill(["C"]);
   assertEquals(await findings(cluster), [
-    { kind: "not_running", node: "C", text: "node C does not run", next: start(cluster, "C") },
+    { kind: "not_running", node: "C", text: "node C is not running", next: start(cluster, "C") },
   ]);
   const intruder = openSocket({ hostname: "127.0.0.1", port: cluster.nodes.C!.port });
   assertEquals(kinds(await findings(cluster)), ["port_in_use C"]);
@@ -60,17 +60,17 @@ systemTest("the doctor finds nothing in a cluster that is well, and names what a
   const [damaged] = await findings(cluster);
   assertEquals([damaged?.kind, damaged?.next], [
     "damaged_state",
-    `move the file away, and the others admit it anew: ${start(cluster, "C")}`,
+    `move the file away, and the others readmit it: ${start(cluster, "C")}`,
   ]);
   Deno.removeSync(cluster.stateFile("C"));
   const [gone] = await findings(cluster);
   assertMatch(
     gone!.next,
-    /^start it with the --state-dir that it had; if its state is lost, the others admit it anew: /,
+    /^start it with the --state-dir that it had; if its state is lost, the others readmit it: /,
   );
 });
 
-systemTest("the doctor never advises to begin anew when it does not find the state of a cluster", async () => {
+systemTest("doctor advises looking for missing state files before bootstrapping a new cluster", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   const config = configure(cluster, "other.json", { stateDir: join(cluster.directory, "empty") });
   for (const { kind, next } of await findings(cluster, config)) {
@@ -86,7 +86,7 @@ systemTest("the doctor never advises to begin anew when it does not find the sta
   assertEquals(first?.next, `${programName()} serve A --config ${config} --state-dir ${cluster.directory}`);
 });
 
-systemTest("the doctor says on which side a secret is missing", async () => {
+systemTest("doctor reports whether the node or the client lacks the secret", async () => {
   await using open = await Cluster.create({ serveArgs: ["--quiet"] });
   await open.start();
   const secretFile = join(open.directory, "secret");
@@ -112,7 +112,7 @@ systemTest("the doctor says on which side a secret is missing", async () => {
   assert(kinds(await findings(secret)).includes("wrong_secret C"));
 });
 
-systemTest("the doctor names a node of another cluster, and one with another lease", async () => {
+systemTest("doctor reports a mismatched cluster name or lease configuration", async () => {
   const settings = (name: string) => ({ leaseWindowMs: name === "C" ? 3000 : 2000 });
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"], settings });
   await cluster.start("A", "B");
@@ -125,7 +125,7 @@ systemTest("the doctor names a node of another cluster, and one with another lea
   assertMatch(a!.text, /^node A belongs to cluster "test", and the request is for "other"/);
 });
 
-systemTest("the doctor names a state directory that cannot be written", async () => {
+systemTest("doctor reports an unwritable state directory", async () => {
   await using cluster = await Cluster.create();
   const file = join(cluster.directory, "file");
   Deno.writeTextFileSync(file, "");
@@ -133,10 +133,10 @@ systemTest("the doctor names a state directory that cannot be written", async ()
   if (Deno.build.os === "linux") assertEquals([found[0]?.kind, found[0]?.node], ["unwritable_directory", null]);
 });
 
-systemTest("the doctor sees a state file of format 1, which the next start converts", async () => {
+systemTest("doctor recognizes a format 1 state file as usable", async () => {
   await using cluster = await Cluster.create();
   Deno.copyFileSync(new URL("../promises/8854041/state/A.json", import.meta.url), join(cluster.directory, "A.json"));
   const found = await findings(cluster);
-  assertEquals(found.find(({ node }) => node === "A")?.text, "node A does not run");
-  assertStringIncludes(found.find(({ node }) => node === "B")!.text, "has no state of it");
+  assertEquals(found.find(({ node }) => node === "A")?.text, "node A is not running");
+  assertStringIncludes(found.find(({ node }) => node === "B")!.text, "has no state file for it");
 });

@@ -1,30 +1,30 @@
 import { colours, escapeForTerminal } from "../../src/cli/shared/escape.ts";
 import { assertEquals } from "../assert.ts";
 
-Deno.test("control characters are shown as JSON escapes them", () => {
+Deno.test("control characters are escaped as in JSON", () => {
   assertEquals(escapeForTerminal("a\nb\tc\r\b\f"), "a\\nb\\tc\\r\\b\\f");
   assertEquals(escapeForTerminal("\x1b[31m\x00\x1f"), "\\u001b[31m\\u0000\\u001f");
   assertEquals(escapeForTerminal("\x7f\x80\x9b31m\x9f"), "\\u007f\\u0080\\u009b31m\\u009f");
 });
 
-Deno.test("line separators and what turns the direction of writing are escaped", () => {
+Deno.test("line separators and bidirectional controls are escaped", () => {
   assertEquals(escapeForTerminal("\u2028\u2029"), "\\u2028\\u2029");
   assertEquals(escapeForTerminal("\u202a\u202e"), "\\u202a\\u202e");
   assertEquals(escapeForTerminal("\u2066\u2069"), "\\u2066\\u2069");
 });
 
-Deno.test("half of a surrogate pair is escaped, a whole pair is not", () => {
+Deno.test("lone surrogates are escaped, but surrogate pairs are not", () => {
   assertEquals(escapeForTerminal("\ud83d!"), "\\ud83d!");
   assertEquals(escapeForTerminal("\u{1f600}"), "\u{1f600}");
 });
 
-Deno.test("what only looks unusual is left alone", () => {
+Deno.test("quotes, backslashes and harmless non-ASCII characters are not escaped", () => {
   for (const text of ["", 'say "hé"', "C:\\dir", "\u00a0", "\u2027\u202f", "\u2065\u206a"]) {
     assertEquals(escapeForTerminal(text), text);
   }
 });
 
-Deno.test("every code unit is escaped exactly where it is a control, a direction override or half a pair", () => {
+Deno.test("only controls, line separators and lone surrogates are escaped, across all code units", () => {
   const wanted = (unit: number) =>
     unit < 0x20 || (unit >= 0x7f && unit <= 0x9f) || (unit >= 0x2028 && unit <= 0x202e) ||
     (unit >= 0x2066 && unit <= 0x2069) || (unit >= 0xd800 && unit <= 0xdfff);

@@ -1,18 +1,17 @@
 import { run } from "../../src/cli/run.ts";
 import type { Terminal } from "../../src/cli/shared/terminal.ts";
 
-/** A terminal that remembers what was said, and has this on standard input and in its environment. */
+/** A terminal that records output, with fixed standard input and environment. */
 export class FakeTerminal implements Terminal {
-  /** Nobody looks. */
   readonly isInteractive = false;
   /** Lines on standard output. */
   readonly printed: string[] = [];
   /** Lines on standard error. */
   readonly noted: string[] = [];
-  /** Whether standard output takes anything. */
+  /** Set to `false` to simulate a closed standard output. */
   isRead = true;
 
-  /** `input`: what stands on standard input; `null` if it is closed. */
+  /** `input` is `null` for a closed standard input. */
   constructor(
     readonly input: Uint8Array | null = new Uint8Array(),
     readonly environment: Readonly<Record<string, string>> = {},
@@ -40,15 +39,18 @@ export class FakeTerminal implements Terminal {
   }
 }
 
-/** What a command said, and its exit code. */
-export interface Said {
+/** A command's exit code and output. */
+export interface CommandResult {
   readonly code: number;
   readonly printed: readonly string[];
   readonly noted: readonly string[];
 }
 
 /** Runs a command line in this process. */
-export async function paxos(args: readonly string[], terminal: FakeTerminal = new FakeTerminal()): Promise<Said> {
+export async function paxos(
+  args: readonly string[],
+  terminal: FakeTerminal = new FakeTerminal(),
+): Promise<CommandResult> {
   const code = await run(args, terminal);
   return { code, printed: terminal.printed, noted: terminal.noted };
 }

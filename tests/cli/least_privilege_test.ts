@@ -1,4 +1,4 @@
-// A node and a client may be allowed very little: here is what they need, no more and no less.
+// Checks that a minimal set of Deno permissions is both sufficient and necessary for nodes and clients.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { join } from "../../src/platform/paths.ts";
@@ -8,7 +8,7 @@ import { systemTest } from "../permissions.ts";
 
 const root = new URL("../../", import.meta.url);
 
-/** The least that a node with a secret and HTTP needs, and two clients, if the files are where these lines say. */
+/** Minimal permissions for a node with a secret and HTTP, and for two client commands. */
 const LINES = `
 deno run --no-prompt --allow-net=127.0.0.1 --allow-write=/var/lib/paxos \\
   --allow-read=/etc/paxos/paxos.json,/etc/paxos/paxos.secret,/var/lib/paxos \\
@@ -19,23 +19,22 @@ deno run --no-prompt --allow-net=127.0.0.1 --allow-read=/etc/paxos/paxos.json,/e
   --import-map=src/npm_import_map.json main.ts get --config /etc/paxos/paxos.json
 `;
 
-/** A command line of `deno run`: the permissions apart from the rest. */
+/** A `deno run` command line, split into permissions and other arguments. */
 interface CommandLine {
   readonly permissions: ReadonlyMap<string, readonly string[]>;
   readonly rest: readonly string[];
 }
 
-/** What came of it. */
-interface Ended {
+interface ProcessResult {
   readonly code: number;
-  readonly said: string;
+  readonly output: string;
 }
 
-/** The files of one cluster, at the places that the lines name, under other roots. */
-class Machine implements AsyncDisposable {
+/** A cluster whose files are in a temporary directory instead of /etc and /var. */
+class Installation implements AsyncDisposable {
   readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-privilege-" });
   readonly #ports = freePorts(3);
-  readonly #nodes: { readonly child: Deno.ChildProcess; readonly ended: Promise<Ended> }[] = [];
+  readonly #nodes: { readonly child: Deno.ChildProcess; readonly ended: Promise<ProcessResult> }[] = [];
 
   constructor() {
     for (const made of ["etc", "state"]) Deno.mkdirSync(join(this.directory, made));
@@ -73,49 +72,49 @@ class Machine implements AsyncDisposable {
     return { permissions, rest: words.filter((word) => !allowed.includes(word)) };
   }
 
-  /** What the process asks Deno for goes to the file, refused or not; what it may run is not told there, but a refusal ends it. */
-  account(name: string): string {
+  /** Path of Deno's permission audit log. It omits subprocess requests, but a denied one is fatal anyway. */
+  auditLog(name: string): string {
     return join(this.directory, `${name}.jsonl`);
   }
 
   /** Starts a node, and waits until it listens. */
   async serve({ permissions, rest }: CommandLine, name: string): Promise<void> {
     const words = rest.map((word, at) => rest[at - 1] === "serve" ? name : word);
-    const child = this.#spawn({ permissions, rest: words }, this.account(name));
+    const child = this.#spawn({ permissions, rest: words }, this.auditLog(name));
     const { promise: listens, resolve, reject } = Promise.withResolvers<void>();
     const ended = this.#read(child, (text) => /serves HTTP/.test(text) && resolve());
-    ended.then(({ said }) => reject(new Error(said)));
+    ended.then(({ output }) => reject(new Error(output)));
     this.#nodes.push({ child, ended });
     await listens;
   }
 
-  /** Runs a command to its end; a node that does not refuse is interrupted. */
-  async run(line: CommandLine, account = this.account("other")): Promise<Ended> {
-    const child = this.#spawn(line, account);
+  /** Runs a command to completion. A node that starts successfully gets SIGTERM. */
+  async run(line: CommandLine, auditLog = this.auditLog("other")): Promise<ProcessResult> {
+    const child = this.#spawn(line, auditLog);
     return await this.#read(child, (text) => /serves HTTP/.test(text) && child.kill("SIGTERM"));
   }
 
-  async #read(child: Deno.ChildProcess, look: (text: string) => void): Promise<Ended> {
-    const said: string[] = [];
+  async #read(child: Deno.ChildProcess, onLine: (text: string) => void): Promise<ProcessResult> {
+    const output: string[] = [];
     const take = async (stream: ReadableStream<Uint8Array>) => {
       for await (const text of linesOf(stream)) {
-        said.push(text);
-        look(text);
+        output.push(text);
+        onLine(text);
       }
     };
     const [{ code }] = await Promise.all([child.status, take(child.stdout), take(child.stderr)]);
-    return { code, said: said.join("\n") };
+    return { code, output: output.join("\n") };
   }
 
-  #spawn({ permissions, rest }: CommandLine, account: string): Deno.ChildProcess {
+  #spawn({ permissions, rest }: CommandLine, auditLog: string): Deno.ChildProcess {
     const allowed = [...permissions].map(([name, values]) => `--allow-${name}=${values.join(",")}`);
     const args = ["run", ...allowed, ...rest];
-    const env = { DENO_AUDIT_PERMISSIONS: account, NO_COLOR: "1" };
+    const env = { DENO_AUDIT_PERMISSIONS: auditLog, NO_COLOR: "1" };
     return new Deno.Command(Deno.execPath(), { args, cwd: root, env, stdin: "null", stdout: "piped", stderr: "piped" })
       .spawn();
   }
 
-  /** Ends the nodes, and waits until they are gone. */
+  /** Stops the nodes, and waits for them to exit. */
   async stop(): Promise<void> {
     for (const { child } of this.#nodes) child.kill("SIGTERM");
     await Promise.all(this.#nodes.map(({ ended }) => ended));
@@ -128,10 +127,10 @@ class Machine implements AsyncDisposable {
   }
 }
 
-/** What was asked for according to the account, though the command line does not allow it. */
-function beyond(account: string, { permissions }: CommandLine): string[] {
-  const asked = Deno.readTextFileSync(account).trim().split("\n").map((line) => JSON.parse(line));
-  assert(asked.length > 0, "the account was written");
+/** Returns the audited permission requests that the command line does not grant. */
+function excessRequests(auditLog: string, { permissions }: CommandLine): string[] {
+  const asked = Deno.readTextFileSync(auditLog).trim().split("\n").map((line) => JSON.parse(line));
+  assert(asked.length > 0, "the audit log is empty");
   return asked.filter(({ permission, value }) => {
     const allowed = permissions.get(permission) ?? [];
     return !allowed.some((one) =>
@@ -140,7 +139,7 @@ function beyond(account: string, { permissions }: CommandLine): string[] {
   }).map(({ permission, value }) => `${permission} ${value}`);
 }
 
-/** The command line with one permission fewer, for each that it has. */
+/** Returns every variant of the command line that lacks one permission. */
 function oneFewer({ permissions, rest }: CommandLine): { readonly without: string; readonly line: CommandLine }[] {
   return [...permissions].flatMap(([name, values]) =>
     values.map((value) => {
@@ -152,38 +151,38 @@ function oneFewer({ permissions, rest }: CommandLine): { readonly without: strin
   );
 }
 
-systemTest("a node with a secret and HTTP, and clients, ask for nothing but what they are allowed", async () => {
-  await using machine = new Machine();
-  const [serve, propose, get] = machine.lines();
-  await Promise.all(["A", "B", "C"].map((name) => machine.serve(serve, name)));
-  assertMatch((await machine.run(propose, machine.account("propose"))).said, /^chosen \d+ hello$/);
-  assertEquals(await machine.run(get, machine.account("get")), { code: 0, said: "hello" });
-  await machine.stop();
-  const accounts = [...["A", "B", "C"].map((name) => [name, serve] as const), ["propose", propose], [
+systemTest("nodes and clients request only the minimal permissions", async () => {
+  await using installation = new Installation();
+  const [serve, propose, get] = installation.lines();
+  await Promise.all(["A", "B", "C"].map((name) => installation.serve(serve, name)));
+  assertMatch((await installation.run(propose, installation.auditLog("propose"))).output, /^chosen \d+ hello$/);
+  assertEquals(await installation.run(get, installation.auditLog("get")), { code: 0, output: "hello" });
+  await installation.stop();
+  const auditLogs = [...["A", "B", "C"].map((name) => [name, serve] as const), ["propose", propose], [
     "get",
     get,
   ]] as const;
-  for (const [name, line] of accounts) assertEquals(beyond(machine.account(name), line), [], name);
+  for (const [name, line] of auditLogs) assertEquals(excessRequests(installation.auditLog(name), line), [], name);
 });
 
 systemTest(
-  "each of these permissions is needed: without it the program says which, and ends with 2",
+  "without any one of the minimal permissions, paxos names it and exits with code 2",
   async () => {
-    await using machine = new Machine();
-    const fewer = machine.lines().flatMap(oneFewer);
+    await using installation = new Installation();
+    const fewer = installation.lines().flatMap(oneFewer);
     assertEquals(fewer.length, 5 + 3 + 3);
     for (const { without, line } of fewer) {
-      const { code, said } = await machine.run(line);
-      assertEquals(code, 2, `without ${without}: ${said}`);
-      assertMatch(said, new RegExp(`Deno does not allow this: Requires ${without.split(" ")[0]} access to`));
+      const { code, output } = await installation.run(line);
+      assertEquals(code, 2, `without ${without}: ${output}`);
+      assertMatch(output, new RegExp(`Deno does not allow this: Requires ${without.split(" ")[0]} access to`));
     }
   },
 );
 
-systemTest("a program that asks for more is found, though it does without", async () => {
-  await using machine = new Machine();
-  const [, , get] = machine.lines();
-  const greedy = join(machine.directory, "greedy.ts");
+systemTest("the permission audit detects extra requests even if their errors are caught", async () => {
+  await using installation = new Installation();
+  const [, , get] = installation.lines();
+  const greedy = join(installation.directory, "greedy.ts");
   const attempts = [
     "Deno.hostname()",
     'Deno.env.get("HOME")',
@@ -195,8 +194,8 @@ systemTest("a program that asks for more is found, though it does without", asyn
     greedy,
     `${tries.join("\n")}\nawait import(${JSON.stringify(new URL("main.ts", root).href)});\n`,
   );
-  const account = machine.account("greedy");
-  await machine.run({ ...get, rest: get.rest.map((word) => word === "main.ts" ? greedy : word) }, account);
-  const kinds = new Set(beyond(account, get).map((found) => found.split(" ")[0]));
+  const auditLog = installation.auditLog("greedy");
+  await installation.run({ ...get, rest: get.rest.map((word) => word === "main.ts" ? greedy : word) }, auditLog);
+  const kinds = new Set(excessRequests(auditLog, get).map((found) => found.split(" ")[0]));
   assertEquals([...kinds].sort(), ["env", "net", "read", "sys"]);
 });

@@ -1,10 +1,10 @@
-// What happens to real processes whose standard streams are closed, full or slow.
+// Real processes whose standard streams are closed, full or slow.
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 
-/** Runs a shell script in which `$paxos` is the program. */
+/** Runs a shell script in which the function `paxos` starts the program. */
 async function shell(cluster: Cluster, script: string): Promise<string> {
   const { command, args } = selfCommand([]);
   const quoted = [command, ...args].map((word) => `'${word}'`).join(" ");
@@ -18,16 +18,16 @@ async function shell(cluster: Cluster, script: string): Promise<string> {
 }
 
 systemTest(
-  "output that cannot be written ends a command with a sentence at most, and a chosen value is no failure",
+  "unwritable output causes at most a one-line error, and a successful propose still exits with code 0",
   async () => {
     await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
     await cluster.start();
-    const said = await shell(
+    const output = await shell(
       cluster,
       "paxos propose A full > /dev/full; echo $?; paxos get > /dev/full; echo $?; paxos propose A - <&-; echo $?; " +
         "paxos get | true",
     );
-    assertEquals(said.split("\n").filter((line) => !/^usage|lists the options/.test(line)), [
+    assertEquals(output.split("\n").filter((line) => !/^usage|lists the options/.test(line)), [
       "0",
       "3",
       "2",
@@ -39,23 +39,23 @@ systemTest(
   },
 );
 
-systemTest("get --raw and propose - give the same value back, byte for byte", async () => {
+systemTest("get --raw and propose - round-trip a value byte for byte", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   const file = `${cluster.directory}/value`;
-  const said = await shell(
+  const output = await shell(
     cluster,
-    `printf 'a\\nb' | paxos propose A -; paxos get --raw > ${file}; paxos propose B - < ${file}; paxos get --raw | cmp - ${file} && echo same`,
+    `printf 'a\\nb' | paxos propose A -; paxos get --raw > '${file}'; paxos propose B - < '${file}'; paxos get --raw | cmp - '${file}' && echo same`,
   );
-  assertMatch(said, /^chosen \d+ a\\nb\nchosen \d+ a\\nb\nsame\n$/);
+  assertMatch(output, /^chosen \d+ a\\nb\nchosen \d+ a\\nb\nsame\n$/);
 });
 
-systemTest("Ctrl+C on a waiting propose says that the value may still be chosen, and ends with 3", async () => {
+systemTest("Ctrl+C during propose reports an unknown outcome and exits with code 3", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start("A");
   const { command, args } = selfCommand(["propose", "A", "x", "--config", cluster.configFile]);
   const child = new Deno.Command(command, { args: [...args], stdin: "null", stdout: "piped", stderr: "piped" }).spawn();
-  // By now it waits: it says for whom.
+  // The first line on standard error shows that propose is waiting.
   const notes = child.stderr.getReader();
   await notes.read();
   notes.releaseLock();
@@ -65,7 +65,7 @@ systemTest("Ctrl+C on a waiting propose says that the value may still be chosen,
 });
 
 systemTest(
-  "a node whose log goes to a full disk or a closed pipe goes on, and says what it could not print",
+  "a node that logs to a full disk or a closed pipe keeps running, and counts the dropped lines",
   async () => {
     await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
     await cluster.start("B");

@@ -1,26 +1,26 @@
-// The program around its commands: help, errors, completions, and how commands are named.
+// Command dispatch: help, error reporting, completions and the program name.
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { LEAST_DENO, run } from "../../src/cli/run.ts";
-import { programName } from "../../src/cli/shared/self.ts";
+import { programName, selfCommand } from "../../src/cli/shared/self.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { COMMANDS_PAGE, commandsPage } from "./commands_page.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
-Deno.test("without a command the program says how it is used, and ends with 2", async () => {
+Deno.test("without a command, paxos prints its usage and exits with code 2", async () => {
   const { code, printed, noted } = await paxos([]);
   assertEquals([code, printed], [2, []]);
   assertMatch(noted[0]!, /^usage: .*paxos <COMMAND> \[ARGUMENTS\]/);
 });
 
-Deno.test("a version of Deno that is too old is refused with the command that replaces it", async () => {
+Deno.test("an unsupported Deno version is rejected with upgrade instructions", async () => {
   for (
     const [version, code] of [["1.46.3", 2], ["2.8.7", 2], [LEAST_DENO, 0], ["2.10.0", 0], ["3.0.0-rc.1", 0]] as const
   ) {
     const terminal = new FakeTerminal();
     assertEquals(await run(["help"], terminal, version), code, version);
-    const says = `error: paxos needs Deno ${LEAST_DENO} or later, and this is ${version}. Run: deno upgrade`;
-    assertEquals(terminal.noted, code === 0 ? [] : [says]);
+    const message = `error: paxos needs Deno ${LEAST_DENO} or later, and this is ${version}. Run: deno upgrade`;
+    assertEquals(terminal.noted, code === 0 ? [] : [message]);
   }
 });
 
@@ -35,7 +35,7 @@ Deno.test("help explains the program and each command", async () => {
   }
 });
 
-Deno.test("a command that does not exist is refused, with the one that was probably meant", async () => {
+Deno.test("an unknown command is rejected with a suggestion", async () => {
   for (
     const [name, hint] of [["sttus", "did you mean status?"], ["prop", "did you mean propose?"], ["x", "lists all"]]
   ) {
@@ -46,13 +46,14 @@ Deno.test("a command that does not exist is refused, with the one that was proba
   assertEquals((await paxos(["help", "nothing"])).code, 2);
 });
 
-Deno.test("an error names commands as they are typed here", async () => {
+Deno.test("error messages suggest commands with the launcher in use", async () => {
   const { noted } = await paxos(["get", "--config", "/nowhere.json"]);
   assertMatch(noted[0]!, new RegExp(`^error: Cannot read .* with: ${programName()} init$`));
-  assertEquals(programName(), "deno task paxos", "the tests run in a checkout");
+  const launcher = Deno.execPath().split(/[/\\]/).includes("_npx") ? "npx -y deno" : "deno";
+  assertEquals(programName(), `${launcher} task paxos`, "the tests run in a checkout");
 });
 
-Deno.test("completions offer commands, options, nodes, and the words that an option takes", async () => {
+Deno.test("completions offer commands, options, nodes and option values", async () => {
   const offers = async (...words: string[]) => (await paxos(["completion-words", "--", ...words])).printed;
   assert((await offers()).includes("propose"));
   const get = await offers("get");
@@ -64,7 +65,7 @@ Deno.test("completions offer commands, options, nodes, and the words that an opt
   assertEquals((await paxos(["completions", "tcsh"])).code, 2);
 });
 
-systemTest("bash completes a command line by the script", async () => {
+systemTest("the bash completion script completes command names", async () => {
   const [bash] = (await paxos(["completions", "bash"])).printed;
   const fake = 'paxos() { printf "%s\\n" status serve "$@"; }';
   const script = `${fake}\n${bash}\nCOMP_WORDS=(paxos s); COMP_CWORD=1; _paxos paxos s paxos; echo "\${COMPREPLY[@]}"`;
@@ -72,15 +73,32 @@ systemTest("bash completes a command line by the script", async () => {
   assertEquals([new TextDecoder().decode(stdout), new TextDecoder().decode(stderr)], ["status serve\n", ""]);
 });
 
-systemTest("commands.md is what `deno task commands` makes", async () => {
+systemTest("commands.md matches the output of `deno task commands`", async () => {
   assertEquals(Deno.readTextFileSync(COMMANDS_PAGE), await commandsPage());
 });
 
-Deno.test("a mistake in the program is an internal error, not a stack trace of a user's", async () => {
+Deno.test("an unexpected exception is reported as an internal error with exit code 3", async () => {
   const terminal = new FakeTerminal();
   terminal.print = () => {
     throw new Error("the moon is full");
   };
-  assertEquals((await paxos(["version"], terminal)).code, 3, "what was asked for may have been done");
+  assertEquals((await paxos(["version"], terminal)).code, 3, "the command may have taken effect");
   assertMatch(terminal.noted[0]!, /^internal error: Error: the moon is full\n/);
+});
+
+Deno.test("--help lists every command once, grouped by purpose, with serve and propose first", async () => {
+  const sections = (await paxos(["--help"])).printed[0]!.split("\n\nTry it:")[0]!.split("\n\n").slice(2);
+  const groups = sections.map((section) => [...section.matchAll(/^ {2}(\w+)/gm)].map(([, name]) => name!));
+  assertEquals(groups[0], ["serve", "propose", "get", "watch"]);
+  assertEquals(groups.flat(), [...COMMANDS.names]);
+});
+
+Deno.test("child processes use the executable's original path after an upgrade replaces the file", () => {
+  const { execPath } = Deno;
+  Deno.execPath = () => `${execPath()} (deleted)`;
+  try {
+    assertEquals(selfCommand([]).command, execPath());
+  } finally {
+    Deno.execPath = execPath;
+  }
 });

@@ -1,4 +1,4 @@
-// What an operator does with secrets, and what goes wrong, with real nodes that have a secret file each.
+// Secret rotation and its failure modes, with real nodes that each have their own secret file.
 import type { Finding } from "../../src/cli/shared/findings.ts";
 import { fingerprintsOf } from "../../src/cli/secret/steps.ts";
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
@@ -12,58 +12,58 @@ import { Servers } from "../support/servers.ts";
 import { paxos } from "./fake_terminal.ts";
 
 const NAMES = ["A", "B", "C"];
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 
-/** Three nodes, and the machine of an operator, whose files are named `paxos`. */
+/** Three nodes and an operator's host, whose files are named `paxos`. */
 class Site extends Servers {
   static async withSecret(): Promise<Site> {
     const site = new Site();
     site.write("paxos", newSecret());
     site.configure("paxos");
     site.copy(...NAMES);
-    await Promise.all(NAMES.map((name) => site.startSealed(name)));
+    await Promise.all(NAMES.map((name) => site.startWithSecret(name)));
     await site.admitted(...NAMES);
     return site;
   }
 
-  fileOf(machine: string): string {
-    return `${this.directory}/${machine}.secret`;
+  fileOf(host: string): string {
+    return `${this.directory}/${host}.secret`;
   }
 
   get fingerprints(): string[] {
     return fingerprintsOf(readSecrets(this.fileOf("paxos")));
   }
 
-  write(machine: string, text: string): void {
-    Deno.writeTextFileSync(this.fileOf(machine), text, { mode: 0o600 });
+  write(host: string, text: string): void {
+    Deno.writeTextFileSync(this.fileOf(host), text, { mode: 0o600 });
   }
 
-  copy(...machines: string[]): void {
-    for (const machine of machines) this.write(machine, Deno.readTextFileSync(this.fileOf("paxos")));
+  copy(...hosts: string[]): void {
+    for (const host of hosts) this.write(host, Deno.readTextFileSync(this.fileOf("paxos")));
   }
 
-  /** Writes the configuration of a machine, and returns its path. */
-  configure(machine: string, change: Record<string, unknown> = {}): string {
+  /** Writes a host's configuration, and returns its path. */
+  configure(host: string, change: Record<string, unknown> = {}): string {
     const { cluster, nodes, directory } = this;
-    const path = `${directory}/${machine}.json`;
-    // The state of the nodes is out of sight, as it is on another machine.
+    const path = `${directory}/${host}.json`;
+    // Hide the nodes' state files, as if they were on other hosts.
     const stateDir = `${directory}/empty`;
     Deno.writeTextFileSync(
       path,
-      JSON.stringify({ cluster, nodes, stateDir, secretFile: this.fileOf(machine), ...change }),
+      JSON.stringify({ cluster, nodes, stateDir, secretFile: this.fileOf(host), ...change }),
     );
     return path;
   }
 
-  async startSealed(name: string): Promise<void> {
+  async startWithSecret(name: string): Promise<void> {
     await this.start(name, { config: { secretFile: this.fileOf(name) } });
   }
 
-  /** Runs a command of the operator, checks its exit code, and returns all that it said. */
+  /** Runs a command as the operator, checks its exit code, and returns its output. */
   async run(code: number, ...args: string[]): Promise<string> {
-    const said = await paxos([...args, "--config", `${this.directory}/paxos.json`]);
-    const text = [...said.printed, ...said.noted].join("\n");
-    assertEquals(said.code, code, text);
+    const output = await paxos([...args, "--config", `${this.directory}/paxos.json`]);
+    const text = [...output.printed, ...output.noted].join("\n");
+    assertEquals(output.code, code, text);
     return text;
   }
 
@@ -72,8 +72,8 @@ class Site extends Servers {
     await eventually(async () => holds((await client.status(name))!)).finally(() => client.close());
   }
 
-  /** Gives nodes the operator's file, and waits until they have read it. */
-  async spread(...names: string[]): Promise<void> {
+  /** Copies the operator's secret file to the nodes, and waits until they reload it. */
+  async distribute(...names: string[]): Promise<void> {
     this.copy(...names);
     const { allowsSigned } = readSecrets(this.fileOf("paxos"));
     for (const name of names) {
@@ -87,27 +87,27 @@ class Site extends Servers {
 
   async step(...args: string[]): Promise<void> {
     await this.run(0, "secret", ...args);
-    await this.spread(...NAMES);
+    await this.distribute(...NAMES);
   }
 }
 
 async function eventually(holds: () => Promise<boolean>): Promise<void> {
-  const lastMs = performance.now() + PATIENCE_MS;
-  while (!await holds()) assert(performance.now() < lastMs, `this has not come true: ${holds}`);
+  const lastMs = performance.now() + TIMEOUT_MS;
+  while (!await holds()) assert(performance.now() < lastMs, `timed out waiting for: ${holds}`);
 }
 
 async function diagnosis(config: string): Promise<string[]> {
   const { findings }: { findings: Finding[] } = JSON.parse(
     (await paxos(["doctor", "--json", "--config", config])).printed[0]!,
   );
-  // A busy machine adds these.
+  // Ignore findings caused by load on the test host.
   return findings.filter(({ kind }) => kind !== "slow_disk" && kind !== "stood_still").map(({ kind, text }) =>
     `${kind}: ${text}`
   );
 }
 
 systemTest(
-  "a step waits for the machines that lack the file before, and a client with the old file learns that",
+  "a rotation step is refused until all hosts have the previous file, and a client with a retired secret is told why",
   async () => {
     await using site = await Site.withSecret();
     site.copy("late");
@@ -116,21 +116,21 @@ systemTest(
     assertStringIncludes(await site.run(2, "secret", "toString"), "use one of add, promote");
     await site.run(0, "secret", "add");
     const [old, next] = site.fingerprints as [string, string];
-    assertStringIncludes(await site.run(1, "secret", "add"), "a change is under way");
+    assertStringIncludes(await site.run(1, "secret", "add"), "a rotation is in progress");
     assertStringIncludes(await site.run(1, "secret", "retire", old), "is still the first one");
-    await site.spread("A", "B");
+    await site.distribute("A", "B");
     assertStringIncludes(await site.run(1, "secret", "promote"), `node C does not have ${next} yet`);
-    await site.spread("C");
+    await site.distribute("C");
     for (let count = 0; count < 2; count++) await site.run(0, "secret", "promote", next);
-    await site.spread("A", "B");
+    await site.distribute("A", "B");
     assertStringIncludes(await site.run(1, "secret", "retire"), `node C still has ${old}`);
     const status = (await paxos(["status", "--config", config])).printed.join("\n");
     assertStringIncludes(
       status,
-      `of A, B: seals with ${next}, also opens ${old}\nsecret file of C: seals with ${old},`,
+      `of A, B: encrypts with ${next}, also decrypts ${old}\nsecret file of C: encrypts with ${old},`,
     );
-    assertStringIncludes(status, `a client at 127.0.0.1 sealed with ${old}`);
-    await site.spread("C");
+    assertStringIncludes(status, `a client at 127.0.0.1 encrypted with ${old}`);
+    await site.distribute("C");
     assertStringIncludes(await site.run(1, "secret", "retire"), "a client at 127.0.0.1");
     await site.step("retire", "--force");
     assertEquals(site.fingerprints, [next]);
@@ -140,8 +140,8 @@ systemTest(
     assert(site.events.some(([, event]) => event.kind === "trouble" && event.text.includes(`the old secret ${old}`)));
     const late = await PaxosClient.fromConfig(config);
     await eventually(async () => {
-      const told = await late.propose("x", { timeoutMs: 600 });
-      return told.outcome === "unknown" && told.reason.includes(why);
+      const result = await late.propose("x", { timeoutMs: 600 });
+      return result.outcome === "unknown" && result.reason.includes(why);
     });
     site.copy("late");
     assertEquals((await late.propose("x")).outcome, "chosen");
@@ -150,7 +150,7 @@ systemTest(
 );
 
 systemTest(
-  "a running cluster gets its first secret one node at a time, and no later file opens it again",
+  "a running cluster adopts its first secret one node at a time, and a reload cannot disable it",
   async () => {
     await using site = new Site();
     await Promise.all(NAMES.map((name) => site.start(name)));
@@ -167,7 +167,7 @@ systemTest(
       assertStringIncludes(await site.run(1, "secret", "promote"), `node ${name} does not have`);
       site.copy(name);
       await site.stop(name);
-      await site.startSealed(name);
+      await site.startWithSecret(name);
       await site.reports(name, ({ votes }) => votes);
       await everywhere();
     }
@@ -175,7 +175,7 @@ systemTest(
       await site.run(0, "secret", step);
       await site.run(1, "secret", step);
       for (const name of NAMES) {
-        await site.spread(name);
+        await site.distribute(name);
         await everywhere();
       }
     }
@@ -187,7 +187,7 @@ systemTest(
   },
 );
 
-systemTest("a client that only signs is answered in its form, until the operator forbids that", async () => {
+systemTest("a client that only signs gets signed replies, except under forbid-signed", async () => {
   await using site = await Site.withSecret();
   const seal = await MessageSecurity.create("@small", readSecrets(site.fileOf("paxos")));
   const request = new TextEncoder().encode('{"cluster":"test","requests":[{"operation":"open","requestId":"r"}]}');
@@ -206,13 +206,13 @@ systemTest("a client that only signs is answered in its form, until the operator
   assertStringIncludes(await ask(), "sealed A ");
 });
 
-systemTest("a watch that has only a connection goes on after its secret is given up", async () => {
+systemTest("a watch over TCP continues after its secret is retired", async () => {
   await using site = await Site.withSecret();
   const { listen } = platform;
   platform.listen = (address) => Object.assign(listen(address), { send: () => Promise.resolve(0) });
   const client = await PaxosClient.fromConfig(site.configure("paxos")).finally(() => platform.listen = listen);
-  const event = client.watch({ node: "A", from: 0, signal: AbortSignal.timeout(PATIENCE_MS) }).next();
-  // Both wait for the same connection. After the second answer, the watch knows that it went over it.
+  const event = client.watch({ node: "A", from: 0, signal: AbortSignal.timeout(TIMEOUT_MS) }).next();
+  // Both watches share one connection. Once the second one returns, the first is known to be using TCP.
   await client.status("A");
   await client.watch({ node: "A", key: "other", signal: AbortSignal.timeout(600) }).next();
   for (const step of ["add", "promote", "retire"]) await site.step(step, "--force");
@@ -222,14 +222,14 @@ systemTest("a watch that has only a connection goes on after its secret is given
 });
 
 systemTest(
-  "the doctor tells another secret from none, from a node that is down, and from a stale address",
+  "doctor distinguishes a wrong secret, a missing secret, a stopped node and a stale address",
   async () => {
     await using site = await Site.withSecret();
     site.write("other", newSecret());
     const [other] = fingerprintsOf(readSecrets(site.fileOf("other")));
     const { A, B, C } = site.nodes;
     await site.stop("C");
-    const down = `not_running: node C does not run, and ${site.directory}/empty has no state of it`;
+    const down = `not_running: node C is not running, and ${site.directory}/empty has no state file for it`;
     const both = (text: string) => [`wrong_secret: node A ${text}`, `wrong_secret: node B ${text}`, down];
     assertEquals(
       await diagnosis(site.configure("other")),
@@ -245,7 +245,7 @@ systemTest(
       down,
     ]);
     site.write("C", newSecret());
-    await site.startSealed("C");
+    await site.startWithSecret("C");
     assertEquals(await diagnosis(site.configure("paxos")), [
       `wrong_secret: node C does not have the secret of this configuration, ${site.fingerprints}`,
     ]);

@@ -1,7 +1,7 @@
 import { stopSignals } from "../../src/cli/shared/signals.ts";
 import { assertEquals } from "../assert.ts";
 
-Deno.test("on Windows Ctrl+C and Ctrl+Break ask for the end, elsewhere SIGINT and SIGTERM", () => {
+Deno.test("the stop signals are SIGINT and SIGBREAK on Windows, and SIGINT and SIGTERM elsewhere", () => {
   assertEquals(stopSignals("windows"), ["SIGINT", "SIGBREAK"]);
   for (const os of ["linux", "darwin", "freebsd"] as const) assertEquals(stopSignals(os), ["SIGINT", "SIGTERM"]);
 });

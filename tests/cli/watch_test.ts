@@ -1,4 +1,4 @@
-// `paxos watch` with a command, and before a reader that leaves.
+// `paxos watch` with a command, and with a closed output pipe.
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { join } from "../../src/platform/paths.ts";
 import { assertEquals } from "../assert.ts";
@@ -6,7 +6,7 @@ import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
-async function founded(): Promise<{ servers: Servers; config: string }> {
+async function bootstrap(): Promise<{ servers: Servers; config: string }> {
   const servers = new Servers();
   await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
   await servers.admitted("A", "B", "C");
@@ -15,8 +15,8 @@ async function founded(): Promise<{ servers: Servers; config: string }> {
   return { servers, config };
 }
 
-systemTest("watch runs a command for the newest value, once at a time, until it fails", async () => {
-  const { servers, config } = await founded();
+systemTest("watch runs a command for the newest value, one run at a time, until it fails", async () => {
+  const { servers, config } = await bootstrap();
   await using _ = servers;
   const client = await servers.client();
   const file = join(servers.directory, "runs");
@@ -30,9 +30,9 @@ systemTest("watch runs a command for the newest value, once at a time, until it 
   };
   Deno.writeTextFileSync(file, "");
   const gate = join(servers.directory, "gate");
-  // The second run waits, so that changes can come in the meantime.
-  const script = `value=$(cat); echo "$PAXOS_KEY $PAXOS_INSTANCE $value$PAXOS_DELETED" >> ${file}
-    while [ "$value" = slow ] && [ ! -e ${gate} ]; do sleep 0.02; done; [ "$value" != end ] || exit 7`;
+  // The second run blocks, so that changes accumulate.
+  const script = `value=$(cat); echo "$PAXOS_KEY $PAXOS_INSTANCE $value$PAXOS_DELETED" >> "${file}"
+    while [ "$value" = slow ] && [ ! -e "${gate}" ]; do sleep 0.02; done; [ "$value" != end ] || exit 7`;
   const first = await set("first");
   const watching = paxos(["watch", "--key", "mode", "--config", config, "--", "sh", "-c", script]);
   await until(1);
@@ -51,8 +51,8 @@ systemTest("watch runs a command for the newest value, once at a time, until it 
   assertEquals((await idle).code, 8);
 });
 
-systemTest("watch ends when its reader has left, and does not wait for another change", async () => {
-  const { servers, config } = await founded();
+systemTest("watch exits as soon as its output pipe closes, without waiting for a change", async () => {
+  const { servers, config } = await bootstrap();
   await using _ = servers;
   await (await servers.client()).propose("hello");
   const { command, args } = selfCommand(["watch", "--from", "0", "--config", config], ["--allow-run"]);

@@ -14,54 +14,54 @@ const LEASE_WINDOW_MS = 1000;
 
 export const demo: Command = command({
   name: "demo",
-  summary: "run three nodes in this terminal: set values, kill nodes, see them come back",
+  summary: "run a cluster in this terminal: set values, kill and restart nodes",
   options: {
-    "nodes N": "how many nodes, 3 to 7 (default: 3)",
+    "nodes N": "number of nodes, 3 to 7 (default: 3)",
     master: "elect one node as master, with a lease of one second",
     lab: "also show the nodes and their messages on a page in your browser",
   },
   help: [
     'Type a value to set it, "crash C" to kill a node, "restart C" to start it again, or "help". If standard input is not a terminal, you ' +
     "see a guided tour of a few seconds.",
-    "The nodes are real processes on free ports of this machine. Nothing remains of them afterwards.",
+    "The nodes are real processes on free local ports. Their state is deleted on exit.",
   ],
   examples: {
     "paxos demo": "three nodes, and a prompt",
-    "paxos demo --lab": "the same, and a page where you watch them",
+    "paxos demo --lab": "also watch the nodes in a browser",
     "paxos demo --nodes 5 < /dev/null": "the guided tour, with five nodes",
   },
 }, async (given, terminal) => {
   const count = given.nodes === undefined ? 3 : integerInRange("--nodes", given.nodes, 3, 7);
   const isTour = !Deno.stdin.isTerminal();
-  const say = (line: string) => void terminal.print(escapeForTerminal(line));
+  const print = (line: string) => void terminal.print(escapeForTerminal(line));
   await using cluster = new LocalCluster({
     count,
     http: given.lab,
     ...(given.master && { serveArgs: ["--master"], settings: { leaseWindowMs: LEASE_WINDOW_MS } }),
-    printed: (name, line) => isTour && !/^(->|<-|waits) /.test(line) && say(`   ${name}: ${line}`),
+    printed: (name, line) => isTour && !/^(->|<-|waits) /.test(line) && print(`   ${name}: ${line}`),
   });
-  const ignore = onStopSignal(() => void cluster[Symbol.asyncDispose]().finally(() => Deno.exit(EXIT.done)));
+  const removeListeners = onStopSignal(() => void cluster[Symbol.asyncDispose]().finally(() => Deno.exit(EXIT.done)));
   const client = await PaxosClient.open(cluster);
   const page = given.lab
     ? await serveLab(0, Object.values(cluster.nodes).map(({ port }) => `http://127.0.0.1:${port}`))
     : null;
   try {
     if (page !== null) {
-      say(`Watch the nodes at ${page.url}#live`);
+      print(`Watch the nodes at ${page.url}#live`);
       if (!isTour) openBrowser(`${page.url}#live`);
     }
-    if (isTour) await runTour(cluster, client, say);
+    if (isTour) await runTour(cluster, client, print);
     else {
       const prompt = () => void terminal.print("> ", "");
-      await runPrompt({ cluster, client, lines: linesOf(Deno.stdin.readable), say, prompt });
+      await runPrompt({ cluster, client, lines: linesOf(Deno.stdin.readable), print, prompt });
     }
     return EXIT.done;
   } catch (error) {
     if (!(error instanceof TourError)) throw error;
-    terminal.note(escapeForTerminal(`The demo ends here: ${error.message}`));
+    terminal.note(escapeForTerminal(`The demo failed: ${error.message}`));
     return EXIT.no;
   } finally {
-    ignore();
+    removeListeners();
     client.close();
     await page?.close();
   }

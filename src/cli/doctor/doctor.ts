@@ -1,57 +1,61 @@
 import { PaxosClient } from "../../client/client.ts";
 import { parseAddress, resolveAddress } from "../../net/addresses.ts";
 import type { ClusterConfiguration } from "../../config/configuration.ts";
-import { examine } from "./examination.ts";
+import { inspectNode } from "./inspection.ts";
 import { withClient } from "../shared/cluster.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
-import { findingsOf, silentMembers } from "../shared/findings.ts";
+import { findingsOf, unresponsiveMembers } from "../shared/findings.ts";
 import { askNodes, membersOf, type NodeReport } from "../shared/reports.ts";
 import { asTyped } from "../shared/self.ts";
-import { directoryFindings, explainSilence, type Sighting } from "./silence.ts";
+import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "../shared/summary.ts";
 
-/** How long a node may take to answer, and how long a silent node gets for other questions, in milliseconds. */
+/** Timeouts for the status request, and for follow-up requests to an unresponsive node. */
 const [STATUS_MS, RETRY_MS] = [1000, 300];
 
 export const doctor: Command = command({
   name: "doctor",
-  summary: "find out what is wrong with a cluster, and what to do next",
+  summary: "diagnose a cluster and suggest fixes",
   options: {
     json: 'print one JSON object: {"healthy", "findings": [{"kind", "node", "text", "next"}]}',
     ...CONFIG,
-    "state-dir DIR": "where the nodes of this machine keep their state, if they were started with this option",
+    "state-dir DIR": "the state directory of local nodes, if they were started with this option",
   },
   help: [
-    "Asks all nodes for their state and which peers they reach. If a node of this machine is silent, it looks at its port, process and state, " +
-    "and tries to write to the disk. It changes nothing, and takes three seconds at most. Each problem comes with the next command.",
-    "Exit codes: 0 nothing is wrong, 1 something is.",
+    "Asks all nodes for their status and which peers they reach. If a local node does not respond, checks its port, process, state " +
+    "file and disk. Changes nothing, and takes at most three seconds. Each problem comes with a command to run next.",
+    "Exit codes: 0 healthy, 1 problems were found.",
   ],
   examples: {
-    "paxos doctor": "examine the cluster, and the nodes of this machine",
-    "paxos doctor --config /etc/paxos/paxos.json": "the cluster of this file",
+    "paxos doctor": "check the cluster and the nodes on this host",
+    "paxos doctor --config /etc/paxos/paxos.json": "use this configuration file",
   },
 }, (given, terminal) =>
   withClient(terminal, given.config, async (client, configuration) => {
     const stateDir = stateDirectory(given["state-dir"], configuration, terminal);
     const reports = await askNodes(client, { timeoutMs: STATUS_MS, reach: true });
     const { secretFile } = configuration;
-    const seen = await Promise.all(
-      silentMembers(reports).map((name) => lookAt(name, client, configuration, stateDir, reports)),
+    const probes = await Promise.all(
+      unresponsiveMembers(reports).map((name) => probeNode(name, client, configuration, stateDir, reports)),
     );
-    // The next command may be for another shell or machine, which lacks the variable.
+    // The suggested command may run in another shell or on another host, where PAXOS_CONFIG is not set.
     const options = {
       config: given.config ?? (terminal.env("PAXOS_CONFIG") || undefined),
       "state-dir": given["state-dir"],
     };
     const evidence = { reports, stateDir, options, secretFile };
-    // Only nodes on this machine need its disk. If one of them hangs, the disk may be the reason, and writing to it would hang too.
-    const mayWrite = seen.every(({ isLocked }) => !isLocked) &&
-      (seen.length === 0 || seen.some(({ port }) => port !== "elsewhere"));
+    // Probe the disk only if local nodes may use it. Skip it if one hangs: a stuck disk would block the probe too.
+    const mayWrite = probes.every(({ isLocked }) => !isLocked) &&
+      (probes.length === 0 || probes.some(({ port }) => port !== "elsewhere"));
     const findings = [
       ...mayWrite ? directoryFindings(stateDir) : [],
-      ...findingsOf(reports, options, (name) => explainSilence(seen.find((one) => one.name === name)!, evidence)),
+      ...findingsOf(
+        reports,
+        options,
+        (name) => diagnoseUnresponsive(probes.find((one) => one.name === name)!, evidence),
+      ),
     ].map((finding) => ({ ...finding, next: asTyped(finding.next) }));
     const isHealthy = findings.length === 0;
     if (given.json) {
@@ -59,36 +63,42 @@ export const doctor: Command = command({
       return isHealthy ? EXIT.done : EXIT.no;
     }
     const colour = colours(terminal.isInteractive, terminal.env("NO_COLOR"));
-    const say = (text: string, paint = (text: string) => text) => terminal.print(paint(escapeForTerminal(text)));
-    for (const sentence of summaryOf(reports)) say(sentence);
-    // Somebody whose cluster is down must not take this for the state of that cluster.
+    const print = (text: string, paint = (text: string) => text) => terminal.print(paint(escapeForTerminal(text)));
+    for (const sentence of summaryOf(reports)) print(sentence);
+    // Without this warning, a report on the default cluster could be mistaken for one on the user's cluster.
     const missing = missingConfiguration(reports, configuration);
-    if (missing !== null) say(missing, colour.red);
+    if (missing !== null) print(missing, colour.red);
     for (const { kind, text, next } of findings) {
-      say(`${kind.replaceAll("_", " ")}: ${text}`, colour.red);
-      say(`  next: ${next}`);
+      print(`${kind.replaceAll("_", " ")}: ${text}`, colour.red);
+      print(`  next: ${next}`);
     }
-    for (const advice of adviceOf(reports, configuration)) say(advice);
-    if (isHealthy) say("nothing is wrong, as far as can be seen from here", colour.green);
+    for (const advice of adviceOf(reports, configuration)) print(advice);
+    if (isHealthy) print("nothing is wrong, as far as can be seen from here", colour.green);
     return isHealthy ? EXIT.done : EXIT.no;
   }));
 
-/** Examines a silent node: asks it in other ways, and looks at its files on this machine. */
-async function lookAt(
+/** Probes an unresponsive node with other requests, and inspects its local files. */
+async function probeNode(
   name: string,
   client: PaxosClient,
   { cluster, nodes, secretFile }: ClusterConfiguration,
   stateDir: string,
   reports: readonly NodeReport[],
-): Promise<Sighting> {
+): Promise<NodeProbe> {
   const written = parseAddress(membersOf(reports).find((member) => member.name === name)?.address ?? "");
   const address = await resolveAddress(written ?? nodes.get(name)!);
-  const [read, answersUnsealed, examination] = await Promise.all([
+  const [read, answersUnauthenticated, inspection] = await Promise.all([
     client.get({ node: name, local: true, timeoutMs: RETRY_MS }),
     secretFile !== undefined && answersWithoutSecret(name, cluster, address),
-    examine({ name, cluster, address, stateDir }),
+    inspectNode({ name, cluster, address, stateDir }),
   ]);
-  return { ...examination, name, address, refusal: read.outcome === "refused" ? read.reason : null, answersUnsealed };
+  return {
+    ...inspection,
+    name,
+    address,
+    refusal: read.outcome === "refused" ? read.reason : null,
+    answersUnauthenticated,
+  };
 }
 
 async function answersWithoutSecret(name: string, cluster: string, address: Deno.NetAddr): Promise<boolean> {

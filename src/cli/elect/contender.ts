@@ -1,51 +1,53 @@
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
 import type { Condition, Lease } from "../../client/leases/election.ts";
 
-/** The exit codes of `paxos elect`, as `timeout` has them. Otherwise it ends with that of the command. */
+/** Exit codes of `paxos elect` itself, following timeout(1). */
 export const ELECT_EXIT = {
   /** The command could not start in time. */
   notStarted: 124,
-  /** A process that a signal has ended returns this plus the number of the signal. */
+  /** The guard process could not be spawned. */
+  spawnFailed: 126,
+  /** Added to the number of the signal that killed the process. */
   signal: 128,
 } as const;
 
 /** What `paxos elect` does next. */
 export type Step =
-  /** Wait until this time, or until something happens. */
+  /** Sleep until this time, a signal, or the command's exit. */
   | { readonly kind: "wait"; readonly untilMs: number }
-  /** Read the value, and call `looked`. */
-  | { readonly kind: "look"; readonly timeoutMs: number }
-  /** Write the value, or delete it, and call `written`. */
+  /** Read the key, then call `onRead`. */
+  | { readonly kind: "read"; readonly timeoutMs: number }
+  /** Write or delete the key, then call `onWrite`. */
   | {
     readonly kind: "write";
     readonly value: string | null;
     readonly condition: Condition;
     readonly timeoutMs: number;
   }
-  /** Start the command under this lease. When it has ended, call `ended`. */
+  /** Start the command under this lease, and call `onExit` when it exits. */
   | { readonly kind: "start"; readonly lease: Lease; readonly run: string | null }
-  /** The lease is over: end the command. */
+  /** The lease expired: stop the command. */
   | { readonly kind: "stop" }
-  | { readonly kind: "leave"; readonly code: number };
+  | { readonly kind: "exit"; readonly code: number };
 
 /**
- * One machine that wants to run a command. It decides what happens, and its caller does it. All times are in milliseconds since the start of
- * `paxos elect`, on a clock that nobody sets.
+ * One host's election logic, without I/O: the caller executes the steps. Times are monotonic milliseconds since `paxos
+ * elect` started.
  */
 export interface Contender {
   /** The lease under which the command runs, or may start. */
   readonly lease: Lease | null;
   next(nowMs: number): Step;
-  looked(found: GetOutcome, nowMs: number): void;
-  written(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void;
-  /** The command has ended by itself or by a signal from outside with this exit code, or, with `null`, because its lease was over. */
-  ended(code: number | null, nowMs: number): void;
-  /** Somebody wants `paxos elect` to end, by the signal of this number. If the command runs, it gets the signal, and `ended` follows. */
-  interrupted(signal: number, nowMs: number): void;
+  onRead(found: GetOutcome, nowMs: number): void;
+  onWrite(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void;
+  /** The command exited. `code` is `null` if it was stopped because the lease expired. */
+  onExit(code: number | null, nowMs: number): void;
+  /** `paxos elect` received a stop signal. A running command is signalled too, and `onExit` follows. */
+  onSignal(signal: number, nowMs: number): void;
 }
 
-/** Prints a line. Trouble is always printed, and other news only if somebody wants to see them. */
-export type Say = (text: string, isTrouble: boolean) => void;
+/** Logs a line. Warnings are always printed; other lines only for services or on a terminal. */
+export type Log = (text: string, isWarning: boolean) => void;
 
-/** How long a read may take if the command has to start at once, in milliseconds. */
-export const MIN_LOOK_MS = 5000;
+/** Minimum read timeout, so that `--wait 0` still gets one attempt. */
+export const MIN_READ_TIMEOUT_MS = 5000;

@@ -6,15 +6,14 @@ import type { Terminal } from "../shared/terminal.ts";
 import { Deadline } from "../../client/leases/clock.ts";
 import { leaseMs } from "../../client/leases/election.ts";
 
-/** How often to look at the clocks, in milliseconds. A short ttl needs it more often. */
+/** Maximum interval between deadline checks. A short TTL shortens it. */
 const MAX_TICK_MS = 250;
 
 /**
- * `paxos elect-guard`: runs the command of `paxos elect` in its own process group. It ends the group if the parent is gone or does not
- * renew the lease in time.
- *
- * The parent listens at the port. The guard sends the token and the time on its clock, and receives deadlines on that clock, one per line.
- * If the command ends by itself, the guard returns its exit code. Otherwise it kills the whole group, including itself.
+ * `paxos elect-guard`: runs the command of `paxos elect` in its own process group, and kills the group (itself
+ * included) if the parent dies or fails to renew the lease. Otherwise it exits with the command's code. The guard
+ * connects to the parent's port, sends the token and its clock reading, and receives deadlines on that clock, one per
+ * line.
  */
 export const electGuard: Command = command({
   name: "elect-guard",
@@ -25,7 +24,7 @@ export const electGuard: Command = command({
   return await guard.run(COMMAND, deadlinesFrom(integerInRange("PORT", PORT, 1, 65_535), TOKEN));
 });
 
-/** The deadlines of the parent. They end when the parent does, or no longer wants the lease. */
+/** Yields the parent's deadlines until it exits or releases the lease. */
 async function* deadlinesFrom(port: number, token: string): AsyncGenerator<number, void, void> {
   try {
     const parent = await Deno.connect({ hostname: "127.0.0.1", port });
@@ -45,20 +44,20 @@ class Guard {
     const { stopMs, killMs } = leaseMs(ttlMs);
     this.#deadline = new Deadline(stopMs);
     this.#graceMs = killMs - stopMs;
-    // The signals are for the group. The guard ignores them, because it must see the others end.
+    // The guard must outlive the rest of its process group, so it ignores signals sent to the group.
     for (const signal of ["SIGTERM", "SIGINT"] as const) Deno.addSignalListener(signal, () => {});
   }
 
   async run(command: readonly string[], deadlines: AsyncGenerator<number, void, void>): Promise<number> {
     const first = await deadlines.next();
     if (!first.done) this.#deadline.extend(first.value);
-    if (this.#deadline.leftMs() <= 0) return this.#endGroup();
+    if (this.#deadline.leftMs() <= 0) return this.#killGroup();
     const child = startCommand(command, { stdin: "inherit", stdout: "inherit", stderr: "inherit" }, this.terminal);
     if (typeof child === "number") return child;
     this.#follow(deadlines);
     this.#watch();
     const { code } = await child.status;
-    return this.#stopping ? this.#endGroup() : code;
+    return this.#stopping ? this.#killGroup() : code;
   }
 
   async #follow(deadlines: AsyncGenerator<number, void, void>): Promise<void> {
@@ -69,7 +68,7 @@ class Guard {
   #watch(): void {
     const leftMs = this.#deadline.leftMs();
     if (leftMs <= 0) this.#stop();
-    if (leftMs <= -this.#graceMs) this.#endGroup();
+    if (leftMs <= -this.#graceMs) this.#killGroup();
     setTimeout(() => this.#watch(), Math.min(this.#graceMs / 10, MAX_TICK_MS));
   }
 
@@ -79,8 +78,8 @@ class Guard {
     Deno.kill(-Deno.pid, "SIGTERM");
   }
 
-  #endGroup(): never {
+  #killGroup(): never {
     Deno.kill(-Deno.pid, "SIGKILL");
-    throw new Error("unreachable: the guard is one of its group");
+    throw new Error("unreachable: the guard belongs to the process group it killed");
   }
 }

@@ -2,23 +2,23 @@ import { linesOf } from "../shared/lines.ts";
 import { selfCommand } from "../shared/self.ts";
 import type { Lease } from "../../client/leases/election.ts";
 
-/** What the command finds in its environment, besides that of `paxos elect`. */
+/** Variables added to the command's inherited environment. */
 export type CommandEnvironment = Readonly<Record<`PAXOS_${string}`, string>>;
 
 /**
- * The command and its guard, as seen by `paxos elect`. Both know the deadline. If one of them is killed, stopped or hangs, the other ends
- * the command.
+ * The parent's handle on the command and its guard process. Parent and guard both enforce the lease deadline, so the
+ * command stops even if one of them is killed or hangs.
  */
 export class GuardedCommand {
-  /** Resolves when both have ended: with the exit code if the command ended by itself or by `signal`, and otherwise with `null`. */
+  /** Resolves with the exit code if the command exited on its own or through `signal()`, otherwise with `null`. */
   readonly ended: Promise<number | null>;
   readonly #guard: Deno.ChildProcess;
-  /** The guard asks here for deadlines. Its standard input is that of the command. */
+  /** Deadlines go over a socket, because the guard's standard input belongs to the command. */
   readonly #listener: Deno.TcpListener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   readonly #token: string = crypto.randomUUID();
   #deadlines: WritableStreamDefaultWriter<Uint8Array<ArrayBuffer>> | null = null;
   #lease: Lease;
-  /** How much later this process began than the guard, on their clocks and in milliseconds. */
+  /** This process's monotonic clock minus the guard's. */
   #offsetMs = 0;
   #killTimer: ReturnType<typeof setTimeout> | undefined;
   #wasSignalled = false;
@@ -27,40 +27,45 @@ export class GuardedCommand {
     const { port } = this.#listener.addr as Deno.NetAddr;
     const args = ["elect-guard", String(ttlMs), String(port), this.#token, "--", ...command];
     const self = selfCommand(args, ["--allow-run", "--allow-sys=osUptime"]);
-    // As the leader of a process group, so that a signal reaches the command and its children.
-    this.#guard = new Deno.Command(self.command, {
-      ...{ args: [...self.args], env: environment, detached: true },
-      ...{ stdin: "inherit", stdout: "inherit", stderr: "inherit" },
-    }).spawn();
+    // Detached: the guard leads a process group, so a signal reaches the command and its children.
+    try {
+      this.#guard = new Deno.Command(self.command, {
+        ...{ args: [...self.args], env: environment, detached: true },
+        ...{ stdin: "inherit", stdout: "inherit", stderr: "inherit" },
+      }).spawn();
+    } catch (error) {
+      this.#closeListener();
+      throw error;
+    }
     this.#lease = lease;
-    this.#answerGuard().catch(() => {});
+    this.#acceptGuard().catch(() => {});
     this.ended = this.#end();
     this.extend(lease);
   }
 
-  /** Passes on that the lease was renewed. */
+  /** Forwards a lease renewal to the guard. */
   extend(lease: Lease): void {
     this.#lease = lease;
-    this.#tellDeadline();
+    this.#sendDeadline();
     clearTimeout(this.#killTimer);
     this.#killTimer = setTimeout(() => this.#send("SIGKILL"), Math.max(lease.killAtMs - performance.now(), 0));
   }
 
-  /** Ends the command with SIGTERM, and at the deadline with SIGKILL. */
+  /** Stops the command with SIGTERM, then with SIGKILL at the deadline. */
   stop(): void {
     // If the guard is gone, `ended` reports it.
     this.#deadlines?.close().catch(() => {});
     this.#closeListener();
   }
 
-  /** Sends a signal to the command and everything that it has started. */
+  /** Signals the command's whole process group. */
   signal(signal: Deno.Signal): void {
     this.#wasSignalled = true;
     this.#send(signal);
   }
 
-  /** Waits for the guard, and sends it deadlines on its own clock. */
-  async #answerGuard(): Promise<void> {
+  /** Accepts the guard's connection, and measures the offset between the two clocks. */
+  async #acceptGuard(): Promise<void> {
     for await (const connection of this.#listener) {
       const lines = linesOf(connection.readable)[Symbol.asyncIterator]();
       const [token, guardMs] = ((await lines.next()).value ?? "").split(" ");
@@ -68,16 +73,16 @@ export class GuardedCommand {
         connection.close();
         continue;
       }
-      // The message took some time, so the deadlines come a little too early, never too late.
+      // Message latency makes the guard's deadlines slightly early, never late.
       this.#offsetMs = performance.now() - Number(guardMs);
       this.#deadlines = connection.writable.getWriter();
       this.#deadlines.closed.catch(() => {});
       this.#closeListener();
-      return this.#tellDeadline();
+      return this.#sendDeadline();
     }
   }
 
-  #tellDeadline(): void {
+  #sendDeadline(): void {
     const line = `${this.#lease.stopAtMs - this.#offsetMs}\n`;
     this.#deadlines?.write(new TextEncoder().encode(line)).catch(() => {});
   }
@@ -86,7 +91,7 @@ export class GuardedCommand {
     const { code, signal } = await this.#guard.status;
     clearTimeout(this.#killTimer);
     this.stop();
-    // Kill everything that the command has left behind, or the command itself if somebody has killed the guard.
+    // Kill leftover children, and the command itself if only the guard was killed.
     this.#send("SIGKILL");
     return signal === null || this.#wasSignalled ? code : null;
   }
@@ -103,7 +108,7 @@ export class GuardedCommand {
     try {
       this.#listener.close();
     } catch {
-      // It is closed.
+      // Already closed.
     }
   }
 }

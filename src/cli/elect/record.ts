@@ -1,17 +1,14 @@
-// What the holder of a job writes. People read it too, with `paxos get --all`.
+// The value stored under a job's key. It is human-readable because `paxos get --all` shows it.
 
 /** A run of a job, as its holder reports it. */
 export interface JobRecord {
-  /**
-   * `running`: the job is running. `done`: it has succeeded. `over`: the same, and its holder has left. `failed`: another machine should run
-   * it.
-   */
+  /** `done`: succeeded. `over`: succeeded, and the holder has exited. `failed`: another host should retry. */
   readonly state: "running" | "done" | "over" | "failed";
   /** How long `paxos elect` has been running on the holder, in milliseconds. */
   readonly ageMs: number;
   /** The name of the holder. */
   readonly name: string;
-  /** `null` if the holder has an older version, whose runs have no time. */
+  /** `null` if written by an older version, which records no due time. */
   readonly run: RunId | null;
 }
 
@@ -19,7 +16,7 @@ export interface JobRecord {
 export interface RunId {
   /** When the run was due, on the wall clock in milliseconds. */
   readonly dueMs: number;
-  /** A random text, by which a process recognizes what it has written. */
+  /** Random ID by which a process recognizes its own writes. */
   readonly token: string;
 }
 
@@ -48,7 +45,9 @@ export function parseRecord(value: string): JobRecord | null {
 const CRON_LATE_MS = 10_000;
 const MINUTE_MS = 60_000;
 
-/** Returns when a job was due that starts now. If it is cron's, this is the minute, so machines agree although their clocks differ. */
+/**
+ * Returns the due time of a job starting now. Cron starts round down to the minute, so hosts agree despite clock skew.
+ */
 export function dueTime(wallMs: number): number {
   const lateMs = wallMs % MINUTE_MS;
   return lateMs < CRON_LATE_MS ? wallMs - lateMs : wallMs - wallMs % 1000;

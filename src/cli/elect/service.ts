@@ -1,27 +1,27 @@
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
-import { type Contender, ELECT_EXIT, MIN_LOOK_MS, type Say, type Step } from "./contender.ts";
+import { type Contender, ELECT_EXIT, type Log, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
 import { Election, type Lease, RELEASE_MS } from "../../client/leases/election.ts";
 
 export interface ServiceOptions {
   readonly ttlMs: number;
-  /** The text that the holder writes. */
+  /** The value stored while this host holds the lease. */
   readonly value: string;
   /** The command must start within this time. */
   readonly waitMs: number;
-  /** Says which nodes were asked. */
-  readonly asked: string;
-  readonly say: Say;
+  /** Names the configuration in use, for error messages. */
+  readonly configHint: string;
+  readonly log: Log;
 }
 
-/** A command that runs until somebody stops it, on one machine at a time. */
+/** Election logic for a long-running command that must run on one host at a time. */
 export class Service implements Contender {
   readonly #election: Election;
-  #phase: "contends" | "runs" | "releases" | "over" = "contends";
-  /** The last write of this machine, which it deletes in the end. */
+  #phase: "candidate" | "running" | "releasing" | "over" = "candidate";
+  /** The instance of this host's last write. Releasing the lease is conditional on it. */
   #instance: number | null = null;
   #code = 0;
   #isInterrupted = false;
-  #hasLooked = false;
+  #hasRead = false;
   #reason = "";
 
   constructor(readonly options: ServiceOptions) {
@@ -37,75 +37,75 @@ export class Service implements Contender {
     const { lease } = this.#election;
     switch (this.#phase) {
       case "over":
-        return { kind: "leave", code: this.#code };
-      case "releases":
-        if (this.#instance === null) return { kind: "leave", code: this.#code };
+        return { kind: "exit", code: this.#code };
+      case "releasing":
+        if (this.#instance === null) return { kind: "exit", code: this.#code };
         return {
           ...{ kind: "write", value: null, condition: { expectInstance: this.#instance } },
           timeoutMs: Math.min(RELEASE_MS, this.options.ttlMs),
         };
-      case "runs":
+      case "running":
         if (lease === null) return { kind: "stop" };
         break;
-      case "contends":
+      case "candidate":
         if (lease !== null && this.#election.isFresh(nowMs)) {
-          this.#phase = "runs";
-          this.options.say(`elected: runs the command, fence ${lease.fence}`, false);
+          this.#phase = "running";
+          this.options.log(`elected: running the command, fencing token ${lease.fence}`, false);
           return { kind: "start", lease, run: null };
         }
-        if (lease === null && step.kind !== "try" && this.#hasLooked && nowMs >= this.options.waitMs) {
-          this.options.say(`the command was not started in time: ${this.#reason}`, true);
-          return { kind: "leave", code: ELECT_EXIT.notStarted };
+        if (lease === null && step.kind !== "try" && this.#hasRead && nowMs >= this.options.waitMs) {
+          this.options.log(`the command was not started in time: ${this.#reason}`, true);
+          return { kind: "exit", code: ELECT_EXIT.notStarted };
         }
     }
     if (step.kind === "look") {
       const { ttlMs, waitMs } = this.options;
-      return { kind: "look", timeoutMs: Math.min(Math.max(waitMs - nowMs, MIN_LOOK_MS), ttlMs) };
+      return { kind: "read", timeoutMs: Math.min(Math.max(waitMs - nowMs, MIN_READ_TIMEOUT_MS), ttlMs) };
     }
     if (step.kind === "wait") return step;
     return { kind: "write", value: this.options.value, condition: step.condition, timeoutMs: step.timeoutMs };
   }
 
-  looked(found: GetOutcome, nowMs: number): void {
-    this.#hasLooked = true;
+  onRead(found: GetOutcome, nowMs: number): void {
+    this.#hasRead = true;
     if (found.outcome !== "value") {
-      this.#reason = `cannot read the value: ${found.reason}; ${this.options.asked}`;
-      this.options.say(this.#reason, false);
+      this.#reason = `cannot read the value: ${found.reason}; ${this.options.configHint}`;
+      this.options.log(this.#reason, false);
       return this.#election.notObserved(nowMs);
     }
     const { value, instanceNumber } = found;
     this.#reason = value === null ? "nobody holds the lease" : `${value} holds the lease`;
-    this.options.say(`contends: ${this.#reason}`, false);
+    this.options.log(`candidate: ${this.#reason}`, false);
     this.#election.observed(instanceNumber, nowMs, value === null);
   }
 
-  written(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void {
-    if (this.#phase === "releases") {
+  onWrite(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void {
+    if (this.#phase === "releasing") {
       this.#phase = "over";
       return;
     }
     if (outcome.outcome === "chosen") {
       const advice = this.#election.adviceOn(nowMs - sentAtMs);
-      if (advice !== null) this.options.say(advice, true);
+      if (advice !== null) this.options.log(advice, true);
       this.#instance = outcome.instanceNumber;
-    } else this.options.say(`cannot write the value: ${outcome.reason}`, false);
+    } else this.options.log(`cannot write the value: ${outcome.reason}`, false);
     this.#election.tried(outcome, sentAtMs, nowMs);
   }
 
-  ended(code: number | null, _nowMs: number): void {
+  onExit(code: number | null, _nowMs: number): void {
     if (code === null && !this.#isInterrupted) {
-      this.options.say("the command was stopped: the lease is over", true);
-      this.#phase = "contends";
+      this.options.log("the command was stopped: the lease expired", true);
+      this.#phase = "candidate";
       this.#instance = null;
       return this.#election.lose();
     }
-    this.#phase = "releases";
+    this.#phase = "releasing";
     this.#code = this.#isInterrupted ? 0 : code!;
   }
 
-  interrupted(_signal: number): void {
+  onSignal(_signal: number): void {
     this.#isInterrupted = true;
-    if (this.#phase === "contends") this.#phase = "releases";
-    else if (this.#phase === "releases") this.#phase = "over";
+    if (this.#phase === "candidate") this.#phase = "releasing";
+    else if (this.#phase === "releasing") this.#phase = "over";
   }
 }

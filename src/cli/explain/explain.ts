@@ -9,7 +9,6 @@ import { type Explanation, explanationJson, explanationLines } from "./explanati
 import { askNodes, membersOf } from "../shared/reports.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
-/** How long a node may take to answer, in milliseconds. */
 const TIMEOUT_MS = 1000;
 
 export const explain: Command = command({
@@ -38,7 +37,7 @@ export const explain: Command = command({
   const found = trace === undefined
     ? await withClient(terminal, config, (client) => askAll(client, number))
     : await readTrace(trace, number);
-  return tell(found, given.json, terminal);
+  return printResult(found, given.json, terminal);
 });
 
 /** The explanation, or the reason why there is none. */
@@ -48,26 +47,29 @@ async function askAll(client: PaxosClient, number: number): Promise<Found> {
   const reports = await askNodes(client, { timeoutMs: TIMEOUT_MS, reach: false });
   const up = reports.filter(({ status }) => status !== null).map(({ name }) => name);
   const answers = await Promise.all(up.map((node) => client.explain(number, { node, timeoutMs: TIMEOUT_MS })));
-  const heard = answers.filter((answer) => answer !== null);
-  if (heard.length === 0) return { reason: "no node answers", code: EXIT.unknown };
-  const decisions = heard.map(({ decision }) => decision).filter((decision) => decision !== null);
+  const replies = answers.filter((answer) => answer !== null);
+  if (replies.length === 0) return { reason: "no node answers", code: EXIT.unknown };
+  const decisions = replies.map(({ decision }) => decision).filter((decision) => decision !== null);
   const best = decisions.find(({ promises }) => promises !== null) ?? decisions[0];
   if (best === undefined) {
-    const reached = Math.max(...heard.map(({ nodeInstanceNumber }) => nodeInstanceNumber));
-    return { reason: whyNot(number, reached, "no node that answers has seen how since it started"), code: EXIT.no };
+    const reached = Math.max(...replies.map(({ nodeInstanceNumber }) => nodeInstanceNumber));
+    return {
+      reason: unexplainedReason(number, reached, "no reachable node has a record of the decision"),
+      code: EXIT.no,
+    };
   }
   const { node } = best.proposalId;
   const why = up.includes(node) ? "does not remember it" : "does not answer";
   const withoutPromises = `Only node ${node} knows on which promises ${
     formatProposalId(best.proposalId)
   } rests, and it ${why}.`;
-  const members = heard.find(({ members }) => members !== undefined)?.members ??
+  const members = replies.find(({ members }) => members !== undefined)?.members ??
     membersOf(reports).map(({ name }) => name);
-  return { decision: together(best, decisions), members, withoutPromises };
+  return { decision: mergeAcceptors(best, decisions), members, withoutPromises };
 }
 
-/** Combines the acceptors that all nodes know of. */
-function together(best: Decision, decisions: readonly Decision[]): Decision {
+/** Merges the acceptors that the nodes report for the chosen proposal. */
+function mergeAcceptors(best: Decision, decisions: readonly Decision[]): Decision {
   const same = decisions.filter(({ proposalId }) => sameProposalId(proposalId, best.proposalId));
   return { ...best, acceptedBy: [...new Set(same.flatMap(({ acceptedBy }) => acceptedBy))].sort() };
 }
@@ -90,7 +92,7 @@ async function readTrace(path: string, number: number): Promise<Found> {
     case "damaged":
       return refuse(`line ${traced.line}: ${traced.reason}`);
     case "undecided":
-      return { reason: whyNot(number, traced.reached, "the trace does not show how"), code: EXIT.no };
+      return { reason: unexplainedReason(number, traced.reached, "the trace does not show how"), code: EXIT.no };
     case "decided": {
       const withoutPromises = `The promises for ${
         formatProposalId(traced.decision.proposalId)
@@ -100,13 +102,13 @@ async function readTrace(path: string, number: number): Promise<Found> {
   }
 }
 
-function whyNot(number: number, reached: number, otherwise: string): string {
+function unexplainedReason(number: number, reached: number, otherwise: string): string {
   return number >= reached
     ? `instance ${number} is not decided yet: the nodes are at instance ${reached}`
     : `instance ${number} is decided, but ${otherwise}`;
 }
 
-function tell(found: Found, asJson: boolean, terminal: Terminal): number {
+function printResult(found: Found, asJson: boolean, terminal: Terminal): number {
   if ("reason" in found) {
     terminal.note(escapeForTerminal(found.reason));
     return found.code;

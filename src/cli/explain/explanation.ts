@@ -1,4 +1,4 @@
-// Explains in words why a value won.
+// Formats the explanation of why an instance chose its value.
 import type { Decision, PromiseRecord } from "../../client/client.ts";
 import { compareProposalIds, formatProposalId } from "../../paxos/proposal_id.ts";
 import { proposalIdToJson } from "../../http/event_json.ts";
@@ -14,9 +14,8 @@ export function forcingPromise(promises: readonly PromiseRecord[]): PromiseRecor
 
 /** A decision with everything needed to explain it. */
 export interface Explanation {
-  /** How the instance was decided. */
   readonly decision: Decision;
-  /** The members that decided it. */
+  /** The membership at that instance. */
   readonly members: readonly string[];
   /** A sentence that says why the promises are unknown. */
   readonly withoutPromises: string;
@@ -43,7 +42,7 @@ export function explanationLines({ decision, members, withoutPromises }: Explana
         `2. ${choice(promises, id, proposalId.node)}`,
       ],
     `${promises === null ? 2 : 3}. ${isSeen ? seen : `A quorum accepted ${id}`}. That decided the instance.${
-      isSeen ? "" : ` ${whoIsKnown(acceptedBy, proposalId.node)}`
+      isSeen ? "" : ` ${describeKnownVotes(acceptedBy, proposalId.node)}`
     }`,
     "",
     `Nothing else can win instance ${instanceNumber}. A later proposal needs promises from ${quorum}, and any ${quorumSize} members ` +
@@ -51,7 +50,7 @@ export function explanationLines({ decision, members, withoutPromises }: Explana
   ];
 }
 
-function whoIsKnown(acceptedBy: readonly string[], proposer: string): string {
+function describeKnownVotes(acceptedBy: readonly string[], proposer: string): string {
   const known = acceptedBy.length === 0 ? "none of its votes" : `only the votes of ${acceptedBy.join(", ")}`;
   return `The nodes that answer have seen ${known}: the others may have told only node ${proposer}.`;
 }
@@ -79,7 +78,6 @@ function choice(promises: readonly PromiseRecord[], id: string, proposer: string
     `the same again, under ${id}.`;
 }
 
-/** Returns the explanation as JSON. */
 export function explanationJson({ decision, members }: Explanation): string {
   const { instanceNumber, proposalId, text, acceptedBy, promises, promisedEarlier } = decision;
   return JSON.stringify({

@@ -6,34 +6,33 @@ import { readSecrets, SECRET_FILE, type Secrets } from "../../security/secret.ts
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
-import { commandLine, silentMembers } from "../shared/findings.ts";
+import { commandLine, unresponsiveMembers } from "../shared/findings.ts";
 import { askNodes } from "../shared/reports.ts";
 import { describeSecrets, secretUses } from "../shared/secret_uses.ts";
 import { asTyped } from "../shared/self.ts";
-import { fingerprintsOf, obstaclesTo, secretsAfter, type Step, STEPS } from "./steps.ts";
-import { writeSecrets } from "./writing.ts";
+import { fingerprintsOf, lockoutsAfter, secretsAfter, type Step, STEPS } from "./steps.ts";
+import { writeSecrets } from "./write_secrets.ts";
 
-/** How long a node may take to answer, in milliseconds. */
 const TIMEOUT_MS = 1000;
 const NO_SECRET: Secrets = { ring: [null], allowsSigned: true };
 const ENTRY = `"secretFile": "${SECRET_FILE}"`;
 
 export const secret: Command = command({
   name: "secret",
-  summary: "change the secret while the cluster runs",
+  summary: "rotate the secret of a running cluster",
   parameters: ["STEP?", "FINGERPRINT?"],
-  options: { force: "take the step even if it cuts off a node or a client", ...CONFIG },
+  options: { force: "run the step even if it locks out a node or a client", ...CONFIG },
   help: [
-    "Each step rewrites the secret file. Run the step on one machine, and copy the file to all nodes and clients before the next step. " +
+    "Each step rewrites the secret file. Run the step on one host, and copy the file to all nodes and clients before the next step. " +
     "They reload it automatically. The same steps give a running cluster its first secret.",
     "Without a step, it shows the fingerprints of this file and of the nodes. It never prints a secret.",
-    "Exit codes: 0 done, 1 the step was not taken, for example because a node lacks the file of the step before.",
+    "Exit codes: 0 success, 1 the step was refused, for example because a node lacks the previous step's file.",
   ],
   tables: { "Steps:": STEPS },
-  examples: { "paxos secret": "who uses which secret", "paxos secret add": "begin to change the secret" },
+  examples: { "paxos secret": "who uses which secret", "paxos secret add": "start a rotation" },
 }, (given, terminal) => {
-  const step = stepIn(given.STEP, given.FINGERPRINT);
-  const say = (text: string) => terminal.print(escapeForTerminal(text));
+  const step = parseStep(given.STEP, given.FINGERPRINT);
+  const print = (text: string) => terminal.print(escapeForTerminal(text));
   return withClient(terminal, given.config, async (client, configuration) => {
     const { secretFile, source } = configuration;
     const path = secretFile ?? firstSecretFile(configuration, step);
@@ -42,33 +41,35 @@ export const secret: Command = command({
     const fingerprints = fingerprintsOf(after);
     const description = `${path}: ${describeSecrets({ ...after, fingerprints })}`;
     const reports = await askNodes(client, { timeoutMs: TIMEOUT_MS, reach: false });
-    const silent = reports.filter(({ name }) => silentMembers(reports).includes(name))
+    const silent = reports.filter(({ name }) => unresponsiveMembers(reports).includes(name))
       .map(({ name, objection }) => objection?.text ?? `node ${name} does not answer, so its secrets are unknown`);
     if (step === undefined) {
-      for (const line of [description, ...secretUses(reports), ...silent]) say(line);
+      for (const line of [description, ...secretUses(reports), ...silent]) print(line);
       return EXIT.done;
     }
-    const obstacles = given.force ? [] : obstaclesTo(after, reports);
-    if (obstacles.length > 0) {
+    const lockouts = given.force ? [] : lockoutsAfter(after, reports);
+    if (lockouts.length > 0) {
       throw new ReportedError(
-        `This step would cut somebody off, so ${path} stays as it is: ${escapeForTerminal(obstacles.join("; "))}. ` +
+        `This step would lock out a node or a client, so ${path} stays as it is: ${
+          escapeForTerminal(lockouts.join("; "))
+        }. ` +
           "Bring them up to date and try again, or add --force.",
       );
     }
     writeSecrets(path, after);
     for (const line of silent) terminal.note(escapeForTerminal(line));
-    say(`wrote ${description}`);
-    say("copy it to all nodes and clients");
-    if (secretFile === undefined) say(`put ${ENTRY} into ${source} everywhere, and restart them one at a time`);
+    print(`wrote ${description}`);
+    print("copy it to all nodes and clients");
+    if (secretFile === undefined) print(`put ${ENTRY} into ${source} everywhere, and restart them one at a time`);
     if (step === "add" || step === "promote") {
       const next = `secret ${step === "add" ? "promote" : "retire"} ${fingerprints[1]}`;
-      say(`then: ${asTyped(commandLine(next, { config: given.config }))}`);
+      print(`then: ${asTyped(commandLine(next, { config: given.config }))}`);
     }
     return EXIT.done;
   });
 });
 
-function stepIn(word: string | undefined, fingerprint: string | undefined): Step | undefined {
+function parseStep(word: string | undefined, fingerprint: string | undefined): Step | undefined {
   if (word !== undefined && !Object.hasOwn(STEPS, word)) {
     throw new UsageError(`STEP is ${JSON.stringify(word)}: use one of ${Object.keys(STEPS).join(", ")}`);
   }
@@ -78,7 +79,7 @@ function stepIn(word: string | undefined, fingerprint: string | undefined): Step
   return word as Step | undefined;
 }
 
-/** Returns where the first secret of a cluster goes: beside its configuration. */
+/** Returns the path for a cluster's first secret file, next to its configuration. */
 function firstSecretFile({ source, cluster }: ClusterConfiguration, step: Step | undefined): string {
   if (source === builtInConfiguration.source) {
     throw new ConfigurationError(

@@ -1,30 +1,30 @@
-// The steps that change a secret file, and whom each of them would cut off.
+// The steps of a secret rotation, and the check that a step locks out no node or client.
 import crypto from "node:crypto";
 import { ReportedError } from "../../platform/errors.ts";
 import { fingerprintOf } from "../../security/encrypted.ts";
 import { newSecret, NONE, type Secrets } from "../../security/secret.ts";
 import { answersOf, type NodeReport } from "../shared/reports.ts";
-import { describeStraggler, stragglersOf } from "../shared/secret_uses.ts";
+import { describeStaleKeyClient, staleKeyClientsOf } from "../shared/secret_uses.ts";
 
 /** The steps, with their help. */
 export const STEPS = {
-  add: "first step: add a new secret, which opens messages and seals none yet",
-  promote: "second step: seal with the secret of this FINGERPRINT (default: the second one in the file)",
+  add: "first step: add a new secret, used only to decrypt for now",
+  promote: "second step: encrypt with the secret that has FINGERPRINT (default: the second one in the file)",
   retire: "third step: remove the secret of this FINGERPRINT (default: all but the first one)",
-  "forbid-signed": "refuse messages that are only signed, because they hide nothing",
+  "forbid-signed": "reject messages that are signed but not encrypted",
   "allow-signed": "accept signed messages again",
 } as const;
 
 export type Step = keyof typeof STEPS;
 
-/** A client that was heard within this time probably still runs, in milliseconds. */
+/** A client seen within this time is assumed to be still running. */
 const RUNNING_MS = 10_000;
 
 export function fingerprintsOf({ ring }: Secrets): string[] {
   return ring.map((secret) => secret === null ? NONE : fingerprintOf(crypto, secret));
 }
 
-/** Returns the secrets after the step. Throws a `ReportedError` if it is not the turn of this step. */
+/** Returns the secrets after the step. Throws a `ReportedError` if the step is out of order. */
 export function secretsAfter(step: Step, secrets: Secrets, fingerprint?: string): Secrets {
   const { ring } = secrets;
   const fingerprints = fingerprintsOf(secrets);
@@ -35,7 +35,9 @@ export function secretsAfter(step: Step, secrets: Secrets, fingerprint?: string)
   if (step === "add") {
     if (ring.length > 1) {
       refuse(
-        `the file has ${fingerprints.join(" and ")}, so a change is under way; see how far it is with: paxos secret`,
+        `the file has ${
+          fingerprints.join(" and ")
+        }, so a rotation is in progress; check its progress with: paxos secret`,
       );
     }
     return { ...secrets, ring: [...ring, new TextEncoder().encode(newSecret().trim())] };
@@ -44,21 +46,23 @@ export function secretsAfter(step: Step, secrets: Secrets, fingerprint?: string)
   const at = fingerprint === undefined ? 1 : fingerprints.indexOf(fingerprint);
   if (at < 0) refuse(`the file has ${fingerprints.join(" and ")}, and not ${JSON.stringify(fingerprint)}`);
   if (step === "promote") {
-    // Somebody who repeats the step must not switch the encryption off.
-    if (ring[at] === null && fingerprint === undefined) refuse("that is done; go on with: paxos secret retire");
+    // Repeating the step must not turn encryption off.
+    if (ring[at] === null && fingerprint === undefined) {
+      refuse("it is already promoted; continue with: paxos secret retire");
+    }
     return { ...secrets, ring: [ring[at]!, ...ring.toSpliced(at, 1)] };
   }
   const kept = fingerprint === undefined ? ring.slice(0, 1) : ring.toSpliced(at, 1);
   if (at === 0 || kept.every((secret) => secret === null)) {
     refuse(
-      `${fingerprints[0]} is still the first one; before this step comes: paxos secret promote ${fingerprints[1]}`,
+      `${fingerprints[0]} is still the first one; first run: paxos secret promote ${fingerprints[1]}`,
     );
   }
   return { ...secrets, ring: kept };
 }
 
-/** Returns who could not talk to a machine with these secrets, as far as the nodes know. */
-export function obstaclesTo(next: Secrets, reports: readonly NodeReport[]): string[] {
+/** Describes the known nodes and clients that could not communicate with a host using these secrets. */
+export function lockoutsAfter(next: Secrets, reports: readonly NodeReport[]): string[] {
   const fingerprints = fingerprintsOf(next);
   const first = fingerprints[0]!;
   const nodes = answersOf(reports).flatMap(({ name, secrets, rules }) => {
@@ -67,8 +71,12 @@ export function obstaclesTo(next: Secrets, reports: readonly NodeReport[]): stri
     if (!theirs.includes(first)) return [`node ${name} does not have ${first} yet`];
     return fingerprints.includes(theirs[0]!) ? [] : [`node ${name} still has ${theirs[0]} as its first secret`];
   });
-  const clients = stragglersOf(reports).filter(({ fingerprint, signs, heardMs }) =>
+  const clients = staleKeyClientsOf(reports).filter(({ fingerprint, signs, heardMs }) =>
     heardMs < RUNNING_MS && (!fingerprints.includes(fingerprint) || (signs && !next.allowsSigned))
   );
-  return [...reports.flatMap(({ objection }) => objection?.text ?? []), ...nodes, ...clients.map(describeStraggler)];
+  return [
+    ...reports.flatMap(({ objection }) => objection?.text ?? []),
+    ...nodes,
+    ...clients.map(describeStaleKeyClient),
+  ];
 }

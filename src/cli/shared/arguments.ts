@@ -1,4 +1,4 @@
-// Parses the arguments of a command. One description of them serves the parser, the usage line, the help and the completions.
+// Argument parsing. One `Syntax` drives the parser, the usage line, the help and the completions.
 import * as std from "@std/cli/parse-args";
 import { UsageError } from "../../platform/errors.ts";
 
@@ -15,14 +15,14 @@ export interface Syntax {
 export type ParameterName<P extends string> = P extends
   `-- ${infer Name}...?` | `-- ${infer Name}...` | `${infer Name}...` | `${infer Name}?` ? Name
   : P;
-/** The type of a parameter: a text, an optional text, or a list. */
+/** The type of a parameter: a string, an optional string, or a list. */
 export type ParameterValue<P extends string> = P extends `${string}...` | `${string}...?` ? readonly string[]
   : P extends `${string}?` ? string | undefined
   : string;
-/** Removes the value from an option. */
+/** Removes the value placeholder from an option. */
 export type OptionName<O extends string> = O extends `${infer Name} ${string}` ? Name : O;
 
-/** The parsed arguments, such as `given.NODE` and `given.timeout`, as typed. */
+/** The parsed arguments, such as `given.NODE` and `given.timeout`. Values stay strings. */
 export type Given<S extends Syntax> =
   & {
     readonly [P in NonNullable<S["parameters"]>[number] as ParameterName<P>]: ParameterValue<P>;
@@ -39,12 +39,12 @@ export type Given<S extends Syntax> =
  */
 export function parseCommandLine<const S extends Syntax>(args: readonly string[], syntax: S): Given<S> {
   const options = Object.keys(syntax.options ?? {}).map((option) => option.split(" "));
-  const [texts, flags] = [true, false].map((takesValue) =>
+  const [valueOptions, flags] = [true, false].map((takesValue) =>
     options.filter(({ length }) => (length > 1) === takesValue).map(([name]) => name!)
   );
-  const { named, values, tail } = separate(args, texts!, flags!);
+  const { named, values, tail } = separate(args, valueOptions!, flags!);
   const parsed: Readonly<Record<string, readonly unknown[] | undefined>> = std.parseArgs(named, {
-    string: texts!,
+    string: valueOptions!,
     boolean: flags!,
     collect: options.map(([name]) => name!),
     unknown: (arg: string) => refuseUnknown(arg, options.map(([name]) => `--${name}`)),
@@ -65,7 +65,7 @@ export function parseCommandLine<const S extends Syntax>(args: readonly string[]
  */
 function separate(
   args: readonly string[],
-  texts: readonly string[],
+  valueOptions: readonly string[],
   flags: readonly string[],
 ): { named: string[]; values: string[]; tail: readonly string[] } {
   const [named, values]: [string[], string[]] = [[], []];
@@ -73,7 +73,7 @@ function separate(
     const arg = args[index]!;
     if (arg === "--") return { named, values, tail: args.slice(index + 1) };
     if (!looksLikeOption(arg)) values.push(arg);
-    else if (texts.includes(arg.slice(2))) named.push(`${arg}=${valueAfter(arg, args[++index])}`);
+    else if (valueOptions.includes(arg.slice(2))) named.push(`${arg}=${valueAfter(arg, args[++index])}`);
     else if (flags.some((name) => arg.startsWith(`--${name}=`))) {
       throw new UsageError(`${arg.split("=")[0]} takes no value: ${JSON.stringify(arg)}`);
     } else named.push(arg);
@@ -81,30 +81,30 @@ function separate(
   return { named, values, tail: [] };
 }
 
-/** Parses a positive decimal number up to `most`. `name` appears in the `UsageError`. */
-export function positiveNumber(name: string, text: string, most: number = 1_000_000): number {
+/** Parses a positive decimal number up to `max`. `name` appears in the `UsageError`. */
+export function positiveNumber(name: string, text: string, max: number = 1_000_000): number {
   const value = /^(\d+\.?\d*|\.\d+)$/.test(text) ? Number(text) : NaN;
-  if (value > 0 && value <= most) return value;
-  throw new UsageError(`${name} is ${JSON.stringify(text)}: use a number above 0, at most ${most}`);
+  if (value > 0 && value <= max) return value;
+  throw new UsageError(`${name} is ${JSON.stringify(text)}: use a number above 0, at most ${max}`);
 }
 
 const UNIT_SECONDS: Readonly<Record<string, number>> = { "": 1, s: 1, m: 60, h: 3600, d: 86_400 };
 
 /** Parses a time, such as `90`, `1.5h` or `10m`, and returns it in milliseconds. Without a unit it is in seconds. */
-export function duration(name: string, text: string, leastSeconds: number, mostSeconds: number): number {
+export function duration(name: string, text: string, minSeconds: number, maxSeconds: number): number {
   const [, number, unit] = /^(\d+\.?\d*|\.\d+)([smhd]?)$/.exec(text) ?? [];
   const seconds = Number(number) * UNIT_SECONDS[unit ?? ""]!;
-  if (seconds >= leastSeconds && seconds <= mostSeconds) return Math.round(seconds * 1000);
+  if (seconds >= minSeconds && seconds <= maxSeconds) return Math.round(seconds * 1000);
   throw new UsageError(
-    `${name} is ${JSON.stringify(text)}: use a time from ${leastSeconds} s to ${mostSeconds} s, such as 90, 10m or 1h`,
+    `${name} is ${JSON.stringify(text)}: use a time from ${minSeconds} s to ${maxSeconds} s, such as 90, 10m or 1h`,
   );
 }
 
-/** Parses an integer from `least` to `most`. `name` appears in the `UsageError`. */
-export function integerInRange(name: string, text: string, least: number, most: number): number {
+/** Parses an integer from `min` to `max`. `name` appears in the `UsageError`. */
+export function integerInRange(name: string, text: string, min: number, max: number): number {
   const value = /^-?\d+$/.test(text) ? Number(text) : NaN;
-  if (value >= least && value <= most) return value;
-  throw new UsageError(`${name} is ${JSON.stringify(text)}: use a whole number from ${least} to ${most}`);
+  if (value >= min && value <= max) return value;
+  throw new UsageError(`${name} is ${JSON.stringify(text)}: use a whole number from ${min} to ${max}`);
 }
 
 function looksLikeOption(arg: string): boolean {
@@ -126,7 +126,7 @@ function refuseUnknown(arg: string, known: readonly string[]): never {
   );
 }
 
-/** `tail` is what follows `--`. Where a command line is expected there, it never becomes an optional parameter. */
+/** `tail` holds the arguments after `--`. If they are a command line, they never fill an optional parameter. */
 function nameParameters(
   values: readonly string[],
   tail: readonly string[],

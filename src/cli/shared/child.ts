@@ -4,7 +4,7 @@ import type { Terminal } from "./terminal.ts";
 /** The exit codes of shells and `timeout` for a command that cannot be started. */
 const [NOT_EXECUTABLE, NOT_FOUND] = [126, 127];
 
-/** Starts a command line. If that fails, prints the reason and returns the exit code of a shell. */
+/** Spawns a command. On failure, prints the reason and returns the exit code that a shell would. */
 export function startCommand(
   [command = "", ...args]: readonly string[],
   options: Deno.CommandOptions,

@@ -30,14 +30,17 @@ export interface Command extends Description {
   readonly usage: string;
 }
 
-/** All commands, for those that speak of the others. */
-export interface Catalogue {
+/** A public command, with its heading in `paxos --help`. */
+export type ListedCommand = Command & { readonly group: string };
+
+/** The command registry, used by help and completions. */
+export interface CommandRegistry {
   /** The public names, in the order of the help. */
   readonly names: readonly string[];
   /** Returns the command of that name; `null` if there is none. */
   load(name: string): Promise<Command | null>;
   /** Returns all public commands, in the order of the help. */
-  loadAll(): Promise<readonly Command[]>;
+  loadAll(): Promise<readonly ListedCommand[]>;
 }
 
 /** Creates a command. `run` receives the parsed arguments. */
@@ -55,7 +58,7 @@ export function command<const D extends Description>(
 /** The option that selects the cluster. */
 export const CONFIG = {
   "config FILE":
-    "the configuration file (default: $PAXOS_CONFIG, or paxos.json here, or nodes A, B and C on this machine)",
+    "the configuration file (default: $PAXOS_CONFIG, or paxos.json here, or nodes A, B and C on this host)",
 } as const;
 
 function usageOf({ name, parameters = [], options = {} }: Description): string {

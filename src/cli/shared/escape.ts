@@ -13,11 +13,8 @@ export function escapeForTerminal(text: string): string {
 
 /** Functions that add a colour, or return the text unchanged if colours are off. */
 export interface Colours {
-  /** For good news. */
   green(text: string): string;
-  /** For problems. */
   red(text: string): string;
-  /** For less important text. */
   dim(text: string): string;
 }
 

@@ -1,11 +1,19 @@
-// Describes problems of a cluster. `status`, `doctor` and waiting commands use the same words.
+// Derives cluster problems from the nodes' status reports, for `status` and `doctor`.
 import type { AuthFailure } from "../../client/client.ts";
 import type { Diagnostic, DiagnosticKind } from "../../node/diagnostic.ts";
-import { type Answer, answersOf, brokenWays, membersOf, type NodeReport, reachedBy, rulesOf } from "./reports.ts";
+import {
+  type Answer,
+  answersOf,
+  brokenLinks,
+  membersOf,
+  type NodeReport,
+  protocolVersionOf,
+  reachedBy,
+} from "./reports.ts";
 import { quoted } from "./self.ts";
 
 export interface Finding {
-  /** Its kind, for programs. */
+  /** Stable identifier, printed by `doctor --json`. */
   readonly kind:
     | DiagnosticKind
     | "not_running"
@@ -27,7 +35,7 @@ export interface Finding {
   readonly next: string;
 }
 
-/** The options of the command that other commands need too. */
+/** Options of the current command that suggested commands must repeat. */
 export type StartOptions = Readonly<Record<string, string | undefined>>;
 
 /** Returns a command line with these options, such as `paxos serve C --config FILE`. */
@@ -38,59 +46,61 @@ export function commandLine(command: string, options: StartOptions): string {
   return ["paxos", command, ...given].join(" ");
 }
 
-/** Returns all known problems, the most serious first. `explainSilence` explains why a member does not answer. */
+/** Returns all known problems, the most serious first. */
 export function findingsOf(
   reports: readonly NodeReport[],
   options: StartOptions,
-  explainSilence: (name: string) => Finding = (name) => unreachable(name, reports),
+  diagnoseUnresponsive: (name: string) => Finding = (name) => unreachable(name, reports),
 ): Finding[] {
-  const told = troubles(reports, options);
-  // If the others ignore a node, it is cut off and waits. This needs no separate finding.
-  const outdated = oldPrograms(reports, options);
-  const misfits = new Set(
-    [...told.filter(({ kind }) => MUTUAL.includes(kind)), ...outdated].map(({ node }) => node),
+  const reported = reportedProblems(reports, options);
+  // A node that its peers ignore also appears partitioned and waiting. Those symptoms are not reported.
+  const outdated = outdatedNodes(reports, options);
+  const incompatible = new Set(
+    [...reported.filter(({ kind }) => MUTUAL.includes(kind)), ...outdated].map(({ node }) => node),
   );
   const lost = lostMajority(reports);
-  const silences = silentMembers(reports).map((name) => {
+  const unresponsive = unresponsiveMembers(reports).map((name) => {
     const objection = reports.find((report) => report.name === name)?.objection;
-    if (objection) return objected(name, objection, reports, options);
-    const seen = explainSilence(name);
-    // From outside, a node with another secret looks like one that hangs. Its peers know better.
+    if (objection) return authFinding(name, objection, reports, options);
+    const seen = diagnoseUnresponsive(name);
+    // To a client, a node with the wrong secret looks hung, so prefer its peers' diagnosis.
     const isGuess = seen.kind === "hangs" || seen.kind === "port_in_use";
-    return (isGuess && told.find(({ kind, node }) => kind === "wrong_secret" && node === name)) || seen;
+    return (isGuess && reported.find(({ kind, node }) => kind === "wrong_secret" && node === name)) || seen;
   });
-  const isNews = ({ kind, node }: Finding) =>
-    kind !== "wrong_secret" || !silences.some((one) => one.kind === kind && one.node === node);
+  const isDistinct = ({ kind, node }: Finding) =>
+    kind !== "wrong_secret" || !unresponsive.some((one) => one.kind === kind && one.node === node);
   return [
     ...disagreements(answersOf(reports)),
     ...lost,
     ...outdated,
-    ...silences,
-    ...told.filter(isNews).filter(({ kind, node }) => kind !== "waiting" || (lost.length === 0 && !misfits.has(node)))
+    ...unresponsive,
+    ...reported.filter(isDistinct).filter(({ kind, node }) =>
+      kind !== "waiting" || (lost.length === 0 && !incompatible.has(node))
+    )
       // Waiting is a symptom, so list the causes first.
       .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
-    ...cuts(reports.filter(({ name }) => !misfits.has(name))),
+    ...linkFindings(reports.filter(({ name }) => !incompatible.has(name))),
   ];
 }
 
-/** Returns the members that do not answer. If the members are unknown, returns all silent nodes. */
-export function silentMembers(reports: readonly NodeReport[]): string[] {
+/** Returns the unresponsive members, or all unresponsive nodes if the membership is unknown. */
+export function unresponsiveMembers(reports: readonly NodeReport[]): string[] {
   const members = membersOf(reports).map(({ name }) => name);
   return reports.filter(({ name, status }) => status === null && (members.length === 0 || members.includes(name)))
     .map(({ name }) => name);
 }
 
-/** Describes a silent node about which nothing else is known. */
+/** The default finding for an unresponsive node. */
 export function unreachable(name: string, reports: readonly NodeReport[]): Finding {
   const reached = reachedBy(reports, name);
   const text = reached.length === 0
     ? `node ${name} does not answer`
-    : `node ${name} answers ${reached.join(" and ")}, but not this machine`;
+    : `node ${name} answers ${reached.join(" and ")}, but not this host`;
   return { kind: "unreachable", node: name, text, next: "paxos doctor" };
 }
 
-/** Describes a node that has said why it cannot open the messages of this client. */
-function objected(
+/** The finding for a node that reported why it cannot authenticate this client. */
+function authFinding(
   name: string,
   { kind, text }: AuthFailure,
   reports: readonly NodeReport[],
@@ -100,7 +110,7 @@ function objected(
     ? `correct the address of node ${name} in the configuration`
     : answersOf(reports).length > 0
     ? nextStep({ kind, about: name, text }, name, reports, options)
-    : `use the configuration and the secret file of node ${name} on this machine`;
+    : `use the configuration and the secret file of node ${name} on this host`;
   return { kind, node: name, text, next };
 }
 
@@ -118,24 +128,24 @@ function disagreements(answers: readonly Answer[]): Finding[] {
   });
 }
 
-/** Nodes whose program does not know the rules of the chain. The others ignore them. */
-function oldPrograms(reports: readonly NodeReport[], options: StartOptions): Finding[] {
-  const rules = rulesOf(reports);
+/** Finds nodes that do not support the cluster's protocol version. Their peers ignore them. */
+function outdatedNodes(reports: readonly NodeReport[], options: StartOptions): Finding[] {
+  const rules = protocolVersionOf(reports);
   if (rules === null) return [];
   return answersOf(reports).filter((answer) => rules.version > 1 && answer.rules === undefined).map(({ name }) => ({
     kind: "other",
     node: name,
-    text: `the program of node ${name} is too old: the cluster follows version ${rules.version} of the rules`,
-    next: `install the program of the other nodes on the machine of ${name}, and start it again: ${
+    text: `node ${name} needs an upgrade: the cluster uses protocol version ${rules.version}`,
+    next: `install the same version as the other nodes on the host of ${name}, and start it again: ${
       commandLine(`serve ${name}`, options)
     }`,
   }));
 }
 
-/** Most memories in the list are gone. The remaining members wait for a majority that can never exist again. */
+/** Detects that so many members have a new storage ID that a quorum can never form again. */
 function lostMajority(reports: readonly NodeReport[]): Finding[] {
   const members = membersOf(reports);
-  // After a restart a node has no vote for a while, although it has its memory.
+  // A restarted node is briefly a non-voter with its state intact, so compare storage IDs too.
   const waiting = answersOf(reports).filter(({ votes }) => !votes);
   const lost = members.filter(({ name, memory }) =>
     memory !== null && waiting.some((node) => node.name === name && node.memory !== memory)
@@ -147,25 +157,29 @@ function lostMajority(reports: readonly NodeReport[]): Finding[] {
   return [{ kind: "majority_lost", node: null, text, next }];
 }
 
-/** If two groups of nodes complain about each other, the smaller one needs repair. */
+/** Mismatches that both sides report about each other. The smaller side is blamed. */
 const MUTUAL: readonly Finding["kind"][] = ["other_configuration", "wrong_secret"];
 
-function troubles(reports: readonly NodeReport[], options: StartOptions): Finding[] {
-  // A node may not know whose datagrams it ignores, but it knows their address.
-  const whoIsAt = (text: string) =>
+function reportedProblems(reports: readonly NodeReport[], options: StartOptions): Finding[] {
+  // A diagnostic about dropped datagrams may identify the sender only by address.
+  const memberMentionedIn = (text: string) =>
     membersOf(reports).find(({ address }) => text.includes(` ${address} `))?.name ?? null;
-  const told = answersOf(reports).flatMap(({ name, troubles }) =>
-    troubles.map((trouble) => ({ ...trouble, about: trouble.about ?? whoIsAt(trouble.text), by: name }))
+  const reported = answersOf(reports).flatMap(({ name, troubles }) =>
+    troubles.map((diagnostic) => ({
+      ...diagnostic,
+      about: diagnostic.about ?? memberMentionedIn(diagnostic.text),
+      by: name,
+    }))
   );
   const complaints = (kind: DiagnosticKind, about: string | null) =>
-    told.filter((trouble) => trouble.kind === kind && trouble.about === about).length;
+    reported.filter((diagnostic) => diagnostic.kind === kind && diagnostic.about === about).length;
   const found = new Map<string, Finding>();
-  for (const trouble of told) {
-    const { kind, about, text, by } = trouble;
+  for (const diagnostic of reported) {
+    const { kind, about, text, by } = diagnostic;
     if (MUTUAL.includes(kind) && about !== null && complaints(kind, about) < complaints(kind, by)) continue;
     const key = `${kind} ${about ?? text}`;
     if (!found.has(key)) {
-      found.set(key, { kind, node: about ?? by, text, next: nextStep(trouble, about ?? by, reports, options) });
+      found.set(key, { kind, node: about ?? by, text, next: nextStep(diagnostic, about ?? by, reports, options) });
     }
   }
   return [...found.values()];
@@ -178,7 +192,7 @@ function nextStep({ kind }: Diagnostic, name: string, reports: readonly NodeRepo
   }`;
   switch (kind) {
     case "waiting":
-      return silentMembers(reports).length > 0
+      return unresponsiveMembers(reports).length > 0
         ? "start the other members; a majority of them admits it"
         : `fix any other problem first, then look again: ${commandLine("doctor", options)}`;
     case "not_a_member":
@@ -188,25 +202,25 @@ function nextStep({ kind }: Diagnostic, name: string, reports: readonly NodeRepo
     case "wrong_secret":
       return `give all nodes and clients the same secret file; if ${name} has none, or does not read it, start it again: ${start}`;
     case "slow_disk":
-      return `find out what else uses that disk, on the machine of ${name}: iostat -x 1`;
+      return `find out what else uses that disk, on the host of ${name}: iostat -x 1`;
     case "clock_jump":
-      return `find out what sets the clock, on the machine of ${name}: timedatectl timesync-status`;
+      return `find out what sets the clock, on the host of ${name}: timedatectl timesync-status`;
     case "stood_still":
-      return `find out what keeps the machine of ${name} busy: uptime`;
+      return `find out what keeps the host of ${name} busy: uptime`;
     case "other":
       return "paxos status";
   }
 }
 
-function cuts(reports: readonly NodeReport[]): Finding[] {
-  const broken = brokenWays(reports);
-  const isBroken = (from: string, to: string) => broken.some((way) => way.from === from && way.to === to);
+function linkFindings(reports: readonly NodeReport[]): Finding[] {
+  const broken = brokenLinks(reports);
+  const isBroken = (from: string, to: string) => broken.some((link) => link.from === from && link.to === to);
   const portOf = (name: string) => membersOf(reports).find((member) => member.name === name)?.address.split(":").at(-1);
   return broken.flatMap(({ from, to }): Finding[] => {
-    const next = `see whether datagrams arrive, on the machine of ${to}: ` +
+    const next = `see whether datagrams arrive, on the host of ${to}: ` +
       `tcpdump -ni any udp and src port ${portOf(from)} and dst port ${portOf(to)}`;
     if (!isBroken(to, from)) {
-      const text = `what ${from} sends does not reach ${to}; the other way is open`;
+      const text = `messages from ${from} do not reach ${to}; the other direction works`;
       return [{ kind: "one_way_connection", node: to, text, next }];
     }
     const text = `${from} and ${to} do not reach each other`;

@@ -19,7 +19,7 @@ export interface LocalOptions {
   readonly secret?: boolean;
   /** More keys for the configuration. */
   readonly settings?: Readonly<Record<string, unknown>>;
-  /** Called for each line that a node prints, and when its process has ended. */
+  /** Called for each line that a node prints, and when it exits. */
   readonly printed?: (name: string, line: string) => void;
 }
 
@@ -32,12 +32,11 @@ const START_MS = 20_000;
 
 /** Starts, kills and restarts nodes. `await using` stops them and removes the directory. */
 export class LocalCluster implements AsyncDisposable {
-  /** The name of the cluster. It is unique. */
+  /** A unique cluster name. */
   readonly cluster: string = `local-${crypto.randomUUID().slice(0, 8)}`;
   /** The directory of the configuration and the state. */
   readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-" });
   readonly nodes: Readonly<Record<string, NodeAddress>>;
-  /** The file of the secret, if there is one. */
   readonly secretFile: string | undefined;
   readonly #options: LocalOptions;
   readonly #processes = new Map<string, NodeProcess>();
@@ -74,7 +73,7 @@ export class LocalCluster implements AsyncDisposable {
     await Promise.all((names.length === 0 ? this.names : names).map((name) => this.#start(name)));
   }
 
-  /** Kills a node with SIGKILL, and waits until it has ended. */
+  /** Kills a node with SIGKILL, and waits for it to exit. */
   async kill(name: string): Promise<void> {
     const running = this.#processes.get(name);
     if (running === undefined) return;
@@ -96,7 +95,7 @@ export class LocalCluster implements AsyncDisposable {
   #start(name: string): Promise<void> {
     if (this.#processes.has(name)) return Promise.resolve();
     const { serveArgs = [], http = false, printed } = this.#options;
-    // The number of a UDP port is free for TCP, too.
+    // freePorts() checked this port for TCP as well as UDP.
     const httpArgs = http ? ["--http", String(this.nodes[name]!.port)] : [];
     const { command, args } = selfCommand([
       ...["child-node", "--", name, "--config", this.configFile],
@@ -106,7 +105,7 @@ export class LocalCluster implements AsyncDisposable {
     const child = new Deno.Command(command, { args: [...args], stdin: "piped", stdout: "piped", stderr: "piped" })
       .spawn();
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    let last = "it said nothing";
+    let last = "no output";
     const read = async (stream: ReadableStream<Uint8Array>) => {
       for await (const line of linesOf(stream)) {
         last = line;
@@ -125,10 +124,7 @@ export class LocalCluster implements AsyncDisposable {
   }
 }
 
-/**
- * Returns free ports. They are below those that systems hand out by themselves: no other program is given one while its
- * node is down.
- */
+/** Returns free ports below the ephemeral range, so the OS does not reassign one while its node is down. */
 export function freePorts(count: number): number[] {
   const ports: number[] = [];
   const first = 20_000 + Math.floor(Math.random() * 10_000);

@@ -5,7 +5,10 @@ import type { StateMachine } from "../../node/state/state_machine.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import type { Composition } from "../../server/server.ts";
 
-/** Returns the usual node, or the class that the file exports. Throws a `ConfigurationError` if the file does not contain one. */
+/**
+ * Loads the node class or state machine that the file exports, or the default node if there is no file. Throws a
+ * `ConfigurationError` if it exports neither.
+ */
 export async function loadComposition(path: string | undefined, master: boolean): Promise<Composition> {
   const nodeClass = master ? MasterNode : FollowingNode;
   if (path === undefined) return { nodeClass };
@@ -37,7 +40,7 @@ export async function loadComposition(path: string | undefined, master: boolean)
   throw new ConfigurationError(
     `The default export of ${path} is neither a state machine (a class with apply, read, save and restore) ` +
       "nor a node class (as in: export default class MyNode extends Resolution(...) {}). " +
-      "The shortest machine: export default { name, initial, commands }.",
+      "A minimal state machine: export default { name, initial, commands }.",
   );
 }
 
@@ -46,7 +49,7 @@ function hasMethods(value: unknown, names: readonly string[]): boolean {
   return typeof prototype === "object" && prototype !== null && names.every((name) => name in prototype);
 }
 
-/** A definition need not import anything, so the file works with a program that has no library beside it. */
+/** A plain definition needs no imports, so it works where the library is not installed. */
 function isDefinition(value: unknown): value is Parameters<typeof defineMachine>[0] {
   return typeof value === "object" && value !== null && "name" in value && "initial" in value && "commands" in value;
 }

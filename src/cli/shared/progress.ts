@@ -2,7 +2,7 @@
 
 const encoder = new TextEncoder();
 
-/** How often the line is written, in milliseconds. */
+/** Minimum interval between redraws. */
 const INTERVAL_MS = 100;
 
 /** Shows progress on standard error if that is a terminal. */
@@ -10,7 +10,6 @@ export class Progress {
   #shownAtMs = -Infinity;
   #shown = false;
 
-  /** `isShown` says whether to show anything. */
   constructor(readonly isShown: boolean = Deno.stderr.isTerminal()) {}
 
   show(line: string): void {

@@ -8,13 +8,13 @@ import type { VersionReport } from "../../node/requests.ts";
 export interface NodeReport {
   readonly name: string;
   readonly status: StatusResult | null;
-  /** Why it does not answer, if it has said so. */
+  /** The authentication failure that the node reported instead of its status, if any. */
   readonly objection?: AuthFailure | null;
 }
 
 export type Answer = StatusResult & { readonly name: string };
 
-/** Asks these nodes, or all known ones, at the same time. If they report more nodes, asks all of them together. */
+/** Queries the named nodes, or all known ones, in parallel. Repeats if that discovers more nodes. */
 export async function askNodes(
   client: PaxosClient,
   options: { readonly timeoutMs: number; readonly reach: boolean },
@@ -42,38 +42,37 @@ export function membersOf(reports: readonly NodeReport[]): readonly Member[] {
   return newest?.members ?? [];
 }
 
-/** Returns the members that have told this node that they vote, and itself if it does. */
+/** Returns the voters that this node can reach, including itself. */
 export function votersOf({ name: self, votes, voters, peers }: Answer, answers: readonly Answer[]): readonly string[] {
   if (voters !== undefined) return voters;
-  // A node of the first release says only who has answered.
+  // Protocol version 1 reports only which peers answered, not whether they vote.
   const mayVote = (name: string) => answers.find((answer) => answer.name === name)?.votes ?? true;
   const others = peers.filter(({ name, answers }) => answers === true && mayVote(name)).map(({ name }) => name);
   return votes ? [self, ...others] : others;
 }
 
-/** Returns the newest rules that a node reports; `null` if all nodes run the first release. */
-export function rulesOf(reports: readonly NodeReport[]): VersionReport | null {
+/** Returns the report with the highest protocol version; `null` if all nodes are too old to send one. */
+export function protocolVersionOf(reports: readonly NodeReport[]): VersionReport | null {
   const known = answersOf(reports).flatMap(({ rules }) => rules ?? []);
   return known.sort((a, b) => b.version - a.version)[0] ?? null;
 }
 
-/** A broken connection in one direction. */
-export interface BrokenWay {
+/** A link that drops messages in one direction. */
+export interface BrokenLink {
   readonly from: string;
-  /** The receiver, which gets nothing. */
   readonly to: string;
 }
 
 /**
- * Returns the broken connections. All nodes were asked at the same time, and each asked its peers. So a node that heard nothing from a peer
- * is cut off from it.
+ * Returns the broken links. All nodes probed their peers at the same time, so a node that received nothing from a live
+ * peer is cut off from it.
  */
-export function brokenWays(reports: readonly NodeReport[]): BrokenWay[] {
+export function brokenLinks(reports: readonly NodeReport[]): BrokenLink[] {
   const statuses = new Map(reports.map(({ name, status }) => [name, status]));
   return reports.flatMap(({ name: to, status }) =>
     (status?.peers ?? []).flatMap(({ name: from, answers, heardMs }) => {
       const sender = statuses.get(from) ?? null;
-      // A node that answers nobody may be down. An answer shows that both directions work.
+      // An unresponsive sender may simply be down. A reply proves that both directions work.
       const isBroken = answers === false && sender !== null && !hasAnswerOf(sender, to) &&
         (heardMs === null || heardMs >= REACH_MS);
       return isBroken ? [{ from, to }] : [];
@@ -81,7 +80,7 @@ export function brokenWays(reports: readonly NodeReport[]): BrokenWay[] {
   );
 }
 
-/** Returns the nodes that have heard from this one. */
+/** Returns the nodes whose probes the named node answered. */
 export function reachedBy(reports: readonly NodeReport[], name: string): string[] {
   return answersOf(reports).filter((answer) => hasAnswerOf(answer, name)).map((answer) => answer.name);
 }

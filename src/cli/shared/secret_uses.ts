@@ -1,21 +1,21 @@
-// Says which machines use which secret.
+// Describes which nodes and clients use which secret.
 import type { SecretsReport, StaleKeyClient } from "../../node/requests.ts";
 import { NONE } from "../../security/secret.ts";
 import { answersOf, type NodeReport } from "./reports.ts";
 
-/** Describes the secrets of a node or a file, such as `seals with 3f2a9c01, also opens 77b0e4d2`. */
+/** Describes the secrets of a node or a file, such as `encrypts with 3f2a9c01, also decrypts 77b0e4d2`. */
 export function describeSecrets({ fingerprints, allowsSigned }: Omit<SecretsReport, "stragglers">): string {
   const [first, ...others] = fingerprints;
-  const opened = others.map((one) => one === NONE ? "messages without a secret" : one);
+  const accepted = others.map((one) => one === NONE ? "messages without a secret" : one);
   return [
-    first === NONE ? "does not seal yet" : `seals with ${first}`,
-    ...opened.length > 0 ? [`also opens ${opened.join(" and ")}`] : [],
+    first === NONE ? "does not encrypt yet" : `encrypts with ${first}`,
+    ...accepted.length > 0 ? [`also decrypts ${accepted.join(" and ")}`] : [],
     ...allowsSigned ? [] : ["refuses messages that are only signed"],
   ].join(", ");
 }
 
-/** Returns the clients that any node reports, the latest first. */
-export function stragglersOf(reports: readonly NodeReport[]): StaleKeyClient[] {
+/** Returns the stale-key clients reported by any node, deduplicated, most recent first. */
+export function staleKeyClientsOf(reports: readonly NodeReport[]): StaleKeyClient[] {
   const all = answersOf(reports).flatMap(({ secrets }) => secrets?.stragglers ?? []).sort((a, b) =>
     a.heardMs - b.heardMs
   );
@@ -23,12 +23,12 @@ export function stragglersOf(reports: readonly NodeReport[]): StaleKeyClient[] {
   return [...alike.values()].map(([latest]) => latest!);
 }
 
-export function describeStraggler({ host, fingerprint, signs, heardMs }: StaleKeyClient): string {
-  const what = fingerprint === NONE ? "used no secret" : `${signs ? "only signed" : "sealed"} with ${fingerprint}`;
+export function describeStaleKeyClient({ host, fingerprint, signs, heardMs }: StaleKeyClient): string {
+  const what = fingerprint === NONE ? "used no secret" : `${signs ? "only signed" : "encrypted"} with ${fingerprint}`;
   return `a client at ${host} ${what}, ${Math.round(heardMs / 1000)} s ago`;
 }
 
-/** Returns a line for each group of nodes with the same file, and for each machine whose clients differ from them. */
+/** Returns one line per group of nodes with the same secrets, and one per stale-key client. */
 export function secretUses(reports: readonly NodeReport[]): string[] {
   const answers = answersOf(reports);
   if (answers.every(({ secrets }) => secrets === undefined)) return [];
@@ -38,6 +38,6 @@ export function secretUses(reports: readonly NodeReport[]): string[] {
   });
   return [
     ...[...groups].map(([text, nodes]) => `secret file of ${nodes.map(({ name }) => name).join(", ")}: ${text}`),
-    ...stragglersOf(reports).map(describeStraggler),
+    ...staleKeyClientsOf(reports).map(describeStaleKeyClient),
   ];
 }

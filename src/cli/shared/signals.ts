@@ -1,17 +1,16 @@
 // The signals that ask a command to stop.
 
-/** Returns these signals. `os` is like `Deno.build.os`. Windows has Ctrl+C and Ctrl+Break, but no SIGTERM. */
+/** Windows has Ctrl+C and Ctrl+Break, but no SIGTERM. */
 export function stopSignals(os: typeof Deno.build.os): readonly Deno.Signal[] {
   return os === "windows" ? ["SIGINT", "SIGBREAK"] : ["SIGINT", "SIGTERM"];
 }
 
 /**
- * Calls `stop` when a signal arrives. Returns a function that stops listening.
- *
- * SIGHUP means that the terminal is gone. A command that was started by `nohup` goes on, and so does one that `survives` by itself.
+ * Calls `stop` on a stop signal, and returns a function that removes the listeners. SIGHUP also stops the command,
+ * unless it runs under `nohup` or `survives` is set.
  */
 export function onStopSignal(stop: () => void, survives = false): () => void {
-  // The first listener replaces what `nohup` has set, so look before.
+  // Adding a listener overrides the disposition set by `nohup`, so check it first.
   const hangUp = survives || ignoresHangUp() ? () => {} : stop;
   const listeners = stopSignals(Deno.build.os).map((signal) => [signal, stop] as const);
   if (Deno.build.os !== "windows") listeners.push(["SIGHUP", hangUp]);
@@ -21,7 +20,7 @@ export function onStopSignal(stop: () => void, survives = false): () => void {
   };
 }
 
-/** Linux lists the ignored signals of a process as a bit mask, and SIGHUP is the first. On other systems nobody can tell. */
+/** Linux exposes ignored signals as a bit mask whose lowest bit is SIGHUP. Returns `false` on other systems. */
 function ignoresHangUp(): boolean {
   const path = "/proc/self/status";
   if (Deno.permissions.querySync({ name: "read", path }).state !== "granted") return false;

@@ -1,7 +1,6 @@
 import { type ClusterConfiguration, defaultStateDir } from "../../config/configuration.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** Returns the directory for the state of nodes on this machine. */
 export function stateDirectory(
   option: string | undefined,
   { stateDir }: ClusterConfiguration,

@@ -2,22 +2,22 @@
 import { writeAddress } from "../../net/addresses.ts";
 import { builtInConfiguration, type ClusterConfiguration } from "../../config/configuration.ts";
 import { secretUses } from "./secret_uses.ts";
-import { type Answer, answersOf, membersOf, type NodeReport, rulesOf, votersOf } from "./reports.ts";
+import { type Answer, answersOf, membersOf, type NodeReport, protocolVersionOf, votersOf } from "./reports.ts";
 
-/** Says whether the cluster can decide, who is master, and which nodes are behind. */
+/** Describes the quorum, the master, lagging nodes, versions and secrets. */
 export function summaryOf(reports: readonly NodeReport[]): string[] {
   const answers = answersOf(reports);
   return [
     quorum(reports),
     ...master(answers),
     ...lags(answers),
-    ...rules(reports),
+    ...protocolUpgrade(reports),
     ...secretUses(reports),
     ...machine(answers),
   ];
 }
 
-/** What the members report of each other counts, not who answers this client. */
+/** Judges the quorum by which members reach each other, not by which ones this client reaches. */
 function quorum(reports: readonly NodeReport[]): string {
   const members = membersOf(reports).map(({ name }) => name);
   if (members.length === 0) return "quorum: unknown, no node answers";
@@ -35,7 +35,7 @@ function quorum(reports: readonly NodeReport[]): string {
   const why = voting >= needed
     ? `${count(voting, members)}, but none of them reaches a majority`
     : `${count(voting, members)} and ${needed} are needed`;
-  // The silent members may reach each other.
+  // The members that this client cannot reach may still reach each other.
   return answers.length < reports.length
     ? `quorum: no, as far as ${answers.map(({ name }) => name).join(" and ")} can see: ${why}`
     : `quorum: no, ${why}, so no value can be chosen`;
@@ -68,19 +68,19 @@ function lags(answers: readonly Answer[]): string[] {
   });
 }
 
-/** Says which version of the rules counts while some members lack the next one. */
-function rules(reports: readonly NodeReport[]): string[] {
-  const report = rulesOf(reports);
+/** Describes a pending protocol upgrade, and the members that block it. */
+function protocolUpgrade(reports: readonly NodeReport[]): string[] {
+  const report = protocolVersionOf(reports);
   if (report === null || report.next === null) return [];
-  // A founder that has never run needs no upgrade.
-  const seated = membersOf(reports).filter(({ memory }) => memory !== null).map(({ name }) => name);
-  const names = report.lacking.filter((name) => seated.includes(name));
+  // An initial member that has never started needs no upgrade.
+  const admitted = membersOf(reports).filter(({ memory }) => memory !== null).map(({ name }) => name);
+  const names = report.lacking.filter((name) => admitted.includes(name));
   if (names.length === 0) return [];
   const who = `${names.join(" and ")} ${names.length === 1 ? "has" : "have"}`;
-  return [`rules: version ${report.version}; version ${report.next} counts as soon as ${who} the newest program, too`];
+  return [`rules: protocol version ${report.version}; version ${report.next} takes effect once ${who} been upgraded`];
 }
 
-/** Says which version of the state machine runs. Only a node with the new file knows who lacks it. */
+/** Describes the state machine version. Only an upgraded node knows which peers lack the new one. */
 function machine(answers: readonly Answer[]): string[] {
   const [report] = answers.flatMap(({ machine, votes }) => votes && machine ? [machine] : [])
     .sort((a, b) => b.version - a.version || (b.next ?? 0) - (a.next ?? 0));
@@ -89,7 +89,7 @@ function machine(answers: readonly Answer[]): string[] {
   const runs = `machine: ${name}, version ${version}`;
   if (lacking.length === 0) return [runs];
   const who = `${lacking.join(" and ")} ${lacking.length === 1 ? "has" : "have"}`;
-  return [`${runs}; version ${next} counts as soon as ${who} its file, too`];
+  return [`${runs}; version ${next} takes effect once ${who} the new file`];
 }
 
 /** Returns why there is no outcome yet, as far as the nodes know. */
@@ -97,39 +97,39 @@ export function reasonsToWait(reports: readonly NodeReport[]): string[] {
   const silent = reports.filter(({ status }) => status === null).map(({ name }) => name);
   const answers = answersOf(reports);
   const reasons = silent.length === 0 ? [] : [
-    `waits: ${silent.length} of ${reports.length} nodes ${silent.length === 1 ? "does" : "do"} not answer (${
+    `waiting: ${silent.length} of ${reports.length} nodes ${silent.length === 1 ? "does" : "do"} not answer (${
       silent.join(", ")
     })`,
   ];
   const members = membersOf(reports);
   if (answers.length > 0 && 2 * members.filter(({ name }) => silent.includes(name)).length >= members.length) {
-    reasons.push("waits: the remaining nodes need a majority to serve this request; `paxos doctor` says what to do");
+    reasons.push("waiting: the remaining nodes need a majority to serve this request; `paxos doctor` says what to do");
   }
-  reasons.push(...reports.flatMap(({ objection }) => objection ? [`waits: ${objection.text}`] : []));
+  reasons.push(...reports.flatMap(({ objection }) => objection ? [`waiting: ${objection.text}`] : []));
   if (answers.some(({ name, master }) => name === master)) return reasons;
   for (const { name, master, leaseRemainingMs, leaseWaitMs, troubles } of answers) {
     if (leaseWaitMs > 0) {
       reasons.push(
-        `waits ${seconds(leaseWaitMs)}: a lease may still be valid (node ${name} was restarted or has caught up)`,
+        `waiting ${seconds(leaseWaitMs)}: a lease may still be valid (node ${name} was restarted or has caught up)`,
       );
     } else if (master !== null && silent.includes(master)) {
       reasons.push(
-        `waits ${seconds(leaseRemainingMs ?? 0)}: the lease of ${master}, which does not answer, is still valid`,
+        `waiting ${seconds(leaseRemainingMs ?? 0)}: the lease of ${master}, which does not answer, is still valid`,
       );
     }
-    reasons.push(...troubles.filter(({ kind }) => kind === "waiting").map(({ text }) => `waits: ${text}`));
+    reasons.push(...troubles.filter(({ kind }) => kind === "waiting").map(({ text }) => `waiting: ${text}`));
   }
   return reasons;
 }
 
-/** If no node answers and there is no configuration file, says where the program has looked for one; otherwise `null`. */
+/** Returns a hint if no configuration file was found and the default nodes do not respond. */
 export function missingConfiguration(reports: readonly NodeReport[], { source }: ClusterConfiguration): string | null {
   if (source !== builtInConfiguration.source || answersOf(reports).length > 0) return null;
   return "found no configuration (--config, $PAXOS_CONFIG, or paxos.json in this directory), so it asked for nodes " +
-    "A, B and C on this machine; name the file of your cluster with --config FILE";
+    "A, B and C on this host; name the file of your cluster with --config FILE";
 }
 
-/** Says how the configuration file differs from the members, and what to add to it. */
+/** Suggests edits that bring the configuration file in line with the current membership. */
 export function adviceOf(reports: readonly NodeReport[], configuration: ClusterConfiguration): string[] {
   const { source, nodes, join } = configuration;
   const answers = answersOf(reports);
@@ -140,7 +140,7 @@ export function adviceOf(reports: readonly NodeReport[], configuration: ClusterC
     answers.every(({ troubles }) => troubles.some(({ kind }) => kind === "waiting"))
   ) {
     return join
-      ? [`all nodes wait to be admitted; to found a new cluster, give ${source} a new "cluster" and no "join"`]
+      ? [`all nodes wait to be admitted; to bootstrap a new cluster, give ${source} a new "cluster" and no "join"`]
       : [];
   }
   const differences = [
@@ -153,9 +153,9 @@ export function adviceOf(reports: readonly NodeReport[], configuration: ClusterC
       .map((name) => `${name} is not a member`),
   ];
   const outdated = differences.length === 0 ? [] : [`${source} is out of date: ${differences.join(", ")}`];
-  const isFounded = members.every(({ memory }) => memory !== null);
-  return isFounded && !join
-    ? [...outdated, `all members are known: put "join": true into ${source}, the same file for all machines`]
+  const isBootstrapped = members.every(({ memory }) => memory !== null);
+  return isBootstrapped && !join
+    ? [...outdated, `all members are known: put "join": true into ${source}, the same file for all hosts`]
     : outdated;
 }
 

@@ -1,14 +1,14 @@
 // The streams and environment of a command.
 import { osCode, osReason } from "../../platform/errors.ts";
 
-/** Standard streams and environment variables. Tests use their own. */
+/** Standard streams and environment variables, replaceable in tests. */
 export interface Terminal {
   /** Whether standard output is a terminal. */
   readonly isInteractive: boolean;
   env(name: string): string | undefined;
-  /** Writes a result to standard output at once. Returns `false` if that fails. The reason has been printed once. */
+  /** Writes to standard output synchronously. Returns `false` on failure. */
   print(line: string, end?: string): boolean;
-  /** Writes to standard output without waiting. Resolves with `false` if that fails. */
+  /** Writes to standard output asynchronously. Resolves with `false` on failure. */
   write(text: string): Promise<boolean>;
   /** Writes a line to standard error, for notes and errors. */
   note(line: string): void;
@@ -17,7 +17,7 @@ export interface Terminal {
 }
 
 const encoder = new TextEncoder();
-let hasComplained = false;
+let hasReportedError = false;
 
 /** The streams and environment of this process. */
 export const systemTerminal: Terminal = {
@@ -29,7 +29,7 @@ export const systemTerminal: Terminal = {
       for (let written = 0; written < bytes.length;) written += Deno.stdout.writeSync(bytes.subarray(written));
       return true;
     } catch (error) {
-      return complain(error);
+      return reportWriteError(error);
     }
   },
   async write(text) {
@@ -38,7 +38,7 @@ export const systemTerminal: Terminal = {
       for (let written = 0; written < bytes.length;) written += await Deno.stdout.write(bytes.subarray(written));
       return true;
     } catch (error) {
-      return complain(error);
+      return reportWriteError(error);
     }
   },
   note(line) {
@@ -58,15 +58,16 @@ export const systemTerminal: Terminal = {
       if (length > limitBytes) break;
     }
     if (length > 0) return new Uint8Array(await new Blob(chunks).arrayBuffer());
-    const { isInputClosed } = await import("./standard_input.ts");
-    return isInputClosed() ? null : new Uint8Array();
+    const { streamType } = await import("./stdio.ts");
+    // A process started with standard input closed gets the null device instead.
+    return !Deno.stdin.isTerminal() && streamType(0) === "device" ? null : new Uint8Array();
   },
 };
 
-/** It is normal that a reader stops reading. Any other reason is reported once. */
-function complain(error: unknown): false {
-  if (!(error instanceof Deno.errors.BrokenPipe) && osCode(error) !== "EPIPE" && !hasComplained) {
-    hasComplained = true;
+/** A broken pipe is normal, as with `| head`. Any other write error is reported once. */
+function reportWriteError(error: unknown): false {
+  if (!(error instanceof Deno.errors.BrokenPipe) && osCode(error) !== "EPIPE" && !hasReportedError) {
+    hasReportedError = true;
     systemTerminal.note(`error: cannot write to standard output: ${osReason(error)}`);
   }
   return false;

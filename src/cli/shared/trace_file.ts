@@ -1,6 +1,6 @@
 import { ConfigurationError, osReason } from "../../platform/errors.ts";
 
-/** Writes a trace as JSON Lines. `trace` passes on one line after the other. */
+/** Writes a trace as JSON Lines. `trace` calls `write` once per line. */
 export function writeTraceFile(path: string, trace: (write: (line: string) => void) => void): void {
   const lines: string[] = [];
   trace((line) => lines.push(`${line}\n`));
@@ -8,7 +8,7 @@ export function writeTraceFile(path: string, trace: (write: (line: string) => vo
     Deno.writeTextFileSync(path, lines.join(""));
   } catch (error) {
     throw new ConfigurationError(
-      `Cannot write the trace to ${path}: ${osReason(error)}. Name a file in a directory in which you may write.`,
+      `Cannot write the trace to ${path}: ${osReason(error)}. Choose a file in a writable directory.`,
       { cause: error },
     );
   }

@@ -1,22 +1,22 @@
-import { fstatSync } from "node:fs";
+import { streamType } from "../shared/stdio.ts";
 
 /**
- * Calls `leave` when nobody reads standard output any more, as after `| head -1`. A process learns that only when it writes. GNU's `tail`
- * waits for it, so it does that here, if it may be started. Returns a function that ends it.
+ * Calls `onClosed` when the reader of standard output closes the pipe, as `| head -1` does. Deno only notices on the
+ * next write, so this spawns GNU `tail`, which polls for it. Returns a function that stops monitoring.
  */
-export function onReaderGone(leave: () => void): () => void {
+export function onStdoutClosed(onClosed: () => void): () => void {
   const mayRun = Deno.permissions.querySync({ name: "run", command: "tail" }).state === "granted";
-  if (!mayRun || !fstatSync(1).isFIFO()) return () => {};
+  if (!mayRun || streamType(1) !== "pipe") return () => {};
   try {
     const args = ["-f", `--pid=${Deno.pid}`, "/dev/null"];
     const tail = new Deno.Command("tail", { args, stdin: "null", stdout: "inherit", stderr: "null" }).spawn();
-    // Other versions of `tail` know no --pid, and end with an error.
-    tail.status.then(({ signal }) => signal === "SIGPIPE" && leave());
+    // Non-GNU `tail` lacks --pid and exits with an error, which is ignored.
+    tail.status.then(({ signal }) => signal === "SIGPIPE" && onClosed());
     return () => {
       try {
         tail.kill();
       } catch {
-        // It has ended.
+        // Already exited.
       }
     };
   } catch {

@@ -7,7 +7,7 @@ import type { Terminal } from "../shared/terminal.ts";
 /** A value to run the command with. */
 interface Version {
   readonly value: string | null;
-  /** The instance that chose it; `null` if there never was a value. */
+  /** The instance that chose the value; `null` if the key was never set. */
   readonly instanceNumber: number | null;
 }
 
@@ -16,15 +16,14 @@ export interface RunnerOptions {
   readonly command: readonly string[];
   readonly node: string | undefined;
   readonly key: string | undefined;
-  /** Values from earlier instances are not worth a run. */
+  /** Values chosen before this instance do not trigger a run. */
   readonly from: number;
   /** Ends the watch. The command gets SIGTERM. */
   readonly signal: AbortSignal;
   readonly terminal: Terminal;
 }
 
-/** How long a read may take before it is repeated, in milliseconds. */
-const READ_MS = 10_000;
+const READ_TIMEOUT_MS = 10_000;
 
 /** Runs a command for the newest value, one run at a time. */
 export class Runner {
@@ -38,7 +37,7 @@ export class Runner {
     const { signal, from } = this.options;
     const found = await this.#read();
     if (found === null) return EXIT.done;
-    // There may never have been a value. The command should know that, too.
+    // The command also runs for a key that was never set.
     if (found.instanceNumber === null || found.instanceNumber >= from) this.#newest = found;
     const stop = new AbortController();
     const watching = this.#watch(found.nodeInstanceNumber, AbortSignal.any([signal, stop.signal]));
@@ -69,10 +68,14 @@ export class Runner {
     }
   }
 
-  /** Reads the value, as soon as the cluster answers; returns `null` after an interruption. */
+  /** Reads the value, retrying until the cluster answers. Returns `null` if aborted. */
   async #read(): Promise<GetOutcome & { readonly outcome: "value" } | null> {
     const { client, node, key, signal, terminal } = this.options;
-    const options = { timeoutMs: READ_MS, ...(node !== undefined && { node }), ...(key !== undefined && { key }) };
+    const options = {
+      timeoutMs: READ_TIMEOUT_MS,
+      ...(node !== undefined && { node }),
+      ...(key !== undefined && { key }),
+    };
     const { promise: interrupted, resolve } = Promise.withResolvers<null>();
     signal.addEventListener("abort", () => resolve(null));
     while (!signal.aborted) {

@@ -4,10 +4,10 @@ import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
-import { explainWait } from "../shared/patience.ts";
+import { explainWait } from "../shared/explain_wait.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { onReaderGone } from "./reader.ts";
+import { onStdoutClosed } from "./reader.ts";
 import { Runner } from "./runner.ts";
 
 export const watch: Command = command({
@@ -15,8 +15,8 @@ export const watch: Command = command({
   summary: "print each change of a value, or run a command for it",
   parameters: ["NODE?", "-- COMMAND...?"],
   options: {
-    "key NAME": "watch the value of this name; without it, the value that has no name",
-    "from INSTANCE": "begin with the changes of this instance, instead of the next one",
+    "key KEY": "the key to watch (default: the unnamed value)",
+    "from INSTANCE": "start at this instance (default: the next one)",
     json: "print one JSON object per line",
     ...CONFIG,
   },
@@ -25,8 +25,8 @@ export const watch: Command = command({
     'instances since they started, or fewer if the values are large. If changes are missing, a note says so, or with --json a line {"gap_from":0,"gap_to":4}.',
     "With COMMAND, it runs COMMAND for the current value, and again after each change. COMMAND reads the value from standard input. Only " +
     "one COMMAND runs at a time, and always for the newest value. If the value changes several times in the meantime, it runs once more.",
-    "COMMAND finds PAXOS_KEY and PAXOS_INSTANCE in its environment, and PAXOS_DELETED=1 if there is no value. With --from, a value that " +
-    "was chosen before that instance does not start COMMAND. If COMMAND fails, watch ends with its exit code, so that a service manager can start it again.",
+    "COMMAND gets PAXOS_KEY and PAXOS_INSTANCE in its environment, and PAXOS_DELETED=1 if there is no value. With --from, a value chosen before " +
+    "that instance does not start COMMAND. If COMMAND fails, watch exits with its code, so that a service manager can restart it.",
   ],
   examples: {
     "paxos watch": "print each change from now on",
@@ -37,11 +37,11 @@ export const watch: Command = command({
   const { NODE: node, key, json, COMMAND: program } = given;
   const from = given.from === undefined ? undefined : integerInRange("--from", given.from, 0, 2 ** 52);
   if (program.length > 0 && json) {
-    throw new UsageError("--json is for changes that are printed: leave it or COMMAND out");
+    throw new UsageError("use only one of --json and COMMAND");
   }
   const end = new AbortController();
   const { signal } = end;
-  const ignore = onStopSignal(() => end.abort());
+  const removeListeners = onStopSignal(() => end.abort());
   try {
     return await withClient(terminal, given.config, async (client, configuration) => {
       if (program.length > 0) {
@@ -49,22 +49,22 @@ export const watch: Command = command({
       }
       const options = { ...(node && { node }), ...(key !== undefined && { key }), ...(from !== undefined && { from }) };
       const watched = client.watch({ ...options, signal });
-      const stop = onReaderGone(() => end.abort());
+      const stop = onStdoutClosed(() => end.abort());
       try {
         let next = await explainWait(client, configuration, terminal, watched.next());
-        while (!next.done && tell(next.value, json, terminal)) next = await watched.next();
+        while (!next.done && printEvent(next.value, json, terminal)) next = await watched.next();
       } finally {
         stop();
       }
       return EXIT.done;
     });
   } finally {
-    ignore();
+    removeListeners();
   }
 });
 
 /** Prints an event; returns `false` if that fails. */
-function tell(event: WatchEvent, json: boolean, terminal: Terminal): boolean {
+function printEvent(event: WatchEvent, json: boolean, terminal: Terminal): boolean {
   if (event.kind === "update") {
     const { instanceNumber, value } = event;
     if (json) return terminal.print(JSON.stringify({ instance_number: instanceNumber, value }));

@@ -1,4 +1,4 @@
-// Real contenders, real nodes, real signals. What ran when is told by one file to which the commands append.
+// `paxos elect` with real processes and signals. The commands append to one file, which shows their order.
 import { linesOf } from "../../../src/cli/shared/lines.ts";
 import { selfCommand } from "../../../src/cli/shared/self.ts";
 import { join } from "../../../src/platform/paths.ts";
@@ -7,12 +7,12 @@ import { systemTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { paxos } from "../fake_terminal.ts";
 
-/** Starting the processes takes much of it on a busy machine. */
+/** Allows for slow process startup on a busy host. */
 const TTL_MS = 2500;
-/** What a takeover may take beyond the ttl, on a machine that does other things too. */
+/** Time allowed for a failover beyond the TTL, on a busy host. */
 const SLACK_MS = 10_000;
 
-/** Appends, all the time that it runs: who it is, its fence, its guard. It does not heed SIGTERM. */
+/** Keeps appending its name, fencing token and guard PID to a file. Ignores SIGTERM. */
 const TICK = `trap '' TERM; while :; do echo "$0 $PAXOS_FENCE $PPID" >> "$1"; sleep 0.02; done`;
 
 interface Tick {
@@ -21,7 +21,7 @@ interface Tick {
   readonly guardPid: number;
 }
 
-/** A `paxos elect`. */
+/** A `paxos elect` process. */
 class Contender {
   readonly child: Deno.ChildProcess;
   readonly notes: string[] = [];
@@ -39,7 +39,7 @@ class Contender {
     for await (const line of linesOf(this.child.stderr)) this.notes.push(line);
   }
 
-  /** Sends the signal and waits for the end; gives the exit code. */
+  /** Sends the signal, and returns the exit code. */
   async end(signal: Deno.Signal): Promise<number> {
     this.child.kill(signal);
     return await this.exited();
@@ -52,23 +52,23 @@ class Contender {
   }
 }
 
-/** Waits until there is something. */
+/** Polls until `find` returns a value. */
 async function until<T>(
   what: string,
   find: () => T | undefined | null | false,
   timeoutMs: number,
 ): Promise<T> {
-  const beganMs = performance.now();
+  const startMs = performance.now();
   for (;;) {
     const found = find();
-    const tookMs = performance.now() - beganMs;
+    const tookMs = performance.now() - startMs;
     if (found !== undefined && found !== null && found !== false) return found;
-    if (tookMs > timeoutMs) throw new Error(`${what} has not come true in ${timeoutMs} ms`);
+    if (tookMs > timeoutMs) throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
 }
 
-systemTest("one of three contenders runs the command, whatever is killed, stopped or cut off", async (t) => {
+systemTest("elect runs the command on one of three hosts despite kills, pauses and quorum loss", async (t) => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   const file = join(cluster.directory, "ticks");
@@ -88,25 +88,25 @@ systemTest("one of three contenders runs the command, whatever is killed, stoppe
       TTL_MS + SLACK_MS,
     );
   };
-  /** Steps go on from one another: after one that failed, the others would wait for ever. */
+  /** Aborts on a failed step, because later steps depend on it and would hang. */
   const step = async (name: string, run: () => Promise<void>) => assert(await t.step(name, run), name);
   let holder: Tick = { name: "", fence: -1, guardPid: 0 };
 
   try {
-    await step("a command that ends by itself ends elect, by its exit code, and has a fence", async () => {
+    await step("elect passes a fencing token to the command, and exits with the command's code", async () => {
       const brief = new Contender(cluster, "brief", ["sh", "-c", "echo $PAXOS_FENCE >&2; exit 7"]);
       assertEquals(await brief.exited(), 7);
       const fence = brief.notes.at(-1)!;
-      assertEquals(brief.notes.at(-2), `elected: runs the command, fence ${fence}`);
+      assertEquals(brief.notes.at(-2), `elected: running the command, fencing token ${fence}`);
       holder = { name: "", fence: Number(fence), guardPid: 0 };
     });
 
-    await step("the next machine starts at once", async () => {
+    await step("another host acquires the released lease", async () => {
       for (const name of ["x", "y", "z"]) contenders.set(name, start(name));
       holder = await next(holder.fence);
     });
 
-    await step("a holder that renews its lease goes on beyond the ttl, under the same fence", async () => {
+    await step("a holder that renews its lease outlasts the TTL with the same fencing token", async () => {
       let renewals = 0;
       for await (const { kind } of cluster.client.watch({ signal: AbortSignal.timeout(3 * TTL_MS) })) {
         if (kind === "update" && ++renewals === 4) break;
@@ -117,19 +117,19 @@ systemTest("one of three contenders runs the command, whatever is killed, stoppe
       assertEquals(ticks().at(-1), holder);
     });
 
-    await step("kill -9 of the holder's elect: its command dies, another one takes over", async () => {
+    await step("SIGKILL of the holder's elect kills its command, and another host takes over", async () => {
       await contenders.get(holder.name)!.end("SIGKILL");
       contenders.delete(holder.name);
       holder = await next(holder.fence);
     });
 
-    await step("kill -9 of the guard: the command dies, and somebody takes over", async () => {
+    await step("SIGKILL of the guard kills the command, and a new holder is elected", async () => {
       Deno.kill(holder.guardPid, "SIGKILL");
       holder = await next(holder.fence);
     });
 
     await step(
-      "SIGSTOP of the holder's elect: its command is ended before another one starts; after SIGCONT it contends again",
+      "SIGSTOP of the holder's elect stops its command before failover; after SIGCONT it is a candidate again",
       async () => {
         const stopped = contenders.get(holder.name)!;
         stopped.child.kill("SIGSTOP");
@@ -141,13 +141,13 @@ systemTest("one of three contenders runs the command, whatever is killed, stoppe
           () => stopped.notes.length >= length + 2 && stopped.notes.slice(length),
           2000,
         );
-        assertEquals(notes[0], "the command was stopped: the lease is over");
-        assertMatch(notes[1]!, /^contends: . holds the lease$/);
+        assertEquals(notes[0], "the command was stopped: the lease expired");
+        assertMatch(notes[1]!, /^candidate: . holds the lease$/);
       },
     );
 
     await step(
-      "SIGSTOP of the guard, and no quorum: elect ends the command itself; with a quorum somebody takes over",
+      "with a paused guard and no quorum, elect kills the command; failover follows once the quorum returns",
       async () => {
         const { notes } = contenders.get(holder.name)!;
         const { length } = notes;
@@ -165,7 +165,7 @@ systemTest("one of three contenders runs the command, whatever is killed, stoppe
       },
     );
 
-    await step("a second signal kills a command that does not heed the first one; elect ends with 0", async () => {
+    await step("a second signal kills a command that ignores SIGTERM, and elect exits with code 0", async () => {
       for (const { child } of contenders.values()) child.kill("SIGINT");
       const codes = await Promise.all([...contenders.values()].map((contender) => contender.end("SIGTERM")));
       assertEquals(codes, [0, 0]);
@@ -173,27 +173,27 @@ systemTest("one of three contenders runs the command, whatever is killed, stoppe
     });
 
     const fences = ticks().map(({ fence }) => fence);
-    assertEquals(fences, fences.toSorted((a, b) => a - b), "two commands have run at one moment");
+    assertEquals(fences, fences.toSorted((a, b) => a - b), "two commands ran concurrently");
     assertEquals(new Set(fences).size, 5);
     assert(fences.length > 100, `${fences.length} ticks`);
   } finally {
     for (const { child } of contenders.values()) {
       try {
         child.kill("SIGKILL");
-      } catch { /* It has ended by itself. */ }
+      } catch { /* Already exited. */ }
     }
-    // Where all is well their guards end by themselves.
+    // Guards normally exit on their own; this cleans up after a failure.
     for (const guardPid of new Set(ticks().map((tick) => tick.guardPid))) {
       try {
         Deno.kill(-guardPid, "SIGKILL");
-      } catch { /* It has. */ }
+      } catch { /* Already exited. */ }
     }
     for (const contender of contenders.values()) await contender.exited();
   }
 });
 
 systemTest(
-  "a command gets the input of elect and the facts of its run, and elect ends as `timeout` does",
+  "elect passes standard input and PAXOS_* variables to the command, and uses the exit codes of timeout(1)",
   async () => {
     await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
     await cluster.start();
@@ -221,9 +221,9 @@ systemTest(
   },
 );
 
-Deno.test("elect refuses a ttl below a second, and asks for a command", async () => {
+Deno.test("elect exits with code 2 on a missing command, an invalid duration or an oversized name", async () => {
   for (
-    const [args, says] of [
+    const [args, message] of [
       [["elect", "x"], "COMMAND is missing: write it after --"],
       [["elect", "x", "--ttl", "0.9", "--", "true"], '--ttl is "0.9": use a time from 1 s'],
       [["elect", "x", "--once", "soon", "--", "true"], '--once is "soon"'],
@@ -231,6 +231,6 @@ Deno.test("elect refuses a ttl below a second, and asks for a command", async ()
     ] as const
   ) {
     const { code, noted } = await paxos(args);
-    assertEquals([code, noted[0]!.includes(says)], [2, true], noted[0]);
+    assertEquals([code, noted[0]!.includes(message)], [2, true], noted[0]);
   }
 });

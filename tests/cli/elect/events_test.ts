@@ -1,7 +1,7 @@
 // The table of events in src/docs/guides/elect.md, row by row.
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
-import { Machines, type Run } from "./machines.ts";
+import { Hosts, type Run } from "./hosts.ts";
 
 const TTL_MS = 10_000;
 const MINUTE_MS = 60_000;
@@ -11,253 +11,265 @@ function assertOneAtATime(runs: readonly Run[]): void {
   for (const [index, run] of inOrder.entries()) {
     const before = inOrder[index - 1];
     if (before === undefined) continue;
-    assert(run.startMs >= before.endMs, `${run.machine} begins before ${before.machine} has ended`);
-    assert(run.fence > before.fence, "fences do not grow");
+    assert(run.startMs >= before.endMs, `${run.host} begins before ${before.host} has ended`);
+    assert(run.fence > before.fence, "fencing tokens must increase");
   }
 }
 
-systemTest("service, SIGTERM: the command has its own time to end, and the next machine starts at once", async () => {
-  await using machines = await Machines.create();
-  // It needs more time than a lease lasts.
-  const first = await machines.service("first", { endsMs: 25_000 });
-  await machines.pass(2000);
-  const second = await machines.service("second");
-  await machines.pass(3 * TTL_MS);
+systemTest("service, SIGTERM: the lease is held until the command exits, then handed over promptly", async () => {
+  await using hosts = await Hosts.create();
+  // The command's shutdown takes longer than the TTL.
+  const first = await hosts.service("first", { endsMs: 25_000 });
+  await hosts.advance(2000);
+  const second = await hosts.service("second");
+  await hosts.advance(3 * TTL_MS);
   first.candidacy.interrupt("SIGTERM");
-  assertEquals(await machines.room.run(first.left), 0);
-  await machines.pass(0.1 * TTL_MS + 100);
-  const [a, b] = machines.runs;
-  assertEquals([a!.machine, a!.code, b!.machine], ["first", 143, "second"]);
-  assertOneAtATime(machines.runs);
+  assertEquals(await hosts.runtime.run(first.left), 0);
+  await hosts.advance(0.1 * TTL_MS + 100);
+  const [a, b] = hosts.runs;
+  assertEquals([a!.host, a!.code, b!.host], ["first", 143, "second"]);
+  assertOneAtATime(hosts.runs);
   assert(b!.startMs - a!.endMs < 0.1 * TTL_MS + 50, `${b!.startMs - a!.endMs} ms`);
-  assertEquals([first.troubles, second.troubles], [[], []]);
+  assertEquals([first.warnings, second.warnings], [[], []]);
 });
 
 systemTest("service, second SIGTERM: the command is killed", async () => {
-  await using machines = await Machines.create();
-  const stubborn = await machines.service("first", { endsMs: Infinity });
-  await machines.pass(2000);
+  await using hosts = await Hosts.create();
+  const stubborn = await hosts.service("first", { endsMs: Infinity });
+  await hosts.advance(2000);
   for (let time = 0; time < 2; time++) stubborn.candidacy.interrupt("SIGTERM");
-  assertEquals(await machines.room.run(stubborn.left), 0);
-  assertEquals(machines.runs[0]!.code, 137);
+  assertEquals(await hosts.runtime.run(stubborn.left), 0);
+  assertEquals(hosts.runs[0]!.code, 137);
 });
 
-systemTest("service, its machine dies: another one starts it after a ttl", async () => {
-  await using machines = await Machines.create();
-  const first = await machines.service("first");
-  await machines.pass(2000);
-  await machines.service("second");
-  await machines.pass(2 * TTL_MS);
+systemTest("service, the holder dies: another host takes over after one TTL", async () => {
+  await using hosts = await Hosts.create();
+  const first = await hosts.service("first");
+  await hosts.advance(2000);
+  await hosts.service("second");
+  await hosts.advance(2 * TTL_MS);
   first.die();
-  await machines.pass(1.2 * TTL_MS);
-  const [a, b] = machines.runs;
-  assertOneAtATime(machines.runs);
+  await hosts.advance(1.2 * TTL_MS);
+  const [a, b] = hosts.runs;
+  assertOneAtATime(hosts.runs);
   const gapMs = b!.startMs - a!.endMs;
   assert(gapMs > 0.6 * TTL_MS && gapMs < 1.1 * TTL_MS + 100, `${gapMs} ms`);
 });
 
-systemTest("service, no quorum: the command ends after 0.6 to 0.8 ttl, and starts again with the quorum", async () => {
-  await using machines = await Machines.create();
-  const only = await machines.service("only", { endsMs: Infinity });
-  await machines.pass(2 * TTL_MS);
-  await machines.stopNodes("B", "C");
-  const cutMs = machines.room.nowMs;
-  await machines.pass(2 * TTL_MS);
-  const [run] = machines.runs;
-  assertEquals([machines.runs.length, run!.code], [1, null]);
+systemTest("service, no quorum: the command stops within 0.8 TTL, and restarts with the quorum", async () => {
+  await using hosts = await Hosts.create();
+  const only = await hosts.service("only", { endsMs: Infinity });
+  await hosts.advance(2 * TTL_MS);
+  await hosts.stopNodes("B", "C");
+  const cutMs = hosts.runtime.nowMs;
+  await hosts.advance(2 * TTL_MS);
+  const [run] = hosts.runs;
+  assertEquals([hosts.runs.length, run!.code], [1, null]);
   const tookMs = run!.endMs - cutMs;
   assert(tookMs > 0.4 * TTL_MS && tookMs <= 0.8 * TTL_MS, `${tookMs} ms`);
-  assertStringIncludes(only.troubles.join(), "the command was stopped: the lease is over");
-  await machines.startNodes("B", "C");
-  await machines.pass(2 * TTL_MS);
-  assertEquals(machines.runs.length, 2);
-  assertOneAtATime(machines.runs);
+  assertStringIncludes(only.warnings.join(), "the command was stopped: the lease expired");
+  await hosts.startNodes("B", "C");
+  await hosts.advance(2 * TTL_MS);
+  assertEquals(hosts.runs.length, 2);
+  assertOneAtATime(hosts.runs);
 });
 
-systemTest("service, the wall clock is set: nothing happens", async () => {
-  await using machines = await Machines.create();
-  const only = await machines.service("only");
-  await machines.pass(2000);
+systemTest("service, the wall clock jumps: the command keeps running", async () => {
+  await using hosts = await Hosts.create();
+  const only = await hosts.service("only");
+  await hosts.advance(2000);
   const now = Date.now;
   for (const leapMs of [3_600_000, -7_200_000]) {
     Date.now = () => now() + leapMs;
-    await machines.pass(2 * TTL_MS);
+    await hosts.advance(2 * TTL_MS);
   }
   Date.now = now;
-  assertEquals([machines.runs.length, machines.runs[0]!.endMs, only.troubles], [1, Infinity, []]);
+  assertEquals([hosts.runs.length, hosts.runs[0]!.endMs, only.warnings], [1, Infinity, []]);
 });
 
-systemTest("service, --wait: it is not started later", async () => {
-  await using machines = await Machines.create();
-  await machines.service("first");
-  await machines.pass(2000);
-  const second = await machines.service("second", {}, { waitMs: 5000 });
-  assertEquals(await machines.room.run(second.left), 124);
-  assertEquals(second.troubles, ["the command was not started in time: first holds the lease"]);
+systemTest("service, --wait expires: elect exits with code 124", async () => {
+  await using hosts = await Hosts.create();
+  await hosts.service("first");
+  await hosts.advance(2000);
+  const second = await hosts.service("second", {}, { waitMs: 5000 });
+  assertEquals(await hosts.runtime.run(second.left), 124);
+  assertEquals(second.warnings, ["the command was not started in time: first holds the lease"]);
 });
 
-systemTest("service, writes that take too long: a ttl that works is named", async () => {
-  await using machines = await Machines.create();
-  machines.room.delayMs = 100;
-  const slow = await machines.service("slow", {}, { ttlMs: 2000 });
-  await machines.pass(20_000);
-  assert(slow.troubles.some((line) => /use --ttl \d+/.test(line)), slow.troubles.join());
-  const better = Number(/--ttl (\d+)/.exec(slow.troubles.join())![1]) * 1000;
+systemTest("service, slow writes: elect suggests a --ttl that works", async () => {
+  await using hosts = await Hosts.create();
+  hosts.runtime.delayMs = 100;
+  const slow = await hosts.service("slow", {}, { ttlMs: 2000 });
+  await hosts.advance(20_000);
+  assert(slow.warnings.some((line) => /use --ttl \d+/.test(line)), slow.warnings.join());
+  const better = Number(/--ttl (\d+)/.exec(slow.warnings.join())![1]) * 1000;
   slow.candidacy.interrupt("SIGTERM");
-  await machines.room.run(slow.left);
-  const { length } = machines.runs;
-  const good = await machines.service("good", {}, { ttlMs: better });
-  await machines.pass(60_000);
-  assertEquals([machines.runs.length - length, machines.runs.at(-1)!.endMs, good.troubles], [1, Infinity, []]);
+  await hosts.runtime.run(slow.left);
+  const { length } = hosts.runs;
+  const good = await hosts.service("good", {}, { ttlMs: better });
+  await hosts.advance(60_000);
+  assertEquals([hosts.runs.length - length, hosts.runs.at(-1)!.endMs, good.warnings], [1, Infinity, []]);
 });
 
-systemTest("job, writes that take too long: a ttl that works is named", async () => {
-  await using machines = await Machines.create();
-  machines.room.delayMs = 150;
-  const slow = await machines.job("a", { tookMs: 1000 }, { ttlMs: 2000, renewMs: 700, waitMs: 20_000 });
-  assertEquals(await machines.room.run(slow.left), 124);
-  assertMatch(slow.troubles[0]!, /use --ttl \d+ on all machines$/);
+systemTest("job, slow writes: elect suggests a longer --ttl", async () => {
+  await using hosts = await Hosts.create();
+  hosts.runtime.delayMs = 150;
+  const slow = await hosts.job("a", { tookMs: 1000 }, { ttlMs: 2000, renewMs: 700, waitMs: 20_000 });
+  assertEquals(await hosts.runtime.run(slow.left), 124);
+  assertMatch(slow.warnings[0]!, /use --ttl \d+ on all machines$/);
 });
 
-systemTest("job, all is well: one machine runs it, and nobody prints anything", async () => {
-  await using machines = await Machines.create();
+systemTest("job, no faults: one host runs it, and no host prints a warning", async () => {
+  await using hosts = await Hosts.create();
   const all = [];
   for (const name of ["a", "b", "c"]) {
-    all.push(await machines.job(name, { tookMs: 90_000 }));
-    await machines.pass(1500);
+    all.push(await hosts.job(name, { tookMs: 90_000 }));
+    await hosts.advance(1500);
   }
-  assertEquals(await machines.room.run(Promise.all(all.map(({ left }) => left))), [0, 0, 0]);
-  assertEquals(machines.runs.map(({ code, due }) => [code, due]), [[0, "2026-01-31T00:00:00Z"]]);
-  assertEquals(all.flatMap(({ troubles }) => troubles), []);
-  const value = await machines.room.run((await machines.servers.client()).get({ key: "it" }));
+  assertEquals(await hosts.runtime.run(Promise.all(all.map(({ left }) => left))), [0, 0, 0]);
+  assertEquals(hosts.runs.map(({ code, due }) => [code, due]), [[0, "2026-01-31T00:00:00Z"]]);
+  assertEquals(all.flatMap(({ warnings }) => warnings), []);
+  const value = await hosts.runtime.run((await hosts.servers.client()).get({ key: "it" }));
   assert(value.outcome === "value");
   assertEquals(value.value?.replace(/\d+ a/, "N a"), "over N a 2026-01-31T00:00:00Z 10000000");
 });
 
 systemTest("job, no quorum when it is due: it waits for --wait, then gives up with the reason", async () => {
-  await using machines = await Machines.create();
-  await machines.stopNodes("A", "B", "C");
-  const job = await machines.job("a", {}, { waitMs: 2 * MINUTE_MS });
-  assertEquals(await machines.room.run(job.left), 124);
-  assert(machines.room.nowMs < 2 * MINUTE_MS + 10_000, `${machines.room.nowMs}`);
-  assertEquals([machines.runs.length, job.troubles.length], [0, 1]);
-  assertStringIncludes(job.troubles[0]!, "the command was not started in time: ");
-  assertStringIncludes(job.troubles[0]!, "; asked the nodes of paxos.json");
+  await using hosts = await Hosts.create();
+  await hosts.stopNodes("A", "B", "C");
+  const job = await hosts.job("a", {}, { waitMs: 2 * MINUTE_MS });
+  assertEquals(await hosts.runtime.run(job.left), 124);
+  assert(hosts.runtime.nowMs < 2 * MINUTE_MS + 10_000, `${hosts.runtime.nowMs}`);
+  assertEquals([hosts.runs.length, job.warnings.length], [0, 1]);
+  assertStringIncludes(job.warnings[0]!, "the command was not started in time: ");
+  assertStringIncludes(job.warnings[0]!, "; asked the nodes of paxos.json");
 });
 
-systemTest("job, the previous run still goes on: all give up, and the holder says why", async () => {
-  await using machines = await Machines.create();
-  await machines.job("a", { tookMs: 10 * MINUTE_MS });
-  await machines.pass(MINUTE_MS);
+systemTest("job, the previous run overruns: all hosts time out, and only the holder warns", async () => {
+  await using hosts = await Hosts.create();
+  await hosts.job("a", { tookMs: 10 * MINUTE_MS });
+  await hosts.advance(MINUTE_MS);
   const next = [];
-  for (const name of ["a", "b", "c"]) next.push(await machines.job(name, {}, { waitMs: 2 * MINUTE_MS }));
-  assertEquals(await machines.room.run(Promise.all(next.map(({ left }) => left))), [124, 124, 124]);
+  for (const name of ["a", "b", "c"]) next.push(await hosts.job(name, {}, { waitMs: 2 * MINUTE_MS }));
+  assertEquals(await hosts.runtime.run(Promise.all(next.map(({ left }) => left))), [124, 124, 124]);
   const reason = "the command was not started in time: a runs the job that was due before";
-  assertEquals(next.map(({ troubles }) => troubles), [[reason], [], []]);
+  assertEquals(next.map(({ warnings }) => warnings), [[reason], [], []]);
 });
 
-systemTest("job, --wait 0: it starts now or not at all", async () => {
-  await using machines = await Machines.create();
-  const first = await machines.job("a", { tookMs: 5 * MINUTE_MS }, { waitMs: 0 });
-  await machines.pass(1000);
-  const second = await machines.job("b", {}, { waitMs: 0 });
-  assertEquals(await machines.room.run(second.left), 0, "a has the job");
-  await machines.pass(MINUTE_MS);
-  const third = await machines.job("b", {}, { waitMs: 0 });
-  assertEquals(await machines.room.run(third.left), 124);
-  assertEquals(await machines.room.run(first.left), 0);
+systemTest("job, --wait 0: the command starts immediately or not at all", async () => {
+  await using hosts = await Hosts.create();
+  const first = await hosts.job("a", { tookMs: 5 * MINUTE_MS }, { waitMs: 0 });
+  await hosts.advance(1000);
+  const second = await hosts.job("b", {}, { waitMs: 0 });
+  assertEquals(await hosts.runtime.run(second.left), 0, "a has the job");
+  await hosts.advance(MINUTE_MS);
+  const third = await hosts.job("b", {}, { waitMs: 0 });
+  assertEquals(await hosts.runtime.run(third.left), 124);
+  assertEquals(await hosts.runtime.run(first.left), 0);
 });
 
 for (const retries of [true, false]) {
-  const title = retries ? "another machine runs it" : "with --no-retry nobody runs it again";
+  const title = retries ? "another host retries it" : "with --no-retry it is not retried";
   systemTest(`job, the command fails or is stopped: ${title}`, async () => {
-    await using machines = await Machines.create();
-    const failing = await machines.job("a", { tookMs: 5000, code: 3 }, { retries });
-    const stopped = await machines.job("b", { tookMs: 50_000 }, { retries });
-    const good = await machines.job("c", { tookMs: 5000 }, { retries });
-    assertEquals(await machines.room.run(failing.left), 3);
-    await machines.pass(2500);
+    await using hosts = await Hosts.create();
+    const failing = await hosts.job("a", { tookMs: 5000, code: 3 }, { retries });
+    const stopped = await hosts.job("b", { tookMs: 50_000 }, { retries });
+    const good = await hosts.job("c", { tookMs: 5000 }, { retries });
+    assertEquals(await hosts.runtime.run(failing.left), 3);
+    await hosts.advance(2500);
     stopped.candidacy.interrupt("SIGTERM");
-    const codes = await machines.room.run(Promise.all([stopped.left, good.left]));
-    const runs = machines.runs.map(({ code, machine }) => [machine, code]);
+    const codes = await hosts.runtime.run(Promise.all([stopped.left, good.left]));
+    const runs = hosts.runs.map(({ code, host }) => [host, code]);
     if (!retries) return assertEquals([runs, codes], [[["a", 3]], [0, 0]]);
-    assertEquals(runs.toSorted(), machines.runs.length === 3 ? [["a", 3], ["b", 143], ["c", 0]] : [["a", 3], ["c", 0]]);
-    assertEquals(new Set(machines.runs.map(({ due }) => due)).size, 1, "they know that it is the same run");
-    assertOneAtATime(machines.runs);
+    assertEquals(runs.toSorted(), hosts.runs.length === 3 ? [["a", 3], ["b", 143], ["c", 0]] : [["a", 3], ["c", 0]]);
+    assertEquals(new Set(hosts.runs.map(({ due }) => due)).size, 1, "retries keep the due time");
+    assertOneAtATime(hosts.runs);
   });
 
-  systemTest(`job, its machine dies: ${title}`, async () => {
-    await using machines = await Machines.create();
-    const dying = await machines.job("a", { tookMs: MINUTE_MS }, { retries });
-    await machines.pass(1000);
-    const standby = await machines.job("b", { tookMs: 5000 }, { retries });
-    await machines.pass(4000);
+  systemTest(`job, the holder dies: ${title}`, async () => {
+    await using hosts = await Hosts.create();
+    const dying = await hosts.job("a", { tookMs: MINUTE_MS }, { retries });
+    await hosts.advance(1000);
+    const standby = await hosts.job("b", { tookMs: 5000 }, { retries });
+    await hosts.advance(4000);
     dying.die();
-    assertEquals(await machines.room.run(standby.left), 0);
-    assertEquals(machines.runs.length, retries ? 2 : 1);
-    const reason = "the run of 2026-01-31T00:00:00Z never reported its end: a may have died";
+    assertEquals(await hosts.runtime.run(standby.left), 0);
+    assertEquals(hosts.runs.length, retries ? 2 : 1);
+    const reason = "the run of 2026-01-31T00:00:00Z never reported a result: a may have died";
     if (retries) {
-      const gapMs = machines.runs[1]!.startMs - machines.runs[0]!.endMs;
+      const gapMs = hosts.runs[1]!.startMs - hosts.runs[0]!.endMs;
       assert(gapMs > 0.9 * MINUTE_MS && gapMs < 1.1 * MINUTE_MS, `${gapMs} ms`);
-      return assertEquals(standby.troubles, [`${reason}. Runs it again`]);
+      return assertEquals(standby.warnings, [`${reason}. Running it again`]);
     }
-    // The next run reports it.
-    await machines.pass(MINUTE_MS);
-    const next = await machines.job("b", { tookMs: 5000 }, { retries });
+    // The next run warns about the lost one.
+    await hosts.advance(MINUTE_MS);
+    const next = await hosts.job("b", { tookMs: 5000 }, { retries });
     const late =
       "the run of 2026-01-31T00:01:00Z could not start in time: the run of 2026-01-31T00:02:06Z takes its place";
-    assertEquals([await machines.room.run(next.left), next.troubles], [0, [late, reason]]);
+    assertEquals([await hosts.runtime.run(next.left), next.warnings], [0, [late, reason]]);
   });
 
   systemTest(`job, the lease is lost: ${title}`, async () => {
-    await using machines = await Machines.create();
-    const cut = await machines.job("a", { tookMs: 5 * MINUTE_MS }, { retries });
-    await machines.pass(1000);
-    const standby = await machines.job("b", { tookMs: 5000 }, { retries });
-    await machines.pass(4000);
-    await machines.stopNodes("B", "C");
-    await machines.pass(MINUTE_MS);
-    assertEquals(machines.runs[0]!.code, null);
-    await machines.startNodes("B", "C");
-    assertEquals(await machines.room.run(Promise.all([cut.left, standby.left])), [143, 0]);
-    assertEquals(machines.runs.length, retries ? 2 : 1);
-    assertStringIncludes(cut.troubles[0]!, "the command was stopped, because the lease is over: ");
+    await using hosts = await Hosts.create();
+    const cut = await hosts.job("a", { tookMs: 5 * MINUTE_MS }, { retries });
+    await hosts.advance(1000);
+    const standby = await hosts.job("b", { tookMs: 5000 }, { retries });
+    await hosts.advance(4000);
+    await hosts.stopNodes("B", "C");
+    await hosts.advance(MINUTE_MS);
+    assertEquals(hosts.runs[0]!.code, null);
+    await hosts.startNodes("B", "C");
+    assertEquals(await hosts.runtime.run(Promise.all([cut.left, standby.left])), [143, 0]);
+    assertEquals(hosts.runs.length, retries ? 2 : 1);
+    assertStringIncludes(cut.warnings[0]!, "the command was stopped, because the lease expired: ");
   });
 }
 
 systemTest(
-  "job, its end cannot be reported for a while: the holder keeps trying, and nobody runs it again",
+  "job, an outage delays recording the result: the holder retries the write, and the job runs only once",
   async () => {
-    await using machines = await Machines.create();
-    const holder = await machines.job("a", { tookMs: 20_000 });
-    await machines.pass(1000);
-    const standby = await machines.job("b", { tookMs: 5000 });
-    await machines.pass(10_000);
-    await machines.stopNodes("B", "C");
-    await machines.pass(3 * MINUTE_MS);
-    await machines.startNodes("B", "C");
-    assertEquals(await machines.room.run(Promise.all([holder.left, standby.left])), [0, 0]);
-    assertEquals([machines.runs.length, holder.troubles, standby.troubles], [1, [], []]);
+    await using hosts = await Hosts.create();
+    const holder = await hosts.job("a", { tookMs: 20_000 });
+    await hosts.advance(1000);
+    const standby = await hosts.job("b", { tookMs: 5000 });
+    await hosts.advance(10_000);
+    await hosts.stopNodes("B", "C");
+    await hosts.advance(3 * MINUTE_MS);
+    await hosts.startNodes("B", "C");
+    assertEquals(await hosts.runtime.run(Promise.all([holder.left, standby.left])), [0, 0]);
+    assertEquals([hosts.runs.length, holder.warnings, standby.warnings], [1, [], []]);
   },
 );
 
 systemTest(
-  "job, a clock is wrong by a day: it runs, and says how to forget the wrong time; with --no-retry it does not run",
+  "job, a clock is off by a day: elect warns, and runs the command unless --no-retry is set",
   async () => {
-    await using machines = await Machines.create();
+    await using hosts = await Hosts.create();
     const day = 86_400_000;
-    const ahead = await machines.job("a", { tookMs: 1000 }, { wallMs: Date.UTC(2026, 1, 1), onceMs: 10_000 });
-    assertEquals(await machines.room.run(ahead.left), 0);
-    const strict = await machines.job("b", {}, { wallMs: Date.UTC(2026, 1, 1) - day, retries: false });
-    assertEquals([await machines.room.run(strict.left), machines.runs.length], [124, 1]);
-    const usual = await machines.job("c", { tookMs: 1000 }, { wallMs: Date.UTC(2026, 1, 1) - day });
-    assertEquals([await machines.room.run(usual.left), machines.runs.length], [0, 2]);
-    for (const { troubles } of [strict, usual]) {
+    const ahead = await hosts.job("a", { tookMs: 1000 }, { wallMs: Date.UTC(2026, 1, 1), onceMs: 10_000 });
+    assertEquals(await hosts.runtime.run(ahead.left), 0);
+    const strict = await hosts.job("b", {}, { wallMs: Date.UTC(2026, 1, 1) - day, retries: false });
+    assertEquals([await hosts.runtime.run(strict.left), hosts.runs.length], [124, 1]);
+    const usual = await hosts.job("c", { tookMs: 1000 }, { wallMs: Date.UTC(2026, 1, 1) - day });
+    assertEquals([await hosts.runtime.run(usual.left), hosts.runs.length], [0, 2]);
+    for (const { warnings } of [strict, usual]) {
       assertStringIncludes(
-        troubles[0]!,
+        warnings[0]!,
         "on a it was 2026-02-01T00:00:00Z when the job ran, and here it is 2026-01-31T00:00",
       );
-      assertStringIncludes(troubles[0]!, "To forget that run: paxos propose A --delete --key backup");
+      assertStringIncludes(warnings[0]!, "To forget that run: paxos propose A --delete --key backup");
     }
   },
 );
+
+for (const kind of ["service", "job"] as const) {
+  systemTest(`${kind}, the spawn fails: elect releases the lease and exits with code 126`, async () => {
+    await using hosts = await Hosts.create();
+    const broken = await hosts[kind]("broken", { spawnFails: true });
+    assertEquals(await hosts.runtime.run(broken.left), 126);
+    assertStringIncludes(broken.warnings.join(), "cannot start the command: Failed to spawn");
+    await hosts[kind]("standby");
+    await hosts.advance(TTL_MS / 10);
+    assertEquals(hosts.runs.map(({ host }) => host), ["standby"]);
+  });
+}

@@ -2,7 +2,7 @@ import { DatabaseSync } from "node:sqlite";
 import { assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 
-systemTest("the statements of elect.md let a database refuse an older holder", () => {
+systemTest("the SQL in elect.md rejects a stale fencing token", () => {
   const text = Deno.readTextFileSync(new URL("../../../src/docs/guides/elect.md", import.meta.url));
   const [create, update] = [...text.matchAll(/^```sql\n([^]*?)^```/gm)].map(([, sql]) => sql!);
   using database = new DatabaseSync(":memory:");

@@ -1,19 +1,17 @@
-// The guard alone, with a test in the place of `paxos elect`.
+// Tests the guard process in isolation, with the test acting as `paxos elect`.
 import { leaseMs } from "../../../src/client/leases/election.ts";
 import { linesOf } from "../../../src/cli/shared/lines.ts";
 import { selfCommand } from "../../../src/cli/shared/self.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 
-/** A deadline lies 6 s ahead at most, and from SIGTERM to SIGKILL it is 2 s. */
+/** With this TTL, deadlines are at most 6 s ahead, and SIGKILL follows SIGTERM after 2 s. */
 const TTL_MS = 10_000;
 const LONGEST_MS = leaseMs(TTL_MS).stopMs;
-/** Says that it runs, and then again and again that it still does. */
+/** Prints a line every 20 ms. */
 const STEADY = ["sh", "-c", "echo runs; while :; do sleep 0.02; echo runs; done"];
-/** The same, and it does not heed SIGTERM. */
-const STUBBORN = ["sh", "-c", "trap '' TERM; echo runs; while :; do sleep 0.02; echo runs; done"];
-/** Says when it is asked to end, and ends. */
-const POLITE = ["sh", "-c", "trap 'echo asked to end; exit' TERM; echo runs; while :; do sleep 0.02; done"];
+const IGNORES_SIGTERM = ["sh", "-c", "trap '' TERM; echo runs; while :; do sleep 0.02; echo runs; done"];
+const HANDLES_SIGTERM = ["sh", "-c", "trap 'echo asked to end; exit' TERM; echo runs; while :; do sleep 0.02; done"];
 
 class GuardProcess implements AsyncDisposable {
   readonly #listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
@@ -41,7 +39,7 @@ class GuardProcess implements AsyncDisposable {
     return { connection, offsetMs: performance.now() - Number(guardMs) };
   }
 
-  /** Allows it to run for so long from now. */
+  /** Sends the guard a deadline `ms` from now. */
   async allow(ms: number): Promise<void> {
     const { connection, offsetMs } = await this.#parent;
     await connection.write(new TextEncoder().encode(`${performance.now() + ms - offsetMs}\n`));
@@ -52,7 +50,7 @@ class GuardProcess implements AsyncDisposable {
     return value ?? null;
   }
 
-  /** Waits until nobody writes any more, the command and all that it has started; gives the last line and the exit status. */
+  /** Waits until the process group closes its output. Returns the last line and the exit status. */
   async end(): Promise<{ last: string | null; status: [code: number, signal: Deno.Signal | null] }> {
     let last: string | null = null;
     for (let line = await this.line(); line !== null; line = await this.line()) last = line;
@@ -67,18 +65,18 @@ class GuardProcess implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     try {
       Deno.kill(-this.#child.pid, "SIGKILL");
-    } catch { /* It has ended. */ }
+    } catch { /* Already exited. */ }
     await this.end();
     try {
       (await this.#parent).connection.close();
-    } catch { /* It is closed. */ }
+    } catch { /* Already closed. */ }
     this.#listener.close();
   }
 }
 
 const KILLED = [137, "SIGKILL"] as [number, Deno.Signal];
 
-systemTest("a guard that was never told a deadline, or a past one, does not start the command", async () => {
+systemTest("the guard does not start the command without a deadline in the future", async () => {
   await using orphan = new GuardProcess(["echo", "runs"]);
   await orphan.hangUp();
   await using late = new GuardProcess(["echo", "runs"]);
@@ -86,7 +84,7 @@ systemTest("a guard that was never told a deadline, or a past one, does not star
   for (const guard of [orphan, late]) assertEquals(await guard.end(), { last: null, status: KILLED });
 });
 
-systemTest("a guard whose parent has given up before it was ready kills itself, and gives no exit code", async () => {
+systemTest("the guard kills itself silently if it cannot connect to its parent", async () => {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const port = String((listener.addr as Deno.NetAddr).port);
   listener.close();
@@ -98,14 +96,14 @@ systemTest("a guard whose parent has given up before it was ready kills itself, 
   assertEquals([stdout.length, stderr.length, signal], [0, 0, "SIGKILL"]);
 });
 
-systemTest("a guard ends by the command's exit code, or by that of a shell for one that cannot be run", async () => {
+systemTest("the guard exits with the command's code, or with 127 if it is not found", async () => {
   await using brief = new GuardProcess(["sh", "-c", "exit 7"]);
   await using missing = new GuardProcess(["/nowhere/to/be/found"]);
   for (const guard of [brief, missing]) await guard.allow(LONGEST_MS);
   assertEquals([(await brief.end()).status, (await missing.end()).status], [[7, null], [127, null]]);
 });
 
-/** Starts the command under a guard that allows it to run for as long as it can. */
+/** Starts the command under a guard with the latest possible deadline. */
 async function started(command: readonly string[]): Promise<GuardProcess> {
   const guard = new GuardProcess(command);
   await guard.allow(LONGEST_MS);
@@ -114,32 +112,32 @@ async function started(command: readonly string[]): Promise<GuardProcess> {
 }
 
 systemTest(
-  "a guard whose parent is gone ends the command and all that it has started, before its deadline",
+  "the guard kills the process group before the deadline if its parent disconnects",
   async () => {
     await using guard = await started(["sh", "-c", `${STEADY[2]} & wait`]);
     await guard.allow(LONGEST_MS);
     const deadlineMs = Date.now() + LONGEST_MS;
     await guard.hangUp();
     assertEquals((await guard.end()).status, KILLED);
-    assert(Date.now() < deadlineMs, "it has waited for the deadline");
+    assert(Date.now() < deadlineMs, "the guard waited for the deadline");
   },
 );
 
 systemTest(
-  "a guard asks a command to end when a deadline has passed without another one, and not before",
+  "the guard sends SIGTERM when the deadline passes, and not before",
   async () => {
-    await using guard = await started(POLITE);
+    await using guard = await started(HANDLES_SIGTERM);
     const deadlineMs = Date.now() + 200;
     await guard.allow(200);
     assertEquals(await guard.end(), { last: "asked to end", status: KILLED });
-    assert(Date.now() >= deadlineMs, "it did not wait for the deadline");
+    assert(Date.now() >= deadlineMs, "SIGTERM came before the deadline");
   },
 );
 
-systemTest("a guard kills a command that does not heed SIGTERM", async () => {
-  await using guard = await started(STUBBORN);
+systemTest("the guard kills a command that ignores SIGTERM, after a grace period", async () => {
+  await using guard = await started(IGNORES_SIGTERM);
   const deadlineMs = Date.now();
   await guard.allow(0);
   assertEquals(await guard.end(), { last: "runs", status: KILLED });
-  assert(Date.now() >= deadlineMs + TTL_MS / 5, "it did not give it time");
+  assert(Date.now() >= deadlineMs + TTL_MS / 5, "SIGKILL came before the grace period ended");
 });

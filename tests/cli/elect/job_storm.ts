@@ -1,4 +1,4 @@
-// Cron on several machines, on a virtual clock: crashes, pauses, clocks that differ, and a cluster that is away for a while.
+// Simulates a cron job on several hosts in virtual time, with crashes, pauses, clock skew and cluster outages.
 import type { ProposeOutcome } from "../../../src/client/client.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
 import { Job, type JobOptions } from "../../../src/cli/elect/job.ts";
@@ -6,108 +6,107 @@ import { EventQueue } from "../../../src/sim/world/event_queue.ts";
 import { Random } from "../../../src/machine/random.ts";
 
 export interface JobStormOptions {
-  /** Everything else is a function of it. */
   readonly seed: number;
   readonly slots: number;
   readonly everyMs: number;
-  /** By how much each machine's clock is late. */
+  /** How far each host's clock is behind. */
   readonly lateMs: readonly number[];
   readonly job?: Partial<JobOptions>;
-  /** How long a command takes at least and at most. */
+  /** Minimum and maximum duration of the command. */
   readonly commandMs: readonly [number, number];
-  /** How often a command fails, and how often a machine dies while it runs one. */
+  /** Probabilities per run that the command fails, and that its host crashes. */
   readonly failures?: number;
   readonly crashes?: number;
-  /** How often `paxos elect` is stopped for up to two ttls while it runs a command. */
+  /** Probability per run that `paxos elect` is paused for up to two TTLs. */
   readonly pauses?: number;
-  /** When the cluster does not answer. */
+  /** Intervals in which the cluster is unavailable. */
   readonly outages?: readonly (readonly [fromMs: number, toMs: number])[];
-  /** Whether it still answers reads then. */
+  /** Whether reads still succeed during an outage. */
   readonly answersReads?: boolean;
-  /** How long a message takes at most. */
+  /** Maximum message delay. */
   readonly delayMs?: number;
-  /** A defect: a job that is wrong in some way. */
+  /** Replaces the job implementation, to plant a bug. */
   readonly create?: (options: JobOptions) => Job;
 }
 
-/** One start of the command. */
+/** One execution of the command. */
 export interface Started {
-  readonly machine: number;
-  /** The time of the run, as the command sees it. */
+  readonly host: number;
+  /** The due time, as in PAXOS_RUN. */
   readonly run: string;
   readonly startMs: number;
   endMs: number;
-  /** `null` if the lease was over or the machine died. */
+  /** `null` if the lease expired or the host died. */
   code: number | null;
 }
 
-/** What a `paxos elect` has come to. */
-export interface Left {
-  readonly machine: number;
+/** The result of one `paxos elect` invocation. */
+export interface Exited {
+  readonly host: number;
   readonly slot: number;
   readonly code: number;
   readonly atMs: number;
-  /** What cron sends by mail. */
-  readonly troubles: readonly string[];
+  /** The output that cron would mail. */
+  readonly warnings: readonly string[];
 }
 
 export interface JobStormReport {
   readonly started: readonly Started[];
-  readonly left: readonly Left[];
-  /** How many `paxos elect` ran at the same time on one machine at most. */
-  readonly mostAtOnce: number;
+  readonly left: readonly Exited[];
+  /** Peak number of concurrent `paxos elect` processes on one host. */
+  readonly peakConcurrency: number;
 }
 
-/** Midnight of some day. */
+/** An arbitrary midnight. */
 export const BEGIN_MS: number = Date.UTC(2026, 0, 31);
 
-export const JOB: Omit<JobOptions, "name" | "token" | "wallMs" | "say"> = {
+export const JOB: Omit<JobOptions, "name" | "token" | "wallMs" | "log"> = {
   ttlMs: 60_000,
   renewMs: 10_000 / 3,
   onceMs: 60_000,
   waitMs: 600_000,
   retries: true,
-  deletion: "paxos propose A --delete --key backup",
-  asked: "asked the nodes of paxos.json",
+  deleteCommand: "paxos propose A --delete --key backup",
+  configHint: "asked the nodes of paxos.json",
 };
 
 export function jobStorm(options: JobStormOptions): JobStormReport {
   const { seed, slots, everyMs, lateMs, commandMs, failures = 0, crashes = 0, pauses = 0, outages = [] } = options;
   const { delayMs = 50, create = (job) => new Job(job) } = options;
   const random = new Random(seed);
-  const agenda = new EventQueue<() => void>();
+  const events = new EventQueue<() => void>();
   const started: Started[] = [];
-  const left: Left[] = [];
+  const left: Exited[] = [];
   const running = lateMs.map(() => 0);
-  let mostAtOnce = 0;
+  let peakConcurrency = 0;
   let nowMs = 0;
-  let standing: { readonly instanceNumber: number; readonly value: string } | null = null;
+  let stored: { readonly instanceNumber: number; readonly value: string } | null = null;
   let lastInstance = 0;
 
   const at = (atMs: number, run: () => void) =>
-    agenda.add(Math.max(atMs, nowMs), () => {
+    events.add(Math.max(atMs, nowMs), () => {
       nowMs = Math.max(atMs, nowMs);
       run();
     });
   const delay = () => random.between(1, delayMs);
-  /** When a message that is sent now, and again and again, gets through. */
+  /** Arrival time of a message that is sent now and retransmitted through any outage. */
   const arrival = (): number => {
     const arrivesMs = nowMs + delay();
     const outage = outages.find(([fromMs, toMs]) => arrivesMs >= fromMs && arrivesMs < toMs);
     return outage === undefined ? arrivesMs : outage[1] + delay();
   };
 
-  const elect = (machine: number, slot: number) => {
+  const elect = (host: number, slot: number) => {
     const beginMs = nowMs;
     const local = () => nowMs - beginMs;
-    const troubles: string[] = [];
+    const warnings: string[] = [];
     const job = create({
       ...JOB,
       ...options.job,
-      name: `web-${machine}`,
-      token: String(10_000_000 + machine * 1000 + slot),
-      wallMs: BEGIN_MS + nowMs - lateMs[machine]!,
-      say: (text, isTrouble) => void (isTrouble && troubles.push(text)),
+      name: `web-${host}`,
+      token: String(10_000_000 + host * 1000 + slot),
+      wallMs: BEGIN_MS + nowMs - lateMs[host]!,
+      log: (text, isWarning) => void (isWarning && warnings.push(text)),
     });
     const { ttlMs } = { ...JOB, ...options.job };
     const graceMs = leaseMs(ttlMs).killMs - leaseMs(ttlMs).stopMs;
@@ -117,9 +116,9 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
     let command: { readonly started: Started; stopAtMs: number; isStopping: boolean } | null = null;
     let known: Lease | null = null;
     let wake = () => {};
-    mostAtOnce = Math.max(mostAtOnce, ++running[machine]!);
+    peakConcurrency = Math.max(peakConcurrency, ++running[host]!);
 
-    /** Not while `paxos elect` is stopped; its guard works on. */
+    /** Schedules a callback in `paxos elect`, deferred while that process is paused. */
     const here = (atMs: number, run: () => void): void =>
       at(atMs, () => {
         if (isDead) return;
@@ -133,7 +132,7 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
       ended = { code };
       wake();
     };
-    /** The guard. A stubborn command does not heed SIGTERM. */
+    /** Models the guard process, with a command that ignores SIGTERM. */
     const guard = (own: typeof command) => {
       if (own === null || command !== own) return;
       if (!own.isStopping && nowMs < own.stopAtMs) return at(own.stopAtMs, () => guard(own));
@@ -142,7 +141,7 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
     };
     const start = (lease: Lease, run: string) => {
       const own = {
-        started: { machine, run, startMs: nowMs, endMs: Infinity, code: null },
+        started: { host, run, startMs: nowMs, endMs: Infinity, code: null },
         stopAtMs: beginMs + lease.stopAtMs,
         isStopping: false,
       };
@@ -156,7 +155,7 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
         at(nowMs + random.between(0, tookMs), () => {
           if (command !== own) return;
           isDead = true;
-          running[machine]!--;
+          running[host]!--;
           end(null);
         });
       }
@@ -167,7 +166,7 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
 
     const step = (): void => {
       let isOpen = true;
-      /** The next step comes once, whatever ends this one. */
+      /** Advances only once, even if several events complete this step. */
       const go = () => {
         if (!isOpen) return;
         isOpen = false;
@@ -176,7 +175,7 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
       };
       const wakeNow = () => here(nowMs, go);
       if (ended !== null) {
-        job.ended(ended.code, local());
+        job.onExit(ended.code, local());
         ended = null;
       }
       const { lease } = job;
@@ -186,9 +185,9 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
       known = lease;
       const next = job.next(local());
       switch (next.kind) {
-        case "leave":
-          running[machine]!--;
-          return void left.push({ machine, slot, code: next.code, atMs: nowMs, troubles });
+        case "exit":
+          running[host]!--;
+          return void left.push({ host, slot, code: next.code, atMs: nowMs, warnings });
         case "start":
           start(next.lease, next.run!);
           return here(nowMs, go);
@@ -202,18 +201,18 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
         case "wait":
           wake = wakeNow;
           return here(beginMs + next.untilMs + 0.001, go);
-        case "look": {
+        case "read": {
           wake = wakeNow;
           const timeoutMs = nowMs + next.timeoutMs;
           const arrivesMs = options.answersReads ? nowMs + delay() : arrival();
           if (arrivesMs > timeoutMs) {
             return here(timeoutMs, () => {
-              if (isOpen) job.looked({ outcome: "unknown", reason: "no node answers" }, local());
+              if (isOpen) job.onRead({ outcome: "unknown", reason: "no node answers" }, local());
               go();
             });
           }
           return at(arrivesMs, () => {
-            const seen = standing;
+            const seen = stored;
             const found = {
               outcome: "value",
               nodeInstanceNumber: lastInstance,
@@ -222,7 +221,7 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
             } as const;
             here(nowMs + delay(), () => {
               if (isOpen) {
-                job.looked(
+                job.onRead(
                   { ...found, value: seen?.value ?? null, instanceNumber: seen?.instanceNumber ?? null },
                   local(),
                 );
@@ -235,21 +234,21 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
           const sentAtMs = local();
           const finish = (outcome: ProposeOutcome) => {
             if (!isOpen) return;
-            job.written(outcome, sentAtMs, local());
+            job.onWrite(outcome, sentAtMs, local());
             go();
           };
           here(nowMs + next.timeoutMs, () => finish({ outcome: "unknown", reason: "no node answers", node: null }));
           const arrivesMs = arrival();
-          // A client that has given up does not send again, but a node may still have the request.
+          // A client stops retransmitting after its timeout, but a node may still have the request.
           if (arrivesMs > nowMs + next.timeoutMs && random.chance(0.5)) return;
           return at(arrivesMs, () => {
             const { expect, expectInstance } = next.condition;
             const holds = expect !== undefined
-              ? (standing?.value ?? null) === expect
-              : standing?.instanceNumber === expectInstance;
+              ? (stored?.value ?? null) === expect
+              : stored?.instanceNumber === expectInstance;
             const instanceNumber = ++lastInstance;
-            if (holds) standing = { instanceNumber, value: next.value! };
-            // Some answers are lost, and the client asks again.
+            if (holds) stored = { instanceNumber, value: next.value! };
+            // Some replies are lost, and the client retries.
             const answerMs = nowMs + delay() + (random.chance(0.1) ? random.between(0, 20 * delayMs) : 0);
             here(answerMs, () =>
               finish(
@@ -265,12 +264,12 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
   };
 
   for (let slot = 0; slot < slots; slot++) {
-    for (const [machine, late] of lateMs.entries()) {
+    for (const [host, late] of lateMs.entries()) {
       // Cron starts a job in the first seconds of a minute.
-      at(slot * everyMs + late + random.between(0, 2000), () => elect(machine, slot));
+      at(slot * everyMs + late + random.between(0, 2000), () => elect(host, slot));
     }
   }
   const endMs = slots * everyMs + 7_200_000;
-  for (let run = agenda.take(); run !== undefined && nowMs < endMs; run = agenda.take()) run();
-  return { started, left, mostAtOnce };
+  for (let run = events.take(); run !== undefined && nowMs < endMs; run = events.take()) run();
+  return { started, left, peakConcurrency };
 }

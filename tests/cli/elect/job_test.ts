@@ -1,4 +1,4 @@
-import { usualWaitMs } from "../../../src/cli/elect/elect.ts";
+import { defaultWaitMs } from "../../../src/cli/elect/elect.ts";
 import { Job } from "../../../src/cli/elect/job.ts";
 import { dueTime, formatRecord, parseRecord } from "../../../src/cli/elect/record.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -6,9 +6,9 @@ import { jobStorm, type JobStormOptions, type JobStormReport, type Started } fro
 
 const SEEDS = 60;
 const MINUTE_MS = 60_000;
-/** The clocks of the machines differ by up to 50 s. */
+/** The hosts' clocks differ by up to 50 s. */
 const CRON = { slots: 10, everyMs: MINUTE_MS, lateMs: [0, 7000, 50_000], commandMs: [1000, 20_000] as const };
-/** Runs that are long enough for something to happen in each of them. */
+/** Runs that are long enough for faults to hit them. */
 const RARE: Partial<JobStormOptions> = {
   everyMs: 10 * MINUTE_MS,
   commandMs: [1000, 3 * MINUTE_MS],
@@ -19,7 +19,7 @@ function inOrder({ started }: JobStormReport): readonly Started[] {
   return started.toSorted((a, b) => a.startMs - b.startMs);
 }
 
-/** How often two machines ran the command at the same time. */
+/** Counts the runs that overlap their predecessor. */
 function overlaps(report: JobStormReport): number {
   const runs = inOrder(report);
   return runs.filter((run, index) => index > 0 && run.startMs < runs[index - 1]!.endMs).length;
@@ -37,27 +37,27 @@ function storms(options: Partial<JobStormOptions>, seeds = SEEDS): JobStormRepor
   return reports;
 }
 
-Deno.test("a job of every minute runs once each minute, with --once 60 and clocks that differ by 50 s", () => {
+Deno.test("a job with --once 60 runs once per minute despite 50 s of clock skew", () => {
   for (const report of storms({})) {
     const runs = inOrder(report);
     assertEquals(runs.map(({ run }) => run), CRON_TIMES);
-    assertEquals([repeated(report), report.left.filter(({ code, troubles }) => code + troubles.length > 0)], [0, []]);
+    assertEquals([repeated(report), report.left.filter(({ code, warnings }) => code + warnings.length > 0)], [0, []]);
   }
 });
 
 const CRON_TIMES = Array.from({ length: CRON.slots }, (_, slot) => `2026-01-31T00:0${slot}:00Z`);
 
-Deno.test("a job that fails or whose machine dies runs until it has succeeded once, on each machine at most once", () => {
+Deno.test("a failed or crashed job is retried until it succeeds, at most once per host", () => {
   for (const report of storms({ ...RARE, failures: 0.3, crashes: 0.3 })) {
     assertEquals(repeated(report), 0);
     for (const [, runs] of Map.groupBy(report.started, ({ run }) => run)) {
-      assertEquals(new Set(runs.map(({ machine }) => machine)).size, runs.length);
+      assertEquals(new Set(runs.map(({ host }) => host)).size, runs.length);
       assert(runs.some(({ code }) => code === 0) || runs.length === CRON.lateMs.length);
     }
   }
 });
 
-Deno.test("with --no-retry no run begins twice, whatever happens", () => {
+Deno.test("with --no-retry no run starts twice despite failures, crashes, pauses and outages", () => {
   const outages = [[15 * MINUTE_MS, 17 * MINUTE_MS], [41 * MINUTE_MS, 70 * MINUTE_MS]] as const;
   const options = { ...RARE, failures: 0.2, crashes: 0.1, pauses: 0.3, outages, delayMs: 500 };
   let lost = 0;
@@ -68,34 +68,34 @@ Deno.test("with --no-retry no run begins twice, whatever happens", () => {
   assert(lost > SEEDS / 2, `only ${lost} runs were lost`);
 });
 
-Deno.test("starts do not pile up while the cluster is away, and one run serves all that have waited", () => {
-  const awayMs = [2.5 * MINUTE_MS, 32.5 * MINUTE_MS] as const;
-  for (const report of storms({ slots: 40, outages: [awayMs] }, 10)) {
-    assert(report.mostAtOnce <= 12, `${report.mostAtOnce} at once`);
-    const after = report.started.filter(({ startMs }) => startMs > awayMs[1] && startMs < awayMs[1] + MINUTE_MS);
+Deno.test("invocations do not pile up during an outage, and the waiting ones share one run", () => {
+  const outageMs = [2.5 * MINUTE_MS, 32.5 * MINUTE_MS] as const;
+  for (const report of storms({ slots: 40, outages: [outageMs] }, 10)) {
+    assert(report.peakConcurrency <= 12, `${report.peakConcurrency} at once`);
+    const after = report.started.filter(({ startMs }) => startMs > outageMs[1] && startMs < outageMs[1] + MINUTE_MS);
     assert(after.length <= 2, `${after.length} runs in the minute after the outage`);
     const gaveUp = report.left.filter(({ code }) => code === 124);
-    assert(gaveUp.length > 50 && gaveUp.every(({ troubles }) => troubles.length === 1));
-    const replaced = report.left.flatMap(({ troubles }) => troubles.filter((text) => text.includes("takes its place")));
+    assert(gaveUp.length > 50 && gaveUp.every(({ warnings }) => warnings.length === 1));
+    const replaced = report.left.flatMap(({ warnings }) => warnings.filter((text) => text.includes("takes its place")));
     assert(replaced.length >= 5 && new Set(replaced).size === replaced.length, replaced.join("\n"));
   }
 });
 
-Deno.test("a run that takes longer than the interval delays the next one, and nobody fails", () => {
+Deno.test("a run that exceeds the interval delays the next one without errors", () => {
   for (const report of storms({ commandMs: [MINUTE_MS, 3 * MINUTE_MS] }, 20)) {
     assertEquals([repeated(report), report.left.filter(({ code }) => code !== 0)], [0, []]);
   }
 });
 
-Deno.test("the storm sees machines that are too eager, and writes that are given up", () => {
+Deno.test("the job storm detects planted bugs: an early takeover and an unstable token", () => {
   const eager = Array.from({ length: SEEDS }, (_, seed) =>
     jobStorm({
       ...{ ...CRON, ...RARE, seed, pauses: 0.5 },
       create: (options) => new Job({ ...options, ttlMs: options.name === "web-1" ? 15_000 : options.ttlMs }),
     }));
   assert(eager.some((report) => overlaps(report) > 0));
-  // Without its token a machine does not recognize what it has written.
-  const forgetful = Array.from({ length: SEEDS }, (_, seed) =>
+  // With a changing token, a host does not recognize its own writes.
+  const unstableToken = Array.from({ length: SEEDS }, (_, seed) =>
     jobStorm({
       ...{ ...CRON, ...RARE, seed, delayMs: 2000, outages: [[11 * MINUTE_MS, 12 * MINUTE_MS]] },
       create: (options) => {
@@ -103,15 +103,15 @@ Deno.test("the storm sees machines that are too eager, and writes that are given
         return new Job(Object.defineProperty({ ...options }, "token", { get: () => String(10_000_000 + count++) }));
       },
     }));
-  assert(forgetful.some(({ left }) => left.some(({ troubles }) => troubles.length > 0)));
+  assert(unstableToken.some(({ left }) => left.some(({ warnings }) => warnings.length > 0)));
 });
 
-Deno.test("a start in the first seconds of a minute is cron's, and gets that minute", () => {
+Deno.test("dueTime rounds the first 10 seconds of a minute down to that minute", () => {
   const minuteMs = Date.UTC(2026, 0, 31, 3);
   assertEquals([0, 1, 9999, 10_000].map((ms) => dueTime(minuteMs + ms) - minuteMs), [0, 0, 0, 10_000]);
 });
 
-Deno.test("people and machines of all versions can read what a holder writes", () => {
+Deno.test("job records round-trip, and the older format still parses", () => {
   const run = { dueMs: Date.UTC(2026, 0, 31, 3), token: "5f3a91c2" };
   const record = { state: "done", ageMs: 12_000, name: "host 1", run } as const;
   assertEquals(formatRecord(record), "done 12 host 1 2026-01-31T03:00:00Z 5f3a91c2");
@@ -120,12 +120,12 @@ Deno.test("people and machines of all versions can read what a holder writes", (
   for (const other of ["", "host-1", "done soon x", "paused 1 x"]) assertEquals(parseRecord(other), null);
 });
 
-Deno.test("by default a job waits until the next one is due or for ten minutes, and always outlasts a lease", () => {
-  const minutes = (once: number, ttl: number) => usualWaitMs(once * 60_000, ttl * 60_000) / 60_000;
+Deno.test("a job's default --wait is its interval, at most ten minutes and at least twice the TTL", () => {
+  const minutes = (once: number, ttl: number) => defaultWaitMs(once * 60_000, ttl * 60_000) / 60_000;
   assertEquals([minutes(60, 1), minutes(5, 1), minutes(1, 1), minutes(60, 15)], [10, 5, 2, 30]);
 });
 
-Deno.test("a job does not run again because its end waits in a cluster that only answers reads", () => {
+Deno.test("a job is not rerun while the cluster serves reads but stalls the write of its result", () => {
   const stuck = { outages: [[4000, 3 * MINUTE_MS]], answersReads: true } as const;
   for (const report of storms({ ...RARE, ...stuck, slots: 1, commandMs: [5000, 10_000] })) {
     assertEquals(report.started.map(({ code }) => code), [0]);

@@ -1,7 +1,7 @@
 // `paxos elect` as commit ed101d4 released it. Machines with that version share jobs and services with later ones.
 import type { PaxosClient } from "../../../../src/client/client.ts";
 import { EXIT } from "../../../../src/cli/shared/command.ts";
-import type { PlannedCommand } from "../machines.ts";
+import type { PlannedCommand } from "../hosts.ts";
 import { Election, type Lease, type Step } from "./logic.ts";
 import { formatSlot, parseSlot, Slot, type SlotValue } from "./slot.ts";
 

@@ -1,138 +1,140 @@
-// Explains why a member does not answer, as far as this machine can tell.
+// Diagnoses an unresponsive member from what this host can observe.
 import { formatAddress } from "../../net/addresses.ts";
-import { type Examination, writeTrouble } from "./examination.ts";
+import { type Inspection, probeWrite } from "./inspection.ts";
 import { commandLine, type Finding, type StartOptions, unreachable } from "../shared/findings.ts";
 import { answersOf, membersOf, type NodeReport, reachedBy } from "../shared/reports.ts";
 
-export interface Sighting extends Examination {
+export interface NodeProbe extends Inspection {
   readonly name: string;
   readonly address: Deno.NetAddr;
-  /** Why it refuses requests, if it does. */
+  /** The node's reason for refusing requests, if it gave one. */
   readonly refusal: string | null;
-  /** Whether it answers requests without the secret. */
-  readonly answersUnsealed: boolean;
+  /** Whether the node answers unauthenticated requests. */
+  readonly answersUnauthenticated: boolean;
 }
 
 export interface Evidence {
   readonly reports: readonly NodeReport[];
-  /** The directory for the state of nodes on this machine. */
   readonly stateDir: string;
   readonly options: StartOptions;
-  /** The file of the secret, if there is one. */
   readonly secretFile: string | undefined;
 }
 
-/** Explains why the member does not answer, and what to do. */
-export function explainSilence(seen: Sighting, evidence: Evidence): Finding {
-  const { name, refusal, answersUnsealed, port, isLocked } = seen;
+/** Returns the likely cause and the suggested fix. */
+export function diagnoseUnresponsive(probe: NodeProbe, evidence: Evidence): Finding {
+  const { name, refusal, answersUnauthenticated, port, isLocked } = probe;
   const { reports, secretFile } = evidence;
-  const address = formatAddress(seen.address);
+  const address = formatAddress(probe.address);
   const finding = (kind: Finding["kind"], text: string, next: string): Finding => ({ kind, node: name, text, next });
   if (refusal !== null) return finding("other_configuration", refusal, "use the configuration of the running nodes");
-  if (answersUnsealed) {
+  if (answersUnauthenticated) {
     const text = `node ${name} runs without a secret, and this configuration has one`;
-    return finding("wrong_secret", text, `start it with the same secret as the others: ${startLine(seen, evidence)}`);
+    return finding(
+      "wrong_secret",
+      text,
+      `start it with the same secret as the others: ${serveCommand(probe, evidence)}`,
+    );
   }
   if (reachedBy(reports, name).length > 0) {
-    return { ...unreachable(name, reports), next: `let UDP through between this machine and ${address}` };
+    return { ...unreachable(name, reports), next: `allow UDP traffic between this host and ${address}` };
   }
   if (port === "elsewhere") {
-    const next = `on that machine: ${commandLine("doctor", { config: evidence.options.config })}`;
-    return finding("unreachable", `node ${name} does not answer at ${address}, another machine`, next);
+    const next = `on that host: ${commandLine("doctor", { config: evidence.options.config })}`;
+    return finding("unreachable", `node ${name} does not answer at ${address}, another host`, next);
   }
-  if (isLocked) return finding(...ofProcess(seen, evidence));
-  if (port === "free") return finding(...ofState(seen, evidence));
-  const find = `see which program it is: ss -lunp 'sport = :${seen.address.port}'`;
+  if (isLocked) return finding(...diagnoseProcess(probe, evidence));
+  if (port === "free") return finding(...diagnoseState(probe, evidence));
+  const find = `see which program it is: ss -lunp 'sport = :${probe.address.port}'`;
   return secretFile !== undefined
     ? finding(
       "port_in_use",
-      `something that does not answer uses the address of node ${name}, ${address}: ` +
+      `an unresponsive process is using the address of node ${name}, ${address}: ` +
         "another program, or a node with another secret that takes no TCP connections",
       find,
     )
     : finding(
       "port_in_use",
-      `something that does not answer uses the address of node ${name}, ${address}: another program, or the node with a secret`,
+      `an unresponsive process is using the address of node ${name}, ${address}: another program, or the node with a secret`,
       `if the node has a secret, name its secretFile in this configuration; if not, ${find}`,
     );
 }
 
 type Explanation = [kind: Finding["kind"], text: string, next: string];
 
-/** A process holds the state of the node, but does not answer. */
-function ofProcess(seen: Sighting, evidence: Evidence): Explanation {
-  const { name, port, process, address } = seen;
+/** Diagnoses a node whose process holds the lock but does not respond. */
+function diagnoseProcess(probe: NodeProbe, evidence: Evidence): Explanation {
+  const { name, port, process, address } = probe;
   const which = process === null ? `node ${name}` : `node ${name} (process ${process.pid})`;
   if (process?.isStopped) return ["stopped", `${which} is stopped by a signal`, `kill -CONT ${process.pid}`];
-  const start = startLine(seen, evidence);
+  const start = serveCommand(probe, evidence);
   if (port === "free") {
-    const text = `${which} runs, but not at ${formatAddress(address)}: it was started with another configuration`;
+    const text = `${which} is running, but not at ${formatAddress(address)}: it was started with another configuration`;
     return ["other_configuration", text, `stop it, then: ${start}`];
   }
   if (answersOf(evidence.reports).length === 0) {
     const own = evidence.secretFile === undefined
       ? "this configuration has none"
       : "this configuration has another one";
-    const text = `${which} runs and answers nothing here: it probably has a secret, and ${own}`;
+    const text = `${which} is running, but ignores this client: it probably has a secret, and ${own}`;
     return ["wrong_secret", text, "use the configuration with which it was started"];
   }
   const end = process === null ? "stop it" : `kill -9 ${process.pid}`;
   const next = `look at its log and its disk (dmesg | tail), then ${end}, and: ${start}`;
-  return ["hangs", `${which} runs, but answers nobody`, next];
+  return ["hangs", `${which} is running, but does not respond`, next];
 }
 
-function ofState(seen: Sighting, evidence: Evidence): Explanation {
-  const { name, state, why } = seen;
+function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
+  const { name, state, why } = probe;
   const { reports, stateDir, options } = evidence;
-  const start = startLine(seen, evidence);
-  const file = `node ${name} does not run, and its state in ${stateDir}`;
+  const start = serveCommand(probe, evidence);
+  const file = `node ${name} is not running, and its state in ${stateDir}`;
   switch (state) {
     case "usable":
-      return ["not_running", `node ${name} does not run`, start];
+      return ["not_running", `node ${name} is not running`, start];
     case "none": {
       const voters = answersOf(reports).filter(({ votes }) => votes).length;
       const next = voters > membersOf(reports).length / 2
-        ? `start it with the --state-dir that it had; if its state is lost, the others admit it anew: ${start}`
+        ? `start it with the --state-dir that it had; if its state is lost, the others readmit it: ${start}`
         : membersOf(reports).some(({ memory }) => memory !== null)
-        ? `start it with the --state-dir that it had; if its state is lost, it is admitted anew once most members run: ${start}`
+        ? `start it with the --state-dir that it had; if its state is lost, it is readmitted once a majority is running: ${start}`
         : `if it has run before, find its state first: ${commandLine("doctor", { config: options.config })} ` +
           `--state-dir DIR; a new cluster starts with: ${start}`;
-      return ["not_running", `node ${name} does not run, and ${stateDir} has no state of it`, next];
+      return ["not_running", `node ${name} is not running, and ${stateDir} has no state file for it`, next];
     }
     case "damaged":
       return [
         "damaged_state",
         `${file} is damaged: ${why}`,
-        `move the file away, and the others admit it anew: ${start}`,
+        `move the file away, and the others readmit it: ${start}`,
       ];
     case "foreign":
       return [
         "other_configuration",
-        `${file} does not fit: ${why}`,
+        `${file} does not match this configuration: ${why}`,
         "use the --state-dir that belongs to this cluster",
       ];
     case "unreadable":
-      return ["unwritable_directory", `${file} cannot be read: ${why}`, `see whose it is: ls -lR ${stateDir}`];
+      return ["unwritable_directory", `${file} cannot be read: ${why}`, `check its owner: ls -lR ${stateDir}`];
   }
 }
 
 /** Returns the command that starts the node, with the necessary options. */
-function startLine({ name, hasLease }: Sighting, { reports, options }: Evidence): string {
+function serveCommand({ name, hasLease }: NodeProbe, { reports, options }: Evidence): string {
   // A lease in the state file may be from before the master was switched off.
   const answers = answersOf(reports);
   const hasMaster = answers.length === 0 ? hasLease : answers.some(({ mode }) => mode === "master");
   return `${commandLine(`serve ${name}`, options)}${hasMaster ? " --master" : ""}`;
 }
 
-/** Returns the problem with the state directory of this machine. */
+/** Reports a full or unwritable state directory. */
 export function directoryFindings(stateDir: string): Finding[] {
-  const trouble = writeTrouble(stateDir);
-  if (trouble === null) return [];
-  const { code, reason } = trouble;
+  const failure = probeWrite(stateDir);
+  if (failure === null) return [];
+  const { code, reason } = failure;
   if (code === "ENOSPC" || code === "EDQUOT") {
     const text = `the disk of the state directory ${stateDir} is full: ${reason}`;
     return [{ kind: "full_disk", node: null, text, next: `free some space: df -h ${stateDir}` }];
   }
   const text = `the state directory ${stateDir} cannot be written: ${reason}`;
-  return [{ kind: "unwritable_directory", node: null, text, next: `see whose it is: ls -ld ${stateDir}` }];
+  return [{ kind: "unwritable_directory", node: null, text, next: `check its owner: ls -ld ${stateDir}` }];
 }

@@ -1,16 +1,15 @@
-// A room of machines with real servers and real clients in one process, whose clock moves only when nothing else can happen. What they
-// keep on their disks is real as well.
+// Runs real servers and clients in one process, with real files but virtual sockets and time. The clock advances only
+// when the event loop is idle.
 import type { DatagramSocket } from "../../src/net/datagram_socket.ts";
 import { platform } from "../../src/platform/platform.ts";
 import { Random } from "../../src/machine/random.ts";
 
 type Datagram = [bytes: Uint8Array, from: Deno.Addr];
 
-/** Until it is disposed of, every timer and every socket of this process is part of it, and chance is seeded. */
-export class VirtualRoom implements Disposable {
-  /** The time, in milliseconds. */
+/** Replaces the process's clocks, timers, UDP sockets and Math.random until disposed. */
+export class VirtualRuntime implements Disposable {
   nowMs = 0;
-  /** How long a datagram takes, in milliseconds. */
+  /** One-way datagram latency. */
   delayMs = 1;
   readonly #timers = new Map<number, { readonly fire: () => void; readonly dueMs: number }>();
   readonly #sockets = new Map<number, (datagram: Datagram) => void>();
@@ -44,17 +43,17 @@ export class VirtualRoom implements Disposable {
     };
   }
 
-  /** Lets time pass until the promise is settled. */
+  /** Advances virtual time until the promise settles. */
   async run<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false;
     promise.then(() => isSettled = true, () => isSettled = true);
     for (;;) {
-      // Everything that can happen now happens first.
+      // Drain pending tasks before advancing the clock.
       await new Promise((resolve) => setImmediate(resolve));
       await new Promise((resolve) => setImmediate(resolve));
       if (isSettled) return await promise;
       const [next] = [...this.#timers].sort(([, a], [, b]) => a.dueMs - b.dueMs);
-      if (next === undefined) throw new Error("the promise waits for something that never happens");
+      if (next === undefined) throw new Error("deadlock: the promise is pending and no timer is set");
       const [id, { fire, dueMs }] = next;
       this.#timers.delete(id);
       this.nowMs = Math.max(this.nowMs, dueMs);
@@ -62,7 +61,7 @@ export class VirtualRoom implements Disposable {
     }
   }
 
-  /** Gives the process its clock and its sockets back. */
+  /** Restores the real clocks, timers and sockets. */
   [Symbol.dispose](): void {
     const { listen, startTimer, performanceNow, dateNow, random, setTimeout, clearTimeout } = this.#real;
     Math.random = random;

@@ -1,10 +1,10 @@
-// Writes a secret file that running programs read at any time.
+// Running nodes and clients may reload the secret file at any time, so it is replaced atomically.
 import { absentAsNull, syncDirectory, writeAll } from "../../storage/atomic_file.ts";
 import { isNamed, osReason, ReportedError } from "../../platform/errors.ts";
 import { dirname } from "../../platform/paths.ts";
 import { encodeSecrets, type Secrets } from "../../security/secret.ts";
 
-/** Replaces the file in one step. It keeps its owner, because root usually changes the file of a node's user. */
+/** Preserves the file's owner, because root usually edits a file that belongs to the node's user. */
 export function writeSecrets(path: string, secrets: Secrets): void {
   try {
     const before = absentAsNull(() => Deno.statSync(path));

@@ -1,6 +1,6 @@
-// Machines that run `paxos elect` on a virtual clock, with real nodes, real clients, and commands that only exist here.
+// Hosts that run `paxos elect` in virtual time, with real nodes and clients and fake commands.
 import { Candidacy } from "../../../src/cli/elect/candidacy.ts";
-import type { Say } from "../../../src/cli/elect/contender.ts";
+import type { Log } from "../../../src/cli/elect/contender.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
 import { Job, type JobOptions } from "../../../src/cli/elect/job.ts";
 import { Service, type ServiceOptions } from "../../../src/cli/elect/service.ts";
@@ -8,33 +8,34 @@ import type { PaxosClient } from "../../../src/client/client.ts";
 import type { Machine } from "../../../src/storage/atomic_file.ts";
 import { REAL_MACHINE } from "../../../src/storage/state_store.ts";
 import { Servers } from "../../support/servers.ts";
-import { VirtualRoom } from "../virtual_room.ts";
+import { VirtualRuntime } from "../virtual_runtime.ts";
 import { BEGIN_MS, JOB } from "./job_storm.ts";
 import { Candidacy as Candidacy01 } from "./older/candidacy.ts";
 
-/** What a command does. */
+/** The scripted behaviour of a fake command. */
 export interface Plan {
-  /** How long it runs if nobody stops it. */
+  /** Run time, unless the command is stopped. */
   readonly tookMs?: number;
   readonly code?: number;
-  /** How long it needs to end after SIGTERM. */
+  readonly spawnFails?: boolean;
+  /** Time from SIGTERM to exit. */
   readonly endsMs?: number;
 }
 
 /** One run of a command. */
 export interface Run {
-  readonly machine: string;
+  readonly host: string;
   readonly fence: number;
-  /** The time of the run; `null` for a service. */
+  /** A job's due time; `null` for a service. */
   readonly due: string | null;
   readonly startMs: number;
   endMs: number;
-  /** `null` if it was stopped because of its lease. */
+  /** `null` if the command was stopped because the lease expired. */
   code: number | null;
 }
 
-/** Disks that take no time: nobody pulls the plug here. */
-const QUICK: Machine = {
+/** Skips fsync for speed; these tests never cut a node's power. */
+const NO_FSYNC: Machine = {
   os: Deno.build.os,
   files: {
     ...REAL_MACHINE.files,
@@ -42,7 +43,7 @@ const QUICK: Machine = {
   },
 };
 
-/** A command with its guard. */
+/** A fake `GuardedCommand` that follows a `Plan`. */
 export class PlannedCommand {
   readonly ended: Promise<number | null>;
   readonly #resolve: (code: number | null) => void;
@@ -82,18 +83,18 @@ export class PlannedCommand {
   }
 }
 
-/** A `paxos elect` that runs. */
+/** A simulated `paxos elect` process. */
 export class Elect {
-  readonly troubles: string[] = [];
-  readonly news: string[] = [];
-  readonly say: Say = (text, isTrouble) => void (isTrouble ? this.troubles : this.news).push(text);
+  readonly warnings: string[] = [];
+  readonly infos: string[] = [];
+  readonly log: Log = (text, isWarning) => void (isWarning ? this.warnings : this.infos).push(text);
   code: number | null = null;
   #command: PlannedCommand | null = null;
   #isDead = false;
 
-  constructor(readonly machines: Machines, readonly name: string, readonly plan: Plan, readonly ttlMs: number) {}
+  constructor(readonly hosts: Hosts, readonly name: string, readonly plan: Plan, readonly ttlMs: number) {}
 
-  /** Like a client, until the machine dies. */
+  /** Wraps the client so that requests hang once the host has died. */
   clientOf(client: PaxosClient): Pick<PaxosClient, "get" | "propose"> {
     const never = new Promise<never>(() => {});
     return {
@@ -103,43 +104,44 @@ export class Elect {
   }
 
   readonly start = (lease: Lease, due: string | null): PlannedCommand => {
-    const { name, machines, plan, ttlMs } = this;
-    const run = { machine: name, fence: lease.fence, due, startMs: performance.now(), endMs: Infinity, code: null };
-    machines.runs.push(run);
+    const { name, hosts, plan, ttlMs } = this;
+    if (plan.spawnFails) throw new Deno.errors.NotFound("Failed to spawn");
+    const run = { host: name, fence: lease.fence, due, startMs: performance.now(), endMs: Infinity, code: null };
+    hosts.runs.push(run);
     return this.#command = new PlannedCommand(run, plan, ttlMs, lease);
   };
 
-  /** The machine loses its power. */
+  /** Simulates a power failure. */
   die(): void {
     this.#isDead = true;
     this.#command?.signal("SIGKILL");
   }
 }
 
-/** `await using` ends all of them. */
-export class Machines implements AsyncDisposable {
-  // Before the room seeds chance, or tests that run side by side would draw the same ports.
+/** `await using` stops the nodes and restores real time. */
+export class Hosts implements AsyncDisposable {
+  // Created before Math.random is seeded; otherwise parallel tests would pick the same ports.
   readonly servers: Servers = new Servers();
-  readonly room: VirtualRoom = new VirtualRoom();
+  readonly runtime: VirtualRuntime = new VirtualRuntime();
   readonly runs: Run[] = [];
 
-  static async create(): Promise<Machines> {
-    const machines = new Machines();
-    await machines.startNodes("A", "B", "C");
-    return machines;
+  static async create(): Promise<Hosts> {
+    const hosts = new Hosts();
+    await hosts.startNodes("A", "B", "C");
+    return hosts;
   }
 
   async startNodes(...names: string[]): Promise<void> {
-    await this.room.run(Promise.all(names.map((name) => this.servers.start(name, { machine: QUICK }))));
+    await this.runtime.run(Promise.all(names.map((name) => this.servers.start(name, { machine: NO_FSYNC }))));
   }
 
   async stopNodes(...names: string[]): Promise<void> {
-    await this.room.run(Promise.all(names.map((name) => this.servers.stop(name))));
+    await this.runtime.run(Promise.all(names.map((name) => this.servers.stop(name))));
   }
 
-  /** Lets time pass. */
-  async pass(ms: number): Promise<void> {
-    await this.room.run(new Promise((resolve) => setTimeout(resolve, ms)));
+  /** Advances virtual time. */
+  async advance(ms: number): Promise<void> {
+    await this.runtime.run(new Promise((resolve) => setTimeout(resolve, ms)));
   }
 
   async service(name: string, plan: Plan = {}, options: Partial<ServiceOptions> = {}): Promise<Candidate> {
@@ -149,8 +151,8 @@ export class Machines implements AsyncDisposable {
       ttlMs,
       value: name,
       waitMs: Infinity,
-      asked: "asked the nodes of paxos.json",
-      say: elect.say,
+      configHint: "asked the nodes of paxos.json",
+      log: elect.log,
       ...options,
     };
     return await this.#start(elect, new Service(all));
@@ -162,35 +164,35 @@ export class Machines implements AsyncDisposable {
     const token = String(10_000_000 + this.#count++);
     return await this.#start(
       elect,
-      new Job({ ...job, name, token, wallMs: BEGIN_MS + this.room.nowMs, say: elect.say, ...options }),
+      new Job({ ...job, name, token, wallMs: BEGIN_MS + this.runtime.nowMs, log: elect.log, ...options }),
     );
   }
 
   #count = 0;
 
-  /** The same with the version of commit ed101d4. */
+  /** Starts a job or service with the implementation from commit ed101d4. */
   async older(name: string, plan: Plan, onceMs: number | null, ttlMs = 10_000): Promise<Older> {
     const elect = new Elect(this, name, plan, ttlMs);
-    const client = elect.clientOf(await this.room.run(this.servers.client()));
+    const client = elect.clientOf(await this.runtime.run(this.servers.client()));
     const power = new AbortController();
     const candidacy = new Candidacy01({
       ...{ client, key: "it", value: name, ttlMs, onceMs, interrupted: power.signal },
       start: (lease) => elect.start(lease, null),
-      note: (text) => elect.say(text, false),
+      note: (text) => elect.log(text, false),
     });
     return Object.assign(elect, { interrupt: () => power.abort(), left: candidacy.run() });
   }
 
   async #start(elect: Elect, contender: Job | Service): Promise<Candidate> {
-    const client = elect.clientOf(await this.room.run(this.servers.client()));
-    const candidacy = new Candidacy({ client, key: "it", contender, start: elect.start });
+    const client = elect.clientOf(await this.runtime.run(this.servers.client()));
+    const candidacy = new Candidacy({ client, key: "it", contender, log: elect.log, start: elect.start });
     const left = candidacy.run().then((code) => elect.code = code);
     return Object.assign(elect, { candidacy, left });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.room.run(this.servers[Symbol.asyncDispose]());
-    this.room[Symbol.dispose]();
+    await this.runtime.run(this.servers[Symbol.asyncDispose]());
+    this.runtime[Symbol.dispose]();
   }
 }
 

@@ -7,8 +7,8 @@ import { asTyped } from "./self.ts";
 import { missingConfiguration, reasonsToWait } from "./summary.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** How long to wait before the nodes are asked for their status, and how long they may take to answer, in milliseconds. */
-const PATIENCE_MS = 500;
+/** Both the delay before requesting the nodes' status and the timeout of that request. */
+const NOTICE_DELAY_MS = 500;
 
 /** Waits for an outcome. If that takes longer than a second, prints the reason once. */
 export async function explainWait<T>(
@@ -18,8 +18,8 @@ export async function explainWait<T>(
   outcome: Promise<T>,
 ): Promise<T> {
   let isWaiting = true;
-  const stopTimer = platform.startTimer(PATIENCE_MS, async () => {
-    const reports = await askNodes(client, { timeoutMs: PATIENCE_MS, reach: false });
+  const stopTimer = platform.startTimer(NOTICE_DELAY_MS, async () => {
+    const reports = await askNodes(client, { timeoutMs: NOTICE_DELAY_MS, reach: false });
     if (!isWaiting) return;
     const missing = missingConfiguration(reports, configuration);
     for (const reason of [...reasonsToWait(reports), ...missing === null ? [] : [missing]]) {

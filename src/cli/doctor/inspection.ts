@@ -1,4 +1,4 @@
-// Examines a node from its own machine, without asking it: its port, lock, process and state.
+// Inspects a local node through the operating system: its port, lock, process and state file.
 import { decodeState, StateDamage } from "../../node/node_state.ts";
 import { dirname, join } from "../../platform/paths.ts";
 import { osCode, osReason } from "../../platform/errors.ts";
@@ -7,28 +7,28 @@ import { exists } from "../../storage/atomic_file.ts";
 import { leaseWindowOfFormat1 } from "../../storage/format_1.ts";
 import { REAL_MACHINE, statePath } from "../../storage/state_store.ts";
 
-export interface Examined {
+export interface InspectionTarget {
   readonly name: string;
   readonly cluster: string;
   readonly address: Deno.NetAddr;
   readonly stateDir: string;
 }
 
-export interface Examination {
-  /** Its port: free, in use, or on another machine. */
+export interface Inspection {
+  /** `elsewhere`: the address belongs to another host. */
   readonly port: "free" | "in use" | "elsewhere";
-  /** Whether a process holds the lock. */
+  /** Whether a process holds the node's lock file. */
   readonly isLocked: boolean;
-  /** That process, if the system tells. */
+  /** The lock holder, if the operating system reports it. */
   readonly process: { readonly pid: number; readonly isStopped: boolean } | null;
   readonly state: "usable" | "none" | "damaged" | "foreign" | "unreadable";
   readonly why: string | null;
-  /** Whether the state belongs to a node with leases, if it can be read. */
+  /** Whether the state file was written with master leases enabled. */
   readonly hasLease: boolean;
 }
 
-/** Examines a silent node without changing anything. */
-export async function examine({ name, cluster, address, stateDir }: Examined): Promise<Examination> {
+/** Read-only: never changes the node's files. */
+export async function inspectNode({ name, cluster, address, stateDir }: InspectionTarget): Promise<Inspection> {
   const port = probePort(address);
   if (port === "elsewhere") return { port, isLocked: false, process: null, state: "none", why: null, hasLease: false };
   const path = statePath(stateDir, cluster, name);
@@ -56,8 +56,8 @@ function nearestDirectory(path: string): string {
   }
 }
 
-/** Returns why nothing can be written into the directory; `null` if writing works. */
-export function writeTrouble(directory: string): { readonly code: string | null; readonly reason: string } | null {
+/** Tries to write to the directory. Returns the error, or `null` on success. */
+export function probeWrite(directory: string): { readonly code: string | null; readonly reason: string } | null {
   const path = join(nearestDirectory(directory), `.probe-${crypto.randomUUID()}`);
   try {
     // The size of a large state file.
@@ -74,7 +74,7 @@ export function writeTrouble(directory: string): { readonly code: string | null;
   }
 }
 
-function probePort(address: Deno.NetAddr): Examination["port"] {
+function probePort(address: Deno.NetAddr): Inspection["port"] {
   try {
     Deno.listenDatagram({ ...address, transport: "udp" }).close();
     return "free";
@@ -98,7 +98,7 @@ function probeLock(path: string): boolean {
 }
 
 /** Linux lists locks by the inode of the file, and shows the state of a process. */
-async function processOf(lockPath: string): Promise<Examination["process"]> {
+async function processOf(lockPath: string): Promise<Inspection["process"]> {
   if (Deno.build.os !== "linux") return null;
   const inode = Deno.statSync(lockPath).ino;
   const locks = await readKernelFile("/proc/locks");
@@ -121,8 +121,8 @@ async function readKernelFile(path: string): Promise<string> {
 function readState(
   path: string,
   owner: { name: string; cluster: string },
-): Pick<Examination, "state" | "why" | "hasLease"> {
-  const unusable = (state: Examination["state"], why: string | null) => ({ state, why, hasLease: false });
+): Pick<Inspection, "state" | "why" | "hasLease"> {
+  const unusable = (state: Inspection["state"], why: string | null) => ({ state, why, hasLease: false });
   try {
     const newest = newestText(Deno.readFileSync(path));
     if ("damage" in newest) return unusable("damaged", newest.damage);
