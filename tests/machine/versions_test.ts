@@ -80,7 +80,7 @@ Deno.test("a new machine version activates once every member supports it", () =>
     replace("B", Newest);
     assertStringIncludes(propose("reset")!, "with one of these names: add");
     const summary = () => summaryOf(reportsOf(cluster)).at(-1);
-    assertEquals(summary(), "machine: score, version 1; version 2 counts as soon as C has its file, too");
+    assertEquals(summary(), "machine: score, version 1; version 2 takes effect once C has the new file");
     replace("C", Newest);
     cluster.run(10_000);
     assertEquals(cluster.nodes.map(({ state }) => state.save().runs), Array(3).fill({ name: "score", version }));
