@@ -11,9 +11,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
     get: () => import("./get.ts").then(({ get }) => get),
     watch: () => import("./watch/watch.ts").then(({ watch }) => watch),
   },
-  "Run jobs and services": {
-    elect: () => import("./elect/elect.ts").then(({ elect }) => elect),
-  },
+  "Run jobs and services": { elect: () => import("./elect/elect.ts").then(({ elect }) => elect) },
   "Set up and operate a cluster": {
     init: () => import("./init.ts").then(({ init }) => init),
     status: () => import("./status.ts").then(({ status }) => status),

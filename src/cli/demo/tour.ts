@@ -1,18 +1,14 @@
 // The non-interactive demo. Each step reports its actual result, and a failed step aborts the tour.
 import type { PaxosClient, StatusResult } from "../../client/client.ts";
 import type { LocalCluster } from "../shared/local_cluster.ts";
+import type { Prompt } from "./prompt.ts";
 
 const STEP_TIMEOUT_MS = 20_000;
 const POLL_MS = 50;
 
-/** A step of the tour has failed. */
 export class TourError extends Error {}
 
-export async function runTour(
-  cluster: LocalCluster,
-  client: PaxosClient,
-  print: (line: string) => void,
-): Promise<void> {
+export async function runTour(cluster: LocalCluster, client: PaxosClient, print: Prompt["print"]): Promise<void> {
   const { names } = cluster;
   const [first, second, last] = [names[0]!, names[1]!, names.at(-1)!];
   const propose = async (node: string, value: string) => {
@@ -57,9 +53,7 @@ export async function runTour(
     throw new TourError(`${victim} was asked for the value and answered ${JSON.stringify(read)}`);
   }
   print(`   ${victim} answers: ${JSON.stringify(read.value)}.`);
-  print(
-    `Done: ${names.length} nodes, one chain, one value. Run the demo in a terminal to try this interactively.`,
-  );
+  print(`Done: ${names.length} nodes, one chain, one value. Run the demo in a terminal to try this interactively.`);
 }
 
 async function masterOf(client: PaxosClient, names: readonly string[]): Promise<string | null> {

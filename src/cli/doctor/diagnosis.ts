@@ -102,11 +102,7 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
       return ["not_running", `node ${name} is not running, and ${stateDir} has no state file for it`, next];
     }
     case "damaged":
-      return [
-        "damaged_state",
-        `${file} is damaged: ${why}`,
-        `move the file away, and the others readmit it: ${start}`,
-      ];
+      return ["damaged_state", `${file} is damaged: ${why}`, `move the file away, and the others readmit it: ${start}`];
     case "foreign":
       return [
         "other_configuration",

@@ -49,13 +49,10 @@ export const doctor: Command = command({
     // Probe the disk only if local nodes may use it. Skip it if one hangs: a stuck disk would block the probe too.
     const mayWrite = probes.every(({ isLocked }) => !isLocked) &&
       (probes.length === 0 || probes.some(({ port }) => port !== "elsewhere"));
+    const diagnose = (name: string) => diagnoseUnresponsive(probes.find((probe) => probe.name === name)!, evidence);
     const findings = [
       ...mayWrite ? directoryFindings(stateDir) : [],
-      ...findingsOf(
-        reports,
-        options,
-        (name) => diagnoseUnresponsive(probes.find((one) => one.name === name)!, evidence),
-      ),
+      ...findingsOf(reports, options, diagnose),
     ].map((finding) => ({ ...finding, next: asTyped(finding.next) }));
     const isHealthy = findings.length === 0;
     if (given.json) {
@@ -92,13 +89,8 @@ async function probeNode(
     secretFile !== undefined && answersWithoutSecret(name, cluster, address),
     inspectNode({ name, cluster, address, stateDir }),
   ]);
-  return {
-    ...inspection,
-    name,
-    address,
-    refusal: read.outcome === "refused" ? read.reason : null,
-    answersUnauthenticated,
-  };
+  const refusal = read.outcome === "refused" ? read.reason : null;
+  return { ...inspection, name, address, refusal, answersUnauthenticated };
 }
 
 async function answersWithoutSecret(name: string, cluster: string, address: Deno.NetAddr): Promise<boolean> {

@@ -30,10 +30,7 @@ export type Step =
   | { readonly kind: "stop" }
   | { readonly kind: "exit"; readonly code: number };
 
-/**
- * One host's election logic, without I/O: the caller executes the steps. Times are monotonic milliseconds since `paxos
- * elect` started.
- */
+/** One host's election logic, without I/O. Times are monotonic milliseconds since `paxos elect` started. */
 export interface Contender {
   /** The lease under which the command runs, or may start. */
   readonly lease: Lease | null;

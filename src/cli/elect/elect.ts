@@ -39,7 +39,7 @@ export const elect: Command = command({
   help: [
     "Run the same command line on every host that may run COMMAND. One of them runs it, and the others stand by. " +
     "NAME identifies this host (default: the host name).",
-    "A service runs until somebody stops it. If its host dies or is cut off, another one starts it. With --once, COMMAND is a job " +
+    "A service runs until it is stopped. If its host dies or is cut off, another one starts it. With --once, COMMAND is a job " +
     "that cron starts on all hosts: one of them runs it, and if it fails, another one tries.",
     "Times are in seconds, or have a unit: 10m, 1h, 1d. `paxos get --all` shows the holder of each job and service.",
     "COMMAND gets these environment variables: PAXOS_KEY, PAXOS_NAME, PAXOS_RUN (when the job was due; unchanged on a retry) and PAXOS_FENCE, " +

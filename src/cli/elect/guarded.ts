@@ -5,10 +5,7 @@ import type { Lease } from "../../client/leases/election.ts";
 /** Variables added to the command's inherited environment. */
 export type CommandEnvironment = Readonly<Record<`PAXOS_${string}`, string>>;
 
-/**
- * The parent's handle on the command and its guard process. Parent and guard both enforce the lease deadline, so the
- * command stops even if one of them is killed or hangs.
- */
+/** Runs the command under a guard process. Both processes enforce the lease deadline, in case one dies or hangs. */
 export class GuardedCommand {
   /** Resolves with the exit code if the command exited on its own or through `signal()`, otherwise with `null`. */
   readonly ended: Promise<number | null>;

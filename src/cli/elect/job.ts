@@ -117,7 +117,7 @@ export class Job implements Contender {
     }
     this.#instance = null;
     if (!this.#isRunning) return this.#contend(value, record, instanceNumber, nowMs);
-    this.#reason = `${record?.name ?? "somebody"} has taken over`;
+    this.#reason = `${record?.name ?? "another host"} has taken over`;
     this.#election.lose();
   }
 

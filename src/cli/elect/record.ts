@@ -6,7 +6,6 @@ export interface JobRecord {
   readonly state: "running" | "done" | "over" | "failed";
   /** How long `paxos elect` has been running on the holder, in milliseconds. */
   readonly ageMs: number;
-  /** The name of the holder. */
   readonly name: string;
   /** `null` if written by an older version, which records no due time. */
   readonly run: RunId | null;
@@ -45,9 +44,7 @@ export function parseRecord(value: string): JobRecord | null {
 const CRON_LATE_MS = 10_000;
 const MINUTE_MS = 60_000;
 
-/**
- * Returns the due time of a job starting now. Cron starts round down to the minute, so hosts agree despite clock skew.
- */
+/** Returns a job's due time. Cron starts round down to the minute, so hosts agree despite clock skew. */
 export function dueTime(wallMs: number): number {
   const lateMs = wallMs % MINUTE_MS;
   return lateMs < CRON_LATE_MS ? wallMs - lateMs : wallMs - wallMs % 1000;

@@ -73,7 +73,7 @@ export class ResultWriter {
     }
     const record = found.value === null ? null : parseRecord(found.value);
     if (record?.run?.token !== this.ended.run.token) {
-      this.#reason = `${record?.name ?? "somebody"} has taken over`;
+      this.#reason = `${record?.name ?? "another host"} has taken over`;
       this.warnIfUnrecorded();
       this.#isOver = true;
       return;

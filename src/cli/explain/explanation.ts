@@ -12,7 +12,6 @@ export function forcingPromise(promises: readonly PromiseRecord[]): PromiseRecor
   return forcing;
 }
 
-/** A decision with everything needed to explain it. */
 export interface Explanation {
   readonly decision: Decision;
   /** The membership at that instance. */

@@ -34,11 +34,7 @@ export function secretsAfter(step: Step, secrets: Secrets, fingerprint?: string)
   if (step === "forbid-signed" || step === "allow-signed") return { ring, allowsSigned: step === "allow-signed" };
   if (step === "add") {
     if (ring.length > 1) {
-      refuse(
-        `the file has ${
-          fingerprints.join(" and ")
-        }, so a rotation is in progress; check its progress with: paxos secret`,
-      );
+      refuse(`the file has ${fingerprints.join(" and ")}, so a rotation is in progress; see: paxos secret`);
     }
     return { ...secrets, ring: [...ring, new TextEncoder().encode(newSecret().trim())] };
   }
@@ -54,9 +50,7 @@ export function secretsAfter(step: Step, secrets: Secrets, fingerprint?: string)
   }
   const kept = fingerprint === undefined ? ring.slice(0, 1) : ring.toSpliced(at, 1);
   if (at === 0 || kept.every((secret) => secret === null)) {
-    refuse(
-      `${fingerprints[0]} is still the first one; first run: paxos secret promote ${fingerprints[1]}`,
-    );
+    refuse(`${fingerprints[0]} is still the first one; first run: paxos secret promote ${fingerprints[1]}`);
   }
   return { ...secrets, ring: kept };
 }
@@ -74,9 +68,6 @@ export function lockoutsAfter(next: Secrets, reports: readonly NodeReport[]): st
   const clients = staleKeyClientsOf(reports).filter(({ fingerprint, signs, heardMs }) =>
     heardMs < RUNNING_MS && (!fingerprints.includes(fingerprint) || (signs && !next.allowsSigned))
   );
-  return [
-    ...reports.flatMap(({ objection }) => objection?.text ?? []),
-    ...nodes,
-    ...clients.map(describeStaleKeyClient),
-  ];
+  const authFailures = reports.flatMap(({ objection }) => objection?.text ?? []);
+  return [...authFailures, ...nodes, ...clients.map(describeStaleKeyClient)];
 }

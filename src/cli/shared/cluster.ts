@@ -4,7 +4,6 @@ import { type ClusterConfiguration, loadConfiguration } from "../../config/confi
 import { positiveNumber } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** The option that limits how long a command waits. */
 export const TIMEOUT = { "timeout SECONDS": "how long to wait for the outcome (default: 5)" } as const;
 
 const MAX_TIMEOUT_SECONDS = 86_400;

@@ -55,7 +55,6 @@ export function command<const D extends Description>(
   };
 }
 
-/** The option that selects the cluster. */
 export const CONFIG = {
   "config FILE":
     "the configuration file (default: $PAXOS_CONFIG, or paxos.json here, or nodes A, B and C on this host)",

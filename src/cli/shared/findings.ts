@@ -1,15 +1,7 @@
 // Derives cluster problems from the nodes' status reports, for `status` and `doctor`.
 import type { AuthFailure } from "../../client/client.ts";
 import type { Diagnostic, DiagnosticKind } from "../../node/diagnostic.ts";
-import {
-  type Answer,
-  answersOf,
-  brokenLinks,
-  membersOf,
-  type NodeReport,
-  protocolVersionOf,
-  reachedBy,
-} from "./reports.ts";
+import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
 import { quoted } from "./self.ts";
 
 export interface Finding {
@@ -130,7 +122,7 @@ function disagreements(answers: readonly Answer[]): Finding[] {
 
 /** Finds nodes that do not support the cluster's protocol version. Their peers ignore them. */
 function outdatedNodes(reports: readonly NodeReport[], options: StartOptions): Finding[] {
-  const rules = protocolVersionOf(reports);
+  const rules = protocolOf(reports);
   if (rules === null) return [];
   return answersOf(reports).filter((answer) => rules.version > 1 && answer.rules === undefined).map(({ name }) => ({
     kind: "other",
@@ -165,21 +157,17 @@ function reportedProblems(reports: readonly NodeReport[], options: StartOptions)
   const memberMentionedIn = (text: string) =>
     membersOf(reports).find(({ address }) => text.includes(` ${address} `))?.name ?? null;
   const reported = answersOf(reports).flatMap(({ name, troubles }) =>
-    troubles.map((diagnostic) => ({
-      ...diagnostic,
-      about: diagnostic.about ?? memberMentionedIn(diagnostic.text),
-      by: name,
-    }))
+    troubles.map((problem) => ({ ...problem, about: problem.about ?? memberMentionedIn(problem.text), by: name }))
   );
   const complaints = (kind: DiagnosticKind, about: string | null) =>
-    reported.filter((diagnostic) => diagnostic.kind === kind && diagnostic.about === about).length;
+    reported.filter((problem) => problem.kind === kind && problem.about === about).length;
   const found = new Map<string, Finding>();
-  for (const diagnostic of reported) {
-    const { kind, about, text, by } = diagnostic;
+  for (const problem of reported) {
+    const { kind, about, text, by } = problem;
     if (MUTUAL.includes(kind) && about !== null && complaints(kind, about) < complaints(kind, by)) continue;
     const key = `${kind} ${about ?? text}`;
     if (!found.has(key)) {
-      found.set(key, { kind, node: about ?? by, text, next: nextStep(diagnostic, about ?? by, reports, options) });
+      found.set(key, { kind, node: about ?? by, text, next: nextStep(problem, about ?? by, reports, options) });
     }
   }
   return [...found.values()];

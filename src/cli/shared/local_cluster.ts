@@ -15,7 +15,6 @@ export interface LocalOptions {
   readonly serveArgs?: readonly string[];
   /** Whether each node serves HTTP at its own port, as `serve --http` does. */
   readonly http?: boolean;
-  /** Whether the nodes have a secret. */
   readonly secret?: boolean;
   /** More keys for the configuration. */
   readonly settings?: Readonly<Record<string, unknown>>;

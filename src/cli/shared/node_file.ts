@@ -5,10 +5,7 @@ import type { StateMachine } from "../../node/state/state_machine.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import type { Composition } from "../../server/server.ts";
 
-/**
- * Loads the node class or state machine that the file exports, or the default node if there is no file. Throws a
- * `ConfigurationError` if it exports neither.
- */
+/** Loads the node class or state machine that the file exports. Without a file, returns the default node. */
 export async function loadComposition(path: string | undefined, master: boolean): Promise<Composition> {
   const nodeClass = master ? MasterNode : FollowingNode;
   if (path === undefined) return { nodeClass };

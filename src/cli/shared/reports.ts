@@ -52,7 +52,7 @@ export function votersOf({ name: self, votes, voters, peers }: Answer, answers: 
 }
 
 /** Returns the report with the highest protocol version; `null` if all nodes are too old to send one. */
-export function protocolVersionOf(reports: readonly NodeReport[]): VersionReport | null {
+export function protocolOf(reports: readonly NodeReport[]): VersionReport | null {
   const known = answersOf(reports).flatMap(({ rules }) => rules ?? []);
   return known.sort((a, b) => b.version - a.version)[0] ?? null;
 }
@@ -63,10 +63,7 @@ export interface BrokenLink {
   readonly to: string;
 }
 
-/**
- * Returns the broken links. All nodes probed their peers at the same time, so a node that received nothing from a live
- * peer is cut off from it.
- */
+/** All nodes probe their peers at the same time, so a link is broken if nothing arrived from a live peer. */
 export function brokenLinks(reports: readonly NodeReport[]): BrokenLink[] {
   const statuses = new Map(reports.map(({ name, status }) => [name, status]));
   return reports.flatMap(({ name: to, status }) =>

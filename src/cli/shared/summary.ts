@@ -2,7 +2,7 @@
 import { writeAddress } from "../../net/addresses.ts";
 import { builtInConfiguration, type ClusterConfiguration } from "../../config/configuration.ts";
 import { secretUses } from "./secret_uses.ts";
-import { type Answer, answersOf, membersOf, type NodeReport, protocolVersionOf, votersOf } from "./reports.ts";
+import { type Answer, answersOf, membersOf, type NodeReport, protocolOf, votersOf } from "./reports.ts";
 
 /** Describes the quorum, the master, lagging nodes, versions and secrets. */
 export function summaryOf(reports: readonly NodeReport[]): string[] {
@@ -70,7 +70,7 @@ function lags(answers: readonly Answer[]): string[] {
 
 /** Describes a pending protocol upgrade, and the members that block it. */
 function protocolUpgrade(reports: readonly NodeReport[]): string[] {
-  const report = protocolVersionOf(reports);
+  const report = protocolOf(reports);
   if (report === null || report.next === null) return [];
   // An initial member that has never started needs no upgrade.
   const admitted = membersOf(reports).filter(({ memory }) => memory !== null).map(({ name }) => name);

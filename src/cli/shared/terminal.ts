@@ -19,7 +19,6 @@ export interface Terminal {
 const encoder = new TextEncoder();
 let hasReportedError = false;
 
-/** The streams and environment of this process. */
 export const systemTerminal: Terminal = {
   isInteractive: Deno.stdout.isTerminal(),
   env: (name) => Deno.env.get(name),

@@ -4,7 +4,6 @@ import { EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
-/** A value to run the command with. */
 interface Version {
   readonly value: string | null;
   /** The instance that chose the value; `null` if the key was never set. */
@@ -23,7 +22,7 @@ export interface RunnerOptions {
   readonly terminal: Terminal;
 }
 
-const READ_TIMEOUT_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /** Runs a command for the newest value, one run at a time. */
 export class Runner {
@@ -71,11 +70,7 @@ export class Runner {
   /** Reads the value, retrying until the cluster answers. Returns `null` if aborted. */
   async #read(): Promise<GetOutcome & { readonly outcome: "value" } | null> {
     const { client, node, key, signal, terminal } = this.options;
-    const options = {
-      timeoutMs: READ_TIMEOUT_MS,
-      ...(node !== undefined && { node }),
-      ...(key !== undefined && { key }),
-    };
+    const options = { timeoutMs: TIMEOUT_MS, ...(node !== undefined && { node }), ...(key !== undefined && { key }) };
     const { promise: interrupted, resolve } = Promise.withResolvers<null>();
     signal.addEventListener("abort", () => resolve(null));
     while (!signal.aborted) {
