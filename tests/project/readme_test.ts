@@ -36,7 +36,7 @@ systemTest("the demo prints the transcript in the README", async () => {
     }
   }();
   try {
-    await runPrompt({ cluster, client, lines, say: (line) => void printed.push(line), prompt: () => {} });
+    await runPrompt({ cluster, client, lines, print: (line) => void printed.push(line), prompt: () => {} });
   } finally {
     client.close();
   }
