@@ -1,5 +1,4 @@
-// How long one commit takes while all is quiet: without a master, with one, and with a secret, beside what one save of the state costs
-// in the same run:
+// Commit latency of an idle cluster without a master, with one, and with a secret, next to the cost of one save:
 //
 //   deno run -A --unstable-net --import-map=src/npm_import_map.json tests/bench/commit_latency.ts [PROPOSALS]
 import { percentile } from "../../src/cli/bench/load.ts";

@@ -1,4 +1,4 @@
-// What the parts cost, one by one: deno bench -A --import-map=src/npm_import_map.json tests/bench/core_bench.ts
+// Microbenchmarks: deno bench -A --import-map=src/npm_import_map.json tests/bench/core_bench.ts
 import { PlainNode } from "../../src/mod.ts";
 import type { Update } from "../../src/node/entry.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
@@ -22,19 +22,19 @@ const requests = updates(1).map((update, index) => {
 });
 const requestTexts = encodeRequests(requests, "bench");
 
-Deno.bench("codec: an accept of 64 updates, written", () => void encodePeerMessage(accept, sender));
-Deno.bench("codec: an accept of 64 updates, read", () => void decodeDatagram(acceptText));
-Deno.bench("codec: 64 requests, written", () => void encodeRequests(requests, "bench"));
-Deno.bench("codec: 64 requests, read", () => requestTexts.forEach(decodeDatagram));
+Deno.bench("codec: encode an accept of 64 updates", () => void encodePeerMessage(accept, sender));
+Deno.bench("codec: decode an accept of 64 updates", () => void decodeDatagram(acceptText));
+Deno.bench("codec: encode 64 requests", () => void encodeRequests(requests, "bench"));
+Deno.bench("codec: decode 64 requests", () => requestTexts.forEach(decodeDatagram));
 
 const secret = new TextEncoder().encode(newSecret().trim());
 const [a, b] = [await MessageSecurity.create("A", secret), await MessageSecurity.create("B", secret)];
 const bytes = new TextEncoder().encode(acceptText.slice(0, 300));
-const sealed = b.seal("A", bytes)!;
-Deno.bench("secret: 300 bytes sealed", () => void b.seal("A", bytes));
-Deno.bench("secret: 300 bytes opened", () => void a.open(sealed));
+const encrypted = b.seal("A", bytes)!;
+Deno.bench("security: encrypt 300 bytes", () => void b.seal("A", bytes));
+Deno.bench("security: decrypt 300 bytes", () => void a.open(encrypted));
 
-/** Node A as it stands in the middle of a cluster's life. */
+/** Node A of a cluster that is already bootstrapped. */
 const node = new PlainNode({
   ...{ name: "A", founders: new Map(["A", "B", "C"].map((name) => [name, "here"])), settings: DEFAULT_SETTINGS },
   env: { now: () => 0, random: () => 0.5 },
@@ -51,7 +51,7 @@ const step = (input: Input) => {
 };
 step({ kind: "start" });
 let sequence = 0;
-Deno.bench("node: an instance of 64 updates from accept to chosen, as a follower takes part", () => {
+Deno.bench("node: a follower accepts and learns an entry of 64 updates", () => {
   const { instanceNumber } = node;
   const proposalId = { number: node.paxos.proposer.highestNumber + 1, node: "B" };
   const value = { updates: updates(++sequence) };
@@ -61,6 +61,6 @@ Deno.bench("node: an instance of 64 updates from accept to chosen, as a follower
 });
 
 const slot = new SlotBuffer(131_072);
-Deno.bench("state: that node as the bytes of a save", () => {
+Deno.bench("state: serialize a node for saving", () => {
   slot.fill(1, encodeState(node.save(), { name: "A", cluster: "bench" }));
 });

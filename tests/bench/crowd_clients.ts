@@ -1,5 +1,5 @@
-// Clients as other people write them from formats.md: each has a connection or datagrams of its own, and one write at a time.
-import { addressAt } from "../../src/cli/bench/bound_node.ts";
+// Simple clients, as a third party would write them from formats.md: no batching, and one write at a time.
+import { addressAt } from "../../src/cli/bench/baseline_node.ts";
 import type { Question } from "../../src/client/exchange.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
 import { type DatagramSocket, openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
@@ -15,8 +15,8 @@ export interface Writer {
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 const BUFFER_BYTES = 1024;
 
-/** A connection with one question at a time. */
-class Line {
+/** A TCP connection with one request in flight. */
+class TcpChannel {
   readonly #buffer = new Uint8Array(BUFFER_BYTES);
   #connection: Promise<Deno.Conn> | null = null;
   #port = 0;
@@ -27,7 +27,7 @@ class Line {
     return this.#connection ??= Deno.connect({ hostname: "127.0.0.1", port });
   }
 
-  /** Returns an answer that ends with a closing brace or a line of text; `null` if none comes in time. */
+  /** Sends a request and reads until a closing brace or a bare newline. Returns `null` on timeout or error. */
   async ask(port: number, text: string, untilMs: number): Promise<string | null> {
     const timer = setTimeout(() => this.close(), Math.max(untilMs - performance.now(), 0));
     try {
@@ -70,7 +70,7 @@ function sharedSocket(number: number): DatagramSocket {
   return sockets[number % sockets.length]!;
 }
 
-/** Repeats a question after 50 ms, and then up to every 500 ms, however slow the node is. */
+/** Sends a request over UDP, resending with a backoff of 50 to 500 ms regardless of the node's latency. */
 function askByDatagram(port: number, text: string, untilMs: number, requestId: string) {
   const socket = sharedSocket(Number(requestId));
   const bytes = encoder.encode(text);
@@ -95,17 +95,21 @@ function askByDatagram(port: number, text: string, untilMs: number, requestId: s
 
 let requests = 0;
 
-export async function sessionWriter(way: "datagrams" | "connections", cluster: string, port: number): Promise<Writer> {
-  const line = new Line();
-  if (way === "connections") await line.connect(port);
+export async function sessionWriter(
+  transport: "datagrams" | "connections",
+  cluster: string,
+  port: number,
+): Promise<Writer> {
+  const channel = new TcpChannel();
+  if (transport === "connections") await channel.connect(port);
   let session: readonly [number, string] | null = null;
   let sequence = 0;
   const ask = async (question: Question, untilMs: number): Promise<ClientResponse | undefined> => {
     const requestId = `${requests++}`;
     const text = `${JSON.stringify({ cluster, requests: [{ ...question, requestId }] })}\n`;
-    const response: ClientResponse | undefined = way === "datagrams"
+    const response: ClientResponse | undefined = transport === "datagrams"
       ? await askByDatagram(port, text, untilMs, requestId)
-      : JSON.parse(await line.ask(port, text, untilMs) ?? "{}").responses?.[0];
+      : JSON.parse(await channel.ask(port, text, untilMs) ?? "{}").responses?.[0];
     if (response?.result !== "redirected") return response;
     port = Number(response.address.split(":")[1]);
     return ask(question, untilMs);
@@ -119,12 +123,12 @@ export async function sessionWriter(way: "datagrams" | "connections", cluster: s
         session = opened.session;
       }
       const update = { value, session: [...session, ++sequence] } as const;
-      const told = await ask({ operation: "propose", update, timeoutMs }, untilMs);
-      const outcome = told?.result === "proposed" ? told.outcome : "unknown";
+      const response = await ask({ operation: "propose", update, timeoutMs }, untilMs);
+      const outcome = response?.result === "proposed" ? response.outcome : "unknown";
       if (outcome !== "chosen") session = null;
       return outcome;
     },
-    close: () => line.close(),
+    close: () => channel.close(),
   };
 }
 
@@ -152,13 +156,13 @@ export async function httpWriter(
   port: number,
   request = (value: string) => httpRequest("PUT /value", value),
 ): Promise<Writer> {
-  const line = new Line();
-  await line.connect(port);
+  const channel = new TcpChannel();
+  await channel.connect(port);
   return {
     async write(value, timeoutMs) {
-      const status = (await line.ask(port, request(value), performance.now() + timeoutMs))?.split(" ", 2)[1];
+      const status = (await channel.ask(port, request(value), performance.now() + timeoutMs))?.split(" ", 2)[1];
       return status === "200" ? "chosen" : status === "503" ? "not_chosen" : "unknown";
     },
-    close: () => line.close(),
+    close: () => channel.close(),
   };
 }

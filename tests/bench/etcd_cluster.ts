@@ -1,4 +1,4 @@
-// Three members of etcd, from the packages of Debian, on free ports of this machine.
+// A three-member etcd cluster on free local ports.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { join } from "../../src/platform/paths.ts";
 
@@ -7,7 +7,7 @@ const READY_MS = 15_000;
 
 type Address = Pick<Deno.NetAddr, "hostname" | "port">;
 
-/** Returns the arguments of each member. It listens for clients and for peers at these addresses. */
+/** Returns each member's command-line arguments, given the members' client and peer addresses. */
 export function memberArguments(directory: string, clients: readonly string[], peers: readonly string[]): string[][] {
   const members = NAMES.map((name, i) => `${name}=http://${peers[i]}`).join(",");
   return NAMES.map((name, i) => {
@@ -25,7 +25,7 @@ export function memberArguments(directory: string, clients: readonly string[], p
   });
 }
 
-/** Returns the member that leads, as soon as one does. */
+/** Waits for a leader and returns its address. */
 export async function leaderOf(members: readonly Address[]): Promise<Address> {
   const untilMs = performance.now() + READY_MS;
   while (performance.now() < untilMs) {
@@ -35,10 +35,9 @@ export async function leaderOf(members: readonly Address[]): Promise<Address> {
     }
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
-  throw new Error(`No member of etcd leads after ${READY_MS} ms`);
+  throw new Error(`etcd elected no leader within ${READY_MS} ms`);
 }
 
-/** A running cluster. */
 export class EtcdCluster {
   private constructor(
     readonly directory: string,
@@ -46,7 +45,7 @@ export class EtcdCluster {
     readonly ports: number[],
   ) {}
 
-  /** Starts the members with this program. Their data is in a temporary directory (of TMPDIR). */
+  /** Starts the members from the executable `program`, with their data under TMPDIR. */
   static start(program: string): EtcdCluster {
     const directory = Deno.makeTempDirSync({ prefix: "paxos-bench-etcd-" });
     const ports = freePorts(2 * NAMES.length);
@@ -57,18 +56,18 @@ export class EtcdCluster {
         return new Deno.Command(program, { args, stdin: "null", stdout: "null", stderr: "null" }).spawn();
       } catch (error) {
         if (!(error instanceof Deno.errors.NotFound)) throw error;
-        throw new Error(`There is no ${program} on this machine: apt-get install etcd-server`, { cause: error });
+        throw new Error(`${program} is not installed: apt-get install etcd-server`, { cause: error });
       }
     });
     return new EtcdCluster(directory, children, clientPorts);
   }
 
-  /** The port of the member that leads, as soon as one does. */
+  /** Waits for a leader and returns its client port. */
   async leader(): Promise<number> {
     return (await leaderOf(this.ports.map((port) => ({ hostname: "127.0.0.1", port })))).port;
   }
 
-  /** Ends the members and removes their data. */
+  /** Kills the members and removes their data. */
   async close(): Promise<void> {
     for (const child of this.children) child.kill("SIGKILL");
     await Promise.all(this.children.map((child) => child.status));

@@ -1,5 +1,5 @@
-// A load on etcd that is as cheap as the one on our nodes: gRPC written by hand over one connection, of which nothing is used but
-// what two calls need. What is asked in one go leaves in one write.
+// An etcd load generator as light as the one for paxos: just enough gRPC for Put and Range over one connection, with
+// concurrent requests batched into one write.
 import type { LoadOperation, LoadResult } from "../../src/cli/bench/load.ts";
 
 const [DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE] = [0, 1, 3, 4, 6, 7, 8];
@@ -30,7 +30,7 @@ function frame(type: number, flags: number, stream: number, payload: Uint8Array)
   return bytes;
 }
 
-function numbers(...values: readonly (readonly [bytes: number, value: number])[]): Uint8Array {
+function bigEndian(...values: readonly (readonly [bytes: number, value: number])[]): Uint8Array {
   return Uint8Array.from(
     values.flatMap(([bytes, value]) =>
       Array.from({ length: bytes }, (_, i) => Math.floor(value / 256 ** (bytes - 1 - i)) % 256)
@@ -38,22 +38,22 @@ function numbers(...values: readonly (readonly [bytes: number, value: number])[]
   );
 }
 
-/** A text in HPACK, not compressed. */
+/** Encodes an HPACK string literal without Huffman coding. */
 function hpack(text: string): Uint8Array {
-  return concat(numbers([1, text.length]), encoder.encode(text));
+  return concat(bigEndian([1, text.length]), encoder.encode(text));
 }
 
-/** A field of protobuf that holds bytes. */
+/** Encodes a length-delimited protobuf field. */
 function field(number: number, text: string): Uint8Array {
   const bytes = encoder.encode(text);
   const length = bytes.length < 128 ? [bytes.length] : [bytes.length & 127 | 128, bytes.length >> 7];
   return concat(Uint8Array.from([number << 3 | 2, ...length]), bytes);
 }
 
-/** Both frames of one call, but for the number of its stream. */
+/** Builds the HEADERS and DATA frames of a call, with the stream ID left as 0. */
 function call(method: string, message: Uint8Array): Uint8Array<ArrayBuffer> {
   const headers = concat(
-    // POST, http, the path, the authority, the content's type, te: trailers.
+    // :method POST, :scheme http, :path, :authority, content-type, te.
     Uint8Array.from([0x83, 0x86, 0x04]),
     hpack(`/etcdserverpb.KV/${method}`),
     Uint8Array.from([0x01]),
@@ -64,12 +64,11 @@ function call(method: string, message: Uint8Array): Uint8Array<ArrayBuffer> {
     hpack("te"),
     hpack("trailers"),
   );
-  const body = concat(numbers([1, 0], [4, message.length]), message);
+  const body = concat(bigEndian([1, 0], [4, message.length]), message);
   return concat(frame(HEADERS, END_HEADERS, 0, headers), frame(DATA, END_STREAM, 0, body));
 }
 
-/** The calls that wait for their ends, by stream. */
-interface Waiting {
+interface PendingCall {
   readonly beganMs: number;
   hasData: boolean;
 }
@@ -77,20 +76,20 @@ interface Waiting {
 /** Many clients on one connection. */
 export class EtcdLoad {
   readonly #calls: Readonly<Record<LoadOperation, Uint8Array<ArrayBuffer>>>;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new Map<number, PendingCall>();
   #operation: LoadOperation = "write";
   #stream = 1;
   #running = false;
   #latenciesMs: number[] = [];
   #errors = 0;
   #outbox: Uint8Array[] = [];
-  /** How many bytes of bodies etcd takes at present; calls for which there is no room wait. */
+  /** The connection's HTTP/2 flow-control window. Calls that do not fit are counted in `#held`. */
   #window = 65_535;
   #held = 0;
   #whenIdle = () => {};
   #writing: Promise<unknown> = Promise.resolve();
 
-  /** Connects to a member; `value` is what is written, under one key. */
+  /** Connects to a member. Every write puts `value` under the same key. */
   static async connect(port: number, clients: number, value: string, hostname = "127.0.0.1"): Promise<EtcdLoad> {
     const connection = await Deno.connect({ hostname, port });
     connection.setNoDelay(true);
@@ -102,11 +101,11 @@ export class EtcdLoad {
       write: call("Put", concat(field(1, "key"), field(2, value))),
       read: call("Range", field(1, "key")),
     };
-    const settings = numbers([2, NO_TABLE], [4, 0], [2, NO_PUSH], [4, 0], [2, STREAM_WINDOW], [4, LARGE_WINDOW]);
+    const settings = bigEndian([2, NO_TABLE], [4, 0], [2, NO_PUSH], [4, 0], [2, STREAM_WINDOW], [4, LARGE_WINDOW]);
     this.#outbox.push(
       encoder.encode("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
       frame(SETTINGS, 0, 0, settings),
-      frame(WINDOW_UPDATE, 0, 0, numbers([4, LARGE_WINDOW])),
+      frame(WINDOW_UPDATE, 0, 0, bigEndian([4, LARGE_WINDOW])),
     );
     this.#flush();
     this.#readAll().catch((error) => {
@@ -114,7 +113,7 @@ export class EtcdLoad {
     });
   }
 
-  /** Lets all clients do this, one call after the other, for so long. */
+  /** Has every client repeat the operation for `forMs`. */
   async run(operation: LoadOperation, forMs: number): Promise<LoadResult> {
     this.#operation = operation;
     this.#latenciesMs = [];
@@ -127,7 +126,7 @@ export class EtcdLoad {
     const elapsedMs = performance.now() - beganMs;
     this.#running = false;
     const latenciesMs = Float64Array.from(this.#latenciesMs).sort();
-    // What is under way comes to its end, so that nothing of it counts the next time.
+    // Drain calls in flight, so that they do not count towards the next run.
     while (this.#waiting.size > 0) await new Promise((resolve) => setTimeout(resolve, 1));
     return { elapsedMs, latenciesMs, errors: this.#errors };
   }
@@ -170,7 +169,7 @@ export class EtcdLoad {
     this.#writing = this.#writing.then(async () => {
       for (let written = 0; written < bytes.length;) written += await this.connection.write(bytes.subarray(written));
     });
-    // The reader sees the same end.
+    // The read loop reports connection failures.
     this.#writing.catch(() => {});
   }
 
@@ -179,13 +178,13 @@ export class EtcdLoad {
     let length = 0;
     while (true) {
       const read = await this.connection.read(buffer.subarray(length));
-      if (read === null) throw new Error("etcd has closed it");
+      if (read === null) throw new Error("etcd closed the connection");
       length += read;
       let at = 0;
       while (length - at >= FRAME_HEADER_BYTES) {
         const size = buffer[at]! << 16 | buffer[at + 1]! << 8 | buffer[at + 2]!;
         if (length - at < FRAME_HEADER_BYTES + size) break;
-        this.#take(buffer.subarray(at, at + FRAME_HEADER_BYTES + size));
+        this.#handleFrame(buffer.subarray(at, at + FRAME_HEADER_BYTES + size));
         at += FRAME_HEADER_BYTES + size;
       }
       buffer.copyWithin(0, at, length);
@@ -195,7 +194,7 @@ export class EtcdLoad {
     }
   }
 
-  #take(bytes: Uint8Array): void {
+  #handleFrame(bytes: Uint8Array): void {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     const [type, flags, stream] = [bytes[3]!, bytes[4]!, view.getUint32(5)];
     const payload = bytes.subarray(FRAME_HEADER_BYTES);
@@ -203,14 +202,14 @@ export class EtcdLoad {
     const waiting = this.#waiting.get(stream);
     if (type === SETTINGS && !isAck) this.#outbox.push(frame(SETTINGS, ACK, 0, new Uint8Array()));
     if (type === PING && !isAck) this.#outbox.push(frame(PING, ACK, 0, payload));
-    if (type === GOAWAY) throw new Error(`etcd says goodbye: ${new TextDecoder().decode(payload.subarray(8))}`);
-    if (type === WINDOW_UPDATE && stream === 0) this.#widen(view.getUint32(FRAME_HEADER_BYTES));
+    if (type === GOAWAY) throw new Error(`etcd sent GOAWAY: ${new TextDecoder().decode(payload.subarray(8))}`);
+    if (type === WINDOW_UPDATE && stream === 0) this.#growWindow(view.getUint32(FRAME_HEADER_BYTES));
     if (type === DATA && waiting !== undefined) waiting.hasData = true;
     const isEnd = type === RST_STREAM || ((type === DATA || type === HEADERS) && (flags & END_STREAM) !== 0);
     if (isEnd && waiting !== undefined) this.#ended(stream, waiting);
   }
 
-  #widen(bytes: number): void {
+  #growWindow(bytes: number): void {
     this.#window += bytes;
     for (let held = this.#held; held > 0; held--) {
       this.#held--;
@@ -218,7 +217,7 @@ export class EtcdLoad {
     }
   }
 
-  #ended(stream: number, { beganMs, hasData }: Waiting): void {
+  #ended(stream: number, { beganMs, hasData }: PendingCall): void {
     this.#waiting.delete(stream);
     if (hasData) this.#latenciesMs.push(performance.now() - beganMs);
     else this.#errors++;

@@ -1,4 +1,4 @@
-// How long nothing is chosen after the master is killed: from the kill -9 to the next chosen value, over so many kills:
+// Failover time, from `kill -9` of the master to the next chosen value:
 //
 //   deno run -A --unstable-net --import-map=src/npm_import_map.json tests/bench/failover.ts [LEASE_WINDOW_MS] [KILLS]
 import { Cluster } from "../support/cluster.ts";
@@ -13,15 +13,15 @@ await cluster.start();
 const gapsMs: number[] = [];
 for (let kill = 0; kill < kills; kill++) {
   const master = await masterOf(cluster);
-  // At any moment between two renewals.
+  // Kill at a random point between lease renewals.
   await new Promise((resolve) => setTimeout(resolve, Math.random() * leaseWindowMs));
   await cluster.client.propose(`before ${kill}`);
   const killedMs = performance.now();
-  const gone = cluster.kill([master]);
-  const told = await cluster.client.propose(`after ${kill}`, { timeoutMs: 10 * leaseWindowMs + 5000 });
+  const exited = cluster.kill([master]);
+  const result = await cluster.client.propose(`after ${kill}`, { timeoutMs: 10 * leaseWindowMs + 5000 });
   gapsMs.push(performance.now() - killedMs);
-  if (told.outcome !== "chosen") throw new Error(`kill ${kill}: ${told.outcome}, ${told.reason}`);
-  await gone;
+  if (result.outcome !== "chosen") throw new Error(`kill ${kill}: ${result.outcome}, ${result.reason}`);
+  await exited;
   await cluster.start(master);
 }
 gapsMs.sort((a, b) => a - b);

@@ -1,8 +1,8 @@
-// `paxos bench --master` against nodes of this version and of the first release, in turn:
+// Runs `paxos bench --master` alternately against this version and commit ed101d4 (protocol version 1):
 //
 //   deno task first-release [ROUNDS] [--secret] [OPTIONS OF paxos bench]
 //
-// Both get the load of this version, because the bench of that release refuses a secret. With a secret, its nodes only sign.
+// Both use this version's load generator, because the old one rejects secrets. Old nodes sign but do not encrypt.
 import { Cluster } from "../support/cluster.ts";
 import { checkOut } from "../torture/upgrade.ts";
 import { median, printTable } from "./table.ts";

@@ -1,7 +1,8 @@
-// What the guards of a state machine cost. Two clusters run the stock, one of them without guards, and get their load in turn:
+// Measures the overhead of MachineRunner's safeguards by running the stock example with and without them:
 //
 //   deno run -A --import-map=src/npm_import_map.json tests/bench/guards.ts [ROUNDS]
-import { usesOf } from "../../src/cli/bench/processes.ts";
+import { fromFileUrl } from "@std/path";
+import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import type Stock from "../machine/examples/stock.ts";
@@ -13,7 +14,7 @@ const FILES = { with: "../machine/examples/stock.ts", without: "./unguarded_stoc
 await using stack = new AsyncDisposableStack();
 const sides = await Promise.all(
   Object.entries(FILES).map(async ([guards, file]) => {
-    const serveArgs = ["--quiet", "--master", "--node", new URL(file, import.meta.url).pathname];
+    const serveArgs = ["--quiet", "--master", "--node", fromFileUrl(new URL(file, import.meta.url))];
     const cluster = stack.use(new LocalCluster({ count: 3, serveArgs }));
     await cluster.start();
     return { guards, cluster, client: stack.use(await PaxosClient.open(cluster)) };
@@ -22,12 +23,13 @@ const sides = await Promise.all(
 type Side = typeof sides[number];
 
 async function add({ client }: Side, item: number): Promise<void> {
-  const told = await client.machine<typeof Stock>().do("add", { item: `article-number-${item}`, count: 1 });
-  if (told.outcome !== "chosen") throw new Error(told.reason);
+  const result = await client.machine<typeof Stock>().do("add", { item: `article-number-${item}`, count: 1 });
+  if (result.outcome !== "chosen") throw new Error(result.reason);
 }
 
 async function round(side: Side, callers: number) {
-  const cpuMs = async () => (await usesOf([...side.cluster.pids.values()]))!.reduce((sum, use) => sum + use.cpuMs, 0);
+  const cpuMs = async () =>
+    (await resourceUsage([...side.cluster.pids.values()]))!.reduce((sum, use) => sum + use.cpuMs, 0);
   const [beforeMs, beganMs] = [await cpuMs(), performance.now()];
   let commits = 0;
   await Promise.all(Array.from({ length: callers }, async () => {
@@ -37,7 +39,7 @@ async function round(side: Side, callers: number) {
   return { side, perSecond, cpuUs: 1000 * (await cpuMs() - beforeMs) / commits };
 }
 
-/** The median, and the range. */
+/** Formats the median and range. */
 function spread(figures: readonly number[]): string {
   const sorted = figures.map(Math.round).sort((a, b) => a - b);
   return `${sorted[sorted.length >> 1]} (${sorted[0]} to ${sorted.at(-1)})`;

@@ -1,5 +1,5 @@
-// How long a commit takes while each node loses a tenth of all datagrams that it sends and a tenth of those that it gets, a fifth of
-// each way in all, with and without a master:
+// Commit latency under packet loss, with and without a master. By default each node drops 10% of the datagrams it sends
+// and 10% of those it receives, about 20% per link:
 //
 //   deno run -A --unstable-net --import-map=src/npm_import_map.json tests/bench/loss.ts [VALUES] [LOSS]
 import { percentile } from "../../src/cli/bench/load.ts";
@@ -20,9 +20,9 @@ for (const mode of ["plain", "master"]) {
   const tookMs: number[] = [];
   for (let number = 0; number < values; number++) {
     const beganMs = performance.now();
-    const told = await cluster.client.propose(`${number}`, { timeoutMs: 30_000 });
+    const result = await cluster.client.propose(`${number}`, { timeoutMs: 30_000 });
     tookMs.push(performance.now() - beganMs);
-    if (told.outcome !== "chosen") throw new Error(`value ${number}: ${told.outcome}, ${told.reason}`);
+    if (result.outcome !== "chosen") throw new Error(`value ${number}: ${result.outcome}, ${result.reason}`);
   }
   const sorted = Float64Array.from(tookMs).sort();
   const [p50, p99, max] = [50, 99, 100].map((percent) => percentile(sorted, percent)!.toFixed(0));

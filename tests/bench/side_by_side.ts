@@ -1,11 +1,12 @@
-// Systems side by side, on the same disk (that of TMPDIR), with real syncs and clients that are equally cheap:
+// Compares systems on the same disk (TMPDIR), with real fsyncs and equally light clients:
 //
 //   deno task side-by-side [RUNS] [SECONDS] [--systems paxos,etcd,bare,fair] [--clients 1,64,256] [--warm-up SECONDS] [--reads] [--etcd PATH]
 //
-// All systems stay up, and get the load in turn. Prints medians over the runs, and the median of each run's ratio of the first system to
-// the others. systems.ts has the names; the absolute path of another checkout is one too. `--plain` runs paxos without a master.
+// All systems stay up and are loaded in turn. Prints medians over the runs, and the median ratio of the first system to
+// each other one. A system is a name from systems.ts or the absolute path of another checkout. `--plain` runs paxos
+// without a master.
 import { type LoadOperation, percentile } from "../../src/cli/bench/load.ts";
-import { usesOf } from "../../src/cli/bench/processes.ts";
+import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { option, startSystem, type System } from "./systems.ts";
 import { median, printTable } from "./table.ts";
 
@@ -14,7 +15,7 @@ const isNumber = (arg: string, i: number) =>
 const [runs = 5, seconds = 3] = Deno.args.filter(isNumber).map(Number);
 const names = option("systems", `${Deno.args.includes("--plain") ? "plain" : "paxos"},etcd,bare,fair`).split(",");
 const counts = option("clients", "1,64,256").split(",").map(Number);
-/** After a start the code gets compiled while it runs, which takes some seconds. Later loads get a fifth of this time. */
+/** The first warm-up covers JIT compilation. Later ones take a fifth as long. */
 let warmUpMs = Number(option("warm-up", "10")) * 1000;
 
 /** The figures of all runs, by row and system. */
@@ -24,14 +25,14 @@ async function measure(systems: readonly System[], operation: LoadOperation, cli
   const title = `${operation === "write" ? "commit" : "read"}, ${clients} client${clients === 1 ? "" : "s"}`;
   const able = [...systems.entries()].filter(([, { canRead }]) => canRead || operation === "write");
   const turns = await Promise.all(able.map(async ([at, { pids, load }]) => ({ at, pids, load: await load(clients) })));
-  // A write leads the clients to the master, as those of etcd ask its leader.
+  // A write redirects the clients to the master, to match etcd's clients, which read from its leader.
   if (operation === "read") { for (const { load } of turns) await load.run("write", 100); }
   for (const { load } of turns) await load.run(operation, warmUpMs);
   for (let run = 0; run < runs; run++) {
     for (const { at, pids, load } of turns) {
-      const before = (await usesOf(pids))!;
+      const before = (await resourceUsage(pids))!;
       const { latenciesMs, elapsedMs, errors } = await load.run(operation, seconds * 1000);
-      const after = (await usesOf(pids))!;
+      const after = (await resourceUsage(pids))!;
       if (errors > 0) console.log(`${errors} errors: ${names[at]}, ${title}`);
       const cpuMs = after.reduce((sum, { cpuMs }, i) => sum + cpuMs - before[i]!.cpuMs, 0);
       const [p50, p99] = [percentile(latenciesMs, 50) ?? NaN, percentile(latenciesMs, 99) ?? NaN];
@@ -48,7 +49,7 @@ async function measure(systems: readonly System[], operation: LoadOperation, cli
         figures.get(row)![at]!.push(value);
       }
     }
-    // Each system is first in some of the runs.
+    // Rotate the order to cancel out its effect.
     turns.push(turns.shift()!);
   }
   for (const { load } of turns) load.close();

@@ -1,6 +1,6 @@
-// The systems that the benchmarks compare. Each runs as processes on this machine, with its files in TMPDIR.
-import { Bound } from "../../src/cli/bench/bound.ts";
-import { addressAt, RUNGS } from "../../src/cli/bench/bound_node.ts";
+// The systems that the benchmarks compare. Each runs as local processes with its files in TMPDIR.
+import { Baseline } from "../../src/cli/bench/bound.ts";
+import { addressAt, LEVELS } from "../../src/cli/bench/baseline_node.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
@@ -20,7 +20,7 @@ export interface System extends AsyncDisposable {
 export interface PaxosOptions {
   readonly serveArgs?: readonly string[];
   readonly members?: number;
-  /** How many values of 200 bytes the cluster holds beside the one that is written. */
+  /** Number of 200-byte values to preload, in addition to the key being written. */
   readonly keys?: number;
   readonly valueBytes?: number;
   readonly http?: boolean;
@@ -30,12 +30,15 @@ export interface PaxosOptions {
 export const VALUE: string = "v".repeat(200);
 
 /** Returns what follows `--NAME` on the command line. */
-export function option(name: string, otherwise: string): string {
+export function option(name: string, fallback: string): string {
   const at = Deno.args.indexOf(`--${name}`);
-  return at < 0 ? otherwise : Deno.args[at + 1]!;
+  return at < 0 ? fallback : Deno.args[at + 1]!;
 }
 
-/** Starts `paxos`, `printing`, `plain`, `secret`, `etcd` or a rung of the bound; or paxos with `members=N`, `keys=N` or `valueBytes=N`. */
+/**
+ * Starts `paxos`, `printing`, `plain`, `secret`, `etcd`, a baseline level, or paxos with `members=N`, `keys=N` or
+ * `valueBytes=N`.
+ */
 export async function startSystem(name: string): Promise<System> {
   if (name === "paxos") return await startPaxos({});
   if (name === "printing") return await startPaxos({ serveArgs: ["--master"] });
@@ -44,13 +47,13 @@ export async function startSystem(name: string): Promise<System> {
   if (name === "etcd") return startEtcd();
   const [, size, number] = /^(members|keys|valueBytes)=(\d+)$/.exec(name) ?? [];
   if (size !== undefined) return await startPaxos({ [size]: Number(number) });
-  // Another checkout brings its own way to start nodes.
+  // Start another checkout's nodes with its own test harness.
   if (name.startsWith("/")) return await startPaxos({}, (await import(`${name}/tests/support/cluster.ts`)).Cluster);
-  const rung = RUNGS.find((rung) => rung === name);
-  if (rung === undefined) throw new Error(`There is no system ${name}: see tests/bench/systems.ts`);
-  const bound = await Bound.start(rung);
-  const load = loadOn(bound.cluster, bound.nodes, VALUE);
-  return { pids: bound.pids, canRead: false, load, [Symbol.asyncDispose]: () => bound[Symbol.asyncDispose]() };
+  const level = LEVELS.find((level) => level === name);
+  if (level === undefined) throw new Error(`Unknown system ${name}: see tests/bench/systems.ts`);
+  const baseline = await Baseline.start(level);
+  const load = loadOn(baseline.cluster, baseline.nodes, VALUE);
+  return { pids: baseline.pids, canRead: false, load, [Symbol.asyncDispose]: () => baseline[Symbol.asyncDispose]() };
 }
 
 export async function startPaxos(
@@ -71,14 +74,14 @@ export async function startPaxos(
     for (const name of names) {
       await cluster.until(
         name,
-        "all members are admitted and follow the newest rules",
+        "all members are admitted and use the newest protocol version",
         ({ members, rules }) => members.every(({ memory }) => memory !== null) && !rules?.next,
         60_000,
       );
     }
     await Promise.all(Array.from({ length: keys + 1 }, async (_, i) => {
-      const told = await cluster.client.propose(VALUE, { key: i === 0 ? "" : `${i}`, timeoutMs: 60_000 });
-      if (told.outcome !== "chosen") throw new Error(`Value ${i} could not be written: ${told.reason}`);
+      const result = await cluster.client.propose(VALUE, { key: i === 0 ? "" : `${i}`, timeoutMs: 60_000 });
+      if (result.outcome !== "chosen") throw new Error(`Value ${i} could not be written: ${result.reason}`);
     }));
   } catch (error) {
     await stop();
@@ -87,10 +90,10 @@ export async function startPaxos(
   const nodes = names.map((name): NodeAt => [name, addressAt(cluster.nodes[name]!.port)]);
   const pids = [...cluster.running.values()].map(({ pid }) => pid);
   const { secretFile } = cluster;
-  const forms = secretFile
+  const negotiation = secretFile
     ? new CipherNegotiation(await MessageSecurity.create(randomClientName(), readSecrets(secretFile)))
     : undefined;
-  const load = loadOn(cluster.cluster, nodes, "v".repeat(valueBytes), forms);
+  const load = loadOn(cluster.cluster, nodes, "v".repeat(valueBytes), negotiation);
   return { cluster, httpPorts, pids, canRead: true, load, [Symbol.asyncDispose]: stop };
 }
 
@@ -104,7 +107,12 @@ function startEtcd(): System {
   };
 }
 
-function loadOn(cluster: string, nodes: readonly NodeAt[], value: string, forms?: CipherNegotiation): System["load"] {
+function loadOn(
+  cluster: string,
+  nodes: readonly NodeAt[],
+  value: string,
+  negotiation?: CipherNegotiation,
+): System["load"] {
   return (clients) =>
-    Promise.resolve(new Load({ socket: openSocket(addressAt(0)), cluster, nodes, clients, value, forms }));
+    Promise.resolve(new Load({ socket: openSocket(addressAt(0)), cluster, nodes, clients, value, negotiation }));
 }

@@ -1,4 +1,4 @@
-// The stock, in a node whose guards are taken out: it calls the machine directly, and only measures the state after each entry.
+// The stock example with MachineRunner's safeguards patched out, except for the size check after each entry.
 import { MachineRunner } from "../../src/node/state/machine_runner.ts";
 
 const { keep } = MachineRunner.prototype;

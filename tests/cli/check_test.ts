@@ -6,7 +6,7 @@ import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";
 
-Deno.test("check says that a model is complete, with its counts and its bounds, and ends with 0", async () => {
+Deno.test("check prints the state count and bounds of a complete search, and exits with code 0", async () => {
   const { code, printed } = await paxos(["check", "decision"]);
   const text = printed.join("\n");
   assertEquals(code, 0);
@@ -15,7 +15,7 @@ Deno.test("check says that a model is complete, with its counts and its bounds, 
   assertStringIncludes(printed.at(-1)!, "within these bounds no rule is broken");
 });
 
-Deno.test("check never claims more than it has tried: a model that was given up is not proved, and ends with 3", async () => {
+Deno.test("check reports a model as not proved at the state limit, and exits with code 3", async () => {
   const { code, printed } = await paxos(["check", "chain", "--states", "20000"]);
   const text = printed.join("\n");
   assertEquals(code, 3);
@@ -25,7 +25,7 @@ Deno.test("check never claims more than it has tried: a model that was given up 
   assertStringIncludes(text, "nothing is proved");
 });
 
-Deno.test("check --bug tells the shortest story, names the command that shows it again, and ends with 1", async () => {
+Deno.test("check --bug prints a counterexample and a command to reproduce it, and exits with code 1", async () => {
   const { code, printed } = await paxos(["check", "--bug", "own-value-wins"]);
   const text = printed.join("\n");
   assertEquals(code, 1);
@@ -45,20 +45,20 @@ Deno.test("check --json prints one object on one line", async () => {
   assertEquals([violation.kind, violation.replay], ["agreement", "paxos check --bug quorum-minus-one"]);
 });
 
-Deno.test("check --nodes takes another number of nodes, and its bounds say so", async () => {
+Deno.test("check --nodes sets the cluster size shown in the bounds", async () => {
   const { code, printed } = await paxos(["check", "decision", "--nodes", "2"]);
   assertEquals(code, 0);
   assertStringIncludes(printed[1]!, "2 nodes");
 });
 
-Deno.test("check --list has a line for each model and each rule that can be taken away", async () => {
+Deno.test("check --list shows models and planted bugs", async () => {
   const { code, printed } = await paxos(["check", "--list"]);
   const text = printed.join("\n");
   assertEquals(code, 0);
   for (const name of ["decision", "chain-retry", "forget-disk"]) assertStringIncludes(text, `  ${name} `);
 });
 
-Deno.test("what check cannot make sense of ends with 2", async () => {
+Deno.test("check exits with code 2 on invalid arguments", async () => {
   const wrong = [
     ["no-such-model"],
     ["--bug", "nix"],
@@ -75,7 +75,7 @@ Deno.test("what check cannot make sense of ends with 2", async () => {
 const JOBS = ["decision", "restart"].map((plan) => ({ plan, nodes: 3, bug: null, maxStates: 30_000 }));
 
 systemTest(
-  "models give the same counts on one core and on several, in the order in which they were asked for",
+  "check returns the same counts in the same order on one core and on two",
   async () => {
     const counts = async (cores: number) => {
       const done = await runJobs(JOBS, new AbortController().signal, () => {}, cores);
@@ -87,7 +87,7 @@ systemTest(
   },
 );
 
-Deno.test("a run that somebody ends says how far it came, and that this proves nothing", async () => {
+Deno.test("an interrupted check reports its progress and that nothing is proved", async () => {
   const abort = new AbortController();
   const done = await runJobs(JOBS, abort.signal, () => abort.abort(), 1);
   const text = reportLines(done, true, 1000, PLAIN_STYLE).join("\n");
@@ -96,7 +96,7 @@ Deno.test("a run that somebody ends says how far it came, and that this proves n
   assertStringIncludes(text, "nothing is proved");
 });
 
-systemTest("check --trace writes the way to what is wrong", async () => {
+systemTest("check --trace writes the counterexample, and exits with code 2 on an unwritable path", async () => {
   const path = await Deno.makeTempFile();
   try {
     assertEquals((await paxos(["check", "--bug", "forget-disk", "--trace", path])).code, 1);

@@ -1,12 +1,12 @@
 import { programName } from "../../src/cli/shared/self.ts";
 import { sweep } from "../../src/cli/sim/pool.ts";
-import { replayCommand } from "../../src/cli/sim/story.ts";
+import { replayCommand } from "../../src/cli/sim/finding.ts";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";
 
-Deno.test("sim without a violation ends with 0 and says how much was done", async () => {
+Deno.test("sim prints a summary and exits with code 0 when it finds no violation", async () => {
   const { code, printed } = await paxos(["sim", "--seeds", "12"]);
   assertEquals(code, 0);
   assertEquals(printed.length, 1);
@@ -14,13 +14,13 @@ Deno.test("sim without a violation ends with 0 and says how much was done", asyn
   assertStringIncludes(printed[0]!, "no rule was broken");
 });
 
-Deno.test("sim --bug finds the bug, tells its story and ends with 1; the command that it names shows it again", async () => {
+Deno.test("sim --bug exits with code 1 and prints a command that reproduces the counterexample", async () => {
   const { code, printed } = await paxos(["sim", "--bug", "quorum-minus-one", "--seeds", "20"]);
   const command = printed[1]!.replace(`To see it again: ${programName()} `, "").split(" ");
   assertEquals([code, command.slice(0, 2)], [1, ["sim", "--seed"]]);
   const again = await paxos(command);
   assertEquals(again.code, 1);
-  // Only the time that it took differs.
+  // Ignore the line with the elapsed time.
   assertEquals(again.printed.toSpliced(-2, 1), printed.toSpliced(-2, 1));
   assertStringIncludes(printed.at(-1)!, `${programName()} lab --run `);
 });
@@ -35,18 +35,18 @@ Deno.test("sim --json prints one object on one line", async () => {
   assertEquals(violation.replay, `paxos sim --seed ${violation.seed} --bug quorum-minus-one`);
 });
 
-Deno.test("sim --list-bugs has a line for each bug, its name first", async () => {
+Deno.test("sim --list-bugs prints one line per bug, starting with its name", async () => {
   const { code, printed } = await paxos(["sim", "--list-bugs"]);
   assertEquals([code, printed.map((line) => line.split(" ")[0])], [0, BUGS.map(({ name }) => name)]);
 });
 
-Deno.test("a bug that is not found within the seeds is told so, and ends with 0", async () => {
+Deno.test("sim --bug reports that no seed found the bug, and exits with code 0", async () => {
   const { code, printed } = await paxos(["sim", "--bug", "learner-mixes-instances", "--nodes", "7", "--seeds", "1"]);
   assertEquals(code, 0);
   assertStringIncludes(printed[0]!, "the bug learner-mixes-instances was not found");
 });
 
-Deno.test("what sim cannot make sense of ends with 2", async () => {
+Deno.test("sim exits with code 2 on invalid arguments", async () => {
   const wrong = [
     ["--bug", "nix"],
     ["--seed", "1", "--seeds", "2"],
@@ -62,14 +62,14 @@ Deno.test("what sim cannot make sense of ends with 2", async () => {
   for (const args of wrong) assertEquals((await paxos(["sim", ...args])).code, 2, args.join(" "));
 });
 
-Deno.test("the command that shows a seed again names all that it takes", () => {
+Deno.test("the replay command includes the job's options and quotes file names", () => {
   assertEquals(
     replayCommand(7, { bug: null, master: false, nodes: 5, nodeFile: "my node.ts", faults: [] }),
     "paxos sim --seed 7 --nodes 5 --node 'my node.ts'",
   );
 });
 
-/** What the storms of 110 seeds have shown. */
+/** Returns the outcomes of seeds 40 to 109. */
 async function sweepOn(cores: number, shard?: { index: number; of: number }): Promise<unknown[]> {
   const outcomes: unknown[] = [];
   const job = { bug: "drop-when-busy", master: false, nodeFile: null, faults: [], nodes: 3 };
@@ -78,7 +78,7 @@ async function sweepOn(cores: number, shard?: { index: number; of: number }): Pr
   return outcomes;
 }
 
-systemTest("storms come out in the order of their seeds, the same on one core and on several", async () => {
+systemTest("a seed sweep gives the same outcomes on one core, on two, and in shards", async () => {
   const alone = await sweepOn(1);
   assertEquals(alone.length, 70);
   assertEquals(await sweepOn(2), alone);
@@ -101,7 +101,7 @@ systemTest("sim --trace writes the run of the seed", async () => {
 });
 
 systemTest(
-  "sim --node runs a composition from a file, and refuses a class that is none of ours underneath",
+  "sim --node runs a node class from a file, and rejects one that does not extend ReplicatedValue",
   async () => {
     const dir = await Deno.makeTempDir();
     try {

@@ -7,30 +7,24 @@ import {
   encodeRequests,
   encodeResponses,
 } from "../../src/wire/datagram.ts";
-import { Mutator, realTraffic } from "./mutation.ts";
+import { exampleDatagrams, Mutator } from "./mutation.ts";
 
-/** What came of it. */
 export interface CodecReport {
-  /** How many datagrams were read. */
   readonly datagrams: number;
-  /** How many of them meant something. */
-  readonly understood: number;
-  /** What is wrong, a sentence each. */
+  /** How many datagrams decoded successfully. */
+  readonly valid: number;
   readonly violations: readonly string[];
 }
 
-/**
- * Reads that many datagrams: none may throw, and what one means is written and read back as the same. `decode` is the codec's own,
- * unless a test plants another.
- */
+/** Checks that decoding never throws and that valid datagrams round-trip. Tests can pass a faulty `decode`. */
 export function fuzzCodec(
   seed: number,
   count: number,
   decode: (text: string) => Decoded = decodeDatagram,
 ): CodecReport {
-  const mutator = new Mutator(new Random(seed), realTraffic());
+  const mutator = new Mutator(new Random(seed), exampleDatagrams());
   const violations: string[] = [];
-  let understood = 0;
+  let valid = 0;
   for (let number = 0; number < count && violations.length < 10; number++) {
     const bytes = mutator.next();
     const text = new TextDecoder().decode(bytes);
@@ -38,14 +32,14 @@ export function fuzzCodec(
       decodeSealed(bytes);
       const decoded = decode(text);
       if (decoded.kind === "bad") continue;
-      understood++;
+      valid++;
       const again = encode(decoded).map((one) => decode(one));
-      if (contentOf(again) !== contentOf([decoded])) violations.push(`${number}: not read back as written: ${text}`);
+      if (contentOf(again) !== contentOf([decoded])) violations.push(`${number}: does not round-trip: ${text}`);
     } catch (error) {
       violations.push(`${number}: ${error}: ${JSON.stringify(text.slice(0, 300))}`);
     }
   }
-  return { datagrams: count, understood, violations };
+  return { datagrams: count, valid, violations };
 }
 
 function encode(decoded: Exclude<Decoded, { kind: "bad" }>): string[] {
@@ -55,7 +49,7 @@ function encode(decoded: Exclude<Decoded, { kind: "bad" }>): string[] {
     : encodeResponses(decoded.responses, decoded.cluster);
 }
 
-/** What datagrams mean, in however many of them it is sent. The order of their keys means nothing. */
+/** Returns the datagrams' content in a form that ignores batching and key order. */
 function contentOf(all: readonly Decoded[]): string {
   return JSON.stringify(all.flatMap((one): readonly unknown[] => {
     if (one.kind === "requests") return one.requests;

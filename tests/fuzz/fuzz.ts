@@ -1,4 +1,4 @@
-// Datagrams that nobody sends, to the codec and to nodes that run. Ends with 1 if something is wrong:
+// Fuzzes the codec and running nodes with mutated datagrams. Exits with code 1 on a violation:
 //
 //   deno task fuzz [CODEC DATAGRAMS] [NODE DATAGRAMS] [SEED]
 import { fuzzCodec } from "./codec.ts";
@@ -10,9 +10,9 @@ console.log(`seed ${seed}: deno task fuzz ${codecCount} ${nodeCount} ${seed}`);
 const codec = fuzzCodec(seed, codecCount);
 console.log(`codec: ${JSON.stringify(codec)}`);
 const half = Math.ceil(nodeCount / 2);
-const strangers = await fuzzNode(seed, half, true);
-console.log(`node with a secret that the sender lacks: ${JSON.stringify(strangers)}`);
+const unauthenticated = await fuzzNode(seed, half, true);
+console.log(`node with a secret that the sender lacks: ${JSON.stringify(unauthenticated)}`);
 const peers = await fuzzNode(seed, half, false);
 console.log(`node without a secret: ${JSON.stringify(peers)}`);
-const wrong = [codec, strangers, peers].flatMap(({ violations }) => violations);
-Deno.exit(wrong.length === 0 ? 0 : 1);
+const failures = [codec, unauthenticated, peers].flatMap(({ violations }) => violations);
+Deno.exit(failures.length === 0 ? 0 : 1);

@@ -7,15 +7,15 @@ import { fuzzNode } from "./live_node.ts";
 const SEED = 1;
 
 systemTest(
-  "20,000 datagrams, real ones and what mutation makes of them, neither throw nor change when they are written again",
+  "the codec never throws on 20,000 fuzzed datagrams, and the valid ones round-trip",
   () => {
-    const { violations, understood } = fuzzCodec(SEED, 20_000);
+    const { violations, valid } = fuzzCodec(SEED, 20_000);
     assertEquals(violations, []);
-    assert(understood > 2_000, `${understood} were understood`);
+    assert(valid > 2_000, `only ${valid} datagrams were valid`);
   },
 );
 
-systemTest("a codec that throws or that loses something is found out", () => {
+systemTest("the fuzzer detects a codec that throws or fails to round-trip", () => {
   const throwing = fuzzCodec(SEED, 10_000, (text) => {
     const decoded = decodeDatagram(text);
     if (decoded.kind === "bad" && decoded.reason === "it is not JSON") throw new TypeError("planted");
@@ -27,19 +27,19 @@ systemTest("a codec that throws or that loses something is found out", () => {
     const decoded = decodeDatagram(text);
     return decoded.kind === "peer" ? { ...decoded, leaseWindowMs: reads++ } : decoded;
   });
-  assertMatch(losing.violations[0] ?? "", /not read back as written/);
+  assertMatch(losing.violations[0] ?? "", /does not round-trip/);
 });
 
 systemTest(
-  "a node with a secret gives a stranger no answer, and nothing that a stranger sends changes its state",
+  "a node with a secret neither answers unauthenticated datagrams nor changes its state",
   async () => {
     const { violations, datagrams } = await fuzzNode(SEED, 2000, true);
     assertEquals([violations, datagrams], [[], 2000]);
   },
 );
 
-systemTest("a node without a secret lives through what anybody sends, and its promise never falls", async () => {
+systemTest("a node without a secret survives fuzzed datagrams and never lowers its promise", async () => {
   const { violations, datagrams, answers } = await fuzzNode(SEED, 2000, false);
   assertEquals([violations, datagrams], [[], 2000]);
-  assert(answers > 0, "its clients are answered");
+  assert(answers > 0, "the node answered no client request");
 });

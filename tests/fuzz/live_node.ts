@@ -7,32 +7,30 @@ import { StateStore } from "../../src/storage/state_store.ts";
 import { blocksOf, read } from "../support/documents.ts";
 import { Cluster } from "../support/cluster.ts";
 import { FAULTY_NODE } from "../torture/node.ts";
-import { Mutator, realTraffic } from "./mutation.ts";
+import { exampleDatagrams, Mutator } from "./mutation.ts";
 
-/** What came of it. */
 export interface NodeReport {
   /** How many datagrams were sent to the node. */
   readonly datagrams: number;
-  /** How many answers their sender got. */
+  /** How many datagrams the node sent back. */
   readonly answers: number;
-  /** The memory of the node after each quarter of them, in MiB. */
+  /** The node's resident memory after each quarter of the run. */
   readonly quartersMiB: readonly number[];
-  /** What is wrong, a sentence each. */
   readonly violations: readonly string[];
 }
 
-/** After so many datagrams the node is asked how it is: a socket holds no more, and what does not fit is lost unseen. */
+/** Datagrams between two status checks. More would overflow the node's receive buffer unnoticed. */
 const BURST = 100;
-/** A node that takes longer to answer hangs, in milliseconds. */
-const PATIENCE_MS = 20_000;
+/** A node that takes longer to answer is considered hung. */
+const TIMEOUT_MS = 20_000;
 
 /**
- * Sends that many datagrams to a node that runs. If there is a secret, their sender does not know it: it must get no answer and change
- * nothing. Without one everybody on this machine may speak as a peer: then promise and instance may only grow, and the node lives on.
+ * Sends fuzzed datagrams to a running node. With a secret, which the sender lacks, the node must ignore them all.
+ * Without one they can pass as peer messages, so it must only survive and never lower its promise or instance.
  */
 export async function fuzzNode(seed: number, count: number, secret: boolean): Promise<NodeReport> {
   await using cluster = await Cluster.create({ program: FAULTY_NODE, secret });
-  // With the state on the page about formats the node is a member, so that it votes.
+  // The example state in formats.md makes the node a voting member.
   const [page] = blocksOf(read("src/docs/reference/formats.md"), "json");
   const state = cluster.names.reduce(
     (text, name, index) => text.replace(`127.0.0.1:${1234 + index}`, writeAddress(cluster.nodes[name]!)),
@@ -43,14 +41,14 @@ export async function fuzzNode(seed: number, count: number, secret: boolean): Pr
   store.close();
   await cluster.start("A");
   const node = cluster.running.get("A")!;
-  const statusOf = () => cluster.client.status("A", { timeoutMs: PATIENCE_MS });
+  const statusOf = () => cluster.client.status("A", { timeoutMs: TIMEOUT_MS });
   const violations: string[] = [];
   let answers = 0;
   using sockets = new DisposableStack();
   const socket = sockets.adopt(openSocket({ hostname: "127.0.0.1", port: 0 }), (socket) => socket.close());
   receiveAll(socket, () => answers++);
   const to: Deno.NetAddr = { transport: "udp", hostname: "127.0.0.1", port: cluster.nodes.A!.port };
-  const mutator = new Mutator(new Random(seed), realTraffic(cluster.cluster));
+  const mutator = new Mutator(new Random(seed), exampleDatagrams(cluster.cluster));
 
   let before = await statusOf();
   const quartersMiB: number[] = [];
@@ -63,7 +61,7 @@ export async function fuzzNode(seed: number, count: number, secret: boolean): Pr
     before = now;
     if (sent >= (quartersMiB.length + 1) * count / 4) quartersMiB.push(residentMiB(node.pid));
   }
-  if (secret && answers > 0) violations.push(`a stranger got ${answers} answers`);
+  if (secret && answers > 0) violations.push(`an unauthenticated sender got ${answers} answers`);
   if (violations.length === 0) {
     await cluster.kill(["A"], "SIGTERM");
     await cluster.start("A");
@@ -79,18 +77,18 @@ export async function fuzzNode(seed: number, count: number, secret: boolean): Pr
   };
 }
 
-function compare(before: StatusResult, now: StatusResult, isStranger: boolean): string[] {
-  const wrong: string[] = [];
+function compare(before: StatusResult, now: StatusResult, isUnauthenticated: boolean): string[] {
+  const violations: string[] = [];
   const promise = compareProposalIds(now.promisedId, before.promisedId);
-  if (promise < 0) wrong.push("the promise is lower than before");
-  if (now.nodeInstanceNumber < before.nodeInstanceNumber) wrong.push("the instance is lower than before");
-  if (isStranger && (promise !== 0 || now.nodeInstanceNumber !== before.nodeInstanceNumber)) {
-    wrong.push("a stranger has changed the state");
+  if (promise < 0) violations.push("the promise is lower than before");
+  if (now.nodeInstanceNumber < before.nodeInstanceNumber) violations.push("the instance is lower than before");
+  if (isUnauthenticated && (promise !== 0 || now.nodeInstanceNumber !== before.nodeInstanceNumber)) {
+    violations.push("an unauthenticated sender changed the state");
   }
-  return wrong;
+  return violations;
 }
 
-/** The memory that the process uses, in MiB; 0 if the system does not say. */
+/** Returns the process's resident memory, or 0 on systems other than Linux. */
 export function residentMiB(pid: number): number {
   if (Deno.build.os !== "linux") return 0;
   const pages = Number(Deno.readTextFileSync(`/proc/${pid}/statm`).split(" ")[1]);

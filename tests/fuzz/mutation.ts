@@ -1,11 +1,11 @@
-// Datagrams that nobody sends: random bytes, and real ones that something has happened to. All of it follows from a seed.
+// Seeded fuzz input: random bytes and mutations of valid datagrams.
 import type { Random } from "../../src/machine/random.ts";
 import { read } from "../support/documents.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** What numbers in JSON are replaced by: the ends of all ranges, and what is none. */
+/** Replacements for JSON numbers: boundary values and wrong types. */
 const NUMBERS = [
   "0",
   "-0",
@@ -20,45 +20,44 @@ const NUMBERS = [
   "[]",
   "{}",
 ];
-/** What texts in JSON are replaced by. */
-const TEXTS = ['""', '"A"', '"B"', '"\\ud800"', '"\\u0000"', '"__proto__"', '"constructor"', "null", "7", "[]", "{}"];
+/** Replacements for JSON strings. */
+const STRINGS = ['""', '"A"', '"B"', '"\\ud800"', '"\\u0000"', '"__proto__"', '"constructor"', "null", "7", "[]", "{}"];
 
-/** The datagrams on the page about formats, one of every type at least, as if they were of this cluster. */
-export function realTraffic(cluster = "test"): Uint8Array[] {
+/** Returns the example datagrams of formats.md, which cover every type, addressed to `cluster`. */
+export function exampleDatagrams(cluster = "test"): Uint8Array[] {
   const { text } = read("src/docs/reference/formats.md");
   return [...text.matchAll(/^\w+ → \w+: (\{.*\})$/gm)].map(([, datagram]) =>
     encoder.encode(datagram!.replace('"cluster":"example"', `"cluster":"${cluster}"`))
   );
 }
 
-/** Makes datagrams, each from the last state of the chance that it was given. */
+/** Generates datagrams from a corpus of valid ones. */
 export class Mutator {
-  /** `corpus` is what real datagrams look like. */
   constructor(readonly random: Random, readonly corpus: readonly Uint8Array[]) {}
 
-  /** The next datagram: a real one as it is, one that something has happened to, or bytes without a meaning. */
+  /** Returns a corpus entry with up to three mutations, or occasionally random bytes. */
   next(): Uint8Array {
     const { random } = this;
     if (random.chance(0.05)) return this.#bytes(random.below(random.chance(0.01) ? 65_507 : 200));
     let bytes = random.pick(this.corpus);
-    for (let times = random.below(4); times > 0; times--) bytes = this.#changed(bytes);
+    for (let times = random.below(4); times > 0; times--) bytes = this.#mutate(bytes);
     return bytes.subarray(0, 65_507);
   }
 
-  #changed(bytes: Uint8Array): Uint8Array {
+  #mutate(bytes: Uint8Array): Uint8Array {
     const { random } = this;
     const at = random.below(bytes.length + 1);
     switch (random.below(6)) {
       case 0:
-        return joined(bytes.subarray(0, at), this.#bytes(random.below(8)), bytes.subarray(at + random.below(8)));
+        return concat(bytes.subarray(0, at), this.#bytes(random.below(8)), bytes.subarray(at + random.below(8)));
       case 1:
         return bytes.subarray(0, at);
       case 2: {
         const other = random.pick(this.corpus);
-        return joined(bytes.subarray(0, at), other.subarray(random.below(other.length + 1)));
+        return concat(bytes.subarray(0, at), other.subarray(random.below(other.length + 1)));
       }
       case 3:
-        return this.#replaceOne(bytes, /"[^"]*"/g, TEXTS);
+        return this.#replaceOne(bytes, /"[^"]*"/g, STRINGS);
       default:
         return this.#replaceOne(bytes, /\d+/g, NUMBERS);
     }
@@ -77,7 +76,7 @@ export class Mutator {
   }
 }
 
-function joined(...parts: readonly Uint8Array[]): Uint8Array {
+function concat(...parts: readonly Uint8Array[]): Uint8Array {
   const result = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
   let at = 0;
   for (const part of parts) {

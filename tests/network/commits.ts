@@ -1,8 +1,8 @@
 import { denoRun, type HostProcess, type Hosts } from "./hosts.ts";
-import { CLIENT } from "./spread_cluster.ts";
+import { CLIENT } from "./multi_host_cluster.ts";
 import type { Commits } from "./writer.ts";
 
-/** Lets a client on a host of its own write so many times. `target` is a configuration file, or `etcd`. */
+/** Measures `count` writes from the client host. `target` is a configuration file or `etcd`. */
 export async function measureCommits(
   hosts: Hosts,
   target: string,

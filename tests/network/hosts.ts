@@ -1,4 +1,4 @@
-// Machines with cards, addresses, firewalls and hosts files of their own, in network namespaces. Only root can make them.
+// Test hosts in network namespaces, each with its own interface, firewall and hosts file. Requires root.
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { hasPermissions } from "../permissions.ts";
@@ -8,7 +8,7 @@ async function run(command: string, ...args: string[]): Promise<{ code: number; 
   return { code, stdout: new TextDecoder().decode(stdout), stderr: new TextDecoder().decode(stderr) };
 }
 
-async function must(command: string, ...args: string[]): Promise<void> {
+async function runOrThrow(command: string, ...args: string[]): Promise<void> {
   const { code, stderr } = await run(command, ...args);
   if (code !== 0) throw new Error(`${command} ${args.join(" ")}: ${stderr}`);
 }
@@ -19,7 +19,7 @@ export function denoRun(file: string): string[] {
   return [Deno.execPath(), "run", "-A", "--quiet", "--unstable-net", importMap, import.meta.resolve(`./${file}`)];
 }
 
-/** A name for a network. Tests in one process make theirs at the same time. */
+/** Random, because concurrent tests in one process each create a network. */
 const newName = () => `px${crypto.randomUUID().slice(0, 8)}`;
 
 async function canMakeHosts(): Promise<boolean> {
@@ -27,19 +27,19 @@ async function canMakeHosts(): Promise<boolean> {
   const name = newName();
   try {
     Deno.statSync("/dev/net/tun");
-    await must("nft", "--version");
-    await must("ip", "netns", "add", name);
-    await must("ip", "netns", "del", name);
+    await runOrThrow("nft", "--version");
+    await runOrThrow("ip", "netns", "add", name);
+    await runOrThrow("ip", "netns", "del", name);
     return true;
   } catch {
     return false;
   }
 }
 
-/** Whether this machine can make others. */
+/** Whether network namespaces can be created here. */
 export const HAS_HOSTS: boolean = await canMakeHosts();
 if (hasPermissions && !HAS_HOSTS) {
-  console.log("tests on hosts of their own are ignored; they need Linux, root, /dev/net/tun, iproute2 and nftables");
+  console.log("Skipped network namespace tests: they need Linux, root, /dev/net/tun, iproute2 and nftables");
 }
 
 /** Hosts `h1`, `h2` and so on at 10.77.0.1, 10.77.0.2 and so on, on one network. `await using` removes them and their processes. */
@@ -49,49 +49,64 @@ export class Hosts implements AsyncDisposable {
 
   private constructor(readonly count: number) {}
 
-  /** With `roundTripMs`, every packet takes half of that time. */
+  /** Creates `count` hosts. Every packet is delayed by half of `roundTripMs`. */
   static async create(count: number, roundTripMs = 0): Promise<Hosts> {
     await using undo = new AsyncDisposableStack();
     const hosts = undo.use(new Hosts(count));
     const bridge = hosts.#name;
-    // The network has a namespace of its own, too. A browser in another test drops its requests when the machine gets a new card.
-    await must("ip", "netns", "add", bridge);
-    if (roundTripMs === 0) await must("ip", "-n", bridge, "link", "add", bridge, "up", "type", "bridge");
+    // The bridge gets its own namespace, since a browser in another test aborts requests when an interface appears.
+    await runOrThrow("ip", "netns", "add", bridge);
+    if (roundTripMs === 0) await runOrThrow("ip", "-n", bridge, "link", "add", bridge, "up", "type", "bridge");
     else {
-      const cards = Array.from({ length: count }, (_, index) => hosts.#nameOf(index + 1));
-      await hosts.#spawn("ip", "netns", "exec", bridge, ...denoRun("router.ts"), `${roundTripMs / 2}`, ...cards).says(
-        /^ready$/,
-      );
+      const devices = Array.from({ length: count }, (_, index) => hosts.#nameOf(index + 1));
+      await hosts.#spawn("ip", "netns", "exec", bridge, ...denoRun("router.ts"), `${roundTripMs / 2}`, ...devices)
+        .waitForLine(
+          /^ready$/,
+        );
     }
     for (let host = 1; host <= count; host++) {
       const name = hosts.#nameOf(host);
       Deno.mkdirSync(`/etc/netns/${name}`, { recursive: true });
-      hosts.names(host, "");
-      await must("ip", "netns", "add", name);
+      hosts.writeHostsFile(host, "");
+      await runOrThrow("ip", "netns", "add", name);
       if (roundTripMs === 0) {
-        await must("ip", "-n", bridge, "link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", name);
-        await must("ip", "-n", bridge, "link", "set", name, "master", bridge, "up");
-      } else await must("ip", "-n", bridge, "link", "set", name, "netns", name, "name", "eth0");
-      await must("ip", "-n", name, "link", "set", "lo", "up");
-      await must("ip", "-n", name, "link", "set", "eth0", "up");
-      await hosts.address(host, `10.77.0.${host}`);
+        await runOrThrow(
+          "ip",
+          "-n",
+          bridge,
+          "link",
+          "add",
+          name,
+          "type",
+          "veth",
+          "peer",
+          "name",
+          "eth0",
+          "netns",
+          name,
+        );
+        await runOrThrow("ip", "-n", bridge, "link", "set", name, "master", bridge, "up");
+      } else await runOrThrow("ip", "-n", bridge, "link", "set", name, "netns", name, "name", "eth0");
+      await runOrThrow("ip", "-n", name, "link", "set", "lo", "up");
+      await runOrThrow("ip", "-n", name, "link", "set", "eth0", "up");
+      await hosts.setAddress(host, `10.77.0.${host}`);
     }
     undo.move();
     return hosts;
   }
 
-  /** Gives a host another address. */
-  async address(host: number, ip: string): Promise<void> {
-    await must("ip", "-n", this.#nameOf(host), "address", "flush", "dev", "eth0");
-    await must("ip", "-n", this.#nameOf(host), "address", "add", `${ip}/24`, "dev", "eth0");
+  /** Replaces a host's IP address. */
+  async setAddress(host: number, ip: string): Promise<void> {
+    await runOrThrow("ip", "-n", this.#nameOf(host), "address", "flush", "dev", "eth0");
+    await runOrThrow("ip", "-n", this.#nameOf(host), "address", "add", `${ip}/24`, "dev", "eth0");
   }
 
   /** Writes the hosts file of a host. */
-  names(host: number, text: string): void {
+  writeHostsFile(host: number, text: string): void {
     Deno.writeTextFileSync(`/etc/netns/${this.#nameOf(host)}/hosts`, `127.0.0.1 localhost\n${text}`);
   }
 
-  /** Drops whatever arrives at a host and fits the rule of nftables. */
+  /** Drops a host's incoming packets that match an nftables rule. */
   async drop(host: number, rule: string): Promise<void> {
     const name = this.#nameOf(host);
     const rules = [
@@ -99,21 +114,21 @@ export class Hosts implements AsyncDisposable {
       "add chain ip faults in { type filter hook prerouting priority -500; }",
       `add rule ip faults in ${rule} drop`,
     ];
-    for (const text of rules) await must("ip", "netns", "exec", name, "nft", text);
+    for (const text of rules) await runOrThrow("ip", "netns", "exec", name, "nft", text);
   }
 
-  /** Lets everything through again. */
-  async mend(host: number): Promise<void> {
-    await must("ip", "netns", "exec", this.#nameOf(host), "nft", "delete", "table", "ip", "faults");
+  /** Removes a host's drop rules. */
+  async heal(host: number): Promise<void> {
+    await runOrThrow("ip", "netns", "exec", this.#nameOf(host), "nft", "delete", "table", "ip", "faults");
   }
 
-  /** Runs a `paxos` command on a host to its end. */
+  /** Runs a `paxos` command on a host and waits for it to exit. */
   async paxos(host: number, ...given: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
     const { command, args } = selfCommand(given, ["--allow-run"]);
     return await this.run(host, command, ...args);
   }
 
-  /** Runs any program on a host to its end. */
+  /** Runs a program on a host and waits for it to exit. */
   run(host: number, ...line: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
     return run("ip", "netns", "exec", this.#nameOf(host), ...line);
   }
@@ -150,34 +165,34 @@ export class Hosts implements AsyncDisposable {
   }
 }
 
-/** A process on a host, and what it has printed. */
+/** A process on a host, with its captured output. */
 export class HostProcess {
   readonly lines: string[] = [];
-  #more = Promise.withResolvers<void>();
+  #nextLine = Promise.withResolvers<void>();
 
   constructor(readonly child: Deno.ChildProcess) {
     for (const stream of [child.stdout, child.stderr]) this.#read(stream);
   }
 
-  /** Waits until it has printed a line like this, for 40 s at most. */
-  async says(pattern: RegExp): Promise<void> {
-    const late = setTimeout(
-      () => this.#more.reject(new Error(`nothing like ${pattern}, but:\n${this.lines.join("\n")}`)),
+  /** Waits up to 40 s for a matching line of output. */
+  async waitForLine(pattern: RegExp): Promise<void> {
+    const timeout = setTimeout(
+      () => this.#nextLine.reject(new Error(`no output matched ${pattern}:\n${this.lines.join("\n")}`)),
       40_000,
     );
     try {
-      while (!this.lines.some((line) => pattern.test(line))) await this.#more.promise;
+      while (!this.lines.some((line) => pattern.test(line))) await this.#nextLine.promise;
     } finally {
-      clearTimeout(late);
+      clearTimeout(timeout);
     }
   }
 
-  /** Ends it as a loss of power would. */
+  /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
     try {
       this.child.kill("SIGKILL");
     } catch {
-      // It has ended.
+      // Already exited.
     }
     await this.child.status;
   }
@@ -185,8 +200,8 @@ export class HostProcess {
   async #read(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {
     for await (const line of linesOf(stream)) {
       this.lines.push(line);
-      const { resolve } = this.#more;
-      this.#more = Promise.withResolvers();
+      const { resolve } = this.#nextLine;
+      this.#nextLine = Promise.withResolvers();
       resolve();
     }
   }

@@ -1,29 +1,30 @@
-// A cluster on machines of their own, whose networks do what real ones do.
+// A cluster on separate hosts, under realistic network faults.
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { HAS_HOSTS, Hosts } from "./hosts.ts";
-import { CLIENT, SERVERS, SpreadCluster } from "./spread_cluster.ts";
+import { CLIENT, MultiHostCluster, SERVERS } from "./multi_host_cluster.ts";
 
 const ALL = [...SERVERS, CLIENT];
 const hostsFile = (last = "10.77.0.3") => `10.77.0.1 db1\n10.77.0.2 db2\n${last} db3\n`;
 
 Deno.test({
-  name: "a cluster lives with late names, lost fragments, a lost disk, other addresses, one-way cuts and without UDP",
+  name:
+    "a cluster survives DNS delays, dropped fragments, disk loss, address changes, one-way partitions and blocked UDP",
   ignore: !HAS_HOSTS,
   async fn(t) {
     await using hosts = await Hosts.create(CLIENT);
-    await using cluster = new SpreadCluster(hosts, "db");
+    await using cluster = new MultiHostCluster(hosts, "db");
     const node = (host: number) => cluster.running.get(host)!;
 
-    await t.step("nodes wait for their own names, and serve while that of a peer is unknown", async () => {
-      await Promise.all(SERVERS.map((host) => cluster.serve(host).says(/starts as soon as the name is known/)));
-      for (const host of ALL) hosts.names(host, hostsFile("#"));
-      await node(1).says(/Cannot find the address of host "db3"/);
+    await t.step("a node waits for its own hostname to resolve, but not for a peer's", async () => {
+      await Promise.all(SERVERS.map((host) => cluster.serve(host).waitForLine(/starts as soon as the name is known/)));
+      for (const host of ALL) hosts.writeHostsFile(host, hostsFile("#"));
+      await node(1).waitForLine(/Cannot find the address of host "db3"/);
       await cluster.propose("A", "without C");
-      for (const host of ALL) hosts.names(host, hostsFile());
+      for (const host of ALL) hosts.writeHostsFile(host, hostsFile());
       await cluster.healthy();
     });
-    await t.step("large values pass where fragments do not", async () => {
+    await t.step("large values are replicated when IP fragments are dropped", async () => {
       for (const host of ALL) await hosts.drop(host, "ip frag-off & 0x3fff != 0");
       const { command, args } = selfCommand(["propose", "A", "-", "--timeout", "30", "--config", cluster.config]);
       const file = `${cluster.directory}/value`;
@@ -34,52 +35,52 @@ Deno.test({
         assert(await cluster.get() === value);
       }
     });
-    await t.step("a node that lost its disk gets its vote back", async () => {
+    await t.step("a node that lost its disk is readmitted as a voter", async () => {
       await node(3).kill();
       Deno.removeSync(`${cluster.directory}/3`, { recursive: true });
       cluster.serve(3);
       await cluster.healthy();
       await cluster.propose("C", "small");
     });
-    await t.step("a node follows its name to another address", async () => {
-      await hosts.address(3, "10.77.0.33");
-      for (const host of ALL) hosts.names(host, hostsFile("10.77.0.33"));
-      await node(3).says(/listens on 10\.77\.0\.33:1234/);
+    await t.step("a node rebinds when its hostname resolves to a new address", async () => {
+      await hosts.setAddress(3, "10.77.0.33");
+      for (const host of ALL) hosts.writeHostsFile(host, hostsFile("10.77.0.33"));
+      await node(3).waitForLine(/listens on 10\.77\.0\.33:1234/);
       await cluster.healthy();
     });
-    await t.step("a node says that its name is 127.0.1.1, and its advice helps", async () => {
+    await t.step("a node whose hostname resolves to 127.0.1.1 suggests a --listen flag that works", async () => {
       await node(3).kill();
-      hosts.names(3, hostsFile("127.0.1.1"));
-      await cluster.serve(3).says(/is 127\.0\.1\.1.*--listen 0\.0\.0\.0/);
+      hosts.writeHostsFile(3, hostsFile("127.0.1.1"));
+      await cluster.serve(3).waitForLine(/is 127\.0\.1\.1.*--listen 0\.0\.0\.0/);
       await node(3).kill();
       cluster.serve(3, "--listen", "0.0.0.0");
       await cluster.propose("C", "on every address");
     });
-    await t.step("a node that is heard and hears nothing does not hinder the others", async () => {
+    await t.step("a node that can send but not receive does not block the others", async () => {
       await hosts.drop(1, "ip saddr { 10.77.0.2, 10.77.0.33 }");
       assertEquals((await cluster.paxos("propose", "A", "lost", "--key", "deaf", "--timeout", "0.5")).code, 3);
       await cluster.propose("B", "one way");
       assertEquals(await cluster.get(), "one way");
-      await hosts.mend(1);
+      await hosts.heal(1);
       assertEquals(await cluster.get("A"), "one way");
     });
-    await t.step("two nodes agree although datagrams pass in one direction only", async () => {
+    await t.step("two nodes choose a value when UDP works in only one direction", async () => {
       await node(3).kill();
       await hosts.drop(1, "ip saddr 10.77.0.2 ip protocol udp");
       await cluster.propose("A", "answered over TCP");
     });
-    await t.step("nodes and clients need no UDP", async () => {
+    await t.step("nodes and clients fall back to TCP when UDP is blocked", async () => {
       for (const host of ALL) await hosts.drop(host, "ip protocol udp");
       await cluster.propose("A", "over TCP");
       assertEquals(await cluster.get(), "over TCP");
     });
-    await t.step("a connection tries the next address of a name if the first one is silent", async () => {
+    await t.step("a client tries a hostname's next address when the first does not respond", async () => {
       await hosts.run(1, "ip", "address", "add", "fd77::1/64", "dev", "eth0", "nodad");
       await hosts.run(CLIENT, "ip", "address", "add", "fd77::4/64", "dev", "eth0", "nodad");
       await node(1).kill();
-      await cluster.serve(1, "--listen", "::").says(/listens on/);
+      await cluster.serve(1, "--listen", "::").waitForLine(/listens on/);
       await hosts.drop(1, "ip saddr 10.77.0.4");
-      hosts.names(CLIENT, `${hostsFile("10.77.0.33")}fd77::1 db1\n`);
+      hosts.writeHostsFile(CLIENT, `${hostsFile("10.77.0.33")}fd77::1 db1\n`);
       assertEquals(await cluster.get("A", "--local"), "over TCP");
     });
   },

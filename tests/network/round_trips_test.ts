@@ -1,14 +1,14 @@
-// The real client and real nodes at every distance, on a virtual clock.
+// The real client and nodes at a range of network latencies, on a virtual clock.
 import { MasterNode, PlainNode } from "../../src/mod.ts";
 import { REACH_MS } from "../../src/service/health.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
-import { FarClient } from "./far_client.ts";
+import { VirtualClient } from "./virtual_client.ts";
 
 const ROUND_TRIPS_MS = [0.1, 1, 20, 45, 80, 200, 300];
 const COMMITS = 60;
 
-function settled(hasMaster: boolean, roundTripMs: number, seed = 1): VirtualCluster {
+function stableCluster(hasMaster: boolean, roundTripMs: number, seed = 1): VirtualCluster {
   const cluster = new VirtualCluster({
     nodeClass: hasMaster ? MasterNode : PlainNode,
     latencyMs: roundTripMs / 2,
@@ -20,17 +20,17 @@ function settled(hasMaster: boolean, roundTripMs: number, seed = 1): VirtualClus
 
 for (const hasMaster of [false, true]) {
   for (const isNear of [false, true]) {
-    const who = `a ${isNear ? "near" : "far"} client ${hasMaster ? "with" : "without"} a master`;
-    Deno.test(`at every distance, commits of ${who} take the least round trips and few datagrams`, async () => {
+    const who = `a ${isNear ? "local" : "remote"} client ${hasMaster ? "with" : "without"} a master`;
+    Deno.test(`commits by ${who} take the minimum round trips and few datagrams at any latency`, async () => {
       let fastDatagrams: number | undefined;
       for (const roundTripMs of ROUND_TRIPS_MS) {
-        const cluster = settled(hasMaster, roundTripMs);
+        const cluster = stableCluster(hasMaster, roundTripMs);
         const near = isNear ? cluster.masters[0] ?? "A" : null;
-        using client = new FarClient(cluster, (node) => node === near ? 0 : roundTripMs / 2);
-        const leastMs = ((hasMaster ? 1 : 2) + (isNear ? 0 : 1)) * roundTripMs;
+        using client = new VirtualClient(cluster, (node) => node === near ? 0 : roundTripMs / 2);
+        const minimumMs = ((hasMaster ? 1 : 2) + (isNear ? 0 : 1)) * roundTripMs;
         // The first commit also opens a session, and finds the master.
         const [, ...timesMs] = await client.commit(1 + COMMITS);
-        const ratios = timesMs.map((ms) => ms / leastMs).sort((a, b) => a - b);
+        const ratios = timesMs.map((ms) => ms / minimumMs).sort((a, b) => a - b);
         const figures = {
           roundTripMs,
           median: ratios[COMMITS / 2]!,
@@ -47,15 +47,15 @@ for (const hasMaster of [false, true]) {
   }
 }
 
-Deno.test("far nodes keep their master, and elect the next one within a few round trips after its lease", () => {
+Deno.test("at high latency the master is stable, and is replaced within a few round trips of lease expiry", () => {
   for (const roundTripMs of [80, 200, 300]) {
     for (let seed = 1; seed <= 20; seed++) {
-      const cluster = settled(true, roundTripMs, seed);
+      const cluster = stableCluster(true, roundTripMs, seed);
       const [master] = cluster.masters;
       assert(!cluster.runUntil(() => cluster.masters[0] !== master, 10_000));
       cluster.crash(master!);
       cluster.run(roundTripMs);
-      // A renewal that was under way may have been chosen. So the others complete it, and wait for that lease too.
+      // A renewal in flight may have been chosen, so the others complete it and wait for that lease too.
       const leases = cluster.nodes.some(({ paxos }) => paxos.acceptor.acceptedId !== null) ? 2 : 1;
       const limitMs = leases * (cluster.settings.leaseWindowMs + 100 + 3 * roundTripMs);
       assert(cluster.runUntil(() => cluster.masters.length > 0, limitMs), `${roundTripMs} ms, seed ${seed}`);
@@ -63,29 +63,29 @@ Deno.test("far nodes keep their master, and elect the next one within a few roun
   }
 });
 
-Deno.test("far nodes that propose at the same time take turns", () => {
+Deno.test("concurrent proposers all respond within nine round trips at high latency", () => {
   for (const roundTripMs of [20, 80, 300]) {
     for (let seed = 1; seed <= 20; seed++) {
-      const cluster = settled(false, roundTripMs, seed);
-      const told = ["A", "B", "C"].map((name) => {
+      const cluster = stableCluster(false, roundTripMs, seed);
+      const responses = ["A", "B", "C"].map((name) => {
         cluster.run(cluster.random() * roundTripMs);
         return cluster.propose(name, name);
       });
       cluster.run(9 * roundTripMs);
-      assert(told.every(({ length }) => length === 1), `${roundTripMs} ms, seed ${seed}`);
+      assert(responses.every(({ length }) => length === 1), `${roundTripMs} ms, seed ${seed}`);
     }
   }
 });
 
-Deno.test("a far node does not keep its status back for a dead peer", () => {
-  const cluster = settled(false, 300);
+Deno.test("a status request at high latency does not keep waiting for a crashed peer", () => {
+  const cluster = stableCluster(false, 300);
   cluster.crash("C");
-  const told = cluster.request("A", { operation: "status", requestId: "+s", reach: true });
+  const responses = cluster.request("A", { operation: "status", requestId: "+s", reach: true });
   cluster.run(REACH_MS + 1);
-  assertEquals(told.map((status) => status.result === "status" && status.voters), [["A", "B"]]);
+  assertEquals(responses.map((status) => status.result === "status" && status.voters), [["A", "B"]]);
 });
 
-Deno.test("one commit shows a node that its network is fast again", () => {
+Deno.test("the retransmission timeout returns to its minimum after one fast commit", () => {
   const options = { latencyMs: 100 };
   const cluster = new VirtualCluster(options);
   cluster.run(500);
@@ -97,7 +97,7 @@ Deno.test("one commit shows a node that its network is fast again", () => {
   assertEquals(roundTrips.resendMs, cluster.settings.retransmitMinMs);
 });
 
-Deno.test("a node follows a round trip that changes, and forgets a peer that is gone", () => {
+Deno.test("the round-trip estimate tracks latency changes and drops unreachable peers", () => {
   const options = { latencyMs: 100 };
   const cluster = new VirtualCluster(options);
   const after = (ms: number) => {

@@ -1,11 +1,11 @@
-// Prints what a commit takes at each round trip between four hosts: without a master, with one, and in etcd if that is installed.
+// Prints commit latency and packet counts by round-trip time: without a master, with one, and for etcd if installed.
 //
 //   deno task round-trips [ROUND_TRIP_MS...] [--commits COUNT] [--etcd PATH]
 import { parseArgs } from "node:util";
 import { memberArguments } from "../bench/etcd_cluster.ts";
 import { measureCommits } from "./commits.ts";
 import { HAS_HOSTS, Hosts } from "./hosts.ts";
-import { CLIENT, SERVERS, SpreadCluster } from "./spread_cluster.ts";
+import { CLIENT, MultiHostCluster, SERVERS } from "./multi_host_cluster.ts";
 import type { Commits } from "./writer.ts";
 
 const { positionals, values } = parseArgs({
@@ -15,13 +15,13 @@ const { positionals, values } = parseArgs({
 const roundTripsMs = positionals.length === 0 ? [1, 20, 80, 200] : positionals.map(Number);
 const count = Number(values.commits);
 if (![count, ...roundTripsMs].every((number) => number > 0)) {
-  console.error("round trips and --commits are numbers above 0, as in: deno task round-trips 20 80 --commits 50");
+  console.error("round trips and --commits must be positive numbers, as in: deno task round-trips 20 80 --commits 50");
   Deno.exit(2);
 }
 if (!HAS_HOSTS) Deno.exit(1);
 
-async function ours(hosts: Hosts, ...flags: string[]): Promise<Commits> {
-  await using cluster = new SpreadCluster(hosts);
+async function paxos(hosts: Hosts, ...flags: string[]): Promise<Commits> {
+  await using cluster = new MultiHostCluster(hosts);
   for (const host of SERVERS) cluster.serve(host, ...flags);
   await cluster.healthy();
   return await measureCommits(hosts, cluster.config, cluster.running.values(), count);
@@ -44,15 +44,15 @@ function hasEtcd(): boolean {
   try {
     return new Deno.Command(values.etcd, { args: ["--version"] }).outputSync().success;
   } catch {
-    console.error(`There is no ${values.etcd} on this machine, so it is left out: apt-get install etcd-server`);
+    console.error(`Skipped ${values.etcd}, which is not installed: apt-get install etcd-server`);
     return false;
   }
 }
 
-/** Each with the round trips that it needs, including that of the client. */
+/** `roundTrips` is the minimum per commit, including the client's. */
 const systems = [
-  { name: "plain", roundTrips: 3, measure: ours },
-  { name: "master", roundTrips: 2, measure: (hosts: Hosts) => ours(hosts, "--master") },
+  { name: "plain", roundTrips: 3, measure: paxos },
+  { name: "master", roundTrips: 2, measure: (hosts: Hosts) => paxos(hosts, "--master") },
   ...hasEtcd() ? [{ name: "etcd", roundTrips: 2, measure: etcd }] : [],
 ];
 const HEADINGS = ["round trip, ms", "cluster", "least possible, ms", "median, ms", "p99, ms", "packets"];

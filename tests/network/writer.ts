@@ -1,16 +1,16 @@
-// One client that writes again and again, and prints `Commits` as JSON: `writer.ts CONFIG|etcd COUNT PID...`. It counts the packets of its
-// own host, and of the hosts of those processes.
+// Writes sequentially and prints `Commits` as JSON: `writer.ts CONFIG|etcd COUNT PID...`. Counts the packets sent by
+// its own host and by the hosts of the given processes.
 import { PaxosClient } from "../../src/client/client.ts";
 import { leaderOf } from "../bench/etcd_cluster.ts";
 import { EtcdLoad } from "../bench/etcd_load.ts";
 
-/** What commits have taken. */
+/** Measurements of a series of commits. */
 export interface Commits {
-  /** Their times, the shortest first. */
+  /** Latencies in ascending order. */
   readonly timesMs: readonly number[];
-  /** The IP packets that all hosts have sent meanwhile, per commit. */
+  /** IP packets per commit, summed over all hosts. */
   readonly packets: number;
-  /** How often a proposer has begun with a new ID meanwhile. Each time costs a round trip. */
+  /** The number of prepare phases, each of which costs a round trip. */
   readonly prepares: number;
 }
 
@@ -22,19 +22,19 @@ interface Writer {
 }
 
 const VALUE = "x".repeat(200);
-const PATIENT = { timeoutMs: 30_000 };
+const LONG_TIMEOUT = { timeoutMs: 30_000 };
 const [target, count, ...pids] = Deno.args;
 
-async function ours(): Promise<Writer> {
+async function paxos(): Promise<Writer> {
   const client = await PaxosClient.fromConfig(target);
   return {
     async write() {
       const beganMs = performance.now();
-      const told = await client.propose(VALUE, PATIENT);
-      if (told.outcome !== "chosen") throw new Error(told.reason);
+      const result = await client.propose(VALUE, LONG_TIMEOUT);
+      if (result.outcome !== "chosen") throw new Error(result.reason);
       return performance.now() - beganMs;
     },
-    proposalNumber: async () => (await client.status("A", PATIENT))!.promisedId!.number,
+    proposalNumber: async () => (await client.status("A", LONG_TIMEOUT))!.promisedId!.number,
     close: () => client.close(),
   };
 }
@@ -50,8 +50,8 @@ function sentPackets(): number {
   return ["self", ...pids].reduce((sum, pid) => sum + Number(sent(pid)), 0);
 }
 
-const writer = await (target === "etcd" ? etcd() : ours());
-// The first writes open a session or a connection, and find the master. Nodes that have just met use TCP too for three seconds.
+const writer = await (target === "etcd" ? etcd() : paxos());
+// Warm up: open a session, find the master, and outlast the three seconds in which new peers also use TCP.
 for (const untilMs = performance.now() + 3000; performance.now() < untilMs;) await writer.write();
 const [firstNumber, firstPacket] = [await writer.proposalNumber(), sentPackets()];
 const timesMs: number[] = [];

@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
-// `deno task pictures`: makes the pictures of the documents from the real program: what a storm of the simulator comes down to, the way
-// and the outcomes of a proposal, and the page of the lab.
+// `deno task pictures` generates the documentation's images from real runs: a shrunk counterexample, a proposal's
+// timeline and outcomes, and screenshots of the lab.
 import type { Page } from "playwright-core";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { record } from "../../src/sim/shrink/schedule.ts";
@@ -8,14 +8,14 @@ import { Search } from "../../src/sim/search.ts";
 import { shrink } from "../../src/sim/shrink/shrink.ts";
 import { closeBrowser, withLab } from "../lab/browser.ts";
 import { settle, solvePuzzle, tap } from "../lab/learner.ts";
-import { drawOutcomes, endInAllWays } from "./outcomes.ts";
-import { drawProposal, passOneProposal } from "./proposal.ts";
+import { drawOutcomes, runScenarios } from "./outcomes.ts";
+import { drawProposal, recordProposal } from "./proposal.ts";
 import { drawSpaceTime } from "./space_time.ts";
 
 const SIZE = [1200, 760] as const;
 const FOLDER = new URL("../../src/docs/pictures/", import.meta.url);
 
-/** A short story of a bug, as a picture: the clearest among the first seeds that show it. */
+/** Draws the simplest of the first ten counterexamples for a planted bug. */
 export function drawBug(name: string): string {
   const { subject, rule, kinds } = BUGS.find((bug) => bug.name === name)!;
   const search = new Search(subject);
@@ -30,55 +30,55 @@ export function drawBug(name: string): string {
     const below = [`${shrunk.violation.kind}: ${shrunk.violation.message}`, `The rule that is off: ${rule}.`];
     pictures.push(drawSpaceTime(title, shrunk.schedule, subject, below));
   }
-  return pictures.sort((a, b) => effortOf(a) - effortOf(b))[0]!;
+  return pictures.sort((a, b) => complexityOf(a) - complexityOf(b))[0]!;
 }
 
-/** What a reader has to do: follow each event, and look up what a promise does not say. A condition is one thing more. */
-function effortOf(picture: string): number {
+/** Scores how hard a diagram is to read: one point per event, empty promise and conditional update. */
+function complexityOf(picture: string): number {
   const count = (pattern: RegExp) => picture.match(pattern)?.length ?? 0;
   return count(/class="dot/g) + count(/accepted none/g) + count(/ if it is /g);
 }
 
-/** What other sites show beside a link to the lab, in pixels. */
+/** The size of the lab's link preview image, in pixels. */
 const PREVIEW_SIZE = [1200, 630] as const;
 
-/** The start of the lab, a lesson, a solved puzzle, and the picture that stands for the page on other sites. */
-export async function photographLab(folder: URL, page: URL): Promise<void> {
+/** Captures the lab's start page, link preview, a lesson and a solved puzzle. */
+export async function screenshotLab(folder: URL, page: URL): Promise<void> {
   await withLab(async ({ open }) => {
-    const photograph = async (page: Page, file: URL) => {
+    const capture = async (page: Page, file: URL) => {
       await page.evaluate(() => Promise.all(document.getAnimations().map(({ finished }) => finished)));
       Deno.writeFileSync(file, await page.screenshot());
     };
-    await photograph(await open("", SIZE), new URL("lab-start.png", folder));
+    await capture(await open("", SIZE), new URL("lab-start.png", folder));
     const preview = await open("", PREVIEW_SIZE);
     await preview.evaluate(() =>
       document.querySelectorAll("nav, .status, .start").forEach((element) => element.remove())
     );
-    await photograph(preview, new URL("preview.png", page));
+    await capture(preview, new URL("preview.png", page));
     const lesson = await open("#lesson-4", SIZE);
     await settle(lesson);
     await lesson.click("text=Continue");
     await settle(lesson);
-    await photograph(lesson, new URL("lab-lesson.png", folder));
+    await capture(lesson, new URL("lab-lesson.png", folder));
     const puzzle = await open("#puzzle-3", SIZE);
     await puzzle.emulateMedia({ reducedMotion: "reduce" });
     await solvePuzzle(puzzle, 3, tap);
-    await photograph(puzzle, new URL("lab-puzzle.png", folder));
+    await capture(puzzle, new URL("lab-puzzle.png", folder));
   });
   await closeBrowser();
 }
 
-/** The pictures that are drawings, by the names of their files. */
+/** The SVG generators, by file name. */
 export const DRAWINGS: Readonly<Record<string, () => string>> = {
   "own-value-wins.svg": () => drawBug("own-value-wins"),
-  "one-proposal.svg": () => drawProposal(passOneProposal()),
-  "outcomes.svg": () => drawOutcomes(endInAllWays()),
+  "one-proposal.svg": () => drawProposal(recordProposal()),
+  "outcomes.svg": () => drawOutcomes(runScenarios()),
 };
 
 if (import.meta.main) {
   Deno.mkdirSync(FOLDER, { recursive: true });
   for (const [name, draw] of Object.entries(DRAWINGS)) Deno.writeTextFileSync(new URL(name, FOLDER), draw());
-  await photographLab(FOLDER, new URL("../../src/lab/page/", import.meta.url));
+  await screenshotLab(FOLDER, new URL("../../src/lab/page/", import.meta.url));
   for (const { name } of [...Deno.readDirSync(FOLDER)].sort((a, b) => a.name.localeCompare(b.name))) {
     console.log(`src/docs/pictures/${name}: ${Deno.statSync(new URL(name, FOLDER)).size} bytes`);
   }

@@ -1,31 +1,35 @@
-// The three outcomes of a proposal, each as a real run ended.
+// Draws the three outcomes of a proposal, each from a real run.
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { escapeXml, svg } from "./svg.ts";
 
 const [OLD, WANTED, TIMEOUT_MS] = ["db-1", "db-2", 5000];
 
-/** What a client was told, and what the nodes have by then. */
-export interface Ending {
+/** A proposal's outcome and the nodes' final state. */
+export interface Scenario {
   readonly outcome: "chosen" | "not_chosen" | "unknown";
-  /** What the client did besides, if anything. */
+  /** The circumstance that causes the outcome, used as a caption. */
   readonly situation: string;
   /** What the command prints. */
   readonly printed: string;
-  /** What each node has; `null` if it is down. */
+  /** Each node's state. `value` is `null` if the node is down. */
   readonly nodes: readonly { readonly name: string; readonly value: string | null; readonly accepted: boolean }[];
 }
 
-/** Sets a value in three situations. */
-export function endInAllWays(): Ending[] {
+/** Runs one scenario for each outcome. */
+export function runScenarios(): Scenario[] {
   return [
-    end("a majority accepts it"),
-    end("a condition does not hold", { expect: "db-3" }),
-    end("no majority answers", {}, (cluster) => ["B", "C"].forEach((name) => cluster.crash(name))),
+    runScenario("a majority accepts it"),
+    runScenario("a condition does not hold", { expect: "db-3" }),
+    runScenario("no majority answers", {}, (cluster) => ["B", "C"].forEach((name) => cluster.crash(name))),
   ];
 }
 
-/** In the last situation, the others crash before the accept of A arrives. */
-function end(situation: string, condition = {}, crash: ((cluster: VirtualCluster) => void) | null = null): Ending {
+/** Proposes a value through A. If `crash` is given, it runs before any peer receives A's accept. */
+function runScenario(
+  situation: string,
+  condition = {},
+  crash: ((cluster: VirtualCluster) => void) | null = null,
+): Scenario {
   const cluster = new VirtualCluster();
   cluster.propose("A", OLD);
   cluster.run(1000);
@@ -48,20 +52,20 @@ function end(situation: string, condition = {}, crash: ((cluster: VirtualCluster
 }
 
 const [WIDTH, HEIGHT, MARGIN, LINE] = [330, 236, 16, 42];
-/** What it means for the user's value, and what to do. */
-const MEANING: Readonly<Record<Ending["outcome"], readonly [string, string]>> = {
+/** Each outcome's meaning, and what the user should do next. */
+const MEANING: Readonly<Record<Scenario["outcome"], readonly [string, string]>> = {
   chosen: ["The value is set.", "Go on."],
   not_chosen: ["It is not set, and never will be.", "Read the value, and decide anew."],
   unknown: ["It may be set later, or never.", "Read the value before you try again."],
 };
 
-/** Draws them side by side. */
-export function drawOutcomes(endings: readonly Ending[]): string {
-  const body = endings.flatMap(({ outcome, situation, printed, nodes }, index) => {
+/** Draws the outcomes side by side. */
+export function drawOutcomes(scenarios: readonly Scenario[]): string {
+  const body = scenarios.flatMap(({ outcome, situation, printed, nodes }, index) => {
     const left = index * WIDTH + MARGIN;
     const text = (y: number, words: string, kind = "") =>
       `<text x="${left + 14}" y="${y}" class="${kind}">${escapeXml(words)}</text>`;
-    const machines = nodes.flatMap(({ name, value, accepted }, at) => {
+    const boxes = nodes.flatMap(({ name, value, accepted }, at) => {
       const x = left + 14 + at * 94;
       const kind = value === null ? "down" : value === WANTED ? "chosen" : accepted ? "unknown" : "old";
       const has = value === null ? "down" : accepted ? `${value}, ${WANTED}?` : value;
@@ -77,24 +81,24 @@ export function drawOutcomes(endings: readonly Ending[]): string {
       }" rx="8" class="card ${outcome}"/>`,
       text(42, outcome.replace("_", " "), `title ${outcome}`),
       text(62, `when ${situation}`),
-      ...machines,
+      ...boxes,
       ...linesOf(printed).map((line, row) => text(142 + row * 16, line, "printed")),
       text(HEIGHT - LINE - 8, MEANING[outcome][0]),
       text(HEIGHT - LINE + 10, MEANING[outcome][1]),
     ];
   });
-  const width = endings.length * WIDTH + MARGIN;
-  const title = endings.map(({ outcome, situation }) => {
+  const width = scenarios.length * WIDTH + MARGIN;
+  const title = scenarios.map(({ outcome, situation }) => {
     return `${outcome.replace("_", " ")}, when ${situation}: ${MEANING[outcome].join(" ")}`;
   }).join(" ");
   return svg(width, HEIGHT, title, STYLE, [`<rect width="${width}" height="${HEIGHT}" fill="#fff"/>`, ...body]);
 }
 
 /** Breaks a long line at a space. */
-function linesOf(text: string, most = 38): string[] {
-  if (text.length <= most) return [text];
-  const at = text.lastIndexOf(" ", most);
-  return [text.slice(0, at), ...linesOf(text.slice(at + 1), most)];
+function linesOf(text: string, width = 38): string[] {
+  if (text.length <= width) return [text];
+  const at = text.lastIndexOf(" ", width);
+  return [text.slice(0, at), ...linesOf(text.slice(at + 1), width)];
 }
 
 const STYLE = "text{font:13px system-ui,sans-serif;fill:#24292f}.title{font-size:17px;font-weight:600}" +

@@ -1,10 +1,10 @@
-// The way of one proposal through a cluster with a master, as a real run went: time goes to the right.
+// Draws the timeline of one proposal in a cluster with a master, from a real run. Time runs left to right.
 import { MasterNode } from "../../src/mod.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ARROW, escapeXml, svg } from "./svg.ts";
 
 const [LEFT, TOP, LANE, MS] = [130, 60, 66, 150];
-/** How long the disks of the picture take, and a datagram, in milliseconds. */
+/** Simulated disk and one-way network latency. */
 const [SAVE_MS, LATENCY_MS] = [2, 1];
 
 interface Sent {
@@ -14,8 +14,8 @@ interface Sent {
   readonly atMs: number;
 }
 
-/** What happened, in milliseconds since the master got the request. */
-export interface Passage {
+/** The events of one proposal, timed from when the master received the request. */
+export interface Timeline {
   readonly master: string;
   readonly nodes: readonly string[];
   readonly sent: readonly Sent[];
@@ -25,8 +25,8 @@ export interface Passage {
   readonly answer: string;
 }
 
-/** Lets a client set a value, and notes what that takes. */
-export function passOneProposal(): Passage {
+/** Proposes one value and records its messages and saves. */
+export function recordProposal(): Timeline {
   const cluster = new VirtualCluster({ nodeClass: MasterNode, latencyMs: LATENCY_MS, seed: 2 });
   cluster.runUntil(() => cluster.masters.length > 0);
   cluster.run(100);
@@ -59,8 +59,8 @@ export function passOneProposal(): Passage {
   };
 }
 
-/** Draws it: a lane for the client and each node, an arrow for each datagram, and a bar for each save. */
-export function drawProposal({ master, nodes, sent, saved, answeredMs, answer }: Passage): string {
+/** Draws a lane for the client and each node, an arrow per datagram, and a bar per save. */
+export function drawProposal({ master, nodes, sent, saved, answeredMs, answer }: Timeline): string {
   const lanes = ["client", ...nodes];
   const x = (atMs: number): number => LEFT + (atMs + LATENCY_MS) * MS;
   const y = (lane: string): number => TOP + lanes.indexOf(lane) * LANE;

@@ -1,4 +1,4 @@
-// A short run as a space-time diagram: time goes down, a lane a node, and each datagram goes from where it was sent to where it arrives.
+// Draws a run as a space-time diagram: time runs down, with a lane per node and an arrow per datagram.
 import { arrowOf, type DrawnEvent, lanesOf, tellEvents } from "../../src/sim/report/diagram.ts";
 import type { Schedule } from "../../src/sim/shrink/schedule.ts";
 import type { Subject } from "../../src/sim/subject.ts";
@@ -7,7 +7,7 @@ import { ARROW, escapeXml, svg } from "./svg.ts";
 const [LANE, ROW, TOP, LEFT, TEXT] = [110, 34, 56, 70, 6.8];
 const MARKS: Readonly<Record<string, string>> = { crash: "✕", restart: "○", timer: "⏲", call: "●" };
 
-/** Draws it; the last lines say what is wrong. */
+/** Returns the diagram as SVG. `below` is the caption, whose first line states the violation. */
 export function drawSpaceTime(title: string, schedule: Schedule, subject: Subject, below: readonly string[]): string {
   const lanes = lanesOf(schedule);
   const events = [...tellEvents(schedule, subject)];
@@ -42,7 +42,7 @@ export function drawSpaceTime(title: string, schedule: Schedule, subject: Subjec
     const kind = isViolation ? "wrong" : "note";
     if (arrow !== null) {
       const sentBy = act.kind === "deliver" ? act.letter.sentBy : id;
-      // What was sent before the first event comes from above.
+      // Messages sent before the first event start above the first row.
       const from = act.kind === "deliver" ? rowOf.get(sentBy) ?? -0.5 : row - 0.4;
       const side = Math.sign(x(arrow.to) - x(arrow.from)) * 6;
       drawn.push(

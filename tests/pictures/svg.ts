@@ -1,11 +1,11 @@
-// What the pictures have in common.
+// SVG helpers shared by the diagrams.
 
 /** The head of an arrow, for `marker-end="url(#head)"`. */
 export const ARROW =
   '<defs><marker id="head" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="7" markerHeight="7" orient="auto">' +
   '<path d="M0 0 8 4 0 8z" fill="#57606a"/></marker></defs>';
 
-/** Makes a text safe between tags and in attributes. */
+/** Escapes text for element content and double-quoted attributes. */
 export function escapeXml(text: string): string {
   return text.replace(
     /[&<>"]/g,
@@ -13,7 +13,7 @@ export function escapeXml(text: string): string {
   );
 }
 
-/** A whole picture. Its title is what a screen reader says. */
+/** Returns a complete SVG document. The title is for screen readers. */
 export function svg(width: number, height: number, title: string, style: string, body: readonly string[]): string {
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img">`,

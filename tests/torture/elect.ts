@@ -1,11 +1,10 @@
 /**
- * Torture for `paxos elect`: real nodes, real contenders and real commands, while nodes crash, hang, lose disks and lose each other, and
- * while contenders and their guards are killed and stopped. One of the three machines has a wall clock that jumps, where libfaketime is
- * installed:
+ * Fault injection for `paxos elect` with real processes. Nodes crash, hang, lose disks and are partitioned, while
+ * contenders are killed and suspended. If libfaketime is installed, one of the three hosts has a jumping wall clock:
  *
  *   deno task torture-elect [--jobs N] [--services N] [--at-once N] [--seed N] [--calm]
  *
- * Each command writes down by itself that it runs, all the time, in one file per key. So its lines tell whether two ran at the same time.
+ * Each running command keeps appending to one log file per key, which reveals whether two ever overlapped.
  *
  * @module
  */
@@ -15,20 +14,20 @@ import { join } from "../../src/platform/paths.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Cluster } from "../support/cluster.ts";
 import { FAULTY_NODE } from "./node.ts";
-import { pause, Tormentor } from "./tormentor.ts";
+import { Nemesis, pause } from "./nemesis.ts";
 
-const MACHINES = ["web-1", "web-2", "web-3"];
+const HOSTS = ["web-1", "web-2", "web-3"];
 const TTL_SECONDS = 6;
 /** How long a job may wait for the cluster, and for its last run. */
 const WAIT_SECONDS = 60;
-/** Without a fault each fourth job fails on its first machine. */
-const FAILS = 0.25;
-const FAULTS = 0.5;
-/** How long nodes are tormented between two calms, in milliseconds. */
-const [TORMENT_MS, CALM_MS] = [6000, 6000];
+/** The fraction of jobs that exit with an error on one of the hosts. */
+const JOB_FAILURE_RATE = 0.25;
+const SIGNAL_RATE = 0.5;
+/** Durations of the alternating periods with and without node faults. */
+const [FAULT_MS, RECOVERY_MS] = [6000, 6000];
 const FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
 
-/** Writes a line each 100 ms: who it is, its fence, and for how many seconds the system has been up, which nobody can set. */
+/** Logs the host name, fencing token and system uptime (immune to clock jumps) every 100 ms. */
 const TICK = `tick() { read -r up _ < /proc/uptime; echo "$PAXOS_NAME $PAXOS_FENCE $up $1" >> "$FILE"; }
 tick begin; for i in $(seq "$COUNT"); do sleep 0.1; tick run; done`;
 const JOB = `${TICK}; [ "$PAXOS_NAME" != "$FAILS_ON" ] || { tick fail; exit 1; }; tick end`;
@@ -36,7 +35,7 @@ const SERVICE = `trap 'tick end; exit 0' TERM; COUNT=100000; ${TICK}`;
 
 interface Tick {
   readonly name: string;
-  readonly fence: number;
+  readonly token: number;
   readonly atMs: number;
   readonly what: string;
 }
@@ -58,17 +57,17 @@ class ElectTorture {
   readonly crashMs: number[] = [];
   #count = 0;
 
-  constructor(readonly cluster: Cluster, readonly random: Random, readonly isCalm: boolean) {}
+  constructor(readonly cluster: Cluster, readonly random: Random, readonly isFaultFree: boolean) {}
 
-  #fault(what: string): void {
+  #countFault(what: string): void {
     this.faults[what] = (this.faults[what] ?? 0) + 1;
   }
 
-  /** Starts `paxos elect` on one of the machines. */
+  /** Starts `paxos elect` as the named host. */
   #elect(name: string, options: readonly string[], script: string, env: Readonly<Record<string, string>>): Contender {
     const elect = ["elect", name, "--config", this.cluster.configFile, "--ttl", String(TTL_SECONDS), ...options];
     const { command, args } = selfCommand([...elect, "--", "sh", "-c", script], ["--allow-run"]);
-    const faked = name === MACHINES[2] && exists(FAKETIME)
+    const faked = name === HOSTS[2] && exists(FAKETIME)
       ? {
         LD_PRELOAD: FAKETIME,
         FAKETIME_TIMESTAMP_FILE: this.#clockFile,
@@ -87,16 +86,16 @@ class ElectTorture {
     return join(this.cluster.directory, "clock");
   }
 
-  /** Sets the clock of one machine again and again. */
-  async jump(signal: AbortSignal): Promise<void> {
+  /** Keeps stepping one host's wall clock until aborted. */
+  async stepClock(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       Deno.writeTextFileSync(this.#clockFile, this.random.pick(["+0", "+3600", "-3600", "+5", "-5"]));
-      this.#fault("clock steps");
+      this.#countFault("clock steps");
       await pause(this.random.between(500, 4000));
     }
   }
 
-  /** A job on all machines. Some are killed or stopped while it runs. */
+  /** Runs a --once job on all hosts, sometimes killing or suspending a contender. */
   async job(): Promise<void> {
     const { random } = this;
     const key = `job-${this.#count++}`;
@@ -104,13 +103,13 @@ class ElectTorture {
     const env = {
       FILE: file,
       COUNT: String(random.below(20)),
-      FAILS_ON: random.chance(FAILS) ? random.pick(MACHINES) : "",
+      FAILS_ON: random.chance(JOB_FAILURE_RATE) ? random.pick(HOSTS) : "",
     };
     const options = ["--key", key, "--once", "3h", "--wait", String(WAIT_SECONDS)];
     const retries = random.chance(0.5);
     if (!retries) options.push("--no-retry");
-    const all = random.shuffled(MACHINES).map((name) => this.#elect(name, options, JOB, env));
-    const fault = this.isCalm || !random.chance(FAULTS) ? null : this.#disturb(all, file);
+    const all = random.shuffled(HOSTS).map((name) => this.#elect(name, options, JOB, env));
+    const fault = this.isFaultFree || !random.chance(SIGNAL_RATE) ? null : this.#signalContender(all, file);
     const codes = await Promise.all(all.map((contender) => contender.exited));
     await fault;
     const ticks = this.#read(file);
@@ -132,38 +131,38 @@ class ElectTorture {
     );
     for (const note of notes) this.reasons[note] = (this.reasons[note] ?? 0) + 1;
     if (kind === "succeeded once" || notes.length > 0 || (!retries && ticks.at(-1)?.what === "fail")) return;
-    if (fault === null) this.violations.push(`${key} ${kind}, and nobody said why: exit codes ${codes}`);
+    if (fault === null) this.violations.push(`${key} ${kind} without any diagnostic: exit codes ${codes}`);
   }
 
-  /** Kills or stops a contender or its guard, at some moment. */
-  async #disturb(all: readonly Contender[], file: string): Promise<void> {
+  /** After a random delay, kills or suspends a contender, preferably the current holder. */
+  async #signalContender(all: readonly Contender[], file: string): Promise<void> {
     const { random } = this;
     await pause(random.between(0, 3000));
     const holder = this.#read(file).at(-1)?.name;
     const victim = all.find(({ name }) => name === holder) ?? random.pick(all);
     const what = random.pick(["SIGKILL", "SIGTERM", "SIGSTOP"] as const);
-    this.#fault(`${what} of a contender`);
+    this.#countFault(`${what} of a contender`);
     victim.signal(what);
     if (what !== "SIGSTOP") return;
     await pause(random.between(0, 2000 * TTL_SECONDS));
     victim.signal("SIGCONT");
   }
 
-  /** A service on all machines. Its holder is stopped twice: once politely, and once not. */
+  /** Runs a service on all hosts and measures the handover after a SIGTERM and a SIGKILL of its holder. */
   async service(): Promise<void> {
     const { random } = this;
     const key = `service-${this.#count++}`;
     const file = join(this.cluster.directory, key);
     const start = (name: string) => this.#elect(name, ["--key", key], SERVICE, { FILE: file });
-    const all = new Map(MACHINES.map((name) => [name, start(name)]));
+    const all = new Map(HOSTS.map((name) => [name, start(name)]));
     const untilMs = 20_000 * TTL_SECONDS;
-    const next = async (fence: number): Promise<Tick | null> => {
+    const next = async (token: number): Promise<Tick | null> => {
       for (const beganMs = performance.now(); performance.now() - beganMs < untilMs; await pause(100)) {
         const ticks = this.#read(file);
-        const found = ticks.find((tick) => tick.fence > fence);
+        const found = ticks.find((tick) => tick.token > token);
         if (found) return found;
       }
-      this.violations.push(`${key}: nobody runs it for ${untilMs} ms`);
+      this.violations.push(`${key}: no host ran the service for ${untilMs} ms`);
       return null;
     };
     let holder = await next(-1);
@@ -174,12 +173,12 @@ class ElectTorture {
       holder = this.#read(file).at(-1)!;
       const contender = all.get(holder.name)!;
       contender.signal(signal);
-      this.#fault(`${signal} of a holder`);
+      this.#countFault(`${signal} of a holder`);
       await contender.exited;
       all.set(holder.name, start(holder.name));
-      const taken = await next(holder.fence);
+      const taken = await next(holder.token);
       if (taken !== null) {
-        const last = this.#read(file).findLast(({ fence }) => fence === holder!.fence)!;
+        const last = this.#read(file).findLast(({ token }) => token === holder!.token)!;
         (signal === "SIGTERM" ? this.cleanMs : this.crashMs).push(taken.atMs - last.atMs);
       }
       holder = taken;
@@ -189,44 +188,45 @@ class ElectTorture {
     this.#read(file);
   }
 
-  /** Reads what the commands of a key have written down, and complains if two ran at the same time. */
+  /** Reads a key's log. A decreasing fencing token means that two commands overlapped, and is a violation. */
   #read(file: string): Tick[] {
     if (!exists(file)) return [];
     const ticks = Deno.readTextFileSync(file).split("\n").slice(0, -1).map((line): Tick => {
-      const [name = "", fence, at, what = ""] = line.split(" ");
-      return { name, fence: Number(fence), atMs: Number(at) * 1000, what };
+      const [name = "", token, at, what = ""] = line.split(" ");
+      return { name, token: Number(token), atMs: Number(at) * 1000, what };
     });
-    const wrong = ticks.findIndex((tick, index) => index > 0 && tick.fence < ticks[index - 1]!.fence);
+    const wrong = ticks.findIndex((tick, index) => index > 0 && tick.token < ticks[index - 1]!.token);
     if (wrong > 0) {
       const [before, after] = [ticks[wrong - 1]!, ticks[wrong]!];
-      const trouble = `${file}: ${after.name} with fence ${after.fence} runs after ${before.name} with ${before.fence}`;
-      if (!this.violations.includes(trouble)) this.violations.push(trouble);
+      const violation =
+        `${file}: ${after.name} with token ${after.token} runs after ${before.name} with ${before.token}`;
+      if (!this.violations.includes(violation)) this.violations.push(violation);
     }
     return ticks;
   }
 
-  report(tormentor: Tormentor): Report {
-    const middle = (values: readonly number[]) =>
+  report(nemesis: Nemesis): Report {
+    const median = (values: readonly number[]) =>
       values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? null;
     const longest = (values: readonly number[]) => values.length === 0 ? null : Math.max(...values);
     return {
       jobs: this.jobs,
       services: {
         "handovers after SIGTERM": this.cleanMs.length,
-        "median ms": middle(this.cleanMs),
+        "median ms": median(this.cleanMs),
         "longest ms": longest(this.cleanMs),
         "handovers after SIGKILL": this.crashMs.length,
-        "median ms after SIGKILL": middle(this.crashMs),
+        "median ms after SIGKILL": median(this.crashMs),
         "longest ms after SIGKILL": longest(this.crashMs),
       },
-      faults: { ...this.faults, ...tormentor.counts },
+      faults: { ...this.faults, ...nemesis.counts },
       reasons: this.reasons,
-      violations: [...this.violations, ...tormentor.violations],
+      violations: [...this.violations, ...nemesis.violations],
     };
   }
 }
 
-/** A `paxos elect` with what it says. */
+/** A `paxos elect` process with its captured standard error. */
 class Contender {
   readonly notes: string[] = [];
   readonly exited: Promise<number>;
@@ -239,7 +239,7 @@ class Contender {
     try {
       this.child.kill(signal);
     } catch {
-      // It has ended.
+      // Already exited.
     }
   }
 
@@ -258,43 +258,43 @@ function exists(path: string): boolean {
   }
 }
 
-/** Does `count` things, so many at a time. */
-async function inTurn(count: number, atOnce: number, act: () => Promise<void>): Promise<void> {
+/** Calls `act` `count` times with limited concurrency. */
+async function runConcurrently(count: number, concurrency: number, act: () => Promise<void>): Promise<void> {
   let left = count;
-  await Promise.all(Array.from({ length: atOnce }, async () => {
+  await Promise.all(Array.from({ length: concurrency }, async () => {
     while (left-- > 0) await act();
   }));
 }
 
 if (import.meta.main) {
-  const option = (name: string, other: number): number => {
+  const option = (name: string, fallback: number): number => {
     const at = Deno.args.indexOf(`--${name}`);
-    return at < 0 ? other : Number(Deno.args[at + 1]);
+    return at < 0 ? fallback : Number(Deno.args[at + 1]);
   };
   const seed = option("seed", Math.floor(Math.random() * 2 ** 32));
-  const [jobs, services, atOnce] = [option("jobs", 40), option("services", 8), option("at-once", 3)];
-  const isCalm = Deno.args.includes("--calm");
-  console.error(`${jobs} jobs and ${services} services, ${atOnce} at once, seed ${seed}`);
+  const [jobs, services, concurrency] = [option("jobs", 40), option("services", 8), option("at-once", 3)];
+  const isFaultFree = Deno.args.includes("--calm");
+  console.error(`${jobs} jobs and ${services} services, ${concurrency} at once, seed ${seed}`);
   const random = new Random(seed);
   await using cluster = await Cluster.create({ others: ["D"], program: FAULTY_NODE });
   await cluster.start();
   await cluster.founded();
-  const torture = new ElectTorture(cluster, random, isCalm);
-  const tormentor = new Tormentor(cluster, [...cluster.names, "D"], random);
+  const torture = new ElectTorture(cluster, random, isFaultFree);
+  const nemesis = new Nemesis(cluster, [...cluster.names, "D"], random);
   const end = new AbortController();
-  const clock = torture.jump(end.signal);
-  const torment = async () => {
-    while (!end.signal.aborted && !isCalm) {
-      await tormentor.torment(TORMENT_MS);
-      await pause(CALM_MS);
+  const clock = torture.stepClock(end.signal);
+  const injectFaults = async () => {
+    while (!end.signal.aborted && !isFaultFree) {
+      await nemesis.injectFaults(FAULT_MS);
+      await pause(RECOVERY_MS);
     }
   };
-  const weather = torment();
-  await inTurn(jobs, atOnce, () => torture.job());
-  await inTurn(services, atOnce, () => torture.service());
+  const injection = injectFaults();
+  await runConcurrently(jobs, concurrency, () => torture.job());
+  await runConcurrently(services, concurrency, () => torture.service());
   end.abort();
-  await Promise.all([clock, weather]);
-  const report = torture.report(tormentor);
+  await Promise.all([clock, injection]);
+  const report = torture.report(nemesis);
   console.log(JSON.stringify(report, null, 2));
   await cluster[Symbol.asyncDispose]();
   Deno.exit(report.violations.length === 0 ? 0 : 1);

@@ -1,24 +1,22 @@
-// The network between real processes: each node's own socket loses, doubles, delays and cuts off what leaves and what comes.
+// Injects loss, duplication, delay and partitions at a real node's socket.
 import type { DatagramSocket } from "../../src/net/datagram_socket.ts";
 
-/** How datagrams and saves fare. */
+/** One node's network and disk faults. */
 export interface Faults {
-  /** The part of them that is lost, each way. */
+  /** Probability of dropping a datagram, applied on both send and receive. */
   loss: number;
-  /** The part of them that leaves twice. */
+  /** Probability of sending a datagram twice. */
   duplication: number;
-  /** They leave up to so much later, each after a time of its own, so that they overtake each other; in milliseconds. */
+  /** Maximum random delay per datagram, which also reorders them. */
   delayMs: number;
-  /** To these ports nothing leaves. */
+  /** Destination ports to which all datagrams are dropped. */
   cuts: readonly number[];
-  /** Each save of the node takes so much longer, in milliseconds. */
+  /** Extra latency of each save. */
   saveMs: number;
 }
 
-/** Nothing happens to a datagram. */
-export const FINE: Faults = { loss: 0, duplication: 0, delayMs: 0, cuts: [], saveMs: 0 };
+export const NO_FAULTS: Faults = { loss: 0, duplication: 0, delayMs: 0, cuts: [], saveMs: 0 };
 
-/** A socket with faults. */
 export class FaultySocket implements DatagramSocket {
   readonly addr: Deno.Addr;
 

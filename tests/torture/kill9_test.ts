@@ -8,11 +8,11 @@ systemTest("a node that is killed ten times while it votes keeps every promise",
   assert(answers > 20 && instances > 10, `${answers} answers, ${instances} instances`);
 });
 
-systemTest("a node that goes back to an older state file is caught", async () => {
+systemTest("the kill test detects a node whose state file was rolled back", async () => {
   let first: Uint8Array | null = null;
   const { violations } = await killNode(10, (path) => {
     first ??= Deno.readFileSync(path);
     Deno.writeFileSync(path, first);
   });
-  assertMatch(violations[0] ?? "", /after it has answered to number \d+ at instance \d+/);
+  assertMatch(violations[0] ?? "", /after promising number \d+ at instance \d+/);
 });

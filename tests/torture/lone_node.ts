@@ -1,11 +1,10 @@
-// A node with a rule taken away, so that torture is seen to find it: one vote decides.
+// A planted bug that the torture test must detect: a quorum of one.
 import { PlainNode } from "../../src/mod.ts";
 import type { Entry } from "../../src/node/entry.ts";
 import type { AcceptorState } from "../../src/paxos/acceptor.ts";
 import { PaxosInstance } from "../../src/paxos/instance.ts";
 
-/** Takes itself for a quorum. */
-export default class LoneNode extends PlainNode {
+export default class QuorumOfOneNode extends PlainNode {
   override createInstance(acceptor?: AcceptorState<Entry>): PaxosInstance<Entry> {
     const instance = new PaxosInstance<Entry>(this.name, 1);
     if (acceptor !== undefined) instance.restoreAcceptor(acceptor);

@@ -1,9 +1,9 @@
-// Which disk may be lost without harm: the rule of `src/sim/faults/losses.ts` for real state files.
+// Decides which disk losses the cluster must tolerate: the simulator's rule, applied to real state files.
 import { decodeState, type NodeState } from "../../src/node/node_state.ts";
 import { newestText } from "../../src/storage/state_slots.ts";
 import type { Cluster } from "../support/cluster.ts";
 
-/** What is on the disk of a node; `null` if there is nothing. */
+/** Returns a node's saved state, or `null` if it has none. */
 export function stateOf(cluster: Cluster, name: string): NodeState | null {
   try {
     const newest = newestText(Deno.readFileSync(cluster.stateFile(name)));
@@ -14,13 +14,13 @@ export function stateOf(cluster: Cluster, name: string): NodeState | null {
   }
 }
 
-/** Whether the disk knows all members by their memories, and itself among them. */
+/** Whether the saved member list has a storage ID for every member, including this disk's own. */
 function isSettled(state: NodeState | null): boolean {
   const members = state?.snapshot.members.members ?? [];
   return members.every(({ memory }) => memory !== null) && members.some(({ memory }) => memory === state?.memory);
 }
 
-/** What all disks hold, and the newest list of members among it. */
+/** Returns every node's saved state and the newest member list among them. */
 function disksOf(cluster: Cluster, names: readonly string[]) {
   const states = new Map(names.map((name) => [name, stateOf(cluster, name)]));
   const [newest] = [...states.values()].filter((state) => state !== null)
@@ -29,14 +29,14 @@ function disksOf(cluster: Cluster, names: readonly string[]) {
   return { states, members, isSettled: (name: string) => isSettled(states.get(name) ?? null) };
 }
 
-/** The names of the members. */
+/** Returns the names in the newest saved member list. */
 export function membersOf(cluster: Cluster, names: readonly string[]): readonly string[] {
   return [...disksOf(cluster, names).members.keys()];
 }
 
 /**
- * Whether the cluster survives the loss of this disk: members that have lost theirs, and have not been admitted and caught up since, must
- * stay a minority. The memories in `leaving` may be removed at any time, and a node that asks to join may be admitted at any time.
+ * Whether the cluster survives losing this disk: members that lost theirs and have not yet been readmitted must stay a
+ * minority. Assumes that pending removals (the storage IDs in `leaving`) and joins can take effect at any time.
  */
 export function mayLose(
   name: string,
@@ -55,7 +55,7 @@ export function mayLose(
   return members.has(name) && 2 * counted.filter(isMissing).length < counted.length;
 }
 
-/** The memory of a member that can be removed without harm; `null` if all are needed. Two others must stay, whatever else is removed. */
+/** Returns the member's storage ID if removing it is safe and leaves at least two members; otherwise `null`. */
 export function removable(
   name: string,
   cluster: Cluster,

@@ -1,5 +1,5 @@
-// Runs a node as `paxos serve` does, with the same arguments, behind a faulty network. Each line on standard input is JSON and sets
-// some of the faults; each line that it prints is something that has happened.
+// Runs a node like `paxos serve`, with fault injection. Each line on standard input is a partial `Faults` object in
+// JSON; each line of output is a node event.
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { loadConfiguration } from "../../src/config/configuration.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
@@ -7,9 +7,9 @@ import { ReportedError } from "../../src/platform/errors.ts";
 import { eventFields, logLine } from "../../src/http/event_json.ts";
 import { loadComposition } from "../../src/cli/shared/node_file.ts";
 import { Server } from "../../src/server/server.ts";
-import { FaultySocket, FINE } from "./faulty_socket.ts";
+import { FaultySocket, NO_FAULTS } from "./faulty_socket.ts";
 
-/** For `program` of a `Cluster`. */
+/** Pass this as the `program` option of a `Cluster`. */
 export const FAULTY_NODE: string = import.meta.url;
 
 function option(name: string): string | undefined {
@@ -19,7 +19,7 @@ function option(name: string): string | undefined {
 
 async function serve(name: string): Promise<number> {
   const configuration = loadConfiguration({ configFile: option("config") });
-  const faults = { ...FINE };
+  const faults = { ...NO_FAULTS };
   const server = await Server.start({
     ...{ name, configuration, stateDir: configuration.stateDir ?? ".", join: Deno.args.includes("--join") },
     composition: await loadComposition(option("node"), Deno.args.includes("--master")),
@@ -30,7 +30,7 @@ async function serve(name: string): Promise<number> {
       received: () => {},
       event: (event) => {
         if (event.kind !== "saved") return console.log(logLine(name, event.kind, eventFields(event)));
-        // A slow disk blocks the whole process, before the messages of the step leave.
+        // A slow disk blocks the whole process before the step's messages are sent.
         if (faults.saveMs > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, faults.saveMs);
       },
     },

@@ -1,8 +1,8 @@
-// One process of clients that ask at a fixed rate, whether they are answered or not, as a crowd does:
+// An open-loop load generator, which sends requests at a fixed rate without waiting for responses:
 //
 //   overload_client.ts CLUSTER NODES_JSON REQUESTS_PER_SECOND SECONDS
 //
-// Prints what it was told, as one line of JSON.
+// Prints the number of responses of each kind as one line of JSON.
 import type { NodeAt } from "../../src/cli/bench/load.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
 import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
@@ -15,12 +15,12 @@ const NODE_TIMEOUT_MS = 2000;
 const [cluster = "", nodesJson = "[]", rate, seconds] = Deno.args;
 const nodes: readonly NodeAt[] = JSON.parse(nodesJson);
 const socket = openSocket({ hostname: "127.0.0.1", port: 0 });
-const told: Record<string, number> = {};
+const counts: Record<string, number> = {};
 let targets = nodes;
-/** A session that is opened here is as good as new. */
+/** The latest instance seen. New sessions start here, so that nodes do not treat them as expired. */
 let instanceNumber = 0;
 
-function take(response: ClientResponse): void {
+function record(response: ClientResponse): void {
   if (response.result === "redirected") targets = nodes.filter(([name]) => name === response.master);
   if (response.result === "proposed") instanceNumber = Math.max(instanceNumber, response.instanceNumber ?? 0);
   const what = response.result !== "proposed"
@@ -28,12 +28,12 @@ function take(response: ClientResponse): void {
     : response.text === null
     ? response.outcome
     : `${response.outcome}: ${response.text.replace(/^node \w+/, "the node").replace(/ \(\d+\)/, "")}`;
-  told[what] = (told[what] ?? 0) + 1;
+  counts[what] = (counts[what] ?? 0) + 1;
 }
 
 receiveAll(socket, (bytes) => {
   const decoded = decodeDatagram(new TextDecoder().decode(bytes));
-  if (decoded.kind === "responses") decoded.responses.forEach(take);
+  if (decoded.kind === "responses") decoded.responses.forEach(record);
 });
 
 const run = crypto.randomUUID().slice(0, 6);
@@ -46,11 +46,11 @@ for (let turn = 0; performance.now() - beganMs < Number(seconds) * 1000; turn++)
     const update = { value: VALUE, session: [instanceNumber, `${run}${count}`, 1] } as const;
     requests.push({ operation: "propose", requestId: `${run}.${count}`, update, timeoutMs: NODE_TIMEOUT_MS });
   }
-  // What cannot be sent is lost.
+  // A failed send counts as packet loss.
   for (const text of encodeRequests(requests, cluster)) {
     await socket.send(new TextEncoder().encode(text), to).catch(() => {});
   }
   await new Promise((resolve) => setTimeout(resolve, TICK_MS));
 }
-console.log(JSON.stringify({ ...told, sent: count }));
+console.log(JSON.stringify({ ...counts, sent: count }));
 Deno.exit(0);

@@ -1,4 +1,4 @@
-// A node with a rule taken away, so that torture is seen to find it: a read asks nobody.
+// A planted bug that the torture test must detect: reads return local state without consulting a quorum.
 import { PlainNode } from "../../src/mod.ts";
 import { Reads } from "../../src/service/reads.ts";
 
@@ -8,7 +8,6 @@ class StaleReads extends Reads {
   }
 }
 
-/** Answers reads with what it has. */
-export default class StaleNode extends PlainNode {
+export default class StaleReadNode extends PlainNode {
   override readonly reads: Reads = new StaleReads(this);
 }

@@ -1,25 +1,25 @@
 import type { PaxosClient } from "../../src/client/client.ts";
 import type { OperationOutcome, RecordedOperation } from "../../src/sim/checkers/history.ts";
-import { pause } from "./tormentor.ts";
+import { pause } from "./nemesis.ts";
 
 /** How long a client waits between two operations, in milliseconds. */
 const THINK_MS = 5;
 
-/** Clients that write and read one value. The last thing that they do is to read it. */
+/** Clients that keep writing and reading one key and record the history. Each ends with a final read. */
 export class SteadyLoad {
   /** The longest time between two writes that were chosen, in milliseconds. */
   longestGapMs = 0;
   #chosenAtMs = performance.now();
-  #moments = 0;
+  #logicalTime = 0;
   #isOver = false;
   readonly #history: RecordedOperation[] = [];
-  readonly #works: readonly Promise<void>[];
+  readonly #workers: readonly Promise<void>[];
 
   constructor(readonly clients: readonly PaxosClient[]) {
-    this.#works = clients.map((client, index) => this.#work(client, index));
+    this.#workers = clients.map((client, index) => this.#work(client, index));
   }
 
-  /** Waits until another write is chosen, for this time at most. The wait counts as a gap. */
+  /** Waits up to `limitMs` for another write to be chosen. The wait counts towards `longestGapMs`. */
   async nextWrite(limitMs: number): Promise<void> {
     const lastMs = this.#chosenAtMs;
     while (this.#chosenAtMs === lastMs && performance.now() - lastMs < limitMs) await pause(THINK_MS);
@@ -28,7 +28,7 @@ export class SteadyLoad {
 
   async end(): Promise<readonly RecordedOperation[]> {
     this.#isOver = true;
-    await Promise.all(this.#works);
+    await Promise.all(this.#workers);
     for (const [index, client] of this.clients.entries()) await this.#read(client, index);
     return this.#history;
   }
@@ -42,24 +42,30 @@ export class SteadyLoad {
   }
 
   async #write(client: PaxosClient, index: number, value: string): Promise<void> {
-    const call = this.#moments++;
-    const told = await client.propose(value);
-    const outcome: OperationOutcome = told.outcome === "chosen"
-      ? { type: "chosen", instanceNumber: told.instanceNumber }
-      : { type: told.outcome };
-    this.#history.push({ client: index, call, return: this.#moments++, operation: { type: "write", value }, outcome });
+    const call = this.#logicalTime++;
+    const result = await client.propose(value);
+    const outcome: OperationOutcome = result.outcome === "chosen"
+      ? { type: "chosen", instanceNumber: result.instanceNumber }
+      : { type: result.outcome };
+    this.#history.push({
+      client: index,
+      call,
+      return: this.#logicalTime++,
+      operation: { type: "write", value },
+      outcome,
+    });
     const nowMs = performance.now();
-    if (told.outcome !== "chosen") return;
+    if (result.outcome !== "chosen") return;
     this.longestGapMs = Math.max(this.longestGapMs, nowMs - this.#chosenAtMs);
     this.#chosenAtMs = nowMs;
   }
 
   async #read(client: PaxosClient, index: number): Promise<void> {
-    const call = this.#moments++;
-    const told = await client.get();
-    const outcome: OperationOutcome = told.outcome === "value"
-      ? { type: "ok", value: told.value, instanceNumber: told.instanceNumber }
+    const call = this.#logicalTime++;
+    const result = await client.get();
+    const outcome: OperationOutcome = result.outcome === "value"
+      ? { type: "ok", value: result.value, instanceNumber: result.instanceNumber }
       : { type: "unknown" };
-    this.#history.push({ client: index, call, return: this.#moments++, operation: { type: "read" }, outcome });
+    this.#history.push({ client: index, call, return: this.#logicalTime++, operation: { type: "read" }, outcome });
   }
 }

@@ -1,12 +1,12 @@
 /**
- * Torture: real processes behind a network that loses, doubles, delays, reorders and cuts; nodes killed with SIGKILL and stopped with
- * SIGSTOP; disks lost whenever the guarantee allows it; members that come and go; and clients that write, read and compare-and-set:
+ * Fault injection with real processes: packet loss, duplication, reordering, partitions, SIGKILL, SIGSTOP, tolerable
+ * disk losses and membership changes, while clients write, read and compare-and-set:
  *
  *   deno task torture [--seconds N] [--seed N] [--nodes N] [--master]
  *
- * It goes in rounds, each with two values of its own. After each all faults end, and a last update must be chosen and reach all members.
- * Then the round is judged: what clients saw by the checker of linearizability, what nodes printed by comparing all of them, and what
- * clients were told by replaying the chain. The seed decides what is done, not when the machine does it.
+ * Each round uses two new keys. When its faults end, a final update must be chosen and reach all members. Then the
+ * client history must be linearizable, the nodes' logs must agree, and client outcomes must match the replayed chain.
+ * The seed selects the faults but does not reproduce their timing.
  *
  * @module
  */
@@ -16,89 +16,83 @@ import type { ClientOperation, OperationOutcome, RecordedOperation } from "../..
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Cluster } from "../support/cluster.ts";
-import { Judge } from "./judge.ts";
+import { ChainChecker } from "./chain_checker.ts";
 import { stateOf } from "./losses.ts";
 import { FAULTY_NODE } from "./node.ts";
-import { pause, Tormentor } from "./tormentor.ts";
+import { Nemesis, pause } from "./nemesis.ts";
 
-/** How to torture. */
 export interface TortureOptions {
-  /** For about so long, in seconds: a round is not cut short. */
+  /** Approximate duration. The last round always finishes. */
   readonly seconds: number;
-  /** Decides what is done. */
   readonly seed: number;
-  /** How many nodes found the cluster; one more comes and goes. */
+  /** The number of initial members. One more node joins and leaves. */
   readonly nodes: number;
   /** Whether the nodes run with leases. */
   readonly master: boolean;
-  /** How long faults go on in a round, in milliseconds; 8,000 if it is not given. */
+  /** How long each round injects faults (default: 8,000). */
   readonly roundMs?: number;
-  /** The file of the composition that the nodes run, if it is not the usual one. */
+  /** A file that exports the node class to run instead of the built-in one. */
   readonly nodeFile?: string;
 }
 
-/** What came of it. */
 export interface TortureReport extends TortureOptions {
-  /** How many rounds were judged. */
   readonly rounds: number;
   /** Operations of clients, by kind and outcome. */
   readonly operations: Readonly<Record<string, number>>;
   /** How many instances were chosen. */
   readonly instances: number;
-  /** What was done. */
-  readonly faults: Tormentor["counts"];
-  /** What is wrong, a sentence each. */
+  readonly faults: Nemesis["counts"];
   readonly violations: readonly string[];
 }
 
 const CLIENTS = 6;
 const ROUND_MS = 8_000;
-/** A client waits for up to so long between two operations, in milliseconds. */
+/** Maximum delay between a client's operations. */
 const THINK_MS = 40;
 /** Short enough that some outcomes are unknown, in milliseconds. */
 const TIMEOUT_MS = 700;
-/** When the faults are over an update must be chosen, and reach all members, within this time, in milliseconds; machines may be busy. */
-const CALM_MS = 60_000;
-/** Short, so that many leases end; the shortest that a slow machine keeps, in milliseconds. */
+/** Time allowed for an update to reach all members once faults end. Generous, because the host may be busy. */
+const RECOVERY_MS = 60_000;
+/** The shortest lease that a slow host can keep renewing, so that many leases expire during faults. */
 const LEASE_WINDOW_MS = 1000;
 const MAX_STATES = 1_000_000;
 
-/** Tortures; `progress` is told of each round. */
+/** Runs rounds until the time is up or a check fails. Calls `progress` after each round. */
 export async function torture(
   options: TortureOptions,
   progress: (line: string) => void = () => {},
 ): Promise<TortureReport> {
   const random = new Random(options.seed);
   const { roundMs = ROUND_MS, nodeFile } = options;
-  const founders = Array.from({ length: options.nodes }, (_, index) => String.fromCharCode(65 + index));
+  const initialMembers = Array.from({ length: options.nodes }, (_, index) => String.fromCharCode(65 + index));
   const other = String.fromCharCode(65 + options.nodes);
-  let judge: Judge | null = null;
+  let checker: ChainChecker | null = null;
   await using cluster = await Cluster.create({
-    ...{ names: founders, others: [other], program: FAULTY_NODE },
+    ...{ names: initialMembers, others: [other], program: FAULTY_NODE },
     serveArgs: [...options.master ? ["--master"] : [], ...nodeFile === undefined ? [] : ["--node", nodeFile]],
     settings: () => ({ leaseWindowMs: LEASE_WINDOW_MS }),
-    printed: (name, line) => judge?.printed(name, line),
+    printed: (name, line) => checker?.printed(name, line),
   });
-  judge = new Judge(founders.map((name) => [name, writeAddress(cluster.nodes[name]!)]));
+  checker = new ChainChecker(initialMembers.map((name) => [name, writeAddress(cluster.nodes[name]!)]));
   await cluster.start();
-  await cluster.founded().catch((error) => judge!.violations.push(`the cluster is not founded: ${error}`));
-  const tormentor = new Tormentor(cluster, [...founders, other], random);
+  await cluster.founded().catch((error) => checker!.violations.push(`the cluster failed to bootstrap: ${error}`));
+  const nemesis = new Nemesis(cluster, [...initialMembers, other], random);
   const { cluster: name, nodes } = cluster;
   const clients = await Promise.all(Array.from({ length: CLIENTS }, () => PaxosClient.open({ cluster: name, nodes })));
   const counts = new Map<string, number>();
-  const violations = () => [...tormentor.violations, ...judge.violations];
+  const violations = () => [...nemesis.violations, ...checker.violations];
   let rounds = 0;
   try {
     const endMs = performance.now() + options.seconds * 1000;
     while (performance.now() < endMs && violations().length === 0) {
-      const round = new Round(`round ${++rounds}`, cluster, judge, clients, random);
-      await round.run(() => tormentor.torment(roundMs));
+      const round = new Round(`round ${++rounds}`, cluster, checker, clients, random);
+      await round.run(() => nemesis.injectFaults(roundMs));
       for (const { operation, outcome } of round.history) {
         const kind = `${operation.type} ${outcome.type}`;
         counts.set(kind, (counts.get(kind) ?? 0) + 1);
       }
       progress(
-        `${round.name}: ${round.history.length} operations, ${judge.next} instances, ${tormentor.counts.kills} kills`,
+        `${round.name}: ${round.history.length} operations, ${checker.next} instances, ${nemesis.counts.kills} kills`,
       );
     }
   } finally {
@@ -108,51 +102,51 @@ export async function torture(
     ...options,
     rounds,
     operations: Object.fromEntries([...counts].sort()),
-    instances: judge.next,
-    faults: tormentor.counts,
+    instances: checker.next,
+    faults: nemesis.counts,
     violations: violations(),
   };
 }
 
-/** Operations on two values, judged at the end. */
+/** One period of faults and client operations on two keys, checked at its end. */
 class Round {
   readonly history: RecordedOperation[] = [];
   readonly keys: readonly string[];
-  #moments = 0;
+  #logicalTime = 0;
 
   constructor(
     readonly name: string,
     readonly cluster: Cluster,
-    readonly judge: Judge,
+    readonly checker: ChainChecker,
     readonly clients: readonly PaxosClient[],
     readonly random: Random,
   ) {
     this.keys = [`${name}, a`, `${name}, b`];
   }
 
-  async run(torment: () => Promise<void>): Promise<void> {
+  async run(injectFaults: () => Promise<void>): Promise<void> {
     let isOver = false;
     const work = async (client: PaxosClient, index: number) => {
       const seen = new Map<string, string | null>();
       for (let count = 0; !isOver; count++) {
         const key = this.random.pick(this.keys);
-        const operation = { ...this.#draw(`${this.name}, ${index}.${count}`, seen.get(key) ?? null), key };
-        const call = this.#moments++;
+        const operation = { ...this.#randomOperation(`${this.name}, ${index}.${count}`, seen.get(key) ?? null), key };
+        const call = this.#logicalTime++;
         const outcome = await this.#perform(client, operation);
-        this.history.push({ client: index, call, return: this.#moments++, operation, outcome });
+        this.history.push({ client: index, call, return: this.#logicalTime++, operation, outcome });
         if (outcome.type === "ok") seen.set(key, outcome.value);
         if (outcome.type === "chosen" && operation.type !== "read") seen.set(key, operation.value);
         await pause(this.random.unit() * THINK_MS);
       }
     };
-    const works = this.clients.map(work);
-    await torment();
+    const workers = this.clients.map(work);
+    await injectFaults();
     isOver = true;
-    await Promise.all(works);
-    if (await this.#settle()) this.#judge();
+    await Promise.all(workers);
+    if (await this.#settle()) this.#check();
   }
 
-  #draw(value: string, seen: string | null): ClientOperation {
+  #randomOperation(value: string, seen: string | null): ClientOperation {
     const kind = this.random.below(5);
     if (kind < 2) return { type: "read" };
     return kind === 2 ? { type: "write", value } : { type: "compareAndSet", expected: seen, value };
@@ -166,68 +160,73 @@ class Round {
     return ofUpdate(await client.propose(operation.value, { ...options, ...expect }));
   }
 
-  /** An update must be chosen, reach all members, and be replayed. */
+  /** Commits a final update, waits for all members to learn it, and replays the chain. False if none is chosen. */
   async #settle(): Promise<boolean> {
-    const { cluster, judge, name: round, keys: [a, b] } = this;
-    await cluster.client.propose(null, { key: a!, timeoutMs: CALM_MS });
-    const told = await cluster.client.propose(null, { key: b!, timeoutMs: CALM_MS });
-    if (told.outcome !== "chosen") {
+    const { cluster, checker, name: round, keys: [a, b] } = this;
+    await cluster.client.propose(null, { key: a!, timeoutMs: RECOVERY_MS });
+    const result = await cluster.client.propose(null, { key: b!, timeoutMs: RECOVERY_MS });
+    if (result.outcome !== "chosen") {
       const all = await Promise.all(cluster.names.map((node) => cluster.client.status(node)));
-      judge.violations.push(
-        `${round}: nothing was chosen for ${CALM_MS} ms after the last fault: ${told.reason}; ${JSON.stringify(all)}`,
+      checker.violations.push(
+        `${round}: nothing was chosen for ${RECOVERY_MS} ms after the last fault: ${result.reason}; ${
+          JSON.stringify(all)
+        }`,
       );
       return false;
     }
-    const isPast = ({ nodeInstanceNumber }: { nodeInstanceNumber: number }) => nodeInstanceNumber > told.instanceNumber;
+    const isPast = ({ nodeInstanceNumber }: { nodeInstanceNumber: number }) =>
+      nodeInstanceNumber > result.instanceNumber;
     // From this answer the client also learns where the members are.
-    const status = await cluster.client.status(told.node, { timeoutMs: CALM_MS });
+    const status = await cluster.client.status(result.node, { timeoutMs: RECOVERY_MS });
     for (const { name } of status?.members ?? []) {
       try {
-        await cluster.until(name, `instance ${told.instanceNumber}`, isPast, CALM_MS);
+        await cluster.until(name, `instance ${result.instanceNumber}`, isPast, RECOVERY_MS);
       } catch (error) {
-        // It may have been removed, and has ended.
-        if (cluster.running.has(name)) judge.violations.push(`${round}: ${error}`);
+        // A removed node may have exited.
+        if (cluster.running.has(name)) checker.violations.push(`${round}: ${error}`);
       }
     }
-    judge.replay();
-    if (judge.next <= told.instanceNumber) {
+    checker.replay();
+    if (checker.next <= result.instanceNumber) {
       const [name] = cluster.running.keys();
-      judge.skipTo(stateOf(cluster, name!)!);
+      checker.skipTo(stateOf(cluster, name!)!);
     }
     return true;
   }
 
-  #judge(): void {
-    const { judge } = this;
-    const isWhole = judge.replayedAll;
+  #check(): void {
+    const { checker } = this;
+    const hasFullChain = checker.replayedAll;
     for (const { operation, outcome } of this.history) {
-      if (operation.type !== "read" && isWhole) judge.compare(operation.value, outcome);
+      if (operation.type !== "read" && hasFullChain) checker.compare(operation.value, outcome);
     }
-    // What clients were not told nodes do tell: that makes the judgement stricter, and much faster.
-    const end = this.#moments;
+    // Resolve unknown outcomes from the nodes' logs, which makes the check stricter and much faster.
+    const end = this.#logicalTime;
     const known = this.history.flatMap((record): RecordedOperation[] => {
       const { operation, outcome } = record;
       if (operation.type === "read") return outcome.type === "unknown" ? [] : [record];
       if (outcome.type !== "unknown") return [record];
-      const instanceNumber = judge.placeOf(operation.value);
-      if (instanceNumber === null) return isWhole ? [] : [record];
+      const instanceNumber = checker.instanceOf(operation.value);
+      if (instanceNumber === null) return hasFullChain ? [] : [record];
       return [{ ...record, return: end, outcome: { type: "chosen", instanceNumber } }];
     });
-    const judged = checkLinearizability(known, MAX_STATES);
-    if (judged.verdict === "LINEARIZABLE") return;
+    const checked = checkLinearizability(known, MAX_STATES);
+    if (checked.verdict === "LINEARIZABLE") return;
     const file = Deno.makeTempFileSync({ prefix: "paxos-torture-", suffix: ".jsonl" });
     Deno.writeTextFileSync(file, known.map((record) => `${JSON.stringify(record)}\n`).join(""));
-    judge.violations.push(`${this.name}, its history in ${file}: ${explainLinearizability(judged)}`);
+    checker.violations.push(`${this.name}, its history in ${file}: ${explainLinearizability(checked)}`);
   }
 }
 
-function ofRead(told: GetOutcome): OperationOutcome {
-  if (told.outcome !== "value") return { type: "unknown" };
-  return { type: "ok", value: told.value, instanceNumber: told.instanceNumber };
+function ofRead(result: GetOutcome): OperationOutcome {
+  if (result.outcome !== "value") return { type: "unknown" };
+  return { type: "ok", value: result.value, instanceNumber: result.instanceNumber };
 }
 
-function ofUpdate(told: ProposeOutcome): OperationOutcome {
-  return told.outcome === "chosen" ? { type: "chosen", instanceNumber: told.instanceNumber } : { type: told.outcome };
+function ofUpdate(result: ProposeOutcome): OperationOutcome {
+  return result.outcome === "chosen"
+    ? { type: "chosen", instanceNumber: result.instanceNumber }
+    : { type: result.outcome };
 }
 
 if (import.meta.main) {

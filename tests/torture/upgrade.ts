@@ -1,43 +1,42 @@
 /**
- * Upgrades a cluster of an earlier commit node by node, takes it back halfway, and upgrades it again, while clients of both versions write
- * and read:
+ * Starts a rolling upgrade from an earlier commit, rolls it back halfway, then completes it, while clients of both
+ * versions write and read:
  *
  *   deno task upgrade [--from COMMIT] [--master] [--secret]
  *
- * It fails if what the clients saw is not linearizable, or if no write was chosen for longer than an election takes.
+ * Fails if the client history is not linearizable, or if writes stall for longer than an election takes.
  *
  * @module
  */
+import { toFileUrl } from "@std/path";
 import { PaxosClient } from "../../src/client/client.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Cluster } from "../support/cluster.ts";
 import { SteadyLoad } from "./steady_load.ts";
-import { pause } from "./tormentor.ts";
+import { pause } from "./nemesis.ts";
 
-/** What came of it. */
 export interface UpgradeReport {
   /** Operations of clients, by kind and outcome. */
   readonly operations: Readonly<Record<string, number>>;
-  /** The longest time in which no write was chosen, in milliseconds, in each step. */
+  /** The longest interval without a chosen write, per step. */
   readonly gapsMs: Readonly<Record<string, number>>;
-  /** What is wrong, a sentence each. */
   readonly violations: readonly string[];
 }
 
-/** The node that gets another program, in this order. Then the last one is upgraded, and nobody can go back. */
+/** Which node restarts on which version, in order. Rollback is impossible once the last node is upgraded. */
 const STEPS = [["A", "new"], ["B", "new"], ["B", "old"], ["A", "old"], ["A", "new"], ["B", "new"], [
   "C",
   "new",
 ]] as const;
 const LEASE_WINDOW_MS = 2000;
-/** The first release hands no lease over, so the others wait for its end. Busy machines take longer to elect the next master. */
+/** Protocol version 1 has no leadership transfer, so the lease must expire. The margin is for busy hosts. */
 const LONGEST_ELECTION_MS = 1.5 * LEASE_WINDOW_MS;
 /** How long clients write between two steps, in milliseconds. */
 const STEP_MS = 1500;
-/** A node must vote again within this time, in milliseconds. */
-const PATIENCE_MS = 30_000;
+/** A restarted node must vote within this time. */
+const TIMEOUT_MS = 30_000;
 
-/** Upgrades a cluster from the program in the directory `old`, a checkout. */
+/** Runs the rolling upgrade, starting from the checkout at `old`. */
 export async function upgrade(old: URL, master: boolean, secret: boolean): Promise<UpgradeReport> {
   const programs = new Map<string, "old" | "new">();
   await using cluster = await Cluster.create({
@@ -63,21 +62,21 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
     await cluster.kill([name], "SIGTERM");
     programs.set(name, program);
     await cluster.start(name);
-    await cluster.until(name, "it votes", ({ votes }) => votes, PATIENCE_MS);
-    // A gap is known only when it is over.
-    await load.nextWrite(PATIENCE_MS);
+    await cluster.until(name, "it votes", ({ votes }) => votes, TIMEOUT_MS);
+    // A gap can only be measured once the next write ends it.
+    await load.nextWrite(TIMEOUT_MS);
     const step = `${Object.keys(gapsMs).length + 1}: ${name} ${program}`;
     gapsMs[step] = Math.round(load.longestGapMs);
     if (load.longestGapMs > LONGEST_ELECTION_MS) {
       violations.push(`${step}: no write was chosen for ${gapsMs[step]} ms`);
     }
   }
-  await cluster.until("A", "the chain has the next version", ({ rules }) => rules?.next === null, PATIENCE_MS);
+  await cluster.until("A", "the protocol upgrade is complete", ({ rules }) => rules?.next === null, TIMEOUT_MS);
   await pause(STEP_MS);
   const history = await load.end();
   for (const client of clients) client.close();
-  const judged = checkLinearizability(history, 1_000_000);
-  if (judged.verdict !== "LINEARIZABLE") violations.push(explainLinearizability(judged));
+  const checked = checkLinearizability(history, 1_000_000);
+  if (checked.verdict !== "LINEARIZABLE") violations.push(explainLinearizability(checked));
   const kinds = Map.groupBy(history, ({ operation, outcome }) => `${operation.type} ${outcome.type}`);
   const operations = Object.fromEntries([...kinds].map(([kind, { length }]) => [kind, length]));
   return { operations, gapsMs, violations };
@@ -90,7 +89,7 @@ export async function checkOut(commit: string, directory: string): Promise<URL> 
   await archive.stdout.pipeTo(tar.stdin);
   const codes = [(await archive.status).code, (await tar.status).code];
   if (codes.some((code) => code !== 0)) throw new Error(`the files of commit ${commit} cannot be read: see above`);
-  return new URL(`file://${directory}/`);
+  return toFileUrl(`${directory}/`);
 }
 
 if (import.meta.main) {

@@ -8,20 +8,20 @@ import { MessageSecurity } from "../../security/message_security.ts";
 import { randomClientName, readSecrets } from "../../security/secret.ts";
 import { integerInRange, positiveNumber } from "../shared/arguments.ts";
 import { type BenchReport, type Measured, reportLines, reportToJson } from "./report.ts";
-import { Bound } from "./bound.ts";
-import type { Rung } from "./bound_node.ts";
+import { Baseline } from "./bound.ts";
+import type { Level } from "./baseline_node.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { LocalCluster } from "../shared/local_cluster.ts";
-import { type ProcessUse, usesOf } from "./processes.ts";
+import { type ResourceUsage, resourceUsage } from "./processes.ts";
 import { Progress } from "../shared/progress.ts";
 import { answersOf, askNodes } from "../shared/reports.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
-/** This leaves some room in the table of sessions. */
+/** Stays below the cluster's session limit. */
 const MAX_CLIENTS = 5000;
 const MAX_SECONDS = 3600;
-/** The warm-up, in milliseconds. In this time the code gets compiled and the sessions are opened. */
+/** Time for JIT compilation and for opening sessions before measuring. */
 const WARM_UP_MS = 1500;
 const VALUE_BYTES = 200;
 const STATUS_TIMEOUT_MS = 2000;
@@ -30,7 +30,7 @@ interface Target {
   readonly cluster: string;
   readonly nodes: readonly NodeAt[];
   readonly secretFile?: string | undefined;
-  /** The process IDs of the nodes, if they run on this machine. */
+  /** The process IDs of the nodes, if they run on this host. */
   readonly pids: readonly number[] | null;
 }
 
@@ -38,35 +38,34 @@ interface Subject extends Target {
   readonly mode: "plain" | "master";
 }
 
-/** What the cluster must have. */
-interface Wanted {
+/** The --master and --secret flags. */
+interface ClusterFlags {
   readonly master: boolean;
   readonly secret: boolean;
 }
 
 export const bench: Command = command({
   name: "bench",
-  summary: "measure how fast a cluster writes and reads",
+  summary: "measure a cluster's throughput and latency",
   options: {
-    "clients N": `how many clients write or read at the same time, 1 to ${MAX_CLIENTS} (default: 64)`,
+    "clients N": `number of concurrent clients, 1 to ${MAX_CLIENTS} (default: 64)`,
     "seconds N": "how long to measure writes, and then reads (default: 5)",
-    master: "elect one of the nodes as master, which answers faster",
+    master: "elect a master, which lowers latency",
     secret: "give the nodes a secret, so that all messages are encrypted",
     "config FILE": "measure this running cluster instead; its value is overwritten",
     json: "print one JSON object: the writes, with the reads in `reads`",
   },
   help: [
-    "Starts three nodes on this machine, and removes them afterwards. Clients write values of 200 bytes, then read them. Each client " +
-    "waits for its answer before it asks again. With the default settings this takes about 30 seconds.",
-    "The result has operations per second, and how long an operation takes: half of them are faster than p50, and 99 % are faster " +
-    "than p99. The bound is a minimal program that writes the same values to as many disks, without any safety. " +
-    "It shows how much of the figures is due to this machine. The fair bound also checks messages, keeps sessions and saves a " +
-    "complete state file, as a node does.",
-    "To compare two versions or two settings, compare their ratios to the bound, not their figures.",
+    "Starts a temporary three-node cluster on this host. Clients write 200-byte values, then read them, each with one request " +
+    "in flight. With the default settings this takes about 30 seconds.",
+    "It reports operations per second and the median (p50) and 99th percentile (p99) latency. The baseline is a minimal program " +
+    "that writes the same values to as many disks without any safety guarantees, which shows the limits of this host. The fair " +
+    "baseline also validates messages, keeps sessions and saves a complete state file, as a node does.",
+    "To compare two versions or settings, use their ratios to the baseline rather than absolute figures.",
   ],
   examples: {
-    "paxos bench": "three nodes on this machine, 64 clients",
-    "paxos bench --clients 1 --master": "how long one client waits, with a master",
+    "paxos bench": "three nodes on this host, 64 clients",
+    "paxos bench --clients 1 --master": "single-client latency with a master",
     "paxos bench --config test/paxos.json": "a running test cluster",
   },
 }, async (given, terminal) => {
@@ -74,15 +73,15 @@ export const bench: Command = command({
   const seconds = positiveNumber("--seconds", given.seconds ?? "5", MAX_SECONDS);
   const use = (subject: Subject) => measure(subject, clients, seconds);
   const report = given.config === undefined
-    ? await onOwnCluster(given, use)
-    : await use(await running(given.config, given, terminal));
+    ? await withLocalCluster(given, use)
+    : await use(await inspectCluster(given.config, given, terminal));
   if (given.json) terminal.print(JSON.stringify(reportToJson(report)));
   else for (const line of reportLines(report)) terminal.print(line);
   return report.writes.ops > 0 ? EXIT.done : EXIT.unknown;
 });
 
-async function onOwnCluster(
-  { master, secret }: Wanted,
+async function withLocalCluster(
+  { master, secret }: ClusterFlags,
   use: (subject: Subject) => Promise<BenchReport>,
 ): Promise<BenchReport> {
   await using cluster = new LocalCluster({ count: 3, secret, serveArgs: ["--quiet", ...master ? ["--master"] : []] });
@@ -99,21 +98,21 @@ async function onOwnCluster(
 }
 
 /** Asks the nodes of a running cluster for their status. At least one must answer. */
-function running(configFile: string, { master, secret }: Wanted, terminal: Terminal): Promise<Subject> {
+function inspectCluster(configFile: string, { master, secret }: ClusterFlags, terminal: Terminal): Promise<Subject> {
   return withClient(terminal, configFile, async (client, { cluster, nodes, secretFile }) => {
     if (secret && secretFile === undefined) {
-      throw new ConfigurationError("The cluster has no secret: leave --secret out.");
+      throw new ConfigurationError("The cluster has no secret: omit --secret.");
     }
     const reports = await askNodes(client, { timeoutMs: STATUS_TIMEOUT_MS, reach: false });
     const answers = answersOf(reports);
     const mode = answers[0]?.mode;
-    if (mode === undefined) throw new NetworkError("No node of the cluster answers: start it, or leave --config out.");
+    if (mode === undefined) throw new NetworkError("No node of the cluster responds: start it, or omit --config.");
     if (master && mode !== "master") {
-      throw new ConfigurationError("The cluster runs without a master: leave --master out.");
+      throw new ConfigurationError("The cluster runs without a master: omit --master.");
     }
     const addresses = await addressesOf(nodes);
-    const isHere = addresses.every(([, { hostname }]) => isLoopback(hostname)) && answers.length === reports.length;
-    return { cluster, nodes: addresses, secretFile, pids: isHere ? answers.map(({ pid }) => pid) : null, mode };
+    const isLocal = addresses.every(([, { hostname }]) => isLoopback(hostname)) && answers.length === reports.length;
+    return { cluster, nodes: addresses, secretFile, pids: isLocal ? answers.map(({ pid }) => pid) : null, mode };
   });
 }
 
@@ -123,12 +122,12 @@ function addressesOf(nodes: Iterable<readonly [string, Parameters<typeof resolve
 
 async function measure(subject: Subject, clients: number, seconds: number): Promise<BenchReport> {
   const [writes, reads] = await measureLoad(subject, "", ["write", "read"], clients, seconds);
-  const measureBound = async (rung: Rung, title: string) => {
-    await using started = await Bound.start(rung);
+  const measureBaseline = async (level: Level, title: string) => {
+    await using started = await Baseline.start(level);
     return (await measureLoad(started, title, ["write"], clients, seconds))[0]!;
   };
-  const bound = await measureBound("bare", "bound, ");
-  const fairBound = await measureBound("fair", "fair bound, ");
+  const bound = await measureBaseline("bare", "baseline, ");
+  const fairBound = await measureBaseline("fair", "fair baseline, ");
   return { clients, seconds, mode: subject.mode, writes: writes!, reads: reads!, bound, fairBound };
 }
 
@@ -139,21 +138,21 @@ async function measureLoad(
   clients: number,
   seconds: number,
 ): Promise<Measured[]> {
-  const forms = secretFile === undefined
+  const negotiation = secretFile === undefined
     ? undefined
     : new CipherNegotiation(await MessageSecurity.create(randomClientName(), readSecrets(secretFile)));
   const socket = openSocket({ hostname: localAddress(nodes.map(([, address]) => address)), port: 0 });
-  const load = new Load({ socket, cluster, nodes, forms, clients, value: "v".repeat(VALUE_BYTES) });
+  const load = new Load({ socket, cluster, nodes, negotiation, clients, value: "v".repeat(VALUE_BYTES) });
   const progress = new Progress();
-  let what = "";
-  const ticker = setInterval(() => progress.show(`${what}: ${load.done.toLocaleString("en")} operations`), 200);
+  let phase = "";
+  const ticker = setInterval(() => progress.show(`${phase}: ${load.done.toLocaleString("en")} operations`), 200);
   const run = async (operation: LoadOperation): Promise<Measured> => {
-    what = `${title}${operation}s, warming up`;
+    phase = `${title}${operation}s, warming up`;
     await load.run(operation, WARM_UP_MS);
-    what = `${title}${operation}s of ${clients} clients, ${seconds} s`;
-    const before = pids && await usesOf(pids);
+    phase = `${title}${operation}s of ${clients} clients, ${seconds} s`;
+    const before = pids && await resourceUsage(pids);
     const result = await load.run(operation, seconds * 1000);
-    return summarize(result, before, pids && await usesOf(pids));
+    return summarize(result, before, pids && await resourceUsage(pids));
   };
   try {
     const results: Measured[] = [];
@@ -166,7 +165,7 @@ async function measureLoad(
   }
 }
 
-function summarize(result: LoadResult, before: ProcessUse[] | null, after: ProcessUse[] | null): Measured {
+function summarize(result: LoadResult, before: ResourceUsage[] | null, after: ResourceUsage[] | null): Measured {
   const { latenciesMs, elapsedMs, errors } = result;
   const ops = latenciesMs.length;
   const cpuMs = before && after && cpuOf(after) - cpuOf(before);
@@ -182,6 +181,6 @@ function summarize(result: LoadResult, before: ProcessUse[] | null, after: Proce
   };
 }
 
-function cpuOf(uses: readonly ProcessUse[]): number {
+function cpuOf(uses: readonly ResourceUsage[]): number {
   return uses.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
 }

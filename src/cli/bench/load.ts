@@ -1,19 +1,19 @@
-// Generates load with many clients in one process. It uses little processor time itself, so that the result depends on the cluster.
+// A closed-loop load generator. It is lighter than the real client, so that the cluster is the bottleneck.
 import type { ClientRequest, ClientResponse, OpenedResult } from "../../node/requests.ts";
 import { type DatagramSocket, receiveAll } from "../../net/datagram_socket.ts";
 import type { CipherNegotiation } from "../../security/cipher_negotiation.ts";
 import { PLAIN } from "../../security/message_security.ts";
 import { decodeDatagram, encodeRequests } from "../../wire/datagram.ts";
 
-/** The least delay before a request is resent, and up to where it doubles, in milliseconds. */
-const [MIN_PAUSE_MS, MAX_PAUSE_MS] = [50, 500];
+/** Bounds of the exponential backoff for resending a request. */
+const [MIN_BACKOFF_MS, MAX_BACKOFF_MS] = [50, 500];
 /** How often to check for requests to resend, in milliseconds. */
 const SWEEP_MS = 10;
-/** After this time without any answer, the next node is asked, in milliseconds. */
-const SILENCE_MS = 500;
-/** How many requests leave before the next answer or sweep. The socket of a node has no room for more. */
+/** Clients switch to the next node after this long without any response. */
+const FAILOVER_MS = 500;
+/** Maximum requests per flush. More would overflow the node's receive buffer. */
 const MAX_BURST = 400;
-/** How long a node may try, in milliseconds. */
+/** The timeout sent with each request. */
 const NODE_TIMEOUT_MS = 5000;
 
 const encoder = new TextEncoder();
@@ -27,10 +27,10 @@ export interface LoadOptions {
   /** The socket that all clients share. */
   readonly socket: DatagramSocket;
   readonly cluster: string;
-  /** The nodes. The clients ask the first one, and another one if it is silent. */
+  /** Clients start with the first node and fail over to the next. */
   readonly nodes: readonly NodeAt[];
-  /** Protects messages, if there is a secret. */
-  readonly forms?: CipherNegotiation | undefined;
+  /** Encrypts or signs messages if the cluster has a secret. */
+  readonly negotiation?: CipherNegotiation | undefined;
   readonly clients: number;
   readonly value: string;
 }
@@ -49,7 +49,7 @@ interface LoadClient {
   request: ClientRequest | null;
   beganMs: number;
   dueMs: number;
-  pauseMs: number;
+  backoffMs: number;
 }
 
 /** Many clients with one socket. Requests from the same step share datagrams. */
@@ -65,14 +65,14 @@ export class Load {
   #running = false;
   #latenciesMs: number[] = [];
   #errors = 0;
-  #heardAtMs = 0;
-  #usualMs = 0;
+  #lastResponseMs = 0;
+  #smoothedLatencyMs = 0;
   #isFlushDue = false;
 
   /** Does nothing until `run` is called. */
   constructor(readonly options: LoadOptions) {
     this.#clients = Array.from({ length: options.clients }, () => ({
-      ...{ session: null, sequence: 0, request: null, beganMs: 0, dueMs: 0, pauseMs: 0 },
+      ...{ session: null, sequence: 0, request: null, beganMs: 0, dueMs: 0, backoffMs: 0 },
     }));
     // Closing the socket ends the load.
     receiveAll(options.socket, (bytes) => this.#received(bytes)).catch(() => this.close());
@@ -83,19 +83,19 @@ export class Load {
     return this.#latenciesMs.length;
   }
 
-  /** Runs the operation on all clients for this time, one after the other. Operations that are not finished by then do not count. */
+  /** Has every client repeat the operation for `forMs`. Operations still in flight at the end are not counted. */
   async run(operation: LoadOperation, forMs: number): Promise<LoadResult> {
     this.#operation = operation;
     this.#latenciesMs = [];
     this.#errors = 0;
     this.#running = true;
-    const beganMs = this.#heardAtMs = performance.now();
+    const beganMs = this.#lastResponseMs = performance.now();
     for (const client of this.#clients) this.#next(client);
     await new Promise((resolve) => setTimeout(resolve, forMs));
     const elapsedMs = performance.now() - beganMs;
     const latenciesMs = Float64Array.from(this.#latenciesMs).sort();
     this.#running = false;
-    // What is under way comes to its end, so that it does not burden the next run.
+    // Drain requests in flight, so that they do not slow the next run.
     while (this.#waiting.size > 0 && performance.now() - beganMs < elapsedMs + NODE_TIMEOUT_MS) {
       await new Promise((resolve) => setTimeout(resolve, SWEEP_MS));
     }
@@ -105,7 +105,7 @@ export class Load {
     return { elapsedMs, latenciesMs, errors: this.#errors };
   }
 
-  /** Ends all of it, and closes the socket. */
+  /** Stops the load and closes the socket. */
   close(): void {
     clearInterval(this.#timer);
     this.#running = false;
@@ -124,14 +124,14 @@ export class Load {
       client.request = { operation: "propose", requestId, update, timeoutMs: NODE_TIMEOUT_MS };
     }
     client.beganMs = performance.now();
-    client.pauseMs = Math.max(MIN_PAUSE_MS, 3 * this.#usualMs);
+    client.backoffMs = Math.max(MIN_BACKOFF_MS, 3 * this.#smoothedLatencyMs);
     this.#waiting.set(requestId, client);
     this.#send(client, client.request);
   }
 
   #send(client: LoadClient, request: ClientRequest): void {
-    client.dueMs = performance.now() + client.pauseMs;
-    if (client.pauseMs < MAX_PAUSE_MS) client.pauseMs *= 2;
+    client.dueMs = performance.now() + client.backoffMs;
+    if (client.backoffMs < MAX_BACKOFF_MS) client.backoffMs *= 2;
     this.#outbox.push(request);
     // Requests made before the next turn of the event loop share datagrams.
     if (!this.#isFlushDue) setImmediate(() => this.#flush());
@@ -140,22 +140,22 @@ export class Load {
 
   #flush(): void {
     this.#isFlushDue = false;
-    const { socket, nodes, cluster, forms } = this.options;
+    const { socket, nodes, cluster, negotiation } = this.options;
     const [node, address] = nodes[this.#target]!;
     // A datagram that cannot be sent counts as lost, and is resent.
     for (const text of encodeRequests(this.#outbox.splice(0, MAX_BURST), cluster)) {
       const plain = encoder.encode(text);
-      const letter = forms?.write(node, plain);
-      socket.send(letter?.question ?? letter?.bytes ?? plain, address).catch(() => {});
+      const outgoing = negotiation?.write(node, plain);
+      socket.send(outgoing?.question ?? outgoing?.bytes ?? plain, address).catch(() => {});
     }
   }
 
   #sweep(): void {
     const nowMs = performance.now();
     if (this.#outbox.length > 0) return this.#flush();
-    if (this.#waiting.size > 0 && nowMs - this.#heardAtMs > SILENCE_MS) {
+    if (this.#waiting.size > 0 && nowMs - this.#lastResponseMs > FAILOVER_MS) {
       this.#target = (this.#target + 1) % this.options.nodes.length;
-      this.#heardAtMs = nowMs;
+      this.#lastResponseMs = nowMs;
     }
     for (const [requestId, client] of this.#waiting) {
       if (client.dueMs > nowMs) continue;
@@ -168,16 +168,16 @@ export class Load {
   }
 
   #received(bytes: Uint8Array): void {
-    const { forms } = this.options;
-    const opened = forms?.seal.open(bytes) ?? { sender: null, payload: bytes, manner: PLAIN };
-    if ("refused" in opened) return;
-    const { sender, payload, manner } = opened;
-    if (sender !== null) forms?.heard(sender, manner);
+    const { negotiation } = this.options;
+    const decrypted = negotiation?.seal.open(bytes) ?? { sender: null, payload: bytes, manner: PLAIN };
+    if ("refused" in decrypted) return;
+    const { sender, payload, manner } = decrypted;
+    if (sender !== null) negotiation?.heard(sender, manner);
     const decoded = decodeDatagram(decoder.decode(payload));
     if (decoded.kind !== "responses") return;
-    this.#heardAtMs = performance.now();
+    this.#lastResponseMs = performance.now();
     for (const response of decoded.responses) {
-      if (sender !== null && response.result === "refused") forms?.refused(sender, response.requestId);
+      if (sender !== null && response.result === "refused") negotiation?.refused(sender, response.requestId);
       const client = this.#waiting.get(response.requestId);
       if (client === undefined) continue;
       this.#waiting.delete(response.requestId);
@@ -194,7 +194,7 @@ export class Load {
     if (response.result === "value" || (response.result === "proposed" && response.outcome === "chosen")) {
       const latencyMs = performance.now() - client.beganMs;
       this.#latenciesMs.push(latencyMs);
-      this.#usualMs += (Math.min(latencyMs, MAX_PAUSE_MS) - this.#usualMs) / 64;
+      this.#smoothedLatencyMs += (Math.min(latencyMs, MAX_BACKOFF_MS) - this.#smoothedLatencyMs) / 64;
       return this.#next(client);
     }
     if (response.result === "redirected" && client.request !== null) {
@@ -207,12 +207,12 @@ export class Load {
     // The outcome is unknown, so the session cannot be reused. After a refusal, wait a little.
     client.session = null;
     client.request = null;
-    client.dueMs = performance.now() + MIN_PAUSE_MS;
+    client.dueMs = performance.now() + MIN_BACKOFF_MS;
     this.#waiting.set(response.requestId, client);
   }
 }
 
-/** Returns a percentile of the latencies, in milliseconds; `null` if there are none. */
+/** Returns a percentile of the sorted latencies; `null` if there are none. */
 export function percentile(latenciesMs: Float64Array, percent: number): number | null {
   return latenciesMs[Math.min(Math.floor(latenciesMs.length * percent / 100), latenciesMs.length - 1)] ?? null;
 }

@@ -1,7 +1,7 @@
 // Reads the resource usage of processes on Linux.
 
-export interface ProcessUse {
-  /** Its processor time, including system calls, in milliseconds. */
+export interface ResourceUsage {
+  /** User plus system CPU time. */
   readonly cpuMs: number;
   readonly memoryBytes: number;
 }
@@ -9,20 +9,17 @@ export interface ProcessUse {
 /** Linux counts a process's time in hundredths of a second. */
 const TICK_MS = 10;
 
-/**
- * Returns the usage of these processes; `null` if it is unknown. `cat` reads the files, because Deno only lets fully privileged programs do
- * that.
- */
-export async function usesOf(pids: readonly number[]): Promise<ProcessUse[] | null> {
+/** Returns each process's usage, or `null` if unavailable. Uses `cat` because Deno needs --allow-all for /proc. */
+export async function resourceUsage(pids: readonly number[]): Promise<ResourceUsage[] | null> {
   if (Deno.build.os !== "linux") return null;
   const args = pids.flatMap((pid) => [`/proc/${pid}/stat`, `/proc/${pid}/status`]);
   const cat = new Deno.Command("cat", { args, stderr: "null" });
   const { success, stdout } = await cat.output().catch(() => ({ success: false, stdout: new Uint8Array() }));
-  return success ? parseUses(new TextDecoder().decode(stdout)) : null;
+  return success ? parseUsage(new TextDecoder().decode(stdout)) : null;
 }
 
-/** Parses the `stat` and `status` of each process. The second field of `stat` is a name in brackets and can contain anything. */
-export function parseUses(text: string): ProcessUse[] {
+/** Parses each process's `stat` and `status`. The parenthesized name in `stat` may contain any character. */
+export function parseUsage(text: string): ResourceUsage[] {
   const times = [...text.matchAll(/^\d+ \(.*\) [A-Z](?: -?\d+){10} (\d+) (\d+) /gm)];
   const sizes = [...text.matchAll(/^VmRSS:\s+(\d+) kB$/gm)];
   return times.map(([, user, system], i) => ({

@@ -10,9 +10,9 @@ export interface Measured {
   readonly maxMs: number | null;
   /** The number of operations that were refused or have an unknown outcome. */
   readonly errors: number;
-  /** The processor time of all nodes per operation, in microseconds; `null` if it is unknown. */
+  /** CPU time per operation, summed over all nodes; `null` if unknown. */
   readonly cpuUsPerOp: number | null;
-  /** The memory of the largest node at the end, in bytes; `null` if it is unknown. */
+  /** The largest resident set of any node at the end; `null` if unknown. */
   readonly memoryBytes: number | null;
 }
 
@@ -24,7 +24,7 @@ export interface BenchReport {
   readonly writes: Measured;
   readonly reads: Measured;
   readonly bound: Measured;
-  /** The bound with checks, sessions and a complete state file. */
+  /** The baseline with message validation, sessions and a complete state file. */
   readonly fairBound: Measured;
 }
 
@@ -56,7 +56,13 @@ function measuredToJson(measured: Measured): Record<string, number | null> {
 const HEADER = ["", "ops/s", "p50 ms", "p99 ms", "max ms", "errors", "CPU us/op", "MB per node"];
 
 export function reportLines({ clients, seconds, mode, writes, reads, bound, fairBound }: BenchReport): string[] {
-  const rows = [HEADER, row("writes", writes), row("reads", reads), row("bound", bound), row("fair bound", fairBound)];
+  const rows = [
+    HEADER,
+    row("writes", writes),
+    row("reads", reads),
+    row("baseline", bound),
+    row("fair baseline", fairBound),
+  ];
   const widths = HEADER.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
   const table = rows.map((row) => row.map((cell, i) => i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!)));
   const compared = ({ opsPerSecond, p50Ms }: Measured) =>
@@ -67,9 +73,9 @@ export function reportLines({ clients, seconds, mode, writes, reads, bound, fair
     "",
     ...table.map((row) => row.join("  ").trimEnd()),
     "",
-    "The bound is the least program that can write values in the same way, without elections, sessions and checks.",
+    "The baseline is a minimal program that replicates the same writes, without elections, sessions or validation.",
     compared(bound),
-    "The fair bound adds checks, sessions and a complete state file.",
+    "The fair baseline adds validation, sessions and a complete state file.",
     compared(fairBound),
   ];
 }

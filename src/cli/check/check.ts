@@ -7,7 +7,7 @@ import { BUGS } from "../../sim/bugs/index.ts";
 import { traceSchedule } from "../../sim/report/trace.ts";
 import { type Given, integerInRange } from "../shared/arguments.ts";
 import { type CheckJob, modelOfJob } from "./job.ts";
-import { type Done, runJobs } from "./pool.ts";
+import { type JobResult, runJobs } from "./pool.ts";
 import { boundsLine, checkJson, exitCodeOf, reportLines } from "./report.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
@@ -21,30 +21,30 @@ const DEFAULT_STATES = 80_000_000;
 
 const DESCRIPTION = {
   name: "check",
-  summary: "try every order of events in a small cluster, and show what breaks a rule",
+  summary: "model-check a small cluster: explore every order of events",
   parameters: ["MODEL..."],
   options: {
-    list: "list the models, and the rules that --bug can switch off",
-    "bug BUG": "switch off the rule of this name, and show a shortest failing run",
+    list: "list the models, and the bugs that --bug can plant",
+    "bug BUG": "plant this bug, and show a shortest counterexample",
     large: "check the large set: more proposals, instances and crashes; leave it running overnight",
-    "nodes N": "how many nodes a model has, 2 to 5 (default: 3)",
-    "states N": `stop a model after this many states, and call it not proved (default: ${DEFAULT_STATES}, about 2 GB)`,
-    "trace FILE": "write the events that break a rule to this file; `paxos lab` can show them",
+    "nodes N": "number of nodes in each model, 2 to 5 (default: 3)",
+    "states N": `stop a model after N states, and report it as not proved (default: ${DEFAULT_STATES}, about 2 GB)`,
+    "trace FILE": "write the counterexample to this file, which `paxos lab` can open",
     json: "print one JSON object",
   },
   help: [
-    "Can two nodes ever choose different values? This command runs the real classes in small models, and tries everything that can " +
-    "happen within their bounds: each order of messages, lost and repeated messages, and a crash at each moment. If a rule breaks, " +
-    "it prints a shortest failing run.",
-    "Use it after a change to the algorithm, or to learn what a rule of Paxos is for. To test large clusters and long runs at random: " +
-    "`paxos sim`.",
+    "Can two nodes ever choose different values? This command runs the real node classes in small models and explores every " +
+    "state within their bounds: reordered, lost and duplicated messages, and a crash at any point. If an invariant is violated, " +
+    "it prints a shortest counterexample.",
+    "Use it after changing the algorithm, or to learn why Paxos needs a rule. For randomized tests of larger clusters and longer " +
+    "runs, use `paxos sim`.",
     "MODEL is a name from --list. Without MODEL it checks the standard set, which takes up to a minute.",
-    "Exit codes: 0 everything was tried and no rule breaks, 1 a rule breaks, 3 the search did not finish.",
+    "Exit codes: 0 the search finished without a violation, 1 a violation was found, 3 the search did not finish.",
   ],
   examples: {
     "paxos check": "check the standard set",
-    "paxos check --bug first-accepted-wins": "see why a proposer must repeat the highest accepted value",
-    "paxos check chain --states 100000": "search a part of one model, in seconds",
+    "paxos check --bug first-accepted-wins": "see why a proposer must adopt the highest accepted value",
+    "paxos check chain --states 100000": "search part of one model, which takes seconds",
   },
 } as const;
 
@@ -66,16 +66,16 @@ export const check: Command = command(DESCRIPTION, async (given, terminal) => {
 
 function list(terminal: Terminal): number {
   const width = Math.max(...PLANS.map(({ name }) => name.length), ...GALLERY.map(({ bug }) => bug.length));
-  const tell = (title: string, plans: readonly Plan[]): void => {
+  const printPlans = (title: string, plans: readonly Plan[]): void => {
     terminal.print(title);
     for (const plan of plans) {
       terminal.print(`  ${plan.name.padEnd(width)}  ${plan.summary}`);
       terminal.print(`  ${" ".repeat(width)}  ${boundsLine(modelOf(plan))}`);
     }
   };
-  tell("The standard set:", STANDARD);
-  tell("The large set:", LARGE);
-  terminal.print("Rules that can be taken away (--bug):");
+  printPlans("The standard set:", STANDARD);
+  printPlans("The large set:", LARGE);
+  terminal.print("Bugs that can be planted (--bug):");
   for (const { bug, plan } of GALLERY) {
     terminal.print(`  ${bug.padEnd(width)}  ${BUGS.find(({ name }) => name === bug)!.rule} (${plan})`);
   }
@@ -85,11 +85,13 @@ function list(terminal: Terminal): number {
 function readJobs({ nodes, bug, states, large, MODEL: names }: Given<typeof DESCRIPTION>): CheckJob[] {
   const maxStates = states === undefined ? DEFAULT_STATES : integerInRange("--states", states, 1, 2 ** 31);
   const count = nodes === undefined ? null : integerInRange("--nodes", nodes, 2, 5);
-  if (large && names.length > 0) throw new UsageError("use either --large or models");
+  if (large && names.length > 0) {
+    throw new UsageError("--large cannot be combined with model names: use one or the other");
+  }
   if (bug !== undefined) {
-    if (large || names.length > 0) throw new UsageError("--bug has its own model: leave --large and models out");
-    const place = GALLERY.find((place) => place.bug === bug) ?? refuseBug(bug);
-    return [{ plan: place.plan, nodes: count ?? place.nodes, bug, maxStates }];
+    if (large || names.length > 0) throw new UsageError("--bug selects its own model: omit --large and model names");
+    const entry = GALLERY.find((entry) => entry.bug === bug) ?? refuseBug(bug);
+    return [{ plan: entry.plan, nodes: count ?? entry.nodes, bug, maxStates }];
   }
   const plans = names.length > 0 ? names.map(findPlan) : large ? LARGE : STANDARD;
   return plans.map(({ name }) => ({ plan: name, nodes: count ?? 3, bug: null, maxStates }));
@@ -99,23 +101,22 @@ function refuseBug(name: string): never {
   const known = BUGS.some((bug) => bug.name === name);
   throw new UsageError(
     known
-      ? `no model here can show ${name}: paxos sim --bug ${name}`
-      : `--bug is ${JSON.stringify(name)}: --list shows the names`,
+      ? `no model can find the bug ${name}: use paxos sim --bug ${name}`
+      : `unknown bug ${JSON.stringify(name)}: --list shows the names`,
   );
 }
 
 function findPlan(name: string): Plan {
   const found = PLANS.find((plan) => plan.name === name);
   if (found !== undefined) return found;
-  throw new UsageError(`there is no model ${JSON.stringify(name)}: --list shows the names`);
+  throw new UsageError(`unknown model ${JSON.stringify(name)}: --list shows the names`);
 }
 
-async function explore(jobs: readonly CheckJob[]): Promise<{ done: readonly Done[]; interrupted: boolean }> {
+async function explore(jobs: readonly CheckJob[]): Promise<{ done: readonly JobResult[]; interrupted: boolean }> {
   const progress = new Progress();
   const abort = new AbortController();
   const stopListening = onStopSignal(() => abort.abort());
   try {
-    // The longest models come first, so that all cores finish at about the same time.
     const done = await runJobs(jobs, abort.signal, (all) => progress.show(progressLine(jobs, all)));
     return { done, interrupted: abort.signal.aborted };
   } finally {
@@ -125,17 +126,17 @@ async function explore(jobs: readonly CheckJob[]): Promise<{ done: readonly Done
 }
 
 function progressLine(jobs: readonly CheckJob[], all: readonly Explored[]): string {
-  const begun = jobs.map(({ plan }, index) => ({ plan, ...all[index]! })).filter(({ states }) => states > 0);
-  return begun.slice(-3).map(({ plan, states, expanded, depth }) =>
+  const started = jobs.map(({ plan }, index) => ({ plan, ...all[index]! })).filter(({ states }) => states > 0);
+  return started.slice(-3).map(({ plan, states, expanded, depth }) =>
     `${plan}: ${expanded.toLocaleString("en")} of ${states.toLocaleString("en")} states, depth ${depth}`
   ).join("; ");
 }
 
-function writeTrace(path: string, done: readonly Done[], terminal: Terminal): void {
+function writeTrace(path: string, done: readonly JobResult[], terminal: Terminal): void {
   const found = done.find(({ report }) => report?.finding);
   const finding = found?.report?.finding;
   if (!found || !finding) {
-    terminal.note("note: no rule was broken, so no trace was written");
+    terminal.note("note: no violation was found, so no trace was written");
     return;
   }
   const { plan, bug, nodes } = found.job;

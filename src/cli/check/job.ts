@@ -9,24 +9,24 @@ import { BUGS } from "../../sim/bugs/index.ts";
 export interface CheckJob {
   readonly plan: string;
   readonly nodes: number;
-  /** The name of the rule that is switched off. */
+  /** The name of the planted bug. */
   readonly bug: string | null;
   /** The search stops after this many states. */
   readonly maxStates: number;
 }
 
 /** A message from a worker: its progress, and finally the result. */
-export type CheckNews =
+export type WorkerMessage =
   | { readonly kind: "progress"; readonly progress: Progress }
   | { readonly kind: "report"; readonly report: Report; readonly wallMs: number };
 
 export function modelOfJob({ plan, nodes, bug }: CheckJob): Model {
   const found = planOf(plan);
-  if (found === undefined) throw new Error(`there is no model ${JSON.stringify(plan)}`);
+  if (found === undefined) throw new Error(`unknown model ${JSON.stringify(plan)}`);
   return modelOf(found, nodes, BUGS.find(({ name }) => name === bug) ?? null);
 }
 
-export function* doJob(job: CheckJob): Generator<CheckNews, void, void> {
+export function* runJob(job: CheckJob): Generator<WorkerMessage, void, void> {
   const beginMs = performance.now();
   const exploration = explore(modelOfJob(job), job.maxStates);
   for (let next = exploration.next();; next = exploration.next()) {

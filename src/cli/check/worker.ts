@@ -1,14 +1,14 @@
 // A worker of `paxos check`. It receives jobs, and sends their progress and results.
-import { type CheckJob, type CheckNews, doJob } from "./job.ts";
+import { type CheckJob, runJob, type WorkerMessage } from "./job.ts";
 
-/** The global functions of a worker. The compiler only knows those of a page. */
+/** Declared here because the compiler's default library has no worker globals. */
 interface WorkerScope {
   onmessage: ((event: MessageEvent<CheckJob>) => void) | null;
-  postMessage(news: CheckNews): void;
+  postMessage(message: WorkerMessage): void;
 }
 
 const scope = globalThis as unknown as WorkerScope;
 
 scope.onmessage = ({ data }) => {
-  for (const news of doJob(data)) scope.postMessage(news);
+  for (const message of runJob(data)) scope.postMessage(message);
 };

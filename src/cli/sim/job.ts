@@ -1,4 +1,4 @@
-// The storms that one core runs.
+// The job description and messages shared by `paxos sim` and its workers.
 import { ReplicatedValue } from "../../service/replicated_value.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { loadComposition } from "../shared/node_file.ts";
@@ -8,19 +8,19 @@ import type { Search } from "../../sim/search.ts";
 import type { StormResult, Subject } from "../../sim/subject.ts";
 import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
 
-import { definitionOf } from "./own_machine.ts";
+import { definitionOf } from "./machine_definition.ts";
 
 /** The options of the storms, as plain data for a worker. */
 export interface SimJob {
-  /** The name of the rule that is switched off. */
+  /** The name of the planted bug. */
   readonly bug: string | null;
-  /** The file with the user's own node. */
+  /** The file that exports the user's node class or state machine. */
   readonly nodeFile: string | null;
   /** Whether the nodes have a master. */
   readonly master: boolean;
   /** The number of nodes; `null` means that each seed decides. */
   readonly nodes: number | null;
-  /** The faults that storms have only on request. */
+  /** Optional faults enabled with --faults. */
   readonly faults: readonly ExtraFault[];
 }
 
@@ -37,26 +37,25 @@ export interface Seeds {
   readonly count: number;
 }
 
-/** The result of a seed. */
 export interface SeedOutcome {
   readonly seed: number;
-  /** The storm. It may begin with the storm of another seed. */
+  /** The storm's result. The storm may share a prefix with that of another seed. */
   readonly result: StormResult;
 }
 
 /** The first answer of a worker. */
 export interface SimReady {
-  /** Why it cannot do the job; `null` if it can. */
-  readonly trouble: string | null;
+  /** Why the worker could not load the job; `null` on success. */
+  readonly loadError: string | null;
 }
 
 /** Returns the cluster to simulate. Rejects with a `ConfigurationError` if the user's file cannot be simulated. */
 export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJob): Promise<Subject> {
   const composition = await loadComposition(nodeFile ?? undefined, master);
-  // The checkers look into the node, so the class must extend ours.
+  // The checkers inspect the node's internals.
   if (!(composition.nodeClass.prototype instanceof ReplicatedValue)) {
     throw new ConfigurationError(
-      `The node class of ${nodeFile} does not extend ReplicatedValue, so the simulator cannot look into it: ` +
+      `The node class of ${nodeFile} does not extend ReplicatedValue, so the simulator cannot inspect it: ` +
         "compose it from the classes of src/mod.ts, as in: export default class MyNode extends Resolution(...) {}",
     );
   }
@@ -67,7 +66,7 @@ export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJ
     ...(master && { stormMs: MASTER_STORM_MS }),
     ...bug === null ? composition : findBug(bug)?.subject,
     ...(nodes !== null && { nodes }),
-    // A strategy of the user's own may be simpler than ours.
+    // A user's strategy need not recover from everything that the built-in ones do.
     ...(nodeFile !== null && { losesForGood: false }),
     ...(faults.length > 0 && { faults }),
   };

@@ -4,7 +4,7 @@ import type { Subject } from "../../sim/subject.ts";
 import { runSeeds, type SeedOutcome, type Seeds, type SimJob, type SimReady, type SimRequest } from "./job.ts";
 
 /** How many blocks of seeds to give to each core in advance, so that it never waits. */
-const BLOCKS_IN_HAND = 2;
+const QUEUED_BLOCKS = 2;
 
 /** How many seeds a core reports at a time, so that results are known early. */
 const BATCH = 10;
@@ -20,7 +20,7 @@ export interface Shard {
   readonly of: number;
 }
 
-/** Returns the storms of these seeds in order. `cores` is the highest number of workers. */
+/** Yields the outcome of each seed in order, using at most `cores` workers. */
 export async function* sweep(
   job: SimJob,
   subject: Subject,
@@ -32,12 +32,12 @@ export async function* sweep(
   const runners = await startRunners(job, subject, Math.min(cores, Math.ceil(seeds.count / size)));
   try {
     const pending: Promise<readonly SeedOutcome[]>[] = [];
-    const inHand = runners.length * BLOCKS_IN_HAND * size / BATCH;
+    const maxPending = runners.length * QUEUED_BLOCKS * size / BATCH;
     let count = 0;
     for (const block of blocksOf(seeds, size, shard)) {
       const runner = runners[count++ % runners.length]!;
       for (const batch of batchesOf(block)) pending.push(runner.run(batch));
-      while (pending.length >= inHand) yield* await pending.shift()!;
+      while (pending.length >= maxPending) yield* await pending.shift()!;
     }
     while (pending.length > 0) yield* await pending.shift()!;
   } finally {
@@ -62,7 +62,7 @@ function batchesOf({ first, count }: Seeds): Seeds[] {
   }));
 }
 
-/** Uses workers, or only this process if there is one core or no permission. */
+/** Starts workers. Falls back to this thread if there is only one core or a worker fails to start. */
 async function startRunners(job: SimJob, subject: Subject, count: number): Promise<readonly Runner[]> {
   if (count < 2) return [inProcess(subject)];
   const started = await Promise.allSettled(Array.from({ length: count }, () => startWorker(job)));
@@ -75,7 +75,7 @@ async function startRunners(job: SimJob, subject: Subject, count: number): Promi
 function inProcess(subject: Subject): Runner {
   const search = new Search(subject);
   return {
-    // Pause, so that signals are handled.
+    // Yield to the event loop, so that signals are handled.
     run: (seeds) => new Promise((resolve) => setTimeout(() => resolve(runSeeds(search, seeds)))),
     close: () => {},
   };
@@ -95,8 +95,8 @@ async function startWorker(job: SimJob): Promise<Runner> {
       worker.postMessage(request);
     });
   try {
-    const { trouble } = await ask<SimReady>({ kind: "job", job });
-    if (trouble !== null) throw new Error(trouble);
+    const { loadError } = await ask<SimReady>({ kind: "job", job });
+    if (loadError !== null) throw new Error(loadError);
   } catch (error) {
     worker.terminate();
     throw error;

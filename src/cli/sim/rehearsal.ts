@@ -1,89 +1,88 @@
-// Tries a state machine without a cluster: two nodes get the same commands, and must say and hold the same.
+// Dry-runs a state machine without a cluster: two replicas apply the same commands and must not diverge.
 import { wordsOf } from "../../machine/calls.ts";
 import { Random } from "../../machine/random.ts";
 import { MachineRunner } from "../../node/state/machine_runner.ts";
 import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/versions/rules.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
-import { elsewhere } from "./elsewhere.ts";
-import { definitionOf, type TestedDefinition } from "./own_machine.ts";
+import { withStubbedGlobals } from "./stubbed_globals.ts";
+import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 
-/** How many commands to try on new machines: some mistakes need an empty state, and others a full one. */
+/** Commands per round. Each round starts afresh, since some bugs need an empty state and others a large one. */
 const ROUNDS = [...Array<number>(10).fill(20), 1_800];
-/** How often to try a shorter list. */
-const MAX_TRIES = 400;
-/** A state machine of any kind must bear these. */
-const ODD_VALUES = ["", "abc", "{", "-1", "1e999", "null", "\u{1f600}", "x".repeat(2_000)];
+/** Maximum number of replays while shrinking a failing command sequence. */
+const MAX_SHRINK_ATTEMPTS = 400;
+/** Edge-case commands that any state machine should handle. */
+const EDGE_CASES = ["", "abc", "{", "-1", "1e999", "null", "\u{1f600}", "x".repeat(2_000)];
 
-/** The first node keeps its machine. The second one creates it again from its JSON before each command, as after a restart. */
-const KEEPS: Rules = { ...rulesOf(NEWEST_VERSION), restoresState: false };
+/** Disables the runner's own restore, so that only the second replica's state round-trips through JSON. */
+const NO_RESTORE: Rules = { ...rulesOf(NEWEST_VERSION), restoresState: false };
 
-/** What became of the commands of one name. */
+/** Outcome counts for one command name. */
 export interface Tally {
   chosen: number;
   refused: number;
-  /** How many have changed the state. */
+  /** How many calls changed the state. */
   changed: number;
 }
 
-/** A mistake in a machine, with the commands that show it. */
-export interface Mistake {
-  /** The commands. The last one shows the mistake. */
+/** A bug in a state machine, with the commands that reproduce it. */
+export interface Failure {
+  /** The last command triggers the bug. */
   readonly commands: readonly string[];
-  /** What is wrong after the last command. */
+  /** The symptom. */
   readonly what: string;
-  /** What may be the reason. */
+  /** The likely cause or fix. */
   readonly why: string;
 }
 
-/** What a rehearsal has shown. */
-export interface Rehearsal {
-  readonly mistake: Mistake | null;
-  /** Whether the mistake needs a command that no client of this machine would send. */
-  readonly isOdd: boolean;
+export interface DryRunResult {
+  readonly mistake: Failure | null;
+  /** Whether the failing commands were guessed, so that real clients might never send them. */
+  readonly isGuessed: boolean;
   readonly tallies: ReadonlyMap<string, Tally>;
 }
 
-/** Tries a machine. A machine with a definition gets the commands that it makes itself, and others get numbers and then odd texts. */
-export function rehearse(createMachine: () => StateMachine): Rehearsal {
+/** Tests a state machine with commands from its definition or, without one, with numbers and edge-case strings. */
+export function rehearse(createMachine: () => StateMachine): DryRunResult {
   const definition = definitionOf(createMachine());
   const random = new Random(1, 6);
   const tallies = new Map<string, Tally>(Object.keys(definition?.commands ?? {}).map((name) => [name, newTally()]));
   const { upgradeFailure: what } = upgraded(createMachine());
   if (what !== null) {
-    const why = "upgrade(old) must take every state of the version before, also its initial one";
-    return { mistake: { commands: ["upgrade"], what, why }, isOdd: false, tallies };
+    const why = "upgrade(old) must accept every state of the previous version, including its initial state";
+    return { mistake: { commands: ["upgrade"], what, why }, isGuessed: false, tallies };
   }
   for (const [round, length] of ROUNDS.entries()) {
-    const pair = new Pair(createMachine);
+    const pair = new ReplicaPair(createMachine);
     const commands: string[] = [];
     while (commands.length < length) {
-      const isOdd = definition === null ? round === ROUNDS.length - 1 : !definition.makesCommands;
+      const isGuessed = definition === null ? round === ROUNDS.length - 1 : !definition.hasSample;
       const command = definition?.sample(() => random.unit(), pair.state) ??
-        (isOdd && random.chance(0.2) ? random.pick(ODD_VALUES) : String(random.below(1_000)));
+        (isGuessed && random.chance(0.2) ? random.pick(EDGE_CASES) : String(random.below(1_000)));
       commands.push(command);
       const mistake = pair.run(command, tallies);
-      if (mistake !== null) return { mistake: shortened(createMachine, commands, mistake), isOdd, tallies };
+      if (mistake !== null) return { mistake: shrink(createMachine, commands, mistake), isGuessed, tallies };
     }
   }
-  return { mistake: null, isOdd: false, tallies };
+  return { mistake: null, isGuessed: false, tallies };
 }
 
-/** A cluster begins with the oldest version, and goes through all of them. */
+/** Applies every upgrade in order, as a new cluster does. */
 function upgraded(machine: StateMachine): MachineRunner {
-  const guard = new MachineRunner(machine);
-  while (guard.version < guard.identity.newest && guard.upgradeFailure === null) guard.upgrade(KEEPS);
-  return guard;
+  const runner = new MachineRunner(machine);
+  while (runner.version < runner.identity.newest && runner.upgradeFailure === null) runner.upgrade(NO_RESTORE);
+  return runner;
 }
 
-type Found = Pick<Mistake, "what" | "why">;
+type Diagnosis = Pick<Failure, "what" | "why">;
 
-/** Two nodes with the same commands. */
-class Pair {
+/** Two replicas of a state machine. The second is restored from JSON before each command, as after a restart. */
+class ReplicaPair {
   readonly #definition: TestedDefinition | null;
   readonly #first: MachineRunner;
   #second: MachineRunner;
   #count = 0;
-  #asked = new Set<string>();
+  #nondeterministicCalls = new Set<string>();
 
   constructor(readonly createMachine: () => StateMachine) {
     this.#definition = definitionOf(createMachine());
@@ -91,14 +90,14 @@ class Pair {
     this.#second = upgraded(createMachine());
   }
 
-  /** The state, as after a restart. */
+  /** A copy of the state, round-tripped through JSON. */
   get state(): unknown {
-    return JSON.parse(JSON.stringify(this.#second.save(KEEPS)));
+    return JSON.parse(JSON.stringify(this.#second.save(NO_RESTORE)));
   }
 
-  /** Gives both nodes a command. Returns what is wrong afterwards; `null` if nothing is. */
-  run(command: string, tallies = new Map<string, Tally>()): Found | null {
-    this.#asked.clear();
+  /** Applies a command to both replicas. Returns the failure, if any. */
+  run(command: string, tallies = new Map<string, Tally>()): Diagnosis | null {
+    this.#nondeterministicCalls.clear();
     const before = JSON.stringify(this.state);
     const restarted = new MachineRunner(this.createMachine());
     restarted.restore(JSON.parse(before), this.#first.version);
@@ -106,33 +105,40 @@ class Pair {
     const [one, other] = [this.#apply(this.#first, command, 1), this.#apply(restarted, command, 2)];
     this.#count++;
     count(tallies, command, other.isChosen, before !== other.state);
-    const where = this.#asked.size > 0 ? "on another node" : "once the state was saved and restored";
-    if (one.told !== other.told) return { what: `${one.told}, but ${other.told} ${where}`, why: this.#reason };
+    const where = this.#nondeterministicCalls.size > 0 ? "on another node" : "once the state was saved and restored";
+    if (one.response !== other.response) {
+      return { what: `${one.response}, but ${other.response} ${where}`, why: this.#reason };
+    }
     if (one.state !== other.state) {
       return { what: `leaves ${one.state}, but ${other.state} ${where}`, why: this.#reason };
     }
-    // For a command that the machine has made itself, a built-in error is no refusal.
-    const [fault] = this.#definition?.makesCommands ? other.mistakes : [];
+    // A built-in error such as TypeError on a command from `sample` is a bug, not a deliberate refusal.
+    const [fault] = this.#definition?.hasSample ? other.mistakes : [];
     if (fault !== undefined) {
       return { what: fault, why: "To refuse a command, throw an Error with a message for the client" };
     }
-    return this.#judge(other.state);
+    return this.#checkState(other.state);
   }
 
-  #apply(guard: MachineRunner, value: string, node: number) {
+  #apply(runner: MachineRunner, value: string, node: number) {
     const place = { instanceNumber: this.#count + 1, position: 0, now: 1_700_000_000_000 + this.#count * 1_000 };
-    return elsewhere(2 * this.#count + node, (what) => this.#asked.add(what), () => {
-      const { applied, result } = guard.apply({ value }, place, KEEPS);
-      const trouble = guard.keep(KEEPS);
-      if (trouble !== null) guard.drop();
-      const told = trouble ?? (applied ? result ?? "nothing" : `refused: ${result}`);
-      const mistakes = guard.takeMistakes();
-      return { told, isChosen: applied && trouble === null, state: JSON.stringify(guard.save(KEEPS)), mistakes };
+    return withStubbedGlobals(2 * this.#count + node, (what) => this.#nondeterministicCalls.add(what), () => {
+      const { applied, result } = runner.apply({ value }, place, NO_RESTORE);
+      const stateError = runner.keep(NO_RESTORE);
+      if (stateError !== null) runner.drop();
+      const response = stateError ?? (applied ? result ?? "nothing" : `refused: ${result}`);
+      const mistakes = runner.takeMistakes();
+      return {
+        response,
+        isChosen: applied && stateError === null,
+        state: JSON.stringify(runner.save(NO_RESTORE)),
+        mistakes,
+      };
     });
   }
 
-  /** Queries must change nothing, and the author's own check must hold. */
-  #judge(state: string): Found | null {
+  /** Checks that queries leave the state unchanged and that the user's invariant holds. */
+  #checkState(state: string): Diagnosis | null {
     const place = this.#count + 1;
     for (const key of ["", ...Object.keys(this.#definition?.queries ?? {})]) {
       try {
@@ -140,11 +146,11 @@ class Pair {
       } catch {
         // This query needs an argument.
       }
-      if (JSON.stringify(this.#first.save(KEEPS)) === state) continue;
+      if (JSON.stringify(this.#first.save(NO_RESTORE)) === state) continue;
       const what = key === "" ? "read" : `the query ${key}`;
       return {
         what: `then ${what} changes the state`,
-        why: "Only commands may change the state: copy what you sort or cut",
+        why: "Only commands may change the state: copy an array before you sort or splice it",
       };
     }
     try {
@@ -152,39 +158,41 @@ class Pair {
       return null;
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
-      return { what: `leaves ${state}`, why: `The check of the machine fails: ${message}` };
+      return { what: `leaves ${state}`, why: `The state machine's check() failed: ${message}` };
     }
   }
 
   get #reason(): string {
-    if (this.#asked.size === 0) return "The state must be plain data, and save() must return all of it";
+    if (this.#nondeterministicCalls.size === 0) return "The state must be plain data, and save() must return all of it";
     const instead = this.#definition === null
-      ? "and a machine may not depend on that"
-      : "use now, id and random() of the third argument";
-    return `The command asked for ${[...this.#asked].join(" and ")}, which differs between nodes: ${instead}`;
+      ? "a state machine must be deterministic"
+      : "use now, id and random() from the third argument";
+    return `The command called ${
+      [...this.#nondeterministicCalls].join(" and ")
+    }, which differs between nodes: ${instead}`;
   }
 }
 
-/** Leaves out all commands without which the mistake still shows. */
-function shortened(createMachine: () => StateMachine, commands: readonly string[], found: Found): Mistake {
-  let best: Mistake = { commands, ...found };
+/** Shrinks a failing sequence by removing ever smaller chunks of commands (delta debugging). */
+function shrink(createMachine: () => StateMachine, commands: readonly string[], found: Diagnosis): Failure {
+  let best: Failure = { commands, ...found };
   let tries = 0;
   for (let size = Math.ceil(commands.length / 2); size >= 1;) {
     const before = best.commands.length;
-    for (let at = 0; at < best.commands.length && tries < MAX_TRIES; tries++) {
-      const shorter = firstMistake(createMachine, best.commands.toSpliced(at, size));
+    for (let at = 0; at < best.commands.length && tries < MAX_SHRINK_ATTEMPTS; tries++) {
+      const shorter = firstFailure(createMachine, best.commands.toSpliced(at, size));
       if (shorter === null) at += size;
       else best = shorter;
     }
-    // Without one command, another may not be needed either.
+    // Repeat at size 1 until nothing changes, since one removal can enable another.
     if (size > 1) size = Math.ceil(size / 2);
     else if (best.commands.length === before) size = 0;
   }
   return best;
 }
 
-function firstMistake(createMachine: () => StateMachine, commands: readonly string[]): Mistake | null {
-  const pair = new Pair(createMachine);
+function firstFailure(createMachine: () => StateMachine, commands: readonly string[]): Failure | null {
+  const pair = new ReplicaPair(createMachine);
   for (const [index, command] of commands.entries()) {
     const found = pair.run(command);
     if (found !== null) return { commands: commands.slice(0, index + 1), ...found };
@@ -204,14 +212,14 @@ function count(tallies: Map<string, Tally>, command: string, isChosen: boolean, 
   if (hasChanged) tally.changed++;
 }
 
-/** The commands in words, with what is wrong beside the last one. */
-export function mistakeLines({ commands, what, why }: Mistake): string[] {
+/** Formats the failing commands, with the symptom next to the last one. */
+export function failureLines({ commands, what, why }: Failure): string[] {
   const words = commands.map((command) => excerpt(wordsOf(command)));
   const last = words.pop()!;
   return [...words.map((text) => `  ${text}`), `  ${last}    ${excerpt(what, 300)}`, `${why}.`];
 }
 
-/** How often each command was tried. A zero means that something was not tested. */
+/** Formats the outcome counts per command. A zero reveals an untested case. */
 export function tallyLines(tallies: ReadonlyMap<string, Tally>): string[] {
   const width = Math.max(0, ...[...tallies.keys()].map((name) => name.length));
   return [...tallies].map(([name, { chosen, refused, changed }]) =>

@@ -10,10 +10,10 @@ import { type Command, command, EXIT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
 import { Progress } from "../shared/progress.ts";
 import { loadSubject, type SeedOutcome, type Seeds, type SimJob } from "./job.ts";
-import { rehearseFirst } from "./rehearse_first.ts";
+import { reportDryRun } from "./dry_run_report.ts";
 import { type Shard, sweep } from "./pool.ts";
-import { examine, type Finding, findingLines, replayCommand } from "./story.ts";
-import { watchCommand } from "./watching.ts";
+import { type Finding, findingLines, replayCommand, shrinkFailure } from "./finding.ts";
+import { labCommand } from "./lab_command.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { writeTraceFile } from "../shared/trace_file.ts";
@@ -21,14 +21,14 @@ import { writeTraceFile } from "../shared/trace_file.ts";
 /** How many seeds to try by default: for the real node, and for a planted bug. */
 const DEFAULT_SEEDS = { real: 1000, bug: 20_000 } as const;
 
-/** A storm derives several seeds from this one, and all of them must be exact. */
+/** Keeps the seeds that a storm derives from its own within the safe integer range. */
 const MAX_SEED = 2 ** 49;
 
-/** The longest acceptable story of a bug. If the first story is longer, `sim` searches a while for a shorter one. */
-const SHORT_STORY_EVENTS = 20;
-const FURTHER_SEEDS = 200;
-/** Storms of a block are similar, and so are their stories. This many of a block are examined. */
-const STORIES_OF_BLOCK = 4;
+/** If a planted bug's counterexample has more events than this, `sim` tries more seeds for a shorter one. */
+const SHORT_RUN_EVENTS = 20;
+const EXTRA_SEEDS = 200;
+/** Maximum failures to shrink per block of seeds. Storms in one block give similar counterexamples. */
+const SHRINKS_PER_BLOCK = 4;
 
 /** The work done so far. */
 interface Summary {
@@ -42,28 +42,28 @@ interface Summary {
 
 const DESCRIPTION = {
   name: "sim",
-  summary: "run the real node through simulated faults, and check each step",
+  summary: "run the real node under simulated faults, checking invariants at every step",
   options: {
     "seeds N": `how many storms to run (default: ${DEFAULT_SEEDS.real}; with --bug up to ${DEFAULT_SEEDS.bug})`,
-    "seed N": "run only the storm of this number",
-    "nodes N": "how many nodes found the cluster, 3 to 7 (default: each storm decides)",
-    master: "run nodes with a master, and clocks that drift",
+    "seed N": "run only the storm with this seed",
+    "nodes N": "number of initial members, 3 to 7 (default: random for each storm)",
+    master: "run nodes with a master and clock drift",
     "faults LIST":
-      "add rarer faults, separated by commas: clocks (somebody sets them), copies (older copies of state files come back), " +
-      "files (configurations name different founders), versions (some nodes run the first release, and are upgraded)",
-    "list-bugs": "list the rules that --bug can switch off",
-    "bug BUG": "switch off the rule of this name, and show what goes wrong",
-    "node FILE.ts": "test your own state machine or node class, which this file exports",
-    "trace FILE": "write the run that breaks a rule, or the run of --seed, as JSON Lines; `paxos lab` can show it",
-    "shard I/N": "run only part I of N, to spread the storms over N machines",
+      "add rarer faults, separated by commas: clocks (clock jumps), copies (state files restored from older copies), " +
+      "files (configurations disagree on the initial members), versions (some nodes start on protocol version 1 and are upgraded)",
+    "list-bugs": "list the bugs that --bug can plant",
+    "bug BUG": "plant this bug, and show what goes wrong",
+    "node FILE.ts": "test the state machine or node class that this file exports",
+    "trace FILE": "write the failing run, or the run of --seed, as JSON Lines, which `paxos lab` can open",
+    "shard I/N": "run only part I of N, to spread the storms over N hosts",
     json: "print one JSON object",
   },
   help: [
-    "A storm is a few simulated seconds of crashes, cut connections, lost disks, lost and late messages, and new members. Then the " +
-    "cluster must recover. The same number always gives the same storm. If a run breaks a rule, it is reduced to the few events that " +
-    "matter.",
-    "To try everything that can happen in a small cluster: `paxos check`.",
-    "Exit codes: 0 no rule breaks, 1 a rule breaks, 3 interrupted.",
+    "A storm is a few simulated seconds of crashes, partitions, disk losses, lost and delayed messages, and membership changes, " +
+    "after which the cluster must recover. The same seed always gives the same storm. A run that violates an invariant is shrunk " +
+    "to the few events that matter.",
+    "For an exhaustive search of a small cluster, use `paxos check`.",
+    "Exit codes: 0 no violation, 1 a violation was found, 3 interrupted.",
   ],
   examples: {
     "paxos sim": "a thousand storms",
@@ -77,23 +77,23 @@ export const sim: Command = command(DESCRIPTION, async (given, terminal) => {
   const job = readJob(given, terminal);
   const [seeds, shard] = [readSeeds(given), readShard(given.shard)];
   const subject = await loadSubject(job);
-  // A seed repeats a storm, and the rehearsal comes before all storms.
+  // --seed reproduces one storm, so it skips the dry run.
   if (subject.createMachine !== undefined && given.seed === undefined) {
-    const mistake = rehearseFirst(subject.createMachine, terminal, given.json);
-    if (mistake !== null) return EXIT.no;
+    const failure = reportDryRun(subject.createMachine, terminal, given.json);
+    if (failure !== null) return EXIT.no;
   }
   const beginMs = performance.now();
-  const summary = await storm(job, subject, seeds, shard);
+  const summary = await runStorms(job, subject, seeds, shard);
   const wallMs = performance.now() - beginMs;
   if (given.trace !== undefined) {
     const traced = summary.finding ?? (given.seed === undefined ? null : summary.last);
     if (traced !== null) writeTrace(given.trace, traced, subject, job);
-    else terminal.note("note: no rule was broken, so no trace was written; --seed N traces the run of a seed");
+    else terminal.note("note: no violation was found, so no trace was written; use --seed N to trace a passing run");
   }
   if (given.json) terminal.print(JSON.stringify(toJson(summary, job, wallMs)));
   else {
     report(summary, job, subject, wallMs, terminal);
-    const watch = summary.finding && await watchCommand(summary.finding, job);
+    const watch = summary.finding && await labCommand(summary.finding, job);
     if (watch !== null) terminal.print(`To watch it in your browser: ${watch}`);
   }
   if (summary.finding !== null) return EXIT.no;
@@ -112,24 +112,24 @@ type Options = Given<typeof DESCRIPTION>;
 
 function readJob({ bug, node, nodes, master, faults }: Options, terminal: Terminal): SimJob {
   if (bug !== undefined && findBug(bug) === undefined) {
-    throw new UsageError(`--bug is ${JSON.stringify(bug)}: --list-bugs shows the names`);
+    throw new UsageError(`unknown bug ${JSON.stringify(bug)}: --list-bugs shows the names`);
   }
   if (bug !== undefined && (node !== undefined || master)) {
-    throw new UsageError("--bug brings its own nodes: leave --node and --master out");
+    throw new UsageError("--bug selects its own node class: omit --node and --master");
   }
   const count = nodes === undefined ? null : integerInRange("--nodes", nodes, 3, 7);
   const nodeFile = node ?? (bug === undefined ? configuredNode(terminal) : null);
   return { bug: bug ?? null, nodeFile, master, nodes: count, faults: readFaults(faults) };
 }
 
-/** Storms need no cluster, so they also run without a configuration that can be read. */
+/** Returns the configuration's node file, if any. An unreadable configuration is not fatal to a simulation. */
 function configuredNode(terminal: Terminal): string | null {
   try {
     const { node = null, source } = loadConfiguration({ env: (name) => terminal.env(name) });
-    if (node !== null) terminal.note(`note: tests ${node}, which ${source} names`);
+    if (node !== null) terminal.note(`note: testing ${node}, configured in ${source}`);
     return node;
   } catch (error) {
-    if (error instanceof ConfigurationError) terminal.note(`note: tests the usual node. ${error.message}`);
+    if (error instanceof ConfigurationError) terminal.note(`note: testing the built-in node. ${error.message}`);
     else if (!isNamed(error, "NotCapable")) throw error;
     return null;
   }
@@ -141,7 +141,7 @@ function readFaults(list: string | undefined): readonly ExtraFault[] {
   const unknown = names.find((name) => !EXTRA_FAULTS.some((fault) => fault === name));
   if (unknown === undefined) return EXTRA_FAULTS.filter((fault) => names.includes(fault));
   throw new UsageError(
-    `--faults names ${JSON.stringify(unknown)}: use ${EXTRA_FAULTS.join(", ")}, or all: --faults ${
+    `unknown fault ${JSON.stringify(unknown)}: use ${EXTRA_FAULTS.join(", ")}, or all: --faults ${
       EXTRA_FAULTS.join(",")
     }`,
   );
@@ -150,7 +150,7 @@ function readFaults(list: string | undefined): readonly ExtraFault[] {
 function readSeeds({ seed, seeds, shard, bug }: Options): Seeds {
   if (seed !== undefined) {
     if (seeds !== undefined || shard !== undefined) {
-      throw new UsageError("--seed is one seed: leave --seeds and --shard out");
+      throw new UsageError("--seed runs a single storm: omit --seeds and --shard");
     }
     return { first: integerInRange("--seed", seed, 0, MAX_SEED), count: 1 };
   }
@@ -162,11 +162,11 @@ function readShard(shard: string = "1/1"): Shard {
   const parts = /^(\d+)\/(\d+)$/.exec(shard);
   const [part, of] = [Number(parts?.[1]), Number(parts?.[2])];
   if (part >= 1 && part <= of) return { index: part - 1, of };
-  throw new UsageError(`--shard is ${JSON.stringify(shard)}: use I/N, as in 1/4`);
+  throw new UsageError(`invalid --shard ${JSON.stringify(shard)}: use I/N, such as 1/4`);
 }
 
-/** Tries seeds until a rule is broken. For a planted bug, continues until the story is short. */
-async function storm(job: SimJob, subject: Subject, seeds: Seeds, shard: Shard): Promise<Summary> {
+/** Runs seeds until one fails. For a planted bug, continues for a while in search of a short counterexample. */
+async function runStorms(job: SimJob, subject: Subject, seeds: Seeds, shard: Shard): Promise<Summary> {
   const { kinds } = findBug(job.bug ?? "") ?? {};
   const summary: Summary = {
     seeds: 0,
@@ -178,9 +178,9 @@ async function storm(job: SimJob, subject: Subject, seeds: Seeds, shard: Shard):
   };
   const progress = new Progress();
   const interrupt = () => void (summary.interrupted = true);
-  const ignore = onStopSignal(interrupt);
+  const stopListening = onStopSignal(interrupt);
   try {
-    let [found, enough] = [0, Infinity];
+    let [found, seedLimit] = [0, Infinity];
     let [block, examined] = [-1, 0];
     for await (const outcome of sweep(job, subject, seeds, shard)) {
       const { result } = outcome;
@@ -189,22 +189,22 @@ async function storm(job: SimJob, subject: Subject, seeds: Seeds, shard: Shard):
       summary.events += result.events;
       summary.virtualMs += result.virtualMs;
       progress.show(
-        `${summary.seeds} of ${Math.ceil(seeds.count / shard.of)} seeds${found === 0 ? "" : `, ${found} break a rule`}`,
+        `${summary.seeds} of ${Math.ceil(seeds.count / shard.of)} seeds${found === 0 ? "" : `, ${found} failed`}`,
       );
       if (result.violation !== null && (kinds === undefined || kinds.includes(result.violation.kind))) {
-        if (++found === 1) enough = 2 * summary.seeds + FURTHER_SEEDS;
+        if (++found === 1) seedLimit = 2 * summary.seeds + EXTRA_SEEDS;
         const inBlock = Math.floor(outcome.seed / blockOf(subject));
         examined = inBlock === block ? examined + 1 : 1;
         block = inBlock;
-        if (examined <= STORIES_OF_BLOCK) {
-          summary.finding = shorter(summary.finding, examine(outcome, subject, findBug(job.bug ?? "")));
-          if (job.bug === null || lengthOf(summary.finding) <= SHORT_STORY_EVENTS) break;
+        if (examined <= SHRINKS_PER_BLOCK) {
+          summary.finding = shorter(summary.finding, shrinkFailure(outcome, subject, findBug(job.bug ?? "")));
+          if (job.bug === null || lengthOf(summary.finding) <= SHORT_RUN_EVENTS) break;
         }
       }
-      if (summary.interrupted || summary.seeds >= enough) break;
+      if (summary.interrupted || summary.seeds >= seedLimit) break;
     }
   } finally {
-    ignore();
+    stopListening();
     progress.clear();
   }
   return summary;

@@ -1,8 +1,8 @@
-// A worker of `paxos sim`. It answers each message with one.
+// A worker of `paxos sim`. It sends exactly one reply per request.
 import { Search } from "../../sim/search.ts";
 import { loadSubject, runSeeds, type SeedOutcome, type SimReady, type SimRequest } from "./job.ts";
 
-/** The global functions of a worker. The compiler only knows those of a page. */
+/** Declared here because the compiler's default library has no worker globals. */
 interface WorkerScope {
   onmessage: ((event: MessageEvent<SimRequest>) => void) | null;
   postMessage(answer: SimReady | readonly SeedOutcome[]): void;
@@ -15,8 +15,8 @@ scope.onmessage = async ({ data }) => {
   if (data.kind === "seeds") return scope.postMessage(runSeeds(search, data.seeds));
   try {
     search = new Search(await loadSubject(data.job));
-    scope.postMessage({ trouble: null });
+    scope.postMessage({ loadError: null });
   } catch (error) {
-    scope.postMessage({ trouble: error instanceof Error ? error.message : String(error) });
+    scope.postMessage({ loadError: error instanceof Error ? error.message : String(error) });
   }
 };

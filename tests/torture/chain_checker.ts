@@ -1,4 +1,4 @@
-// What must hold, judged by what nodes have printed and clients were told.
+// Checks agreement and exactly-once application from the nodes' logs and the clients' outcomes.
 import { ChainState } from "../../src/node/state/chain_state.ts";
 import type { Entry } from "../../src/node/entry.ts";
 import { Members } from "../../src/node/membership/members.ts";
@@ -7,23 +7,21 @@ import { Sessions } from "../../src/node/state/sessions.ts";
 import { Values } from "../../src/node/state/values.ts";
 import type { OperationOutcome } from "../../src/sim/checkers/history.ts";
 
-/** Replays the chain through the classes that the nodes run, and compares. Every value that is proposed is different. */
-export class Judge {
-  /** What is wrong, a sentence each. */
+/** Replays the logged chain through the nodes' own state classes. Assumes that all proposed values are distinct. */
+export class ChainChecker {
   readonly violations: string[] = [];
   /** The instance that is replayed next. */
   next = 0;
   readonly #entries = new Map<number, { readonly text: string; readonly by: string }>();
   readonly #state: ChainState;
-  /** Where each value was applied. */
-  readonly #places = new Map<string, number>();
+  /** The instance that applied each value. */
+  readonly #appliedIn = new Map<string, number>();
 
-  /** `founders` have the address of each by its name. */
-  constructor(founders: Iterable<readonly [name: string, address: string]>) {
-    this.#state = new ChainState(new Members(founders), new Sessions(new Values()));
+  constructor(initialMembers: Iterable<readonly [name: string, address: string]>) {
+    this.#state = new ChainState(new Members(initialMembers), new Sessions(new Values()));
   }
 
-  /** Takes a line that a node has printed. */
+  /** Records a node's log line, and checks that nodes agree on each chosen entry. */
   printed(name: string, line: string): void {
     if (!line.startsWith("{")) return;
     const { event, instance_number: instance, entry } = JSON.parse(line);
@@ -36,16 +34,18 @@ export class Judge {
     }
   }
 
-  /** Applies what is known by now. */
+  /** Applies the logged entries up to the first gap. */
   replay(): void {
     for (let known = this.#entries.get(this.next); known !== undefined; known = this.#entries.get(this.next)) {
       for (
         const { update: { value }, applied, isNew } of this.#state.apply(JSON.parse(known.text) as Entry, this.next)
       ) {
         if (!applied || !isNew || value === null) continue;
-        const place = this.#places.get(value);
-        if (place !== undefined) this.violations.push(`${value} was applied by instances ${place} and ${this.next}`);
-        this.#places.set(value, this.next);
+        const instance = this.#appliedIn.get(value);
+        if (instance !== undefined) {
+          this.violations.push(`${value} was applied by instances ${instance} and ${this.next}`);
+        }
+        this.#appliedIn.set(value, this.next);
       }
       this.next++;
     }
@@ -54,26 +54,26 @@ export class Judge {
   /** Whether no instance is missing so far. */
   replayedAll = true;
 
-  /** Goes on at the state of a node: who learned the instances in between was killed before it could print them. */
+  /** Skips a gap by restoring a node's state. Gaps arise when nodes are killed between learning and logging. */
   skipTo({ instanceNumber, snapshot }: NodeState): void {
     this.#state.restore(snapshot);
     this.next = instanceNumber;
     this.replayedAll = false;
   }
 
-  /** The instance that has applied the value; `null` if none has, as far as it was replayed. */
-  placeOf(value: string): number | null {
-    return this.#places.get(value) ?? null;
+  /** Returns the replayed instance that applied the value, or `null`. */
+  instanceOf(value: string): number | null {
+    return this.#appliedIn.get(value) ?? null;
   }
 
-  /** Compares what a client was told with what was replayed. */
+  /** Checks a client's outcome against the replayed chain. */
   compare(value: string, outcome: OperationOutcome): void {
-    const place = this.placeOf(value);
-    if (outcome.type === "chosen" && place !== outcome.instanceNumber) {
-      this.violations.push(`${value} was reported chosen by instance ${outcome.instanceNumber}, not ${place}`);
+    const instance = this.instanceOf(value);
+    if (outcome.type === "chosen" && instance !== outcome.instanceNumber) {
+      this.violations.push(`${value} was reported chosen by instance ${outcome.instanceNumber}, not ${instance}`);
     }
-    if (outcome.type === "not_chosen" && place !== null) {
-      this.violations.push(`${value} was reported as not chosen, and instance ${place} has applied it`);
+    if (outcome.type === "not_chosen" && instance !== null) {
+      this.violations.push(`${value} was reported as not chosen, and instance ${instance} has applied it`);
     }
   }
 }

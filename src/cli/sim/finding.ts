@@ -1,4 +1,4 @@
-// Describes a seed that breaks a rule.
+// Shrinks and reports a failing seed.
 import type { Bug } from "../../sim/bugs/bug.ts";
 import type { Style } from "../../sim/report/diagram.ts";
 import { record } from "../../sim/shrink/schedule.ts";
@@ -9,31 +9,31 @@ import { tellStory } from "../../sim/report/story.ts";
 import { asTyped, quoted } from "../shared/self.ts";
 import type { SeedOutcome, SimJob } from "./job.ts";
 
-/** A seed that breaks a rule, with its shortest story. */
+/** A failing seed with its shrunk counterexample. */
 export interface Finding extends SeedOutcome {
   readonly nodes: number;
-  /** The events that matter; `null` if a replay does not show the violation. */
+  /** `null` if replaying the storm does not reproduce the violation. */
   readonly shrunk: Shrunk | null;
 }
 
 /** Runs the storm again and shrinks it. */
-export function examine(outcome: SeedOutcome, subject: Subject, bug?: Bug): Finding {
+export function shrinkFailure(outcome: SeedOutcome, subject: Subject, bug?: Bug): Finding {
   const { schedule } = record(outcome.result.genes, subject);
   let shrunk = shrink(schedule, subject);
   const control = bug && controlOf(bug, subject);
-  // The shortest run may have lost what the rule relies on. Then it would not show what the rule is for.
+  // Shrinking may break an assumption, so that correct nodes fail too. If so, shrink again and require them to pass.
   if (control && shrunk && replay(shrunk.schedule, control).violation !== null) {
     shrunk = shrink(schedule, subject, MAX_REPLAYED_EVENTS, control) ?? shrunk;
   }
   return { ...outcome, nodes: schedule.hosts.length, shrunk };
 }
 
-/** Returns the same cluster with the rule in place. */
+/** Returns the same cluster without the planted bug. */
 function controlOf({ control }: Bug, { nodes, faults = [] }: Subject): Subject {
   return { ...control, ...(nodes !== undefined && { nodes }), faults };
 }
 
-/** Returns the command that shows the seed again. */
+/** Returns the command that reproduces the seed's storm. */
 export function replayCommand(seed: number, { bug, nodeFile, master, nodes, faults }: SimJob): string {
   return [
     `paxos sim --seed ${seed}`,
@@ -58,7 +58,7 @@ export function findingLines(
     return [
       title,
       style.red(style.escape(`${violation?.kind}: ${violation?.message}`)),
-      `It could not be shrunk; to see all of it: ${style.escape(command)} --trace FILE`,
+      `The run could not be shrunk. For a full trace: ${style.escape(command)} --trace FILE`,
     ];
   }
   const off = bug === undefined ? null : { rule: bug.rule, control: controlOf(bug, subject) };

@@ -1,21 +1,21 @@
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { definitionOf } from "./own_machine.ts";
-import { type Mistake, mistakeLines, rehearse, tallyLines } from "./rehearsal.ts";
+import { definitionOf } from "./machine_definition.ts";
+import { type Failure, failureLines, rehearse, tallyLines } from "./rehearsal.ts";
 
 const NO_SAMPLE =
-  "note: the machine has no sample(random, state), which returns a command, so its commands are guesses";
+  "note: the state machine has no sample(random, state) to generate commands, so their arguments are guessed";
 
-/** Tries the machine without a cluster, and reports it. Returns the mistake that makes the storms useless; `null` if there is none. */
-export function rehearseFirst(createMachine: () => StateMachine, terminal: Terminal, json: boolean): Mistake | null {
-  const { mistake, isOdd, tallies } = rehearse(createMachine);
+/** Dry-runs the state machine and prints the result. Returns a failure that makes running storms pointless, if any. */
+export function reportDryRun(createMachine: () => StateMachine, terminal: Terminal, json: boolean): Failure | null {
+  const { mistake, isGuessed, tallies } = rehearse(createMachine);
   const definition = definitionOf(createMachine());
-  if (definition?.makesCommands === false) terminal.note(NO_SAMPLE);
-  const lines = mistake === null ? [] : mistakeLines(mistake).map(escapeForTerminal);
-  // Clients of a cluster may never send an odd text, so this is only a hint.
-  if (mistake !== null && isOdd) {
-    terminal.note(["note: an odd command shows a weakness of the machine:", ...lines].join("\n"));
+  if (definition?.hasSample === false) terminal.note(NO_SAMPLE);
+  const lines = mistake === null ? [] : failureLines(mistake).map(escapeForTerminal);
+  // Real clients may never send a guessed command, so only warn.
+  if (mistake !== null && isGuessed) {
+    terminal.note(["note: the state machine fails on a guessed command:", ...lines].join("\n"));
     return null;
   }
   if (json) {
@@ -31,12 +31,12 @@ export function rehearseFirst(createMachine: () => StateMachine, terminal: Termi
     return mistake;
   }
   if (mistake !== null) {
-    terminal.print(`The rehearsal, without a cluster, has found a mistake in the machine:\n`);
+    terminal.print(`A dry run without a cluster found a bug in the state machine:\n`);
     for (const line of lines) terminal.print(line);
     return mistake;
   }
   if (definition === null) return null;
-  terminal.print("The rehearsal, without a cluster, has found no mistake:");
+  terminal.print("A dry run without a cluster found no bugs:");
   for (const line of tallyLines(tallies)) terminal.print(line);
   const untried = [...tallies].filter(([, { chosen, refused }]) => chosen + refused === 0).map(([name]) => name);
   if (untried.length > 0) {

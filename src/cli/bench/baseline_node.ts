@@ -1,5 +1,5 @@
-// The bound: the least that does the job of a cluster. One fixed leader, two followers, one write to each disk for all requests that wait.
-// It has no elections, and a node that falls behind stays behind. Each rung adds a guarantee, with the code of the real node.
+// The benchmark's baseline: minimal replication with a fixed leader, two followers and one disk write per batch. It has
+// no elections or catch-up. Each level adds one guarantee, using the real node's code.
 import type { Update } from "../../node/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { ClientRequest, ClientResponse, ProposeRequest } from "../../node/requests.ts";
@@ -10,9 +10,9 @@ import { type DatagramSocket, receiveAll } from "../../net/datagram_socket.ts";
 import { StateStore } from "../../storage/state_store.ts";
 import { decodeDatagram, encodePeerMessage, encodeResponses } from "../../wire/datagram.ts";
 
-/** Each rung has the guarantees of those before it. `fair` adds the complete state file. */
-export const RUNGS = ["bare", "checks", "sessions", "fair"] as const;
-export type Rung = typeof RUNGS[number];
+/** Each level includes the guarantees of the previous ones. `fair` adds the complete state file. */
+export const LEVELS = ["bare", "checks", "sessions", "fair"] as const;
+export type Level = typeof LEVELS[number];
 
 export const CLUSTER = "bound";
 const SENDER = { cluster: CLUSTER, from: "A", leaseWindowMs: 0 };
@@ -20,27 +20,27 @@ const PROPOSAL_ID = { number: 1, node: "A" };
 const FILE_BYTES = 2 ** 20;
 /** How many updates of the benchmark fit into an entry. */
 const MAX_UPDATES = 200;
-/** A message that got lost is sent again after this time, in milliseconds. */
+/** Retransmission interval for an unacknowledged accept. */
 const RESEND_MS = 50;
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
 type Accept = Extract<PeerMessage, { type: "accept" }>;
 /** A request with the port of its client. */
-type Question = readonly [request: ProposeRequest, port: number];
+type PendingRequest = readonly [request: ProposeRequest, port: number];
 
-/** One node of the bound. A leader has the ports of its followers. */
-export class BoundNode {
+/** A baseline node. It is the leader if `followers` is not empty. */
+export class BaselineNode {
   readonly #decode: (text: string) => { readonly message?: PeerMessage; readonly requests?: readonly ClientRequest[] };
   readonly #sessions: Sessions | null;
   readonly #disk: StateStore | Deno.FsFile;
-  #waiting: Question[] = [];
-  #questions: readonly Question[] = [];
+  #waiting: PendingRequest[] = [];
+  #batch: readonly PendingRequest[] = [];
   #accept: Accept | null = null;
   #instanceNumber = 0;
 
-  constructor(rung: Rung, path: string, readonly socket: DatagramSocket, readonly followers: readonly number[]) {
-    const has = (guarantee: Rung) => RUNGS.indexOf(rung) >= RUNGS.indexOf(guarantee);
+  constructor(level: Level, path: string, readonly socket: DatagramSocket, readonly followers: readonly number[]) {
+    const has = (guarantee: Level) => LEVELS.indexOf(level) >= LEVELS.indexOf(guarantee);
     this.#decode = has("checks") ? (text) => decodeDatagram(text) as object : JSON.parse;
     this.#sessions = has("sessions") ? new Sessions(new Values()) : null;
     if (this.#sessions !== null) this.#sessions.rules = rulesOf(NEWEST_VERSION);
@@ -49,7 +49,7 @@ export class BoundNode {
     receiveAll(socket, (bytes, { port }) => this.#receive(decoder.decode(bytes), port));
     let last: Accept | null = null;
     setInterval(() => {
-      if (last !== null && last === this.#accept) this.#tell(last, followers);
+      if (last !== null && last === this.#accept) this.#sendToPeers(last, followers);
       last = this.#accept;
     }, RESEND_MS);
   }
@@ -60,10 +60,12 @@ export class BoundNode {
     if (message?.type === "accept") {
       this.#apply();
       this.#save(message);
-      return this.#tell({ type: "accepted", instanceNumber: message.instanceNumber, proposalId: PROPOSAL_ID }, [port]);
+      return this.#sendToPeers({ type: "accepted", instanceNumber: message.instanceNumber, proposalId: PROPOSAL_ID }, [
+        port,
+      ]);
     }
-    // What arrives in the same turn of the event loop shares an entry.
-    if (this.#waiting.length === 0) setImmediate(() => this.#next());
+    // Batch the requests that arrive in one turn of the event loop.
+    if (this.#waiting.length === 0) setImmediate(() => this.#proposeBatch());
     const opened: ClientResponse[] = [];
     for (const request of requests) {
       if (request.operation === "propose") this.#waiting.push([request, port]);
@@ -75,13 +77,13 @@ export class BoundNode {
     if (opened.length > 0) this.#respond(opened, port);
   }
 
-  #next(): void {
+  #proposeBatch(): void {
     if (this.#accept !== null || this.#waiting.length === 0) return;
-    this.#questions = this.#waiting.splice(0, MAX_UPDATES);
-    const updates: Update[] = this.#questions.map(([{ update }]) => update);
+    this.#batch = this.#waiting.splice(0, MAX_UPDATES);
+    const updates: Update[] = this.#batch.map(([{ update }]) => update);
     const instanceNumber = ++this.#instanceNumber;
     const accept: Accept = { type: "accept", instanceNumber, proposalId: PROPOSAL_ID, value: { updates } };
-    this.#tell(accept, this.followers);
+    this.#sendToPeers(accept, this.followers);
     this.#save(accept);
   }
 
@@ -89,13 +91,13 @@ export class BoundNode {
   #accepted(instanceNumber: number): void {
     if (this.#accept?.instanceNumber !== instanceNumber) return;
     this.#apply();
-    for (const [port, questions] of Map.groupBy(this.#questions, ([, port]) => port)) {
-      const responses = questions.map(([{ requestId }]): ClientResponse => {
+    for (const [port, requests] of Map.groupBy(this.#batch, ([, port]) => port)) {
+      const responses = requests.map(([{ requestId }]): ClientResponse => {
         return { result: "proposed", outcome: "chosen", instanceNumber, text: null, requestId, node: "A" };
       });
       this.#respond(responses, port);
     }
-    this.#next();
+    this.#proposeBatch();
   }
 
   #apply(): void {
@@ -112,7 +114,7 @@ export class BoundNode {
     disk.syncDataSync();
   }
 
-  #tell(message: PeerMessage, ports: readonly number[]): void {
+  #sendToPeers(message: PeerMessage, ports: readonly number[]): void {
     this.#send(encodePeerMessage(message, SENDER), ports);
   }
 

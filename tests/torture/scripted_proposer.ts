@@ -1,45 +1,42 @@
-// A peer that never forgets: it drives instance after instance through the node under test, and holds it to its word.
+// A scripted proposer that runs instances through the node under test and checks that it keeps its promises.
 import type { PeerMessage } from "../../src/node/messages.ts";
 import { compareProposalIds, type ProposalId } from "../../src/paxos/proposal_id.ts";
 import { type DatagramSocket, openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import { decodeDatagram, encodePeerMessage } from "../../src/wire/datagram.ts";
 
-/** How long it waits for an answer before it asks again under a higher ID, in milliseconds: the node may be dead. */
-const PAUSE_MS = 20;
+/** Interval between prepares with a higher ID, which restore progress after the node is killed. */
+const RETRY_MS = 20;
 
-/** Node B of a cluster of A, B and C, of which C is down: what B drives is chosen if A votes for it. */
-export class DrivingPeer {
-  /** What is wrong with the node, a sentence each. */
+/** Plays node B in a cluster of A, B and C. C is down, so a proposal is chosen exactly when A accepts it. */
+export class ScriptedProposer {
   readonly violations: string[] = [];
-  /** How many promises and votes the node gave. */
+  /** How many promises and votes the node sent. */
   answers = 0;
-  /** The instance that it drives. */
   instanceNumber: number;
 
   readonly #awaiting = new Set<() => void>();
   readonly #socket: DatagramSocket;
   readonly #timer: ReturnType<typeof setInterval>;
   #number = 0;
-  /** The highest that the node has answered to, and where. */
-  #word: { readonly instanceNumber: number; readonly promisedId: ProposalId } | null = null;
+  /** The instance and proposal ID of the node's latest promise or vote. */
+  #lastPromise: { readonly instanceNumber: number; readonly promisedId: ProposalId } | null = null;
 
-  /** Both are ports on 127.0.0.1; it begins at the node's instance. */
+  /** Both ports are on 127.0.0.1. `instanceNumber` is the node's current instance. */
   constructor(readonly cluster: string, port: number, readonly nodePort: number, instanceNumber: number) {
     this.instanceNumber = instanceNumber;
     this.#socket = openSocket({ hostname: "127.0.0.1", port });
-    this.#timer = setInterval(() => this.#prepare(), PAUSE_MS);
+    this.#timer = setInterval(() => this.#prepare(), RETRY_MS);
     receiveAll(this.#socket, (bytes) => {
       const decoded = decodeDatagram(new TextDecoder().decode(bytes));
       if (decoded.kind === "peer") this.#receive(decoded.message);
     });
   }
 
-  /** Waits until the node votes for something. */
+  /** Waits until the node accepts a proposal. */
   nextVote(): Promise<void> {
     return new Promise((resolve) => this.#awaiting.add(resolve));
   }
 
-  /** Says no more. */
   close(): void {
     clearInterval(this.#timer);
     this.#socket.close();
@@ -48,7 +45,7 @@ export class DrivingPeer {
   #receive(message: PeerMessage): void {
     switch (message.type) {
       case "sync":
-        this.#compare("is at", message.instanceNumber, null);
+        this.#checkMonotonic("is at", message.instanceNumber, null);
         this.instanceNumber = message.instanceNumber;
         return;
       case "nack":
@@ -58,8 +55,8 @@ export class DrivingPeer {
       case "accepted": {
         const { type, instanceNumber, proposalId } = message;
         this.answers++;
-        this.#compare(type === "promise" ? "promises" : "accepts", instanceNumber, proposalId);
-        this.#word = { instanceNumber, promisedId: proposalId };
+        this.#checkMonotonic(type === "promise" ? "promises" : "accepts", instanceNumber, proposalId);
+        this.#lastPromise = { instanceNumber, promisedId: proposalId };
         if (instanceNumber !== this.instanceNumber || proposalId.number !== this.#number) return;
         if (type === "promise") return this.#accept(proposalId);
         for (const resolve of this.#awaiting) resolve();
@@ -70,7 +67,7 @@ export class DrivingPeer {
     }
   }
 
-  /** Every proposal for an instance has one value, so none needs to be adopted. */
+  /** All proposals in an instance carry the same value, so there is never another one to adopt. */
   #accept(proposalId: ProposalId): void {
     const { instanceNumber } = this;
     const value = { updates: [{ value: `value ${instanceNumber}`, session: [0, "b", instanceNumber] as const }] };
@@ -78,15 +75,15 @@ export class DrivingPeer {
     this.#send({ type: "accepted", instanceNumber, proposalId });
   }
 
-  #compare(verb: string, instanceNumber: number, id: ProposalId | null): void {
-    const word = this.#word;
-    if (word === null) return;
-    const isBelow = instanceNumber < word.instanceNumber ||
-      (id !== null && compareProposalIds(id, word.promisedId) < 0);
+  #checkMonotonic(verb: string, instanceNumber: number, id: ProposalId | null): void {
+    const last = this.#lastPromise;
+    if (last === null) return;
+    const isBelow = instanceNumber < last.instanceNumber ||
+      (id !== null && compareProposalIds(id, last.promisedId) < 0);
     if (!isBelow) return;
     const now = `${id === null ? "" : `number ${id.number} at `}instance ${instanceNumber}`;
-    const then = `number ${word.promisedId.number} at instance ${word.instanceNumber}`;
-    this.violations.push(`the node ${verb} ${now} after it has answered to ${then}`);
+    const then = `number ${last.promisedId.number} at instance ${last.instanceNumber}`;
+    this.violations.push(`the node ${verb} ${now} after promising ${then}`);
   }
 
   #prepare(): void {
@@ -97,7 +94,7 @@ export class DrivingPeer {
 
   #send(message: PeerMessage): void {
     const text = encodePeerMessage(message, { cluster: this.cluster, from: "B", leaseWindowMs: 0 });
-    // What cannot be sent is lost, and nothing answers while the node is dead.
+    // A failed send counts as packet loss.
     this.#socket.send(new TextEncoder().encode(text), { transport: "udp", hostname: "127.0.0.1", port: this.nodePort })
       .catch(() => {});
   }

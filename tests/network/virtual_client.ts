@@ -4,13 +4,13 @@ import { decodeDatagram, encodeResponses } from "../../src/wire/datagram.ts";
 import { assertEquals } from "../assert.ts";
 import type { VirtualCluster } from "../support/virtual_cluster.ts";
 
-/** The real client on the clock and the network of a virtual cluster. It has the timers and sockets of the process until it is disposed of. */
-export class FarClient implements Disposable {
+/** Runs the real client on a virtual cluster's clock and network. Replaces the platform's until disposed. */
+export class VirtualClient implements Disposable {
   /** How many datagrams the client and all nodes have sent. */
   datagrams = 0;
   readonly #real = { platform: { ...platform }, now: performance.now };
   readonly #names: readonly string[];
-  #hasNews = false;
+  #timerFired = false;
 
   /** `latencyMs` returns how long a datagram takes between the client and a node. */
   constructor(readonly cluster: VirtualCluster, readonly latencyMs: (node: string) => number) {
@@ -26,14 +26,14 @@ export class FarClient implements Disposable {
       let isStopped = false;
       cluster.schedule(delayMs, () => {
         if (isStopped) return;
-        this.#hasNews = true;
+        this.#timerFired = true;
         fire();
       });
       return () => isStopped = true;
     };
   }
 
-  /** Writes so many times, and returns how long each commit took, in milliseconds. */
+  /** Performs `count` writes and returns their latencies in milliseconds. */
   async commit(count: number): Promise<number[]> {
     const { cluster } = this;
     const nodes = Object.fromEntries(this.#names.map((name, index) => [name, { host: "127.0.0.1", port: index + 1 }]));
@@ -41,12 +41,12 @@ export class FarClient implements Disposable {
     const timesMs: number[] = [];
     while (timesMs.length < count) {
       const beganMs = cluster.nowMs;
-      const told = client.propose("x");
-      while (!await Promise.race([told, new Promise((resolve) => setImmediate(resolve))])) {
-        this.#hasNews = false;
-        cluster.runUntil(() => this.#hasNews);
+      const result = client.propose("x");
+      while (!await Promise.race([result, new Promise((resolve) => setImmediate(resolve))])) {
+        this.#timerFired = false;
+        cluster.runUntil(() => this.#timerFired);
       }
-      assertEquals((await told).outcome, "chosen");
+      assertEquals((await result).outcome, "chosen");
       timesMs.push(cluster.nowMs - beganMs);
     }
     client.close();

@@ -1,4 +1,4 @@
-// Three nodes with a secret, each on a host of its own, and a fourth host for clients.
+// Three nodes with a secret on separate hosts, and a fourth host for clients.
 import { newSecret } from "../../src/security/secret.ts";
 import { assertMatch } from "../assert.ts";
 import type { HostProcess, Hosts } from "./hosts.ts";
@@ -9,14 +9,14 @@ export const SERVERS: readonly number[] = [1, 2, 3];
 export const CLIENT = 4;
 const nodeOn = (host: number) => "ABC"[host - 1]!;
 
-/** `await using` ends the nodes, and removes their files. */
-export class SpreadCluster implements AsyncDisposable {
+/** `await using` kills the nodes and removes their files. */
+export class MultiHostCluster implements AsyncDisposable {
   readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-network-" });
   readonly config: string = `${this.directory}/paxos.json`;
   /** The last process of each node, by host. */
   readonly running: Map<number, HostProcess> = new Map();
 
-  /** The configuration calls each host by this prefix and its number. */
+  /** Each host's configured address is `prefix` followed by its number. */
   constructor(readonly hosts: Hosts, prefix = "10.77.0.") {
     const nodes = Object.fromEntries(SERVERS.map((host) => [nodeOn(host), { host: `${prefix}${host}`, port: 1234 }]));
     Deno.writeTextFileSync(this.config, JSON.stringify({ cluster: "net", nodes, secretFile: "secret" }));
@@ -31,7 +31,7 @@ export class SpreadCluster implements AsyncDisposable {
     return node;
   }
 
-  /** Runs a command on the host of the clients. */
+  /** Runs a `paxos` command on the client host. */
   paxos(command: string, ...args: string[]): ReturnType<Hosts["paxos"]> {
     return this.hosts.paxos(CLIENT, command, "--config", this.config, ...args);
   }
@@ -48,7 +48,7 @@ export class SpreadCluster implements AsyncDisposable {
     return code === 0 ? stdout.trim() : stdout + stderr;
   }
 
-  /** Waits until `paxos status` finds nothing wrong. */
+  /** Waits until `paxos status` exits with code 0. */
   async healthy(): Promise<void> {
     const untilMs = performance.now() + 40_000;
     while (true) {

@@ -1,12 +1,11 @@
-// What is done to a cluster of processes: signals, cuts, weather, lost disks, members that come and go.
 import type { Random } from "../../src/machine/random.ts";
 import type { Cluster } from "../support/cluster.ts";
-import { FINE } from "./faulty_socket.ts";
+import { NO_FAULTS } from "./faulty_socket.ts";
 import { mayLose, membersOf, removable } from "./losses.ts";
 
-/** Does it, until it is told to stop. */
-export class Tormentor {
-  /** How often each thing was done. */
+/** Injects crashes, pauses, partitions, packet faults, disk faults and membership changes into a real cluster. */
+export class Nemesis {
+  /** How often each fault was injected. */
   readonly counts = {
     kills: 0,
     "all at once": 0,
@@ -18,22 +17,22 @@ export class Tormentor {
     joined: 0,
     removed: 0,
   };
-  /** What nodes did that they must not, a sentence each. */
+  /** Unexpected node exits. */
   readonly violations: string[] = [];
-  /** The nodes that somebody is at: none is killed that is being started. */
+  /** Nodes reserved by a fault in progress, so that no other fault kills one while it restarts. */
   readonly #busy = new Set<string>();
-  /** Memories whose removal was asked for: it may come late. */
+  /** Storage IDs whose removal was requested and may still take effect. */
   readonly #leaving = new Set<string>();
 
-  /** `names` are all nodes that may ever run. Chance decides what is done; when it happens is up to the machine. */
+  /** `names` lists every node that may run. `random` picks the faults, but their timing is not reproducible. */
   constructor(readonly cluster: Cluster, readonly names: readonly string[], readonly random: Random) {
     for (const name of cluster.names) this.#watch(name);
   }
 
-  /** Torments for so long, then heals everything and brings all members back. */
-  async torment(ms: number): Promise<void> {
+  /** Injects faults for `ms`, then heals the network and leaves all members running. */
+  async injectFaults(ms: number): Promise<void> {
     const endMs = performance.now() + ms;
-    const again = async (meanMs: number, act: () => Promise<void> | void) => {
+    const repeat = async (meanMs: number, act: () => Promise<void> | void) => {
       while (true) {
         await pause(Math.min(this.random.wait(meanMs), endMs - performance.now()));
         if (performance.now() >= endMs) return;
@@ -41,30 +40,30 @@ export class Tormentor {
       }
     };
     await Promise.all([
-      again(2000, () => this.#crash()),
-      again(3000, () => this.#pause()),
-      again(2500, () => this.#cut()),
-      again(4000, () => this.#slowDisks()),
-      again(1500, () => this.#changeWeather()),
-      again(2500, () => this.random.chance(0.5) ? this.#loseDisk() : this.#changeMembers()),
+      repeat(2000, () => this.#crash()),
+      repeat(3000, () => this.#pause()),
+      repeat(2500, () => this.#partition()),
+      repeat(4000, () => this.#slowDisks()),
+      repeat(1500, () => this.#changePacketFaults()),
+      repeat(2500, () => this.random.chance(0.5) ? this.#loseDisk() : this.#changeMembers()),
     ]);
-    await this.#tell(this.names, FINE);
+    await this.#setFaults(this.names, NO_FAULTS);
   }
 
-  /** A node may end by itself only when it has been removed. */
+  /** Records a violation if the node exits for any reason other than removal from the cluster. */
   #watch(name: string): void {
     const process = this.cluster.running.get(name)!;
     process.exited.then((code) => {
       if (this.cluster.running.get(name) !== process) return;
       this.cluster.running.delete(name);
       if (code === 0 && process.tail.includes("was removed from the cluster")) return;
-      this.violations.push(`node ${name} ended by itself with exit code ${code}: ${process.tail}`);
+      this.violations.push(`node ${name} exited unexpectedly with code ${code}: ${process.tail}`);
     });
   }
 
   async #crash(): Promise<void> {
     const all = this.random.chance(0.1);
-    await this.#with(all ? this.names.length : 1, async (victims) => {
+    await this.#withNodes(all ? this.names.length : 1, async (victims) => {
       this.counts.kills += victims.length;
       if (all) this.counts["all at once"]++;
       await this.cluster.kill(victims);
@@ -74,7 +73,7 @@ export class Tormentor {
   }
 
   async #pause(): Promise<void> {
-    await this.#with(1, async ([name]) => {
+    await this.#withNodes(1, async ([name]) => {
       this.counts.pauses++;
       const { pid } = this.cluster.running.get(name!)!;
       Deno.kill(pid, "SIGSTOP");
@@ -83,39 +82,39 @@ export class Tormentor {
     });
   }
 
-  /** Some nodes no longer reach the others, or are no longer reached either. */
-  async #cut(): Promise<void> {
+  /** Partitions the nodes for a while, in one direction or both. */
+  async #partition(): Promise<void> {
     this.counts.cuts++;
     const shuffled = this.random.shuffled(this.names);
     const part = shuffled.slice(0, 1 + this.random.below(shuffled.length - 1));
     const others = shuffled.filter((name) => !part.includes(name));
-    await this.#tell(part, { cuts: this.#portsOf(others) });
-    if (this.random.chance(0.7)) await this.#tell(others, { cuts: this.#portsOf(part) });
+    await this.#setFaults(part, { cuts: this.#portsOf(others) });
+    if (this.random.chance(0.7)) await this.#setFaults(others, { cuts: this.#portsOf(part) });
     await pause(this.random.wait(700));
-    await this.#tell(this.names, { cuts: [] });
+    await this.#setFaults(this.names, { cuts: [] });
   }
 
   async #slowDisks(): Promise<void> {
     const { random, names } = this;
     this.counts["slow disks"]++;
-    await this.#tell(random.chance(0.5) ? names : [random.pick(names)], { saveMs: random.between(20, 400) });
+    await this.#setFaults(random.chance(0.5) ? names : [random.pick(names)], { saveMs: random.between(20, 400) });
     await pause(random.wait(700));
-    await this.#tell(names, { saveMs: 0 });
+    await this.#setFaults(names, { saveMs: 0 });
   }
 
-  async #changeWeather(): Promise<void> {
+  async #changePacketFaults(): Promise<void> {
     const { random } = this;
     this.counts.weather++;
-    await this.#tell(this.names, {
+    await this.#setFaults(this.names, {
       loss: random.chance(0.5) ? 0.2 * random.unit() : 0,
       duplication: random.chance(0.5) ? 0.2 * random.unit() : 0,
       delayMs: random.chance(0.3) ? random.wait(20) : 0,
     });
   }
 
-  /** The node comes back by the usual command, as a new memory. */
+  /** Restarts a node with its usual command, after deleting its state file if the cluster can tolerate that. */
   async #loseDisk(): Promise<void> {
-    await this.#with(1, async ([name]) => {
+    await this.#withNodes(1, async ([name]) => {
       await this.cluster.kill([name!]);
       this.counts.kills++;
       if (mayLose(name!, this.cluster, this.names, this.#leaving)) {
@@ -134,15 +133,15 @@ export class Tormentor {
       const name = random.pick(missing);
       this.counts.joined++;
       this.#busy.add(name);
-      // It may run, and wait for somebody to start it like this.
+      // The node may be running already, waiting to be restarted with --join.
       await cluster.kill([name]);
       await this.#start([name], "--join").finally(() => this.#busy.delete(name));
       return;
     }
     const name = random.pick(members);
-    const memory = removable(name, cluster, names, this.#leaving);
-    if (memory === null) return;
-    this.#leaving.add(memory);
+    const storageId = removable(name, cluster, names, this.#leaving);
+    if (storageId === null) return;
+    this.#leaving.add(storageId);
     const { outcome } = await cluster.client.remove(name, { timeoutMs: 2000 });
     if (outcome === "chosen") this.counts.removed++;
   }
@@ -154,8 +153,8 @@ export class Tormentor {
     }));
   }
 
-  /** Takes so many of the nodes that run, and gives them back afterwards. */
-  async #with(count: number, act: (names: readonly string[]) => Promise<void>): Promise<void> {
+  /** Reserves up to `count` random running nodes while `act` runs. */
+  async #withNodes(count: number, act: (names: readonly string[]) => Promise<void>): Promise<void> {
     const free = this.names.filter((name) => !this.#busy.has(name) && this.cluster.running.has(name));
     const taken = this.random.shuffled(free).slice(0, count);
     if (taken.length === 0) return;
@@ -163,7 +162,7 @@ export class Tormentor {
     await act(taken).finally(() => taken.forEach((name) => this.#busy.delete(name)));
   }
 
-  async #tell(names: readonly string[], faults: object): Promise<void> {
+  async #setFaults(names: readonly string[], faults: object): Promise<void> {
     await Promise.all(names.map((name) => this.cluster.running.get(name)?.tell(JSON.stringify(faults))));
   }
 
@@ -172,7 +171,7 @@ export class Tormentor {
   }
 }
 
-/** Waits; at least until the next turn. */
+/** Sleeps for `ms`, and at least until the next turn of the event loop. */
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, Math.max(ms, 0)));
 }

@@ -2,10 +2,10 @@ import { encodeRun } from "../../lab/link.ts";
 import { runOf } from "../../lab/model/recordings.ts";
 import { asTyped } from "../shared/self.ts";
 import type { SimJob } from "./job.ts";
-import type { Finding } from "./story.ts";
+import type { Finding } from "./finding.ts";
 
-/** Returns the command that shows the events in the lab; `null` if the page does not have these nodes. */
-export async function watchCommand(
+/** Returns the command that opens the counterexample in the lab; `null` if the lab cannot run these nodes. */
+export async function labCommand(
   { seed, shrunk }: Finding,
   { bug, master, nodeFile, faults }: SimJob,
 ): Promise<string | null> {

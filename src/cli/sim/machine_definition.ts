@@ -1,31 +1,31 @@
-// What the simulator learns from a machine that `defineMachine` has made.
+// Extracts the command generator and invariant from a state machine built with `defineMachine`.
 import type { StateMachine } from "../../node/state/state_machine.ts";
 
-/** The parts of a definition that tests use. */
+/** The parts of a definition that the simulator uses. */
 export interface TestedDefinition {
   readonly commands: object;
   readonly queries: object;
-  /** Whether the machine makes its own commands. Otherwise they are guesses. */
-  readonly makesCommands: boolean;
-  /** Returns a command as text. */
+  /** Whether the definition has a `sample` function. Without one, command arguments are guessed. */
+  readonly hasSample: boolean;
+  /** Generates a random command, as JSON. */
   sample(random: () => number, state: unknown): string;
-  /** Throws if the state breaks a rule of its author. */
+  /** Throws if the state violates the user's invariant. */
   check(state: unknown): void;
 }
 
-interface Written {
+interface UserDefinition {
   readonly commands: object;
   readonly queries?: object;
   sample?(random: () => number, state: unknown): unknown;
   check?(state: unknown): void;
 }
 
-/** Arguments for machines that make no commands of their own. */
+/** Command arguments to try when the definition has no `sample`. */
 const GUESSES = [undefined, "a", "b", 1, 2, -1];
 
-/** Returns the definition of a machine; `null` if it has none. The machine may come from another copy of the library. */
+/** Returns the machine's definition, if any. Avoids `instanceof`, since the user may import another library copy. */
 export function definitionOf(machine: StateMachine): TestedDefinition | null {
-  const { definition } = machine as { readonly definition?: Written };
+  const { definition } = machine as { readonly definition?: UserDefinition };
   if (typeof definition?.commands !== "object") return null;
   const { commands, queries = {} } = definition;
   const names = Object.keys(commands);
@@ -33,7 +33,7 @@ export function definitionOf(machine: StateMachine): TestedDefinition | null {
   return {
     commands,
     queries,
-    makesCommands: definition.sample !== undefined,
+    hasSample: definition.sample !== undefined,
     sample: (random, state) => {
       const guess = [pick(random, names), pick(random, GUESSES)];
       return JSON.stringify(definition.sample?.(random, state) ?? guess.filter((part) => part !== undefined));
