@@ -48,7 +48,7 @@ systemTest("one line installs the program from git or from a package, and anothe
     for (const text of [STOCK, NPM_STOCK]) {
       Deno.writeTextFileSync(`${project}/stock.ts`, text);
       const stormed = await output(project, "env", ...without, paxos, "sim", "--seeds", "4");
-      assertMatch(stormed, /has found no mistake/);
+      assertMatch(stormed, /found no bugs/);
     }
     await output(prefix, "npm", "uninstall", "--global", `--prefix=${prefix}`, npm.name);
     assertEquals([...Deno.readDirSync(`${prefix}/bin`)], []);

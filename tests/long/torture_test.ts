@@ -17,7 +17,7 @@ async function findIn(file: string): Promise<string> {
 systemTest("a short torture run injects faults, completes operations and finds no violation", async () => {
   const { violations, operations, instances, faults } = await torture(SHORT);
   assertEquals(violations, []);
-  assert(instances > 10 && faults.kills > 0 && faults.weather > 0, JSON.stringify({ instances, faults }));
+  assert(instances > 10 && faults.kills > 0 && faults["packet faults"] > 0, JSON.stringify({ instances, faults }));
   assert(operations["read ok"]! > 0 && operations["write chosen"]! > 0, JSON.stringify(operations));
 });
 
@@ -26,5 +26,5 @@ systemTest("torture detects stale local reads", async () => {
 });
 
 systemTest("torture detects nodes that choose without a quorum", async () => {
-  assertMatch(await findIn("lone_node.ts"), /instance \d+ chose .* at node ., and .* at node ./);
+  assertMatch(await findIn("quorum_of_one_node.ts"), /instance \d+ chose .* at node ., and .* at node ./);
 });

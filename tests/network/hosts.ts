@@ -1,7 +1,7 @@
 // Test hosts in network namespaces, each with its own interface, firewall and hosts file. Requires root.
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
-import { hasPermissions } from "../permissions.ts";
+import { type Requirement, succeeds } from "../permissions.ts";
 
 async function run(command: string, ...args: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
   const { code, stdout, stderr } = await new Deno.Command(command, { args, stdin: "null" }).output();
@@ -22,25 +22,14 @@ export function denoRun(file: string): string[] {
 /** Random, because concurrent tests in one process each create a network. */
 const newName = () => `px${crypto.randomUUID().slice(0, 8)}`;
 
-async function canMakeHosts(): Promise<boolean> {
-  if (!hasPermissions || Deno.build.os !== "linux" || Deno.uid() !== 0) return false;
-  const name = newName();
-  try {
-    Deno.statSync("/dev/net/tun");
-    await runOrThrow("nft", "--version");
-    await runOrThrow("ip", "netns", "add", name);
-    await runOrThrow("ip", "netns", "del", name);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-/** Whether network namespaces can be created here. */
-export const HAS_HOSTS: boolean = await canMakeHosts();
-if (hasPermissions && !HAS_HOSTS) {
-  console.log("Skipped network namespace tests: they need Linux, root, /dev/net/tun, iproute2 and nftables");
-}
+/** What `Hosts` needs. The probe creates a namespace, because root in a container may not be allowed to. */
+export const NAMESPACES: Requirement = succeeds(
+  "root on Linux with /dev/net/tun + iproute2 + nftables",
+  "sh",
+  "-c",
+  'test -e /dev/net/tun && nft --version && ip netns add "$0" && ip netns del "$0"',
+  newName(),
+);
 
 /** Hosts `h1`, `h2` and so on at 10.77.0.1, 10.77.0.2 and so on, on one network. `await using` removes them and their processes. */
 export class Hosts implements AsyncDisposable {

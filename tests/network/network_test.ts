@@ -1,17 +1,16 @@
 // A cluster on separate hosts, under realistic network faults.
+import { longTest } from "../permissions.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { HAS_HOSTS, Hosts } from "./hosts.ts";
+import { Hosts, NAMESPACES } from "./hosts.ts";
 import { CLIENT, MultiHostCluster, SERVERS } from "./multi_host_cluster.ts";
 
 const ALL = [...SERVERS, CLIENT];
 const hostsFile = (last = "10.77.0.3") => `10.77.0.1 db1\n10.77.0.2 db2\n${last} db3\n`;
 
-Deno.test({
-  name:
-    "a cluster survives DNS delays, dropped fragments, disk loss, address changes, one-way partitions and blocked UDP",
-  ignore: !HAS_HOSTS,
-  async fn(t) {
+longTest(
+  "a cluster survives DNS delays, dropped fragments, disk loss, address changes, one-way partitions and blocked UDP",
+  async (t) => {
     await using hosts = await Hosts.create(CLIENT);
     await using cluster = new MultiHostCluster(hosts, "db");
     const node = (host: number) => cluster.running.get(host)!;
@@ -84,4 +83,5 @@ Deno.test({
       assertEquals(await cluster.get("A", "--local"), "over TCP");
     });
   },
-});
+  { needs: [NAMESPACES] },
+);

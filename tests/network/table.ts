@@ -4,7 +4,7 @@
 import { parseArgs } from "node:util";
 import { memberArguments } from "../bench/etcd_cluster.ts";
 import { measureCommits } from "./commits.ts";
-import { HAS_HOSTS, Hosts } from "./hosts.ts";
+import { Hosts, NAMESPACES } from "./hosts.ts";
 import { CLIENT, MultiHostCluster, SERVERS } from "./multi_host_cluster.ts";
 import type { Commits } from "./writer.ts";
 
@@ -18,7 +18,10 @@ if (![count, ...roundTripsMs].every((number) => number > 0)) {
   console.error("round trips and --commits must be positive numbers, as in: deno task round-trips 20 80 --commits 50");
   Deno.exit(2);
 }
-if (!HAS_HOSTS) Deno.exit(1);
+if (!NAMESPACES.isMet()) {
+  console.error(`This benchmark needs ${NAMESPACES.name}.`);
+  Deno.exit(1);
+}
 
 async function paxos(hosts: Hosts, ...flags: string[]): Promise<Commits> {
   await using cluster = new MultiHostCluster(hosts);

@@ -11,7 +11,7 @@ export class Nemesis {
     "all at once": 0,
     pauses: 0,
     cuts: 0,
-    weather: 0,
+    "packet faults": 0,
     "slow disks": 0,
     "lost disks": 0,
     joined: 0,
@@ -104,7 +104,7 @@ export class Nemesis {
 
   async #changePacketFaults(): Promise<void> {
     const { random } = this;
-    this.counts.weather++;
+    this.counts["packet faults"]++;
     await this.#setFaults(this.names, {
       loss: random.chance(0.5) ? 0.2 * random.unit() : 0,
       duplication: random.chance(0.5) ? 0.2 * random.unit() : 0,

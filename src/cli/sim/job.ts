@@ -66,7 +66,7 @@ export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJ
     ...(master && { stormMs: MASTER_STORM_MS }),
     ...bug === null ? composition : findBug(bug)?.subject,
     ...(nodes !== null && { nodes }),
-    // A user's strategy need not recover from everything that the built-in ones do.
+    // Heal every link after the faults, because a user's strategy may need all of them.
     ...(nodeFile !== null && { losesForGood: false }),
     ...(faults.length > 0 && { faults }),
   };
