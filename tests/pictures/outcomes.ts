@@ -55,7 +55,7 @@ const [WIDTH, HEIGHT, MARGIN, LINE] = [330, 236, 16, 42];
 /** Each outcome's meaning, and what the user should do next. */
 const MEANING: Readonly<Record<Scenario["outcome"], readonly [string, string]>> = {
   chosen: ["The value is set.", "Go on."],
-  not_chosen: ["It is not set, and never will be.", "Read the value, and decide anew."],
+  not_chosen: ["It is not set, and never will be.", "Read the value, and decide again."],
   unknown: ["It may be set later, or never.", "Read the value before you try again."],
 };
 
