@@ -5,7 +5,7 @@ import type { MemberChange, Members } from "../node/membership/members.ts";
 import { PendingUpdates } from "../node/pending_updates.ts";
 import { QuorumCheck } from "../node/peers/quorum_check.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
-import { SoleFounding } from "../sim/bugs/acquainted.ts";
+import { SingleClusterBootstrap } from "../sim/bugs/skip_admission_checks.ts";
 import type { Constructor } from "../strategies/constructor.ts";
 import type { Resolving } from "../strategies/resolution.ts";
 import type { Plan } from "./model.ts";
@@ -55,7 +55,7 @@ export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>
     override readonly proposals: PendingUpdates = new GeneratedUpdates(this, plan);
     override readonly introductions: Heartbeats = new NoHeartbeats(this);
     override readonly reach: QuorumCheck = new AssumedQuorum(this);
-    override readonly foundings: Bootstrap = new SoleFounding(this);
+    override readonly foundings: Bootstrap = new SingleClusterBootstrap(this);
 
     override start(): void {
       super.start();

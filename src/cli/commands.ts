@@ -42,7 +42,7 @@ const LOADERS = new Map(Object.values(GROUPS).flatMap((group) => Object.entries(
 const INTERNAL: ReadonlyMap<string, Loader> = new Map([
   ["completion-words", () => import("./completions.ts").then(({ completionWordsFor }) => completionWordsFor(COMMANDS))],
   ["child-node", () => import("./child_node.ts").then(({ childNode }) => childNode)],
-  ["bench-bound", () => import("./bench/bound.ts").then(({ benchBound }) => benchBound)],
+  ["bench-bound", () => import("./bench/baseline.ts").then(({ benchBaseline }) => benchBaseline)],
   ["elect-guard", () => import("./elect/guard.ts").then(({ electGuard }) => electGuard)],
 ]);
 

@@ -6,7 +6,7 @@ import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
 /** Minimum supported Deno version. */
-export const LEAST_DENO = "2.9.0";
+export const MIN_DENO = "2.9.0";
 
 /** Runs the command line and returns the exit code. Errors go to standard error. */
 export async function run(
@@ -14,8 +14,8 @@ export async function run(
   terminal: Terminal,
   deno: string = Deno.version.deno,
 ): Promise<number> {
-  if (isOlder(deno, LEAST_DENO)) {
-    terminal.note(`error: paxos needs Deno ${LEAST_DENO} or later, and this is ${deno}. Run: deno upgrade`);
+  if (isOlder(deno, MIN_DENO)) {
+    terminal.note(`error: paxos needs Deno ${MIN_DENO} or later, and this is ${deno}. Run: deno upgrade`);
     return EXIT.usage;
   }
   const [first, ...rest] = args;

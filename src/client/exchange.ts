@@ -8,10 +8,10 @@ import { Connections } from "../net/connections.ts";
 import { type DatagramSocket, maxDatagramBytes, receiveAll } from "../net/datagram_socket.ts";
 import { isNamed } from "../platform/errors.ts";
 import { platform } from "../platform/platform.ts";
-import { CipherNegotiation, type Letter } from "../security/cipher_negotiation.ts";
-import { type AuthFailure, objectionIn, unsealedRefusalIn } from "../security/auth_failures.ts";
+import { CipherNegotiation, type OutgoingMessage } from "../security/version_1_negotiation.ts";
+import { type AuthFailure, parseAuthFailure, parsePlaintextRefusal } from "../security/auth_failures.ts";
 import { fingerprintIn, type MessageSecurity, PLAIN, type Protection } from "../security/message_security.ts";
-import { ROUTINE_LOOK_MS, URGENT_LOOK_MS } from "../security/secret_file.ts";
+import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../security/secret_file.ts";
 import { clientRequest } from "../wire/client_shapes.ts";
 import { decodeDatagram, encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
 import { legacyCauseOf } from "./legacy_causes.ts";
@@ -170,9 +170,9 @@ export class Exchange {
   #reloadSecrets(batch: readonly Pending[]): void {
     const { security } = this.options;
     if (security === null) return;
-    security.refresh(batch.some(({ sent }) => sent > 0) ? URGENT_LOOK_MS : ROUTINE_LOOK_MS);
-    if (security.manner === this.#protection) return;
-    this.#protection = security.manner;
+    security.refresh(batch.some(({ sent }) => sent > 0) ? MIN_RELOAD_INTERVAL_MS : RELOAD_INTERVAL_MS);
+    if (security.protection === this.#protection) return;
+    this.#protection = security.protection;
     // Responses use the secret of their request, which is being retired, so resend over TCP with the new one.
     for (const pending of this.#pending.values()) pending.connection = null;
   }
@@ -227,7 +227,7 @@ export class Exchange {
     }
   }
 
-  #encode(node: string, requests: readonly ClientRequest[], maxUnits: number): Letter[] {
+  #encode(node: string, requests: readonly ClientRequest[], maxUnits: number): OutgoingMessage[] {
     return encodeRequests(requests, this.options.cluster, maxUnits).map((text) => {
       const bytes = encodeText(text);
       return this.#negotiation?.write(node, bytes) ?? { bytes, question: null };
@@ -244,22 +244,26 @@ export class Exchange {
   }
 
   #receivedLine(line: Uint8Array, connection: Connection): void {
-    const refusal = unsealedRefusalIn(line);
+    const refusal = parsePlaintextRefusal(line);
     if (refusal === null) return this.#received(line, connection.stream.address, true);
     const node = [...this.#pending.values()].find(({ node }) => this.#connections.to(node) === connection)?.node;
     if (node === undefined) return;
-    const failure = objectionIn(refusal, node, this.#protection === PLAIN ? null : fingerprintIn(this.#protection));
+    const failure = parseAuthFailure(
+      refusal,
+      node,
+      this.#protection === PLAIN ? null : fingerprintIn(this.#protection),
+    );
     this.#authFailures.set(node, { failure, atMs: performance.now() });
   }
 
   #received(bytes: Uint8Array, from: Deno.NetAddr, isConnected: boolean): void {
     const { security, book } = this.options;
-    const opened = security === null ? { sender: null, payload: bytes, manner: PLAIN } : security.open(bytes);
+    const opened = security === null ? { sender: null, payload: bytes, protection: PLAIN } : security.open(bytes);
     if ("refused" in opened) return;
-    const { sender, payload, manner } = opened;
+    const { sender, payload, protection } = opened;
     const decoded = decodeDatagram(decoder.decode(payload));
     if (decoded.kind !== "responses") return;
-    if (sender !== null) this.#negotiation?.heard(sender, manner);
+    if (sender !== null) this.#negotiation?.heard(sender, protection);
     for (const response of decoded.responses) {
       if (sender !== null && this.#negotiation?.refused(sender, response.requestId)) this.#resendTo(sender);
       const pending = this.#pending.get(
@@ -269,7 +273,7 @@ export class Exchange {
       this.#authFailures.delete(pending.node);
       if (response.result === "refused" && (response.cause ?? legacyCauseOf(response)) === "use_tcp") {
         if (!isRead(pending.request)) pending.connection = null;
-        this.#connections.insist(pending.node);
+        this.#connections.clearReconnectDelay(pending.node);
         if (!isInFlightOverTcp(pending)) this.#sendOverTcp(pending.node, [pending], () => pending.finish(response));
         continue;
       }

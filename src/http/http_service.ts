@@ -1,6 +1,6 @@
 import { PaxosClient } from "../client/client.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
-import { standingValue } from "../service/replies.ts";
+import { defaultKeyValue } from "../service/replies.ts";
 import type { StatusResult } from "../node/requests.ts";
 import { isIpv6, isLoopback } from "../net/addresses.ts";
 import { type ClusterConfiguration, nodeAddress } from "../config/configuration.ts";
@@ -175,7 +175,7 @@ export class HttpService {
 
   #status(status: StatusResult | null): Response {
     const { observed: { node }, name } = this.#options;
-    return json(status === null ? 503 : 200, statusToJson(name, status, standingValue(node)));
+    return json(status === null ? 503 : 200, statusToJson(name, status, defaultKeyValue(node)));
   }
 
   #events(method: string): Response {

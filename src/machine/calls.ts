@@ -72,7 +72,7 @@ function tryParse(text: string): unknown {
 }
 
 /** Formats a command for display, as in `add {"item":"chair"}`. Other strings are returned unchanged. */
-export function wordsOf(value: string): string {
+export function formatCommand(value: string): string {
   const json = value.startsWith("[") ? tryParse(value) : null;
   const calls: readonly unknown[] = Array.isArray(json) && json.length > 0 && json.every(Array.isArray) ? json : [json];
   const isCall = (call: unknown): call is readonly unknown[] =>

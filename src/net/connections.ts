@@ -57,7 +57,7 @@ export class Connections {
   }
 
   /** Clears the reconnect delay, for a message that cannot fall back to UDP. */
-  insist(name: string): void {
+  clearReconnectDelay(name: string): void {
     this.#linkTo(name).failedAtMs = null;
   }
 

@@ -1,5 +1,5 @@
 import type { Entry, Update } from "./entry.ts";
-import { MAX_ENTRY_BYTES, MAX_SESSIONS_AT_WORK } from "./state/limits.ts";
+import { MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "./state/limits.ts";
 import type { MemberChange, Members } from "./membership/members.ts";
 import type { ClientAddress } from "./ports.ts";
 import type { UpdateResult } from "./state/sessions.ts";
@@ -25,7 +25,7 @@ export interface Proposal {
 }
 
 /** Maximum number of pending updates. */
-export const MAX_PROPOSALS: number = 2 * MAX_SESSIONS_AT_WORK;
+export const MAX_PROPOSALS: number = 2 * MAX_ACTIVE_SESSIONS;
 
 /** The queue limit under overload. In a longer queue, updates would reach the front just as they time out. */
 export const SHORT_QUEUE = 1024;

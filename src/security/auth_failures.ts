@@ -26,7 +26,7 @@ const MAX_REFUSAL_BYTES = 1000;
 const NO_REQUEST = '"requestId":""';
 
 /** Returns the refusal in a plaintext line with an empty request ID; otherwise `null`. */
-export function unsealedRefusalIn(line: Uint8Array): RefusedResponse | null {
+export function parsePlaintextRefusal(line: Uint8Array): RefusedResponse | null {
   const text = line.length > MAX_REFUSAL_BYTES ? "" : new TextDecoder().decode(line);
   if (!text.includes(NO_REQUEST)) return null;
   // The decoder rejects an empty request ID.
@@ -36,7 +36,11 @@ export function unsealedRefusalIn(line: Uint8Array): RefusedResponse | null {
 }
 
 /** Interprets a refusal from the address of node `asked`. `own` is the fingerprint of the client's secret, if any. */
-export function objectionIn({ node, reason }: RefusedResponse, asked: string, own: string | null): AuthFailure | null {
+export function parseAuthFailure(
+  { node, reason }: RefusedResponse,
+  asked: string,
+  own: string | null,
+): AuthFailure | null {
   if (node !== asked) return { kind: "other_configuration", text: `node ${node} is at the address of node ${asked}` };
   const wrong = (text: string): AuthFailure => ({ kind: "wrong_secret", text: `node ${node} ${text}` });
   const says = (refusal: Refusal) => reason.includes(`this message has ${refusal}`);

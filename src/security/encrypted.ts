@@ -167,7 +167,7 @@ export function hintOf(bytes: Uint8Array): number {
 }
 
 /** Parses the header without copying. Returns `null` if the message is not in the encrypted format. */
-export function decodeSealed(bytes: Uint8Array): EncryptedHeader | null {
+export function decodeEncryptedHeader(bytes: Uint8Array): EncryptedHeader | null {
   const cipher = cipherOf(bytes);
   if (cipher === null || bytes[PREFIX_LENGTH] !== SPACE) return null;
   const start = PREFIX_LENGTH + 1;

@@ -1,10 +1,10 @@
 import { NONE, type Secrets } from "./secret.ts";
-import { SecretFile, URGENT_LOOK_MS } from "./secret_file.ts";
+import { MIN_RELOAD_INTERVAL_MS, SecretFile } from "./secret_file.ts";
 import {
   type Cipher,
   CIPHERS,
   type Crypto,
-  decodeSealed,
+  decodeEncryptedHeader,
   DecryptionKey,
   EncryptionKey,
   fingerprintOf,
@@ -25,13 +25,13 @@ export const PLAIN: Protection = "plain";
 const SIGNED = "signed";
 
 /** Returns whether the protection is a signature without encryption. */
-export function isSigned(manner: Protection): boolean {
-  return manner.startsWith(SIGNED);
+export function isSigned(protection: Protection): boolean {
+  return protection.startsWith(SIGNED);
 }
 
 /** Returns the secret's fingerprint, or `NONE` for `PLAIN`. */
-export function fingerprintIn(manner: Protection): string {
-  return manner === PLAIN ? NONE : manner.slice(manner.indexOf("-") + 1);
+export function fingerprintIn(protection: Protection): string {
+  return protection === PLAIN ? NONE : protection.slice(protection.indexOf("-") + 1);
 }
 
 /** The result of checking a message: its sender and content, or why it was refused. */
@@ -39,7 +39,7 @@ export type Opened = {
   /** The authenticated sender; `null` for an unprotected message. */
   readonly sender: string | null;
   readonly payload: Uint8Array;
-  readonly manner: Protection;
+  readonly protection: Protection;
 } | Refused;
 
 /** Why a message was refused. */
@@ -68,7 +68,7 @@ const LINE_START = "Y".charCodeAt(0);
 
 interface KnownKey {
   readonly sender: string;
-  readonly manner: Protection;
+  readonly protection: Protection;
   readonly key: DecryptionKey;
 }
 
@@ -151,29 +151,29 @@ export class MessageSecurity {
   }
 
   /** The default protection of outgoing messages. */
-  get manner(): Protection {
+  get protection(): Protection {
     return this.#protection;
   }
 
   /** The protection for nodes of protocol version 1, which cannot decrypt. */
-  get signedManner(): Protection {
+  get signedProtection(): Protection {
     return this.#protection === PLAIN ? PLAIN : `${SIGNED}-${this.#fingerprints[0]}`;
   }
 
-  allows(manner: Protection): boolean {
-    return this.#fingerprints.includes(fingerprintIn(manner)) && (this.#allowsSigned || !isSigned(manner));
+  allows(protection: Protection): boolean {
+    return this.#fingerprints.includes(fingerprintIn(protection)) && (this.#allowsSigned || !isSigned(protection));
   }
 
   /** Protects a message for the receiver. Returns `null` if the requested protection is no longer allowed. */
-  seal(receiver: string, payload: Uint8Array, manner: Protection = this.manner): Uint8Array | null {
-    const known = this.#encryptionKeys.get(manner);
+  seal(receiver: string, payload: Uint8Array, protection: Protection = this.protection): Uint8Array | null {
+    const known = this.#encryptionKeys.get(protection);
     if (known !== undefined) return known.encrypt(receiver, payload);
-    if (!this.allows(manner)) return null;
-    if (manner === PLAIN) return payload;
-    const [form, fingerprint] = manner.split("-") as [string, string];
+    if (!this.allows(protection)) return null;
+    if (protection === PLAIN) return payload;
+    const [form, fingerprint] = protection.split("-") as [string, string];
     if (form === SIGNED) return this.#sign(receiver, payload, fingerprint);
     const key = new EncryptionKey(this.#libraries.crypto, form as Cipher, this.name, this.#secrets.get(fingerprint)!);
-    this.#encryptionKeys.set(manner, key);
+    this.#encryptionKeys.set(protection, key);
     return key.encrypt(receiver, payload);
   }
 
@@ -184,14 +184,14 @@ export class MessageSecurity {
 
   /** Encodes a message without newlines, for TCP. */
   toLine(message: Uint8Array): Uint8Array {
-    return decodeSealed(message) === null ? message : this.#encoder.encode(this.#toBase64(message));
+    return decodeEncryptedHeader(message) === null ? message : this.#encoder.encode(this.#toBase64(message));
   }
 
   /** Authenticates and decrypts a message. The payload may be a view of `bytes`. */
   open(bytes: Uint8Array): Opened {
     const opened = this.#open(bytes);
     // The sender may have reloaded a rotated secret file before this process did.
-    return "refused" in opened && this.refresh(URGENT_LOOK_MS) ? this.#open(bytes) : opened;
+    return "refused" in opened && this.refresh(MIN_RELOAD_INTERVAL_MS) ? this.#open(bytes) : opened;
   }
 
   #open(bytes: Uint8Array): Opened {
@@ -200,7 +200,7 @@ export class MessageSecurity {
     const signed = decodeSigned(bytes);
     if (signed !== null) return this.#verifySigned(signed);
     return this.isOpen
-      ? { sender: null, payload: bytes, manner: PLAIN }
+      ? { sender: null, payload: bytes, protection: PLAIN }
       : { refused: "no tag of the secret", sender: null, fingerprint: null };
   }
 
@@ -208,14 +208,14 @@ export class MessageSecurity {
   #decrypt(bytes: Uint8Array): Opened | null {
     const known = this.#decryptionKeys.get(hintOf(bytes));
     if (!known?.key.matches(bytes)) return this.#decryptWithNewKey(bytes);
-    const { sender, manner, key } = known;
+    const { sender, protection, key } = known;
     const payload = key.decrypt(bytes);
-    if (payload !== null) return { sender, payload, manner };
-    return { refused: "a wrong tag of the secret", sender, fingerprint: fingerprintIn(manner) };
+    if (payload !== null) return { sender, payload, protection };
+    return { refused: "a wrong tag of the secret", sender, fingerprint: fingerprintIn(protection) };
   }
 
   #decryptWithNewKey(bytes: Uint8Array): Opened | null {
-    const message = decodeSealed(bytes);
+    const message = decodeEncryptedHeader(bytes);
     if (message === null) return null;
     const { cipher, sender, fingerprint } = message;
     const refuse = (refused: Refusal): Refused => ({ refused, sender, fingerprint });
@@ -223,13 +223,13 @@ export class MessageSecurity {
     if (secret === undefined) return refuse(this.#retired.includes(fingerprint) ? "an old secret" : "another secret");
     // Detects a message reflected back to its sender.
     if (sender === this.name) return refuse("this node's own name");
-    const manner = `${cipher}-${fingerprint}`;
+    const protection = `${cipher}-${fingerprint}`;
     const key = new DecryptionKey(this.#libraries.crypto, message, secret, this.name);
     const payload = key.decrypt(bytes);
     if (payload === null) return refuse("a wrong tag of the secret");
     if (this.#decryptionKeys.size >= MAX_KEYS) this.#decryptionKeys.clear();
-    this.#decryptionKeys.set(hintOf(bytes), { sender, manner, key });
-    return { sender, payload, manner };
+    this.#decryptionKeys.set(hintOf(bytes), { sender, protection, key });
+    return { sender, payload, protection };
   }
 
   #verifySigned({ sender, tag, payload }: SignedMessage): Opened {
@@ -242,7 +242,7 @@ export class MessageSecurity {
       this.#encoder.encodeInto(this.#tagOf(secret, sender, this.name, payload), this.#expected);
       if (!this.#libraries.crypto.timingSafeEqual(tag, this.#expected)) continue;
       if (!this.#allowsSigned) return refuse("only a signature");
-      return { sender, payload, manner: `${SIGNED}-${fingerprint}` };
+      return { sender, payload, protection: `${SIGNED}-${fingerprint}` };
     }
     return refuse("a wrong tag of the secret");
   }

@@ -1,9 +1,9 @@
 import { readSecrets, type Secrets } from "./secret.ts";
 
 /** Normal interval between reloads of the secret file. */
-export const ROUTINE_LOOK_MS = 1000;
+export const RELOAD_INTERVAL_MS = 1000;
 /** Minimum interval between reloads. Anyone can trigger one with an invalid message, so they are rate-limited. */
-export const URGENT_LOOK_MS = 10;
+export const MIN_RELOAD_INTERVAL_MS = 10;
 
 /** A secret file that may change at run time. It is polled rather than watched, which also works for symlinks and mounts. */
 export class SecretFile {

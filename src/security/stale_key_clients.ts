@@ -8,18 +8,18 @@ const [MAX_CLIENTS, MAX_REPORTED] = [1024, 32];
 /** Tracks clients that do not encrypt with the primary secret, and that completing a rotation would lock out. */
 export class StaleKeyClients {
   /** Keyed by client address, oldest first. */
-  readonly #seen = new Map<string, { readonly host: string; readonly manner: Protection; readonly atMs: number }>();
+  readonly #seen = new Map<string, { readonly host: string; readonly protection: Protection; readonly atMs: number }>();
 
   constructor(readonly security: MessageSecurity, readonly now: () => number = () => performance.now()) {}
 
   /** Records the protection of a client's request. */
-  heard({ hostname: host, port }: Deno.NetAddr, manner: Protection): void {
-    const isCurrent = this.#isCurrent(manner);
+  heard({ hostname: host, port }: Deno.NetAddr, protection: Protection): void {
+    const isCurrent = this.#isCurrent(protection);
     if (isCurrent && this.#seen.size === 0) return;
     const client = `${host} ${port}`;
     this.#seen.delete(client);
     if (isCurrent) return;
-    this.#seen.set(client, { host, manner, atMs: this.now() });
+    this.#seen.set(client, { host, protection, atMs: this.now() });
     const [oldest] = this.#seen.keys();
     if (this.#seen.size > MAX_CLIENTS) this.#seen.delete(oldest!);
   }
@@ -27,17 +27,21 @@ export class StaleKeyClients {
   /** Returns the stale clients grouped by host, most recent first. */
   report(): StaleKeyClient[] {
     const found = new Map<string, StaleKeyClient>();
-    for (const [client, { host, manner, atMs }] of [...this.#seen].reverse()) {
-      const [fingerprint, signs, heardMs] = [fingerprintIn(manner), isSigned(manner), Math.round(this.now() - atMs)];
+    for (const [client, { host, protection, atMs }] of [...this.#seen].reverse()) {
+      const [fingerprint, signs, heardMs] = [
+        fingerprintIn(protection),
+        isSigned(protection),
+        Math.round(this.now() - atMs),
+      ];
       const key = `${host} ${fingerprint} ${signs}`;
-      if (heardMs > STALE_CLIENT_TTL_MS || this.#isCurrent(manner) || !this.security.allows(manner)) {
+      if (heardMs > STALE_CLIENT_TTL_MS || this.#isCurrent(protection) || !this.security.allows(protection)) {
         this.#seen.delete(client);
       } else if (!found.has(key)) found.set(key, { host, fingerprint, signs, heardMs });
     }
     return [...found.values()].slice(0, MAX_REPORTED);
   }
 
-  #isCurrent(manner: Protection): boolean {
-    return !isSigned(manner) && fingerprintIn(manner) === this.security.fingerprints[0];
+  #isCurrent(protection: Protection): boolean {
+    return !isSigned(protection) && fingerprintIn(protection) === this.security.fingerprints[0];
   }
 }

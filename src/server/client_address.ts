@@ -7,18 +7,18 @@ const TCP_SUFFIX = " tcp";
 
 export function formatClient(
   name: string | null,
-  manner: Protection,
+  protection: Protection,
   from: Deno.NetAddr,
   isConnected: boolean,
 ): ClientAddress {
-  const address = name === null ? formatAddress(from) : `${name} ${manner} ${formatAddress(from)}`;
+  const address = name === null ? formatAddress(from) : `${name} ${protection} ${formatAddress(from)}`;
   return isConnected ? address + TCP_SUFFIX : address;
 }
 
 interface Client {
   /** Empty if the client is unauthenticated. */
   readonly name: string;
-  readonly manner: Protection;
+  readonly protection: Protection;
   readonly address: Deno.NetAddr;
   readonly isConnected: boolean;
 }
@@ -36,7 +36,12 @@ function split(client: ClientAddress): Client {
   const text = isConnected ? client.slice(0, -TCP_SUFFIX.length) : client;
   const start = text.lastIndexOf(" ") + 1;
   const colon = text.lastIndexOf(":");
-  const [name = "", manner = PLAIN] = start === 0 ? [] : text.split(" ");
+  const [name = "", protection = PLAIN] = start === 0 ? [] : text.split(" ");
   const hostname = text[start] === "[" ? text.slice(start + 1, colon - 1) : text.slice(start, colon);
-  return { name, manner, address: { transport: "udp", hostname, port: Number(text.slice(colon + 1)) }, isConnected };
+  return {
+    name,
+    protection,
+    address: { transport: "udp", hostname, port: Number(text.slice(colon + 1)) },
+    isConnected,
+  };
 }

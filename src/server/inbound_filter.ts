@@ -44,7 +44,7 @@ export class InboundFilter {
   }
 
   rejectOversized(connection: Connection): void {
-    const origin = { from: connection.stream.address, connection, manner: PLAIN };
+    const origin = { from: connection.stream.address, connection, protection: PLAIN };
     const { security, sender: { cluster } } = this.options;
     // An oversized line cannot be authenticated, so it gets no response.
     if (security !== null) connection.close();
@@ -54,7 +54,7 @@ export class InboundFilter {
   /** Returns the node's inputs from one datagram or line; none if it is dropped. */
   accept(bytes: Uint8Array, from: Deno.NetAddr, connection: Connection | null): readonly Input[] {
     const { security, monitor, drops, allEncrypt } = this.options;
-    const origin = { from, connection, manner: PLAIN };
+    const origin = { from, connection, protection: PLAIN };
     if (security === null) return this.#validate(decodeDatagram(decoder.decode(bytes)), null, origin);
     const opened = security.open(bytes);
     if ("refused" in opened) {
@@ -63,15 +63,15 @@ export class InboundFilter {
       if (connection !== null) this.#sendAuthFailure(opened, connection);
       return [];
     }
-    const { sender, payload, manner } = opened;
+    const { sender, payload, protection } = opened;
     // Prevents a downgrade to unencrypted messages by an attacker who drops or replays traffic.
-    if (sender !== null && !isClientName(sender) && isSigned(manner) && allEncrypt?.()) {
+    if (sender !== null && !isClientName(sender) && isSigned(protection) && allEncrypt?.()) {
       drops.count("only a signature");
       return [];
     }
     // An encryption probe without a message.
     if (payload.length === 0) return [];
-    return this.#validate(decodeDatagram(decoder.decode(payload)), sender, { from, connection, manner });
+    return this.#validate(decodeDatagram(decoder.decode(payload)), sender, { from, connection, protection });
   }
 
   /**
@@ -127,7 +127,7 @@ export class InboundFilter {
           const address = formatAddress(from);
           for (const request of decoded.requests) log.received(address, request);
         }
-        this.staleClients?.heard(from, origin.manner);
+        this.staleClients?.heard(from, origin.protection);
         const client = this.transport.clientAt(verifiedName, origin);
         return decoded.requests.map((request) => ({ kind: "request", from: client, request }));
       }

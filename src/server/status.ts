@@ -1,6 +1,6 @@
 import type { ClientResponse, PeerReport, StatusResult } from "../node/requests.ts";
 import { formatAddress } from "../net/addresses.ts";
-import { URGENT_LOOK_MS } from "../security/secret_file.ts";
+import { MIN_RELOAD_INTERVAL_MS } from "../security/secret_file.ts";
 import type { ServerParts } from "./assembly.ts";
 import type { SilentPeer } from "./health_monitor.ts";
 
@@ -19,7 +19,7 @@ export function withHostStatus(parts: ServerParts, status: ClientResponse & Stat
 }
 
 export function reloadSecrets({ messenger: { options: { security } }, monitor }: ServerParts): void {
-  security?.refresh(URGENT_LOOK_MS);
+  security?.refresh(MIN_RELOAD_INTERVAL_MS);
   monitor.onSecretsReload(security?.file?.lastError ?? null);
 }
 

@@ -8,7 +8,7 @@ import { Connections } from "../net/connections.ts";
 import { type DatagramSocket, isTooLarge, maxDatagramBytes, receiveAll } from "../net/datagram_socket.ts";
 import type { Drops } from "./drops.ts";
 import { isNamed, osCode } from "../platform/errors.ts";
-import { CipherNegotiation } from "../security/cipher_negotiation.ts";
+import { CipherNegotiation } from "../security/version_1_negotiation.ts";
 import type { MessageSecurity, Protection } from "../security/message_security.ts";
 import { formatClient, parseClient } from "./client_address.ts";
 import { TcpFallback } from "./tcp_fallback.ts";
@@ -37,7 +37,7 @@ export interface Origin {
   readonly from: Deno.NetAddr;
   /** The connection; `null` for a datagram. */
   readonly connection: Connection | null;
-  readonly manner: Protection;
+  readonly protection: Protection;
 }
 
 /** Receives a message. `connection` is `null` for a datagram. The bytes are only valid during the call. */
@@ -124,9 +124,9 @@ export class Transport {
   }
 
   /** Records the route and the protection of a valid message from a peer. */
-  onPeerMessage(peer: string, { from, connection, manner }: Origin): void {
+  onPeerMessage(peer: string, { from, connection, protection }: Origin): void {
     const { book } = this.options;
-    this.#negotiation?.heard(peer, manner);
+    this.#negotiation?.heard(peer, protection);
     if (connection !== null) {
       connection.isVerified = true;
       this.#connections.adopt(peer, connection);
@@ -157,7 +157,7 @@ export class Transport {
       drops.count(`too large for a datagram, and node ${peer} accepts no connection: open its TCP port`);
     // The OS may enforce a lower size limit than `maxDatagramBytes`.
     const tooLarge = () => {
-      this.#connections.insist(peer);
+      this.#connections.clearReconnectDelay(peer);
       sendOverTcp(drop);
     };
     for (const address of addresses) {
@@ -182,8 +182,8 @@ export class Transport {
   }
 
   /** Returns the reply address for `toClient` and registers the client's connection, if any. */
-  clientAt(verifiedName: string | null, { from, connection, manner }: Origin): ClientAddress {
-    const client = formatClient(verifiedName, manner, from, connection !== null);
+  clientAt(verifiedName: string | null, { from, connection, protection }: Origin): ClientAddress {
+    const client = formatClient(verifiedName, protection, from, connection !== null);
     if (connection === null) return client;
     connection.isVerified = true;
     if (this.#clients.get(client) !== connection) {
@@ -195,9 +195,9 @@ export class Transport {
 
   /** Sends to a client, best effort. `tooLarge` is called if the OS rejects the datagram's size. */
   toClient(client: ClientAddress, payload: Uint8Array, tooLarge?: () => void): void {
-    const { name, manner, address, isConnected } = parseClient(client);
+    const { name, protection, address, isConnected } = parseClient(client);
     const { security } = this.options;
-    const bytes = security === null ? payload : security.seal(name, payload, manner);
+    const bytes = security === null ? payload : security.seal(name, payload, protection);
     // The client's secret was retired after the request arrived.
     if (bytes === null) return;
     if (!isConnected) return this.#send(address, bytes, tooLarge);

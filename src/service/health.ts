@@ -4,7 +4,7 @@ import type { Asker } from "../node/pending_updates.ts";
 import type { PeerReport, StatusResult } from "../node/requests.ts";
 import type { Diagnostic } from "../node/diagnostic.ts";
 import type { ChainView } from "./chain_view.ts";
-import { respond, standingValue } from "./replies.ts";
+import { defaultKeyValue, respond } from "./replies.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
@@ -61,7 +61,7 @@ export class Health {
   /** Returns the status. `poll` has the answers of the peers, if they were asked. */
   status(poll: Poll | null): StatusResult {
     const { node, node: { env, paxos: { acceptor }, state: { members } } } = this;
-    const { value } = standingValue(node);
+    const { value } = defaultKeyValue(node);
     return {
       result: "status",
       nodeInstanceNumber: node.instanceNumber,

@@ -1,5 +1,5 @@
 import { MAX_READ_BYTES } from "../node/state/limits.ts";
-import { describeMistake, refusalOf } from "../node/state/machine_errors.ts";
+import { describeBuiltInError, refusalOf } from "../node/state/machine_errors.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../node/requests.ts";
 import { valueBytes } from "../node/state/sizes.ts";
@@ -24,7 +24,7 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
     decidedBy = sessions.machine.decidedBy?.(key) ?? null;
   } catch (error) {
     const reason = `the state machine cannot read ${JSON.stringify(key)}: ${
-      describeMistake(error) ?? refusalOf(error)
+      describeBuiltInError(error) ?? refusalOf(error)
     }`;
     return refuse(node, asker, "refused", reason);
   }
@@ -45,7 +45,7 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
 }
 
 /** Returns the local value of the empty key and the instance that set it. Both are `null` if the read throws. */
-export function standingValue(
+export function defaultKeyValue(
   { state: { sessions } }: Pick<ChainView, "state">,
 ): Pick<ValueResult, "value" | "instanceNumber"> {
   try {

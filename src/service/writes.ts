@@ -1,15 +1,15 @@
 import {
   jsonBytes,
+  MAX_ACTIVE_SESSION_BYTES,
+  MAX_ACTIVE_SESSIONS,
   MAX_ANSWER_BYTES,
-  MAX_BYTES_AT_WORK,
-  MAX_SESSIONS_AT_WORK,
   tooLarge,
 } from "../node/state/limits.ts";
 import { OPEN_SEAT } from "../node/membership/members.ts";
 import { type Asker, SHORT_QUEUE } from "../node/pending_updates.ts";
 import type { ProposedResult, ProposeRequest, RemoveRequest } from "../node/requests.ts";
 import { causeOfResult } from "../node/state/result_causes.ts";
-import { rememberedResult } from "../node/state/results.ts";
+import { truncatedResult } from "../node/state/results.ts";
 import { NO_ROOM, type UpdateResult } from "../node/state/sessions.ts";
 import { updateBytes } from "../node/state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
@@ -17,7 +17,7 @@ import { redirection, refuse, respond } from "./replies.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 const SESSIONS_FULL =
-  `${NO_ROOM} are at work (the limit is ${MAX_SESSIONS_AT_WORK} sessions, or ${MAX_BYTES_AT_WORK} bytes ` +
+  `${NO_ROOM} are at work (the limit is ${MAX_ACTIVE_SESSIONS} sessions, or ${MAX_ACTIVE_SESSION_BYTES} bytes ` +
   "with their results): open a new session in a few seconds";
 const TIMED_OUT = "no quorum has answered in time; the value may still be chosen";
 
@@ -163,5 +163,5 @@ export class Writes {
 
 /** Truncates a result that does not fit in a datagram. */
 function fitToDatagram(result: string | null): string | null {
-  return result === null || jsonBytes(result) <= MAX_ANSWER_BYTES ? result : rememberedResult(result, EXCERPT);
+  return result === null || jsonBytes(result) <= MAX_ANSWER_BYTES ? result : truncatedResult(result, EXCERPT);
 }

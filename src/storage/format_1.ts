@@ -8,7 +8,7 @@ import type { NamedValue } from "../node/state/values.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import { exists, type Machine, makeDirectory, step, syncDirectory } from "./atomic_file.ts";
 import { dirname, join } from "../platform/paths.ts";
-import { REAL_MACHINE, StateStore } from "./state_store.ts";
+import { REAL_HOST, StateStore } from "./state_store.ts";
 
 /** Used to derive the storage IDs and session IDs that format 1 lacked, identically on every node. */
 const ID_PREFIX = "format-1";
@@ -47,7 +47,7 @@ export function upgradeFormat1(
   path: string,
   owner: Owner,
   fresh: NodeState,
-  machine: Machine = REAL_MACHINE,
+  machine: Machine = REAL_HOST,
 ): string | null {
   const old = join(stateDir, `${owner.name}.json`);
   if (exists(machine, path.replace(/json$/, "lock")) || !exists(machine, old)) return null;

@@ -27,7 +27,7 @@ interface SlotFile {
   copyDue: boolean;
 }
 
-export const REAL_MACHINE: Machine = { files: Deno, os: Deno.build.os };
+export const REAL_HOST: Machine = { files: Deno, os: Deno.build.os };
 
 /** Returns the path of a state file. Each cluster has a directory, and each node a file. */
 export function statePath(stateDir: string, cluster: string, name: string): string {
@@ -49,7 +49,7 @@ export class StateStore {
    * Creates the directory (mode 0700), takes the lock, and removes the temporary file of an interrupted save. Throws a `StateError` if
    * another process holds the lock or a step fails.
    */
-  static open(path: string, machine: Machine = REAL_MACHINE): StateStore {
+  static open(path: string, machine: Machine = REAL_HOST): StateStore {
     makeDirectory(machine, dirname(path));
     const lockPath = path.replace(/json$/, "lock");
     const lock = step(

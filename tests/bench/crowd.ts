@@ -5,7 +5,7 @@
 //
 // With `--starved` each node runs for 10 ms in every 100. Counts are sums over the runs, and the other figures are medians.
 // Fails if one write in a thousand ends as unknown. The shell must allow enough open files: `ulimit -n 20000`.
-import { Baseline } from "../../src/cli/bench/bound.ts";
+import { Baseline } from "../../src/cli/bench/baseline.ts";
 import { percentile } from "../../src/cli/bench/load.ts";
 import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { PaxosClient } from "../../src/client/client.ts";

@@ -1,10 +1,10 @@
 // The systems that the benchmarks compare. Each runs as local processes with its files in TMPDIR.
-import { Baseline } from "../../src/cli/bench/bound.ts";
+import { Baseline } from "../../src/cli/bench/baseline.ts";
 import { addressAt, LEVELS } from "../../src/cli/bench/baseline_node.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
-import { CipherNegotiation } from "../../src/security/cipher_negotiation.ts";
+import { CipherNegotiation } from "../../src/security/version_1_negotiation.ts";
 import { MessageSecurity } from "../../src/security/message_security.ts";
 import { randomClientName, readSecrets } from "../../src/security/secret.ts";
 import { Cluster } from "../support/cluster.ts";

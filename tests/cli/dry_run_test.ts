@@ -1,5 +1,5 @@
 // The dry run of `paxos sim --node` finds common state machine bugs and shrinks them to a few commands.
-import { failureLines, rehearse } from "../../src/cli/sim/rehearsal.ts";
+import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import type { Command, StateMachine } from "../../src/node/state/state_machine.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
@@ -49,7 +49,7 @@ const BUGGY_MACHINES: readonly (readonly [machine: new () => StateMachine, comma
 
 Deno.test("the dry run finds each kind of state machine bug and shrinks it to the fewest commands", () => {
   for (const [Machine, commands, expected] of BUGGY_MACHINES) {
-    const { mistake, isGuessed } = rehearse(() => new Machine());
+    const { mistake, isGuessed } = dryRun(() => new Machine());
     assert(mistake !== null && !isGuessed, expected);
     const lines = failureLines(mistake);
     assertStringIncludes(lines.join("\n"), expected);
@@ -58,7 +58,7 @@ Deno.test("the dry run finds each kind of state machine bug and shrinks it to th
 });
 
 Deno.test("the dry run passes a correct state machine and counts every command", () => {
-  const { mistake, tallies } = rehearse(() => new CorrectMachine());
+  const { mistake, tallies } = dryRun(() => new CorrectMachine());
   assertEquals(mistake, null);
   const [join, more] = [tallies.get("join")!, tallies.get("more")!];
   assertEquals([join.chosen + more.chosen, join.changed, more.changed], [2_000, join.chosen, 0]);
@@ -77,12 +77,12 @@ Deno.test("the dry run finds a field missing from save(), and marks failures on 
     save = () => this.#last;
     restore = (last: unknown) => void (this.#last = last as string);
   }
-  const { mistake, isGuessed } = rehearse(() => new IncompleteSave());
+  const { mistake, isGuessed } = dryRun(() => new IncompleteSave());
   assertEquals([mistake?.commands.length, mistake?.what, isGuessed], [
     2,
     "2, but 1 once the state was saved and restored",
     false,
   ]);
-  const counter = rehearse(() => new Counter());
+  const counter = dryRun(() => new Counter());
   assertEquals([counter.mistake?.commands.length, counter.isGuessed], [2, true]);
 });

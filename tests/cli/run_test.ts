@@ -1,6 +1,6 @@
 // Command dispatch: help, error reporting, completions and the program name.
 import { COMMANDS } from "../../src/cli/commands.ts";
-import { LEAST_DENO, run } from "../../src/cli/run.ts";
+import { MIN_DENO, run } from "../../src/cli/run.ts";
 import { programName, selfCommand } from "../../src/cli/shared/self.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -15,11 +15,11 @@ Deno.test("without a command, paxos prints its usage and exits with code 2", asy
 
 Deno.test("an unsupported Deno version is rejected with upgrade instructions", async () => {
   for (
-    const [version, code] of [["1.46.3", 2], ["2.8.7", 2], [LEAST_DENO, 0], ["2.10.0", 0], ["3.0.0-rc.1", 0]] as const
+    const [version, code] of [["1.46.3", 2], ["2.8.7", 2], [MIN_DENO, 0], ["2.10.0", 0], ["3.0.0-rc.1", 0]] as const
   ) {
     const terminal = new FakeTerminal();
     assertEquals(await run(["help"], terminal, version), code, version);
-    const message = `error: paxos needs Deno ${LEAST_DENO} or later, and this is ${version}. Run: deno upgrade`;
+    const message = `error: paxos needs Deno ${MIN_DENO} or later, and this is ${version}. Run: deno upgrade`;
     assertEquals(terminal.noted, code === 0 ? [] : [message]);
   }
 });

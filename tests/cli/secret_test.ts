@@ -193,7 +193,7 @@ systemTest("a client that only signs gets signed replies, except under forbid-si
   const request = new TextEncoder().encode('{"cluster":"test","requests":[{"operation":"open","requestId":"r"}]}');
   const ask = async () => {
     const connection = await Deno.connect({ hostname: "127.0.0.1", port: site.nodes.A!.port });
-    await connection.write(Uint8Array.of(...seal.seal("A", request, seal.signedManner)!, 0x0a));
+    await connection.write(Uint8Array.of(...seal.seal("A", request, seal.signedProtection)!, 0x0a));
     for await (const line of linesOf(connection.readable)) return line;
     return "";
   };

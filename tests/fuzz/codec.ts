@@ -1,4 +1,4 @@
-import { decodeSealed } from "../../src/security/encrypted.ts";
+import { decodeEncryptedHeader } from "../../src/security/encrypted.ts";
 import { Random } from "../../src/machine/random.ts";
 import {
   type Decoded,
@@ -29,7 +29,7 @@ export function fuzzCodec(
     const bytes = mutator.next();
     const text = new TextDecoder().decode(bytes);
     try {
-      decodeSealed(bytes);
+      decodeEncryptedHeader(bytes);
       const decoded = decode(text);
       if (decoded.kind === "bad") continue;
       valid++;

@@ -1,5 +1,5 @@
 import { EventFeed } from "../../src/http/event_feed.ts";
-import { foundedStates } from "../../src/sim/world/bootstrap.ts";
+import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { assert, assertEquals } from "../assert.ts";
 
 /** Reads and parses the next `count` events. */
@@ -21,7 +21,7 @@ Deno.test("an event stream starts with the state, relays events, and ends when t
   const reader = feed.open({ instance_number: 3 })!.getReader();
   assertEquals(feed.showsMessages, true);
   feed.sent("B", { type: "sync", instanceNumber: 3 });
-  feed.event({ kind: "saved", state: foundedStates(["A"]).get("A")!, saveMs: 0.25 });
+  feed.event({ kind: "saved", state: bootstrappedStates(["A"]).get("A")!, saveMs: 0.25 });
   feed.event({
     kind: "chosen",
     instanceNumber: 4,

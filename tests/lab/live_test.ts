@@ -14,7 +14,7 @@ Deno.test("the live view rebuilds node states from events and reports unreachabl
   const cluster = new LiveCluster();
   for (const { name, state } of run.last.nodes.values()) {
     const feed = new EventFeed(name);
-    feed.surroundings = () => ({ nodes: ["A", "B", "C"], master: null, lease_remaining_ms: null });
+    feed.extraFields = () => ({ nodes: ["A", "B", "C"], master: null, lease_remaining_ms: null });
     const reader = feed.open(stateFields(state!))!.getReader();
     feed.received(
       name === "A" ? "B" : "A",

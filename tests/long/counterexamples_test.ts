@@ -4,13 +4,13 @@ import { BUGS } from "../../src/sim/bugs/index.ts";
 import { replay } from "../../src/sim/shrink/replay.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
-import { mostEvents, parseGenes, PIN_AGAIN, readPins, shortStory } from "../sim/bugs/pins.ts";
+import { maxCounterexampleEvents, parseGenes, PIN_AGAIN, readPins, shortCounterexample } from "../sim/bugs/pins.ts";
 
 for (const bug of BUGS) {
-  const most = mostEvents(bug.name);
+  const most = maxCounterexampleEvents(bug.name);
   longTest(`${bug.name} shrinks to at most ${most} events, which a correct node survives`, () => {
     const pin = readPins()[bug.name];
-    const story = pin && shortStory(bug, parseGenes(pin.story));
+    const story = pin && shortCounterexample(bug, parseGenes(pin.story));
     assert(story, `the pinned storm does not shrink to at most ${most} events: ${PIN_AGAIN}`);
     assertEquals(replay(story.schedule, bug.control ?? {}).violation, null);
   });

@@ -1,6 +1,6 @@
 // What npm installs, in empty folders and homes.
 import npm from "../../package.json" with { type: "json" };
-import { LEAST_DENO } from "../../src/cli/run.ts";
+import { MIN_DENO } from "../../src/cli/run.ts";
 import { buildPackages, PACKAGES } from "../../src/release/packages.ts";
 import { builtInConfiguration } from "../../src/config/configuration.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
@@ -57,7 +57,7 @@ systemTest("one line installs the program from git or from a package, and anothe
 
 systemTest("a checkout runs with the oldest Deno that the program accepts", async () => {
   const project = Deno.makeTempDirSync({ dir: folder });
-  await output(project, "npm", "install", `deno@${LEAST_DENO}`);
+  await output(project, "npm", "install", `deno@${MIN_DENO}`);
   const deno = `${project}/node_modules/.bin/deno`;
   await output(root, "bash", "tests/release/smoke.sh", deno, "task", "--quiet", "paxos");
 });

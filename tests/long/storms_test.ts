@@ -1,21 +1,21 @@
 // Runs 1,000 storms against the real node in each configuration.
 import { MasterNode } from "../../src/mod.ts";
-import { REPLACING, RESTLESS, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
+import { REPLACING, WITH_CHURN, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
 import { WITH_ZOMBIE } from "../../src/sim/bugs/zombie.ts";
 import type { Subject } from "../../src/sim/subject.ts";
 import { MASTER_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
 import { longTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
-import { rage } from "../sim/storms.ts";
+import { assertStormsPass } from "../sim/storms.ts";
 
 const SUBJECTS: Readonly<Record<string, Subject>> = {
   "plain nodes": {},
   "nodes with a master": { nodeClass: MasterNode, stormMs: MASTER_STORM_MS },
   "nodes with a master, aimed at leases": WITH_MASTER,
-  "membership changes": RESTLESS,
-  "membership changes with a master": { ...RESTLESS, nodeClass: MasterNode },
+  "membership changes": WITH_CHURN,
+  "membership changes with a master": { ...WITH_CHURN, nodeClass: MasterNode },
   "members that replace each other": REPLACING,
-  "membership changes during bootstrap": { ...RESTLESS, founded: false },
+  "membership changes during bootstrap": { ...WITH_CHURN, founded: false },
   "replaced hosts that keep running": WITH_ZOMBIE,
   "a custom state machine": { createMachine: () => new Counter() },
   "a custom state machine with a master": {
@@ -26,5 +26,5 @@ const SUBJECTS: Readonly<Record<string, Subject>> = {
 };
 
 for (const [name, subject] of Object.entries(SUBJECTS)) {
-  longTest(`1,000 storms find no violation: ${name}`, () => void rage(subject, 1000));
+  longTest(`1,000 storms find no violation: ${name}`, () => void assertStormsPass(subject, 1000));
 }

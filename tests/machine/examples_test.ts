@@ -2,7 +2,7 @@
 import { fromFileUrl } from "@std/path";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { loadSubject } from "../../src/cli/sim/job.ts";
-import { rehearse } from "../../src/cli/sim/rehearsal.ts";
+import { dryRun } from "../../src/cli/sim/dry_run.ts";
 import { Search } from "../../src/sim/search.ts";
 import { systemTest } from "../permissions.ts";
 import Flags from "./examples/flags.ts";
@@ -43,7 +43,7 @@ const job = (name: string) => ({
 
 systemTest("the example machines pass the determinism check and storms, with every command exercised", async () => {
   for (const [name, Machine] of Object.entries({ flags: Flags, jobs: Jobs, stock: Stock })) {
-    const { mistake, tallies } = rehearse(() => new Machine());
+    const { mistake, tallies } = dryRun(() => new Machine());
     assertEquals(mistake, null);
     assert([...tallies.values()].every(({ changed }) => changed > 0), name);
     const search = new Search({ ...await loadSubject(job(name)), stormMs: 6_000 });

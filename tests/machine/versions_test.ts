@@ -1,6 +1,6 @@
 // Rolling upgrades of state machines, and nodes with mismatched machines.
 import { summaryOf } from "../../src/cli/shared/summary.ts";
-import { rehearse } from "../../src/cli/sim/rehearsal.ts";
+import { dryRun } from "../../src/cli/sim/dry_run.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { MachineVersions } from "../../src/node/versions/machine_versions.ts";
@@ -181,7 +181,7 @@ Deno.test("an upgrade that throws is not retried forever, and status and the det
   assert(cluster.chain.size <= 3, `${cluster.chain.size} instances`);
   assertEquals(propose('["add",5]'), "chosen: 5");
   assertStringIncludes(reportsOf(cluster)[0]!.status.troubles[0]!.text, "cannot be upgraded to version 2");
-  assertStringIncludes(rehearse(() => new Faulty()).mistake!.what, "cannot be upgraded to version 2");
+  assertStringIncludes(dryRun(() => new Faulty()).mistake!.what, "cannot be upgraded to version 2");
 });
 
 Deno.test("the determinism check runs the commands of the newest machine version", () => {
@@ -190,7 +190,7 @@ Deno.test("the determinism check runs the commands of the newest machine version
     commands: { roll: () => Math.random() },
     sample: () => ["roll"],
   });
-  assertStringIncludes(rehearse(() => new Nondeterministic()).mistake!.why, "Math.random()");
+  assertStringIncludes(dryRun(() => new Nondeterministic()).mistake!.why, "Math.random()");
 });
 
 Deno.test("a query's mutations are invisible to later reads", () => {

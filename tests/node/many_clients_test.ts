@@ -1,7 +1,7 @@
 import { MasterNode, PlainNode } from "../../src/mod.ts";
 import type { Update } from "../../src/node/entry.ts";
-import { AT_WORK_MS, CROWDED_AT_WORK_MS } from "../../src/node/state/idle_sessions.ts";
-import { jsonBytes, MAX_SESSIONS, MAX_SESSIONS_AT_WORK, MAX_STATE_BYTES } from "../../src/node/state/limits.ts";
+import { IDLE_TIMEOUT_MS, OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/state/idle_sessions.ts";
+import { jsonBytes, MAX_ACTIVE_SESSIONS, MAX_SESSIONS, MAX_STATE_BYTES } from "../../src/node/state/limits.ts";
 import { NEWEST_VERSION, rulesOf } from "../../src/node/versions/rules.ts";
 import { Sessions, type SessionsState } from "../../src/node/state/sessions.ts";
 import { Values } from "../../src/node/state/values.ts";
@@ -37,7 +37,7 @@ Deno.test("with 5,000 clients writing every second, only idle sessions are evict
     const cluster = new VirtualCluster({ nodeClass });
     cluster.run(3000);
     for (const sequence of [1, 2]) assertEquals(write(cluster, 5000, sequence), { chosen: 5000 });
-    cluster.run(AT_WORK_MS - 2000);
+    cluster.run(IDLE_TIMEOUT_MS - 2000);
     write(cluster, 1, 3);
     assertEquals(sizes(cluster), [5000, 5000, 5000]);
     cluster.run(2000);
@@ -50,18 +50,18 @@ Deno.test("with 5,000 clients writing every second, only idle sessions are evict
 Deno.test("a session with a pending update is never evicted", () => {
   const cluster = new VirtualCluster();
   write(cluster, 2000, 1);
-  cluster.run(2 * AT_WORK_MS);
+  cluster.run(2 * IDLE_TIMEOUT_MS);
   assertEquals(write(cluster, 2000, 2), { chosen: 2000 });
 });
 
 Deno.test("clients over the session limit are refused without using an instance, and admitted once others are idle", () => {
   const cluster = new VirtualCluster();
   const open = (requestId: string) => tally([cluster.request("B", { operation: "open", requestId })]);
-  assertEquals(write(cluster, MAX_SESSIONS_AT_WORK + 50, 1), { chosen: MAX_SESSIONS_AT_WORK, not_chosen: 50 });
+  assertEquals(write(cluster, MAX_ACTIVE_SESSIONS + 50, 1), { chosen: MAX_ACTIVE_SESSIONS, not_chosen: 50 });
   assertEquals(open("early"), { refused: 1 });
   assertEquals(tally([cluster.propose("B", "x", { session: [1, "late", 1] })]), { not_chosen: 1 });
   assertEquals(write(cluster, 10, 2), { chosen: 10 });
-  cluster.run(CROWDED_AT_WORK_MS);
+  cluster.run(OVERLOADED_IDLE_TIMEOUT_MS);
   assertEquals(open("later"), { opened: 1 });
   const told = cluster.propose("B", "x");
   cluster.run(100);
@@ -98,7 +98,7 @@ Deno.test("a snapshot with a full session table and state fits the message size 
   }));
   sessions.rules = rulesOf(NEWEST_VERSION);
   for (const [value, sequence] of [["", 1], ["\u0001".repeat(1000), 2 ** 52]] as const) {
-    const ids = Array.from({ length: MAX_SESSIONS_AT_WORK }, (_, i) => `${i}`);
+    const ids = Array.from({ length: MAX_ACTIVE_SESSIONS }, (_, i) => `${i}`);
     sessions.apply(ids.map((id) => ({ value, session: [0, id, sequence] })), 1);
   }
   assert((jsonBytes(sessions.save()) + MAX_STATE_BYTES + 60_000) * 4 / 3 < MAX_LINE_BYTES);

@@ -1,5 +1,5 @@
 // Draws a run as a space-time diagram: time runs down, with a lane per node and an arrow per datagram.
-import { arrowOf, type DrawnEvent, lanesOf, tellEvents } from "../../src/sim/report/diagram.ts";
+import { arrowOf, describeEvents, type DrawnEvent, lanesOf } from "../../src/sim/report/diagram.ts";
 import type { Schedule } from "../../src/sim/shrink/schedule.ts";
 import type { Subject } from "../../src/sim/subject.ts";
 import { ARROW, escapeXml, svg } from "./svg.ts";
@@ -10,7 +10,7 @@ const MARKS: Readonly<Record<string, string>> = { crash: "✕", restart: "○", 
 /** Returns the diagram as SVG. `below` is the caption, whose first line states the violation. */
 export function drawSpaceTime(title: string, schedule: Schedule, subject: Subject, below: readonly string[]): string {
   const lanes = lanesOf(schedule);
-  const events = [...tellEvents(schedule, subject)];
+  const events = [...describeEvents(schedule, subject)];
   const rowOf = new Map(events.map(({ id }, index) => [id, index]));
   const x = (lane: string): number => LEFT + lanes.indexOf(lane) * LANE;
   const y = (row: number): number => TOP + (row + 1) * ROW;

@@ -197,7 +197,7 @@ const SECRET = "0123456789abcdef0123456789abcdef";
 systemTest("signing the example message yields the tag in formats.md", async () => {
   const [line, payload] = /^sealed @me \w+ (.*)$/m.exec(read(PAGE).text)!;
   const security = await MessageSecurity.create("@me", new TextEncoder().encode(SECRET));
-  const signed = security.seal("A", new TextEncoder().encode(payload), security.signedManner)!;
+  const signed = security.seal("A", new TextEncoder().encode(payload), security.signedProtection)!;
   assertEquals(new TextDecoder().decode(signed), line);
 });
 

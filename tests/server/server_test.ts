@@ -1,7 +1,7 @@
 // Startup, shutdown and recovery of complete nodes on real sockets and files.
 import type { Machine } from "../../src/storage/atomic_file.ts";
 import { ConfigurationError, NetworkError, StateError } from "../../src/platform/errors.ts";
-import { REAL_MACHINE } from "../../src/storage/state_store.ts";
+import { REAL_HOST } from "../../src/storage/state_store.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
@@ -128,7 +128,7 @@ function hostWithFullDisk(isFull: () => boolean): Machine {
         };
       },
     });
-  return { ...REAL_MACHINE, files: failing(REAL_MACHINE.files) };
+  return { ...REAL_HOST, files: failing(REAL_HOST.files) };
 }
 
 systemTest(

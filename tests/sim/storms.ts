@@ -3,7 +3,7 @@ import type { Subject } from "../../src/sim/subject.ts";
 import { assertEquals } from "../assert.ts";
 
 /** Asserts that the first `seeds` storms have no violation. Returns their total number of events. */
-export function rage(subject: Subject, seeds: number): number {
+export function assertStormsPass(subject: Subject, seeds: number): number {
   const search = new Search(subject);
   let events = 0;
   for (let seed = 0; seed < seeds; seed++) {

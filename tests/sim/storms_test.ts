@@ -1,35 +1,35 @@
 // A small sample of each kind of storm. tests/long runs more.
 import { FollowingNode, MasterNode, PlainNode } from "../../src/mod.ts";
 import type { Entry } from "../../src/node/entry.ts";
-import { PLAIN, RESTLESS, type Slip, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
+import { PLAIN, type Slip, WITH_CHURN, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
 import { findBug } from "../../src/sim/bugs/index.ts";
 import { mixed } from "../../src/sim/bugs/modes.ts";
 import { MASTER_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
 import { assert } from "../assert.ts";
 import Counter from "../support/counter.ts";
-import { rage } from "./storms.ts";
+import { assertStormsPass } from "./storms.ts";
 
 Deno.test("the default node is safe and live in storms", () => {
-  assert(rage({}, 100) > 100 * 500, "the storms had too few events");
+  assert(assertStormsPass({}, 100) > 100 * 500, "the storms had too few events");
 });
 
 Deno.test("nodes with a master are safe and live in storms", () => {
-  rage({ nodeClass: MasterNode, stormMs: MASTER_STORM_MS }, 100);
+  assertStormsPass({ nodeClass: MasterNode, stormMs: MASTER_STORM_MS }, 100);
 });
 
 Deno.test("nodes with a master are safe and live in storms that target leases", () => {
-  rage(WITH_MASTER, 100);
+  assertStormsPass(WITH_MASTER, 100);
 });
 
 Deno.test("a mix of master candidates and followers is safe and live in storms", () => {
-  rage({ ...WITH_MASTER, nodeClass: mixed(FollowingNode) }, 100);
-  rage({ nodeClass: mixed(FollowingNode), stormMs: MASTER_STORM_MS }, 40);
+  assertStormsPass({ ...WITH_MASTER, nodeClass: mixed(FollowingNode) }, 100);
+  assertStormsPass({ nodeClass: mixed(FollowingNode), stormMs: MASTER_STORM_MS }, 40);
 });
 
 Deno.test("clusters are safe and live in storms with membership changes and disk losses", () => {
-  rage(RESTLESS, 60);
-  rage({ ...RESTLESS, founded: false, nodes: 4 }, 40);
-  rage({ ...RESTLESS, nodeClass: MasterNode }, 60);
+  assertStormsPass(WITH_CHURN, 60);
+  assertStormsPass({ ...WITH_CHURN, founded: false, nodes: 4 }, 40);
+  assertStormsPass({ ...WITH_CHURN, nodeClass: MasterNode }, 60);
 });
 
 Deno.test("mixed-version clusters survive upgrades and downgrades, and raise their protocol version", () => {
@@ -41,13 +41,13 @@ Deno.test("mixed-version clusters survive upgrades and downgrades, and raise the
         super.learn(entry);
       }
     };
-  rage({ nodeClass: counting(PlainNode), faults: ["versions"] }, 60);
-  rage({ nodeClass: counting(MasterNode), stormMs: MASTER_STORM_MS, faults: ["versions"] }, 60);
+  assertStormsPass({ nodeClass: counting(PlainNode), faults: ["versions"] }, 60);
+  assertStormsPass({ nodeClass: counting(MasterNode), stormMs: MASTER_STORM_MS, faults: ["versions"] }, 60);
   assert(changes > 60, `${changes} nodes have learned a protocol upgrade`);
 });
 
 Deno.test("clusters of one and two nodes are safe and live in storms", () => {
-  for (const nodes of [1, 2]) rage({ ...PLAIN, founded: false, nodes }, 40);
+  for (const nodes of [1, 2]) assertStormsPass({ ...PLAIN, founded: false, nodes }, 40);
 });
 
 Deno.test("a user-defined state machine is replicated correctly in storms", () => {
@@ -56,12 +56,12 @@ Deno.test("a user-defined state machine is replicated correctly in storms", () =
     machines.push(new Counter());
     return machines.at(-1)!;
   };
-  rage({ createMachine }, 40);
+  assertStormsPass({ createMachine }, 40);
   assert(machines.some((machine) => machine.save() > 10_000), "nothing was counted");
 });
 
 Deno.test("agreement and liveness hold under excessive clock drift", () => {
-  rage({ ...findBug("clocks-beyond-bound")!.subject, tolerates: ["mastership", "linearizability"] }, 60);
+  assertStormsPass({ ...findBug("clocks-beyond-bound")!.subject, tolerates: ["mastership", "linearizability"] }, 60);
 });
 
 Deno.test("storms exercise entries that batch several updates", () => {
@@ -73,6 +73,6 @@ Deno.test("storms exercise entries that batch several updates", () => {
       super.learn(entry);
     }
   }
-  rage({ ...PLAIN, nodeClass: Counting }, 40);
+  assertStormsPass({ ...PLAIN, nodeClass: Counting }, 40);
   assert((sizes.get(2) ?? 0) > 40 && [...sizes.keys()].some((size) => size > 2), JSON.stringify([...sizes]));
 });

@@ -4,7 +4,7 @@ import type { FileSystem, Machine } from "../../src/storage/atomic_file.ts";
 import { COPIES } from "../../src/node/state_copies.ts";
 import { StateError } from "../../src/platform/errors.ts";
 import { newestText, SlotBuffer, SMALLEST_SLOT_BYTES } from "../../src/storage/state_slots.ts";
-import { REAL_MACHINE, StateStore } from "../../src/storage/state_store.ts";
+import { REAL_HOST, StateStore } from "../../src/storage/state_store.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { FakeDisk } from "./fake_disk.ts";
@@ -283,7 +283,7 @@ systemTest(
         openSync: (path: string, mode?: Deno.OpenOptions) =>
           path.endsWith(".tmp") ? Deno.openSync("/dev/full", { write: true }) : Deno.openSync(path, mode),
       });
-      const next = StateStore.open(path, Deno.build.os === "linux" ? { files: full, os: "linux" } : REAL_MACHINE);
+      const next = StateStore.open(path, Deno.build.os === "linux" ? { files: full, os: "linux" } : REAL_HOST);
       assertEquals(next.load(), "two");
       if (Deno.build.os === "linux") {
         assertThrows(() => next.save("three"), StateError, "ENOSPC, No space left on device. Free space on that disk");
@@ -304,7 +304,7 @@ systemTest("close releases the lock even if a starting child process shares the 
     return file;
   };
   try {
-    StateStore.open(`${directory}/A.json`, { ...REAL_MACHINE, files: { ...REAL_MACHINE.files, openSync } }).close();
+    StateStore.open(`${directory}/A.json`, { ...REAL_HOST, files: { ...REAL_HOST.files, openSync } }).close();
     StateStore.open(`${directory}/A.json`).close();
     assertEquals(locks.length, 1);
   } finally {

@@ -4,7 +4,7 @@ import type { Entry, Update } from "../../src/node/entry.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
 import { DEFAULT_SETTINGS, type Effect, type NodeOptions } from "../../src/node/ports.ts";
 import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
-import { foundedStates } from "../../src/sim/world/bootstrap.ts";
+import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { formatAnnouncement, formatMessage, formatResult } from "./story.ts";
 
 const NAMES = ["A", "B", "C"];
@@ -18,7 +18,7 @@ export function optionsFor(name: string): NodeOptions {
 /** Starts node A of a bootstrapped three-node cluster at instance 1. */
 export function begin<T extends ReplicatedValue>(nodeClass: new (options: NodeOptions) => T): T {
   const node = new nodeClass(optionsFor("A"));
-  node.restore(foundedStates(NAMES).get("A")!);
+  node.restore(bootstrappedStates(NAMES).get("A")!);
   node.step({ kind: "start" });
   node.takeEffects();
   return node;

@@ -9,7 +9,7 @@ import { NEWEST_VERSION } from "../../src/node/versions/rules.ts";
 import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
 import { PlainNode } from "../../src/mod.ts";
-import { foundedStates } from "../../src/sim/world/bootstrap.ts";
+import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/wire/datagram.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
 
@@ -69,7 +69,7 @@ export class VirtualCluster {
     this.settings = { ...DEFAULT_SETTINGS, ...settings };
     this.founders = new Map(nodes.map((name) => [name, name]));
     if (!founded) return;
-    const states = foundedStates(nodes, createMachine, version);
+    const states = bootstrappedStates(nodes, createMachine, version);
     for (const [name, state] of states) this.disks.set(name, encodeState(state, { name, cluster: "test" }));
     for (const name of nodes) this.start(name);
   }

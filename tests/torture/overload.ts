@@ -8,7 +8,7 @@
  */
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
-import { CROWDED_AT_WORK_MS } from "../../src/node/state/idle_sessions.ts";
+import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/state/idle_sessions.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
 import { residentMiB } from "../fuzz/live_node.ts";
 import { Cluster } from "../support/cluster.ts";
@@ -23,7 +23,7 @@ const WARM_UP_MS = 1500;
 /** Once the overload ends, a write must be chosen or refused within this time. */
 const ANSWER_MS = 1000;
 /** A write must be chosen within this time, by which the overload's sessions have become idle. */
-const RECOVERY_MS = CROWDED_AT_WORK_MS + ANSWER_MS;
+const RECOVERY_MS = OVERLOADED_IDLE_TIMEOUT_MS + ANSWER_MS;
 /** Maximum growth of a node's memory from the second quarter of the overload to the last. */
 const GROWTH_MIB = 64;
 
@@ -62,7 +62,7 @@ async function overload(seconds: number, times: number, master: boolean) {
   }
   const recoveryMs = performance.now() - beganMs;
   // Every save includes the overload's sessions until they become idle.
-  await pause(Math.max(CROWDED_AT_WORK_MS - recoveryMs, 0));
+  await pause(Math.max(OVERLOADED_IDLE_TIMEOUT_MS - recoveryMs, 0));
   const after = await measure(cluster.cluster, nodes);
 
   const violations: string[] = [];

@@ -3,12 +3,12 @@ import { Load, type LoadOperation, type LoadResult, type NodeAt, percentile } fr
 import { isLoopback, resolveAddress } from "../../net/addresses.ts";
 import { openSocket } from "../../net/datagram_socket.ts";
 import { ConfigurationError, NetworkError } from "../../platform/errors.ts";
-import { CipherNegotiation } from "../../security/cipher_negotiation.ts";
+import { CipherNegotiation } from "../../security/version_1_negotiation.ts";
 import { MessageSecurity } from "../../security/message_security.ts";
 import { randomClientName, readSecrets } from "../../security/secret.ts";
 import { integerInRange, positiveNumber } from "../shared/arguments.ts";
 import { type BenchReport, type Measured, reportLines, reportToJson } from "./report.ts";
-import { Baseline } from "./bound.ts";
+import { Baseline } from "./baseline.ts";
 import type { Level } from "./baseline_node.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";

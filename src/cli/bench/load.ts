@@ -1,7 +1,7 @@
 // A closed-loop load generator. It is lighter than the real client, so that the cluster is the bottleneck.
 import type { ClientRequest, ClientResponse, OpenedResult } from "../../node/requests.ts";
 import { type DatagramSocket, receiveAll } from "../../net/datagram_socket.ts";
-import type { CipherNegotiation } from "../../security/cipher_negotiation.ts";
+import type { CipherNegotiation } from "../../security/version_1_negotiation.ts";
 import { PLAIN } from "../../security/message_security.ts";
 import { decodeDatagram, encodeRequests } from "../../wire/datagram.ts";
 
@@ -169,10 +169,10 @@ export class Load {
 
   #received(bytes: Uint8Array): void {
     const { negotiation } = this.options;
-    const decrypted = negotiation?.seal.open(bytes) ?? { sender: null, payload: bytes, manner: PLAIN };
+    const decrypted = negotiation?.seal.open(bytes) ?? { sender: null, payload: bytes, protection: PLAIN };
     if ("refused" in decrypted) return;
-    const { sender, payload, manner } = decrypted;
-    if (sender !== null) negotiation?.heard(sender, manner);
+    const { sender, payload, protection } = decrypted;
+    if (sender !== null) negotiation?.heard(sender, protection);
     const decoded = decodeDatagram(decoder.decode(payload));
     if (decoded.kind !== "responses") return;
     this.#lastResponseMs = performance.now();

@@ -5,7 +5,7 @@ import { osCode, osReason } from "../../platform/errors.ts";
 import { newestText } from "../../storage/state_slots.ts";
 import { exists } from "../../storage/atomic_file.ts";
 import { leaseWindowOfFormat1 } from "../../storage/format_1.ts";
-import { REAL_MACHINE, statePath } from "../../storage/state_store.ts";
+import { REAL_HOST, statePath } from "../../storage/state_store.ts";
 
 export interface InspectionTarget {
   readonly name: string;
@@ -39,7 +39,7 @@ export async function inspectNode({ name, cluster, address, stateDir }: Inspecti
     ? { state: "usable", why: null, hasLease: false } as const
     : readState(path, { name, cluster });
   // The next start converts a file of format 1, unless the node has run with this version already.
-  const isNew = state.state === "none" && !exists(REAL_MACHINE, lockPath);
+  const isNew = state.state === "none" && !exists(REAL_HOST, lockPath);
   const oldLeaseMs = isNew ? leaseWindowOfFormat1(stateDir, name) : null;
   if (oldLeaseMs !== null) return { port, isLocked, process, state: "usable", why: null, hasLease: oldLeaseMs > 0 };
   return { port, isLocked, process, ...state };

@@ -2,14 +2,14 @@ import type { StateMachine } from "../../node/state/state_machine.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { definitionOf } from "./machine_definition.ts";
-import { type Failure, failureLines, rehearse, tallyLines } from "./rehearsal.ts";
+import { dryRun, type Failure, failureLines, tallyLines } from "./dry_run.ts";
 
 const NO_SAMPLE =
   "note: the state machine has no sample(random, state) to generate commands, so their arguments are guessed";
 
 /** Dry-runs the state machine and prints the result. Returns a failure that makes running storms pointless, if any. */
 export function reportDryRun(createMachine: () => StateMachine, terminal: Terminal, json: boolean): Failure | null {
-  const { mistake, isGuessed, tallies } = rehearse(createMachine);
+  const { mistake, isGuessed, tallies } = dryRun(createMachine);
   const definition = definitionOf(createMachine());
   if (definition?.hasSample === false) terminal.note(NO_SAMPLE);
   const lines = mistake === null ? [] : failureLines(mistake).map(escapeForTerminal);

@@ -3,9 +3,9 @@ import type { NodeView } from "../node_view.ts";
 import type { PendingUpdates } from "../pending_updates.ts";
 
 /** How long a session stays active after its last use. */
-export const AT_WORK_MS = 30_000;
+export const IDLE_TIMEOUT_MS = 30_000;
 /** The shorter idle timeout after the session table or update queue was nearly full. It still spans many client retries. */
-export const CROWDED_AT_WORK_MS = 5000;
+export const OVERLOADED_IDLE_TIMEOUT_MS = 5000;
 /** Session table utilization at which the shorter idle timeout applies. */
 const NEARLY_FULL = 0.8;
 /** Granularity of the idle timeouts. */
@@ -37,7 +37,7 @@ export class IdleSessions {
     const last = this.#periods.at(-1);
     if (last !== undefined && nowMs <= last.endMs) last.decided = instanceNumber - 1;
     else this.#periods.push({ endMs: nowMs + PERIOD_MS, decided: instanceNumber - 1 });
-    while ((this.#periods[1]?.endMs ?? nowMs) < nowMs - AT_WORK_MS) this.#periods.shift();
+    while ((this.#periods[1]?.endMs ?? nowMs) < nowMs - IDLE_TIMEOUT_MS) this.#periods.shift();
     if (sessions.fullness >= NEARLY_FULL || this.node.proposals.isCrowded) this.#overloadedAtMs = nowMs;
   }
 
@@ -60,7 +60,8 @@ export class IdleSessions {
 
   #idleUpTo(): number {
     const nowMs = this.node.env.now();
-    const sinceMs = nowMs - (nowMs - this.#overloadedAtMs <= AT_WORK_MS + PERIOD_MS ? CROWDED_AT_WORK_MS : AT_WORK_MS);
+    const sinceMs = nowMs -
+      (nowMs - this.#overloadedAtMs <= IDLE_TIMEOUT_MS + PERIOD_MS ? OVERLOADED_IDLE_TIMEOUT_MS : IDLE_TIMEOUT_MS);
     return this.#periods.findLast(({ endMs }) => endMs <= sinceMs)?.decided ?? -1;
   }
 }

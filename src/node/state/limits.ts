@@ -13,10 +13,10 @@ export const MAX_SESSIONS = 512;
 export const MAX_SESSION_BYTES = 20_000;
 
 /** Maximum number of active sessions. */
-export const MAX_SESSIONS_AT_WORK = 10_000;
+export const MAX_ACTIVE_SESSIONS = 10_000;
 
 /** Size of the session table, including cached results, at which updates are refused. */
-export const MAX_BYTES_AT_WORK = 750_000;
+export const MAX_ACTIVE_SESSION_BYTES = 750_000;
 
 /** Maximum size of the state machine's state as JSON. Every commit writes all of it. */
 export const MAX_STATE_BYTES = 300_000;

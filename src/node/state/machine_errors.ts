@@ -24,7 +24,7 @@ export function refusalOf(error: unknown): string {
 }
 
 /** Returns the message and top stack frame of a built-in error; `null` for a deliberate refusal. */
-export function describeMistake(error: unknown): string | null {
+export function describeBuiltInError(error: unknown): string | null {
   if (!isBuiltIn(error)) return null;
   const place = error.stack?.split("\n").find((line) => line.trimStart().startsWith("at "))?.trim();
   return `${error.name}: ${error.message}${place === undefined ? "" : ` ${place}`}`;

@@ -15,7 +15,7 @@ import {
   type VersionedMachine,
   VERSIONS,
 } from "./state_machine.ts";
-import { describeMistake, refusalOf } from "./machine_errors.ts";
+import { describeBuiltInError, refusalOf } from "./machine_errors.ts";
 import { Values } from "./values.ts";
 
 type Call = readonly [command: Command, place: CommandPlace];
@@ -74,7 +74,7 @@ export class MachineRunner {
   }
 
   #refuse(error: unknown): Applied {
-    const description = describeMistake(error);
+    const description = describeBuiltInError(error);
     if (description !== null) this.#errors.push(description);
     this.#undoLastCommand();
     return { applied: false, result: refusalOf(error) };
@@ -87,7 +87,7 @@ export class MachineRunner {
       try {
         this.#call(command, place);
       } catch (error) {
-        this.#errors.push(`a previously applied command failed on replay: ${describeMistake(error)}`);
+        this.#errors.push(`a previously applied command failed on replay: ${describeBuiltInError(error)}`);
       }
     }
   }
@@ -110,7 +110,7 @@ export class MachineRunner {
       this.#isRestored = restoresState;
       this.#checkpoint = text;
     } catch (error) {
-      this.#errors.push(`its state cannot be saved and restored: ${describeMistake(error) ?? refusalOf(error)}`);
+      this.#errors.push(`its state cannot be saved and restored: ${describeBuiltInError(error) ?? refusalOf(error)}`);
       return `the state cannot be saved: ${refusalOf(error)}`;
     }
     this.#calls = [];
@@ -161,7 +161,7 @@ export class MachineRunner {
       versions.upgrade();
       reason = this.keep(rules);
     } catch (error) {
-      reason = describeMistake(error) ?? refusalOf(error);
+      reason = describeBuiltInError(error) ?? refusalOf(error);
     }
     if (reason === null) return;
     this.#failedUpgrade = { from: current, text: `cannot be upgraded to version ${current + 1}: ${reason}` };
@@ -209,7 +209,7 @@ export class MachineRunner {
       this.machine.restore(this.#values?.list ?? JSON.parse(this.#checkpoint));
       this.#isRestored = true;
     } catch (error) {
-      this.#errors.push(`it cannot restore its own state: ${describeMistake(error) ?? refusalOf(error)}`);
+      this.#errors.push(`it cannot restore its own state: ${describeBuiltInError(error) ?? refusalOf(error)}`);
     }
   }
 

@@ -15,7 +15,7 @@ export function checkedResult(outcome: Applied | null | undefined, { checksResul
 }
 
 /** Truncates a result to the size that a session may cache. */
-export function rememberedResult(result: string, { maxResultBytes }: Pick<Rules, "maxResultBytes">): string {
+export function truncatedResult(result: string, { maxResultBytes }: Pick<Rules, "maxResultBytes">): string {
   if (maxResultBytes === Infinity || utf8Bytes(result) <= maxResultBytes) return result;
   const mark = "...";
   let text = result.slice(0, maxResultBytes - mark.length);

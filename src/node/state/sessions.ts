@@ -2,7 +2,7 @@
 import type { Update } from "../entry.ts";
 import { MachineContext } from "./machine_context.ts";
 import { MachineRunner } from "./machine_runner.ts";
-import { rememberedResult } from "./results.ts";
+import { truncatedResult } from "./results.ts";
 import { type Rules, rulesOf } from "../versions/rules.ts";
 import { valueBytes } from "./sizes.ts";
 import type { Applied, MachineIdentity, RunningMachine, StateMachine } from "./state_machine.ts";
@@ -157,7 +157,7 @@ export class Sessions {
       this.#record([openedAt, id, sequence, instanceNumber, applied]);
       return { applied, update, instanceNumber, expired: false, isNew: true };
     }
-    this.#record([openedAt, id, sequence, instanceNumber, applied, rememberedResult(result, this.rules)]);
+    this.#record([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, this.rules)]);
     return { applied, result, update, instanceNumber, expired: false, isNew: true };
   }
 

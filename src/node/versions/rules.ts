@@ -1,11 +1,11 @@
 // Protocol versions. All replicas must apply an entry identically, so these rules change only through a chosen entry.
 import {
-  MAX_BYTES_AT_WORK,
+  MAX_ACTIVE_SESSION_BYTES,
+  MAX_ACTIVE_SESSIONS,
   MAX_COMMAND_BYTES,
   MAX_RESULT_BYTES,
   MAX_SESSION_BYTES,
   MAX_SESSIONS,
-  MAX_SESSIONS_AT_WORK,
   MAX_STATE_BYTES,
 } from "../state/limits.ts";
 
@@ -58,8 +58,8 @@ const VERSIONS: readonly Rules[] = [
   VERSION_1,
   {
     ...VERSION_1,
-    maxSessionsAtWork: MAX_SESSIONS_AT_WORK,
-    maxBytesAtWork: MAX_BYTES_AT_WORK,
+    maxSessionsAtWork: MAX_ACTIVE_SESSIONS,
+    maxBytesAtWork: MAX_ACTIVE_SESSION_BYTES,
     maxStateBytes: MAX_STATE_BYTES,
     maxCommandBytes: MAX_COMMAND_BYTES,
     maxResultBytes: MAX_RESULT_BYTES,

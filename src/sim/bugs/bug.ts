@@ -49,10 +49,10 @@ export const SOURCES = {
 export const PLAIN: Subject = { nodes: 3, stormMs: BRIEF_STORM_MS, founded: true };
 
 /** `PLAIN` with frequent membership changes and disk losses. */
-export const RESTLESS: Subject = { ...PLAIN, restless: true };
+export const WITH_CHURN: Subject = { ...PLAIN, restless: true };
 
 /** Adds a joining node, so that one entry can replace one member with another. */
-export const REPLACING: Subject = { ...RESTLESS, joining: 1, stormMs: 1500 };
+export const REPLACING: Subject = { ...WITH_CHURN, joining: 1, stormMs: 1500 };
 
 /** A correct cluster with a master. */
 export const WITH_MASTER: Subject = { nodeClass: MasterNode, nodes: 3, stormMs: LEASE_STORM_MS, aimed: true };

@@ -7,8 +7,8 @@ import { Voter } from "../../node/membership/voter.ts";
 import { PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip, StableProposer } from "../../strategies/single_round_trip.ts";
 import { Host } from "../world/host.ts";
-import { SkipAdmissionChecks } from "./acquainted.ts";
-import { type Bug, PLAIN, REPLACING, RESTLESS, SOURCES, withChange } from "./bug.ts";
+import { SkipAdmissionChecks } from "./skip_admission_checks.ts";
+import { type Bug, PLAIN, REPLACING, SOURCES, WITH_CHURN, withChange } from "./bug.ts";
 
 /** Votes as an initial member without confirming that the cluster is still bootstrapping. */
 class UnconfirmedBootstrapVoter extends Voter {
@@ -120,7 +120,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     ruleRef: "M4",
     source: SOURCES.safety,
     ...withChange({ nodeClass: UnconfirmedBootstrapNode, tolerates: ["promises", "chain"] }, {
-      ...RESTLESS,
+      ...WITH_CHURN,
       founded: false,
     }),
     kinds: ["agreement"],
@@ -131,7 +131,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "a node promises and accepts only in instances whose member list has its storage ID",
     ruleRef: "M3",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: VotesBeforeAdmissionNode }, RESTLESS),
+    ...withChange({ nodeClass: VotesBeforeAdmissionNode }, WITH_CHURN),
     kinds: ["agreement"],
   },
   {
@@ -140,7 +140,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "a node proposes only in instances whose member list has its storage ID",
     ruleRef: "M3",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: ProposesBeforeAdmissionNode }, RESTLESS),
+    ...withChange({ nodeClass: ProposesBeforeAdmissionNode }, WITH_CHURN),
     kinds: ["proposals", "agreement"],
   },
   {
@@ -169,7 +169,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "a join request is ignored if the member that it replaces has changed since it was sent",
     ruleRef: "M5",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: AdmitsStaleJoinNode }, RESTLESS),
+    ...withChange({ nodeClass: AdmitsStaleJoinNode }, WITH_CHURN),
     kinds: ["liveness"],
   },
   {
@@ -199,7 +199,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "a removed node exits only when a majority of the new members knows that it was removed",
     ruleRef: "M7",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: RetiresEarlyNode }, RESTLESS),
+    ...withChange({ nodeClass: RetiresEarlyNode }, WITH_CHURN),
     kinds: ["liveness"],
   },
 ];

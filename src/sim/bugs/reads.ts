@@ -3,8 +3,8 @@ import type { Position } from "../../node/messages.ts";
 import type { Poll } from "../../node/peers/polls.ts";
 import { Reads } from "../../service/reads.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
-import { SkipAdmissionChecks } from "./acquainted.ts";
-import { type Bug, REPLACING, RESTLESS, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+import { SkipAdmissionChecks } from "./skip_admission_checks.ts";
+import { type Bug, REPLACING, SOURCES, WITH_CHURN, WITH_MASTER, withChange } from "./bug.ts";
 import { WITH_ZOMBIE } from "./zombie.ts";
 
 /** Answers immediately with its own value. */
@@ -101,7 +101,7 @@ export const READ_BUGS: readonly Bug[] = [
     rule: "an answer to a read counts only if it comes from the storage ID in the member list",
     ruleRef: "M3",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: AnyStorageIdReadNode }, RESTLESS),
+    ...withChange({ nodeClass: AnyStorageIdReadNode }, WITH_CHURN),
     kinds: ["linearizability"],
   },
   {

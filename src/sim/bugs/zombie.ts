@@ -4,7 +4,7 @@ import { decodeState } from "../../node/node_state.ts";
 import type { Input } from "../../node/ports.ts";
 import { Host } from "../world/host.ts";
 import type { Subject } from "../subject.ts";
-import { RESTLESS } from "./bug.ts";
+import { WITH_CHURN } from "./bug.ts";
 
 /** After a wipe, the old node keeps answering messages beside its replacement. It receives no snapshots. */
 class ZombieHost extends Host {
@@ -37,4 +37,4 @@ class ZombieHost extends Host {
 }
 
 /** The checkers see a zombie and its replacement as one node, which appears to break promises and roll back. */
-export const WITH_ZOMBIE: Subject = { ...RESTLESS, hostClass: ZombieHost, tolerates: ["promises", "chain"] };
+export const WITH_ZOMBIE: Subject = { ...WITH_CHURN, hostClass: ZombieHost, tolerates: ["promises", "chain"] };

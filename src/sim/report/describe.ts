@@ -3,7 +3,7 @@ import type { Entry } from "../../node/entry.ts";
 import type { LeaseView, PeerMessage, Place } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { ClientRequest, ClientResult } from "../../node/requests.ts";
-import { wordsOf } from "../../machine/calls.ts";
+import { formatCommand } from "../../machine/calls.ts";
 import type { NamedValue } from "../../node/state/values.ts";
 import { formatProposalId, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
 import { decodeDatagram } from "../../wire/datagram.ts";
@@ -233,13 +233,13 @@ function describeMachine(machine: unknown): string {
 
 /** Example: `owner = "x"`. */
 function describeWrite({ key, value }: { readonly key?: string; readonly value: string | null }): string {
-  if (value !== null && isCustomCommand(value)) return excerpt(wordsOf(value));
+  if (value !== null && isCustomCommand(value)) return excerpt(formatCommand(value));
   return `${key ? `${key} = ` : ""}${describeValue(value)}`;
 }
 
 /** Whether the value encodes a command for a state machine from `defineMachine`. */
 function isCustomCommand(value: string): boolean {
-  return value.startsWith("[") && wordsOf(value) !== value;
+  return value.startsWith("[") && formatCommand(value) !== value;
 }
 
 function excerpt(text: string): string {

@@ -51,7 +51,7 @@ export function lanesOf({ hosts, clients }: Schedule): string[] {
 }
 
 /** Plays the schedule and returns its events. */
-export function* tellEvents(schedule: Schedule, subject: Subject): Generator<DrawnEvent> {
+export function* describeEvents(schedule: Schedule, subject: Subject): Generator<DrawnEvent> {
   const run = new Replay(schedule, subject);
   const touched = new Map<string, number>();
   for (const event of schedule.events) {
@@ -71,7 +71,7 @@ export function drawDiagram(schedule: Schedule, subject: Subject, style: Style =
   const width = lanes.length > 5 ? NARROW : WIDE;
   const header = lanes.map((name) => center(name, width)).join("");
   const lines = [`${" ".repeat(14)}${style.escape(header).trimEnd()}`];
-  for (const { id, atMs, act, text, isViolation, down } of tellEvents(schedule, subject)) {
+  for (const { id, atMs, act, text, isViolation, down } of describeEvents(schedule, subject)) {
     const front = `${String(id).padStart(4)} ${`${Math.round(atMs)} ms`.padStart(8)} `;
     const line = style.escape(`${drawLanes(lanes, width, act, down)}  ${text}`);
     lines.push(style.dim(front) + (isViolation ? style.red(line) : line));

@@ -7,7 +7,7 @@ import type { StateMachine } from "../../node/state/state_machine.ts";
 import { Values } from "../../node/state/values.ts";
 
 /** Returns each initial member's state after instance 0 has admitted them all and chosen the protocol version. */
-export function foundedStates(
+export function bootstrappedStates(
   names: readonly string[],
   createMachine?: () => StateMachine,
   version = 1,

@@ -9,7 +9,7 @@ import { stepCheckers } from "../checkers/all.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";
 import { TrueChain } from "../checkers/true_chain.ts";
 import type { Program } from "./protocol_v1.ts";
-import { foundedStates } from "./bootstrap.ts";
+import { bootstrappedStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
 import type { Subject } from "../subject.ts";
 import { LEASE_STORM_SETTINGS, STORM_SETTINGS } from "../faults/fault_profile.ts";
@@ -52,7 +52,9 @@ export function worldOf(
   const names = hosts.filter(({ joins }) => !joins).map(({ name }) => name);
   const founders = listOf(names);
   const isMixed = hosts.some(({ program }) => program === "first");
-  const initial = founded ? foundedStates(names, createMachine, version ?? (isMixed ? 1 : NEWEST_VERSION)) : new Map();
+  const initial = founded
+    ? bootstrappedStates(names, createMachine, version ?? (isMixed ? 1 : NEWEST_VERSION))
+    : new Map();
   const before = (founders: ReadonlyMap<string, string>) =>
     new ChainState(new Members(founders), new Sessions(createMachine?.() ?? new Values(), maxSessions));
   const state = before(founders);

@@ -6,7 +6,7 @@ import { Job, type JobOptions } from "../../../src/cli/elect/job.ts";
 import { Service, type ServiceOptions } from "../../../src/cli/elect/service.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import type { Machine } from "../../../src/storage/atomic_file.ts";
-import { REAL_MACHINE } from "../../../src/storage/state_store.ts";
+import { REAL_HOST } from "../../../src/storage/state_store.ts";
 import { Servers } from "../../support/servers.ts";
 import { VirtualRuntime } from "../virtual_runtime.ts";
 import { BEGIN_MS, JOB } from "./job_storm.ts";
@@ -38,7 +38,7 @@ export interface Run {
 const NO_FSYNC: Machine = {
   os: Deno.build.os,
   files: {
-    ...REAL_MACHINE.files,
+    ...REAL_HOST.files,
     openSync: (path, options) => Object.assign(Deno.openSync(path, options), { syncSync() {}, syncDataSync() {} }),
   },
 };

@@ -1,5 +1,5 @@
 import { NEWEST_VERSION } from "../../../src/node/versions/rules.ts";
-import { foundedStates } from "../../../src/sim/world/bootstrap.ts";
+import { bootstrappedStates } from "../../../src/sim/world/bootstrap.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 
@@ -96,7 +96,7 @@ Deno.test("a protocol version 1 node is not admitted after the upgrade", () => {
 Deno.test("a node ignores a chain with an unsupported protocol version, and reports what to install", () => {
   const cluster = new VirtualCluster();
   const node = cluster.node("A");
-  const { snapshot } = foundedStates(["A", "B", "C"]).get("A")!;
+  const { snapshot } = bootstrappedStates(["A", "B", "C"]).get("A")!;
   const version = NEWEST_VERSION + 1;
   cluster.send("B", "A", {
     type: "snapshot",

@@ -11,7 +11,8 @@ import { type Genes, runStorm } from "../../../src/sim/storm.ts";
 export const PIN_AGAIN = "if the nodes have changed, search all bugs again: deno task pin";
 
 /** Maximum length of a bug's shrunk counterexample. */
-export const mostEvents = (name: string): number => TWO_ELECTIONS.includes(name) || name === REPLACEMENT ? 30 : 20;
+export const maxCounterexampleEvents = (name: string): number =>
+  TWO_ELECTIONS.includes(name) || name === REPLACEMENT ? 30 : 20;
 /** This bug needs a member to be replaced while two nodes propose. */
 const REPLACEMENT = "prepare-outlives-members";
 /** These bugs need two elections and a restart. */
@@ -59,9 +60,9 @@ export function shows(bug: Bug, genes: Genes): boolean {
 }
 
 /** Shrinks the storm. Returns `null` if the counterexample is still too long. */
-export function shortStory(bug: Bug, genes: Genes): Shrunk | null {
+export function shortCounterexample(bug: Bug, genes: Genes): Shrunk | null {
   const shrunk = shrink(record(genes, bug.subject).schedule, bug.subject);
-  return shrunk !== null && shrunk.schedule.events.length <= mostEvents(bug.name) ? shrunk : null;
+  return shrunk !== null && shrunk.schedule.events.length <= maxCounterexampleEvents(bug.name) ? shrunk : null;
 }
 
 /**
@@ -69,7 +70,7 @@ export function shortStory(bug: Bug, genes: Genes): Shrunk | null {
  * progress.
  */
 function hasShortCounterexample(bug: Bug, genes: Genes): boolean {
-  const story = shortStory(bug, genes);
+  const story = shortCounterexample(bug, genes);
   return story !== null && replay(story.schedule, bug.control ?? {}).violation === null;
 }
 

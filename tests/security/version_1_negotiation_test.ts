@@ -1,5 +1,5 @@
 // Nodes of protocol version 1 read only signed messages. An attacker must not be able to use that to force a downgrade.
-import { CipherNegotiation } from "../../src/security/cipher_negotiation.ts";
+import { CipherNegotiation } from "../../src/security/version_1_negotiation.ts";
 import { isSigned, MessageSecurity } from "../../src/security/message_security.ts";
 import { decodeDatagram } from "../../src/wire/datagram.ts";
 import { assert, assertEquals } from "../assert.ts";
@@ -23,13 +23,13 @@ async function setUp(signedMs?: number, allEncrypt?: () => boolean) {
     allEncrypt,
     () => clock.ms,
   );
-  const [{ manner, signedManner }, b] = [negotiation.seal, await MessageSecurity.create("B", SECRET)];
+  const [{ protection, signedProtection }, b] = [negotiation.seal, await MessageSecurity.create("B", SECRET)];
   /** Returns the format of A's next message to B. */
   const format = (): string => {
     const { bytes, question } = negotiation.write("B", HELLO);
     const opened = b.open(question ?? bytes);
     assert(!("refused" in opened) && decode(opened.payload) === "hello");
-    return question !== null ? "probe" : isSigned(opened.manner) ? "signed" : "encrypted";
+    return question !== null ? "probe" : isSigned(opened.protection) ? "signed" : "encrypted";
   };
   /** Returns the request ID that a version 1 node echoes when it refuses the probe. */
   const probeId = (): string => {
@@ -37,21 +37,21 @@ async function setUp(signedMs?: number, allEncrypt?: () => boolean) {
     assert(decoded.kind === "bad");
     return decoded.requestId!;
   };
-  return { negotiation, clock, manner, signedManner, format, probeId };
+  return { negotiation, clock, protection, signedProtection, format, probeId };
 }
 
 Deno.test("a node is probed until it replies encrypted, and probes do not leak the message", async () => {
-  const { negotiation, manner, format } = await setUp();
+  const { negotiation, protection, format } = await setUp();
   assert(!decode(negotiation.write("B", HELLO).question!).includes("hello"));
   assertEquals([format(), format()], ["probe", "probe"]);
-  negotiation.heard("B", manner);
+  negotiation.heard("B", protection);
   assertEquals(format(), "encrypted");
   negotiation.doubt("B");
   assertEquals(format(), "probe");
 });
 
 Deno.test("a node that refuses a probe gets signed messages until it encrypts or the downgrade expires", async () => {
-  const { negotiation, clock, manner, format, probeId } = await setUp(10_000);
+  const { negotiation, clock, protection, format, probeId } = await setUp(10_000);
   assert(!negotiation.refused("B", "another"));
   assert(!negotiation.refused("C", probeId()));
   assertEquals(format(), "probe");
@@ -60,16 +60,16 @@ Deno.test("a node that refuses a probe gets signed messages until it encrypts or
   clock.ms += 10_000;
   assertEquals(format(), "probe", "it may have been upgraded");
   assert(negotiation.refused("B", probeId()));
-  negotiation.heard("B", manner);
+  negotiation.heard("B", protection);
   assertEquals(format(), "encrypted");
 });
 
 Deno.test("replaying a node's pre-upgrade messages does not cause a downgrade", async () => {
-  const { negotiation, manner, signedManner, format, probeId } = await setUp();
+  const { negotiation, protection, signedProtection, format, probeId } = await setUp();
   const id = probeId();
   assert(negotiation.refused("B", id));
-  negotiation.heard("B", manner);
-  negotiation.heard("B", signedManner);
+  negotiation.heard("B", protection);
+  negotiation.heard("B", signedProtection);
   assertEquals([negotiation.refused("B", id), format()], [false, "probe"]);
   assert(probeId() !== id);
 });

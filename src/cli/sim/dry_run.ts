@@ -1,5 +1,5 @@
 // Dry-runs a state machine without a cluster: two replicas apply the same commands and must not diverge.
-import { wordsOf } from "../../machine/calls.ts";
+import { formatCommand } from "../../machine/calls.ts";
 import { Random } from "../../machine/random.ts";
 import { MachineRunner } from "../../node/state/machine_runner.ts";
 import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/versions/rules.ts";
@@ -43,7 +43,7 @@ export interface DryRunResult {
 }
 
 /** Tests a state machine with commands from its definition or, without one, with numbers and edge-case strings. */
-export function rehearse(createMachine: () => StateMachine): DryRunResult {
+export function dryRun(createMachine: () => StateMachine): DryRunResult {
   const definition = definitionOf(createMachine());
   const random = new Random(1, 6);
   const tallies = new Map<string, Tally>(Object.keys(definition?.commands ?? {}).map((name) => [name, newTally()]));
@@ -205,7 +205,7 @@ function newTally(): Tally {
 }
 
 function count(tallies: Map<string, Tally>, command: string, isChosen: boolean, hasChanged: boolean): void {
-  const [name = ""] = wordsOf(command).split(" ");
+  const [name = ""] = formatCommand(command).split(" ");
   const tally = tallies.get(name);
   if (tally === undefined) return;
   tally[isChosen ? "chosen" : "refused"]++;
@@ -214,7 +214,7 @@ function count(tallies: Map<string, Tally>, command: string, isChosen: boolean, 
 
 /** Formats the failing commands, with the symptom next to the last one. */
 export function failureLines({ commands, what, why }: Failure): string[] {
-  const words = commands.map((command) => excerpt(wordsOf(command)));
+  const words = commands.map((command) => excerpt(formatCommand(command)));
   const last = words.pop()!;
   return [...words.map((text) => `  ${text}`), `  ${last}    ${excerpt(what, 300)}`, `${why}.`];
 }

@@ -9,7 +9,7 @@ import { selfCommand } from "../shared/self.ts";
 const NODES = 3;
 
 /** Runs one baseline node until standard input closes. Only the leader is given ports: those of its followers. */
-export const benchBound: Command = command({
+export const benchBaseline: Command = command({
   name: "bench-bound",
   summary: "run one node of the benchmark's baseline",
   parameters: ["LEVEL", "FILE", "PORT..."],

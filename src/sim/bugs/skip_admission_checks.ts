@@ -4,7 +4,7 @@ import { Upgrade } from "../../node/versions/upgrade.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
 
 /** Assumes that every peer belongs to this cluster. */
-export class SoleFounding extends Bootstrap {
+export class SingleClusterBootstrap extends Bootstrap {
   override includes(): boolean {
     return true;
   }
@@ -23,7 +23,7 @@ class SingleVersionUpgrade extends Upgrade {
  */
 export function SkipAdmissionChecks<B extends Constructor<Chain>>(Base: B): B {
   return class SkipAdmissionChecks extends Base {
-    override readonly foundings: Bootstrap = new SoleFounding(this);
+    override readonly foundings: Bootstrap = new SingleClusterBootstrap(this);
     override readonly upgrade: Upgrade = new SingleVersionUpgrade(this);
   };
 }

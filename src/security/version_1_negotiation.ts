@@ -1,6 +1,6 @@
 import { isSigned, type MessageSecurity, PLAIN, type Protection } from "./message_security.ts";
 
-export interface Letter {
+export interface OutgoingMessage {
   readonly bytes: Uint8Array;
   /** The same message wrapped in a probe, to send over UDP instead while the node's support for encryption is unknown. */
   readonly question: Uint8Array | null;
@@ -27,10 +27,10 @@ export class CipherNegotiation {
   ) {}
 
   /** Protects a message to a node in a form that it understands. */
-  write(node: string, payload: Uint8Array): Letter {
+  write(node: string, payload: Uint8Array): OutgoingMessage {
     const { seal } = this;
-    const bytes = seal.seal(node, payload, this.#isDowngraded(node) ? seal.signedManner : seal.manner)!;
-    const isKnown = seal.manner === PLAIN || this.#isDowngraded(node) || this.#encrypting.has(node) ||
+    const bytes = seal.seal(node, payload, this.#isDowngraded(node) ? seal.signedProtection : seal.protection)!;
+    const isKnown = seal.protection === PLAIN || this.#isDowngraded(node) || this.#encrypting.has(node) ||
       this.allEncrypt();
     return { bytes, question: isKnown ? null : this.#probe(node, bytes) };
   }
@@ -41,10 +41,10 @@ export class CipherNegotiation {
   }
 
   /** Records the protection of a valid message from the node. */
-  heard(node: string, manner: Protection): void {
+  heard(node: string, protection: Protection): void {
     // This may be a replay, so probe again instead of downgrading.
-    if (isSigned(manner)) return void this.#encrypting.delete(node);
-    if (manner === PLAIN) return;
+    if (isSigned(protection)) return void this.#encrypting.delete(node);
+    if (protection === PLAIN) return;
     this.#encrypting.add(node);
     this.#signing.delete(node);
     this.#probeIds.delete(node);
