@@ -1,4 +1,4 @@
-// The encrypted message format (AEAD), as specified in `formats.md`.
+// The encrypted message format (AEAD), as specified in `protocol.md`.
 import { allocate } from "../platform/bytes.ts";
 import { MAX_SENDER_BYTES } from "./signed.ts";
 

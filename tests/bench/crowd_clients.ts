@@ -1,4 +1,4 @@
-// Simple clients, as a third party would write them from formats.md: no batching, and one write at a time.
+// Simple clients, as a third party would write them from protocol.md: no batching, and one write at a time.
 import { addressAt } from "../../src/cli/bench/baseline_node.ts";
 import type { Question } from "../../src/client/exchange.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";

@@ -30,8 +30,8 @@ const TIMEOUT_MS = 20_000;
  */
 export async function fuzzNode(seed: number, count: number, secret: boolean): Promise<NodeReport> {
   await using cluster = await Cluster.create({ program: FAULTY_NODE, secret });
-  // The example state in formats.md makes the node a voting member.
-  const [page] = blocksOf(read("src/docs/reference/formats.md"), "json");
+  // The example state in storage.md makes the node a voting member.
+  const [page] = blocksOf(read("src/docs/internals/storage.md"), "json");
   const state = cluster.names.reduce(
     (text, name, index) => text.replace(`127.0.0.1:${1234 + index}`, writeAddress(cluster.nodes[name]!)),
     page!,

@@ -23,9 +23,9 @@ const NUMBERS = [
 /** Replacements for JSON strings. */
 const STRINGS = ['""', '"A"', '"B"', '"\\ud800"', '"\\u0000"', '"__proto__"', '"constructor"', "null", "7", "[]", "{}"];
 
-/** Returns the example datagrams of formats.md, which cover every type, addressed to `cluster`. */
+/** Returns the example datagrams of protocol.md, which cover every type, addressed to `cluster`. */
 export function exampleDatagrams(cluster = "test"): Uint8Array[] {
-  const { text } = read("src/docs/reference/formats.md");
+  const { text } = read("src/docs/internals/protocol.md");
   return [...text.matchAll(/^\w+ → \w+: (\{.*\})$/gm)].map(([, datagram]) =>
     encoder.encode(datagram!.replace('"cluster":"example"', `"cluster":"${cluster}"`))
   );

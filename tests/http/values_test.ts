@@ -83,7 +83,7 @@ Deno.test("every write outcome maps to a documented status code, with Retry-Afte
     const service = new ValueService({ client, name: "A", stopping: new AbortController().signal });
     const response = await service.answer(new Request("http://localhost/value", { method: "PUT", body: "x" }), null);
     assertEquals([response.status, response.headers.get("retry-after")], [status, retryAfter], JSON.stringify(result));
-    assertMatch(read("src/docs/reference/formats.md").text, new RegExp(`^\\| ${status} `, "m"));
+    assertMatch(read("src/docs/reference/http.md").text, new RegExp(`^\\| ${status} `, "m"));
   }
 });
 

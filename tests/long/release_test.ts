@@ -33,7 +33,7 @@ systemTest("the package holds the program and no more, and runs once it is insta
   const home = Deno.makeTempDirSync({ prefix: "paxos-install-" });
   try {
     const env = { ...registry.env, DENO_INSTALL_ROOT: home, TMPDIR: home };
-    const install = /^deno (install .* jsr:.*)$/m.exec(read("src/docs/guides/operations.md").text)![1]!;
+    const install = /^deno (install .* jsr:.*)$/m.exec(read("src/docs/guides/install.md").text)![1]!;
     await output(Deno.execPath(), install.split(" "), env, home);
     const smoke = new URL("../release/smoke.sh", import.meta.url).pathname;
     await output("bash", [smoke, `${home}/bin/paxos`], env, home);

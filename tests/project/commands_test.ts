@@ -12,8 +12,9 @@ async function follow(steps: readonly Step[]): Promise<void> {
 
 for (const document of hasPermissions ? documents() : []) {
   const steps = stepsOf(document).filter((step) => !("isLong" in step && step.isLong));
-  if (!steps.some(({ kind }) => kind === "commands")) continue;
-  systemTest(`the commands in ${document.path} behave as documented`, () => follow(steps));
+  if (!steps.some(({ kind }) => kind === "commands" || kind === "program")) continue;
+  const needs = /^curl .*localhost/m.test(document.text) ? ["curl"] : [];
+  systemTest(`the commands in ${document.path} behave as documented`, () => follow(steps), { needs });
 }
 
 systemTest("every program in the documents type-checks", async () => {

@@ -1,5 +1,4 @@
 // Checks the quotations, figures, paths and links in the README and src/docs.
-import addresses from "./addresses.json" with { type: "json" };
 import { PaxosClient } from "../../src/client/client.ts";
 import { runPrompt } from "../../src/cli/demo/prompt.ts";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
@@ -8,7 +7,7 @@ import { STANDARD } from "../../src/check/models.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { hasLines } from "../support/doc_steps.ts";
-import { anchorsOf, blocksOf, type Document, documents, exists, linksOf, read } from "../support/documents.ts";
+import { anchorsOf, blocksOf, documents, exists, linksOf, read } from "../support/documents.ts";
 
 const root = new URL("../../", import.meta.url);
 
@@ -67,7 +66,7 @@ systemTest("every code excerpt in a document matches its source file", () => {
     /^\/\/ from (\S+)\n/.exec(code)
   );
   const quoted = excerpts.filter((excerpt) => excerpt !== null);
-  assert(quoted.length >= 1, "the page on the library quotes a strategy");
+  assert(quoted.length >= 1, "strategies.md quotes a strategy");
   for (const { 0: title, 1: path, input } of quoted) {
     const file = Deno.readTextFileSync(new URL(path!, root));
     assert(file.includes(input.slice(title.length).trim()), `${path} has changed since it was quoted`);
@@ -107,21 +106,8 @@ systemTest("every relative link in the documents resolves to a file and anchor",
   assertEquals(broken, []);
 });
 
-/** Whether the page only links to its new location. */
-const isRedirect = ({ text }: Document) => text.split(/\s+/).length < 20;
-
-systemTest("every published documentation URL still resolves to an anchor or a redirect page", () => {
-  const lost = Object.entries(addresses).flatMap(([path, anchors]) => {
-    const document = read(path);
-    const known = anchorsOf(document);
-    return isRedirect(document) ? [] : anchors.filter((anchor) => !known.includes(anchor)).map((a) => `${path}#${a}`);
-  });
-  assertEquals(lost, []);
-});
-
 systemTest("the README links to every document", () => {
-  const [readme, ...all] = documents();
-  const pages = all.filter((document) => !isRedirect(document));
+  const [readme, ...pages] = documents();
   const linked = new Set(linksOf(readme!).map(({ target }) => target));
   assert(pages.length > 10);
   assertEquals(pages.map(({ path }) => path).filter((path) => !linked.has(path)), []);

@@ -14,7 +14,7 @@ import { Servers } from "../support/servers.ts";
 import { read, sectionOf } from "../support/documents.ts";
 
 const rows = (): string[][] =>
-  sectionOf(read("src/docs/reference/formats.md"), "JSON output").split("\n").filter((line) => /^\| `/.test(line)).map((
+  read("src/docs/reference/json.md").text.split("\n").filter((line) => /^\| `/.test(line)).map((
     line,
   ) => line.split("|").slice(1, -1).map((cell) => cell.trim()));
 const namesIn = (cell: string): string[] => [...cell.matchAll(/`(\w+)`/g)].map(([, name]) => name!);
@@ -33,7 +33,7 @@ function keysOf(json: unknown): string[] {
   return [...new Set(Object.entries(json).flatMap(([key, value]) => [key, ...keysOf(value)]))].sort();
 }
 
-systemTest("formats.md lists the fields of every command's JSON output", async () => {
+systemTest("json.md lists the fields of every command's JSON output", async () => {
   await using servers = new Servers();
   await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
   await servers.admitted("A", "B", "C");
@@ -82,14 +82,14 @@ systemTest("formats.md lists the fields of every command's JSON output", async (
   assertEquals(named, Object.entries(printed).map(([command, json]) => [command, keysOf(json)]));
   const file = join(servers.directory, "values.json");
   await paxos(["backup", file, "--config", config], new FakeTerminal());
-  const [sentence] = /A backup has[^.]*/.exec(read("src/docs/reference/formats.md").text)!;
+  const [sentence] = /A backup has[^.]*/.exec(read("src/docs/reference/json.md").text)!;
   assertEquals(namesIn(sentence).sort(), keysOf(JSON.parse(Deno.readTextFileSync(file))));
   const explainedFields = new Set(rows().flatMap(([field]) => namesIn(field!)));
   const fields = new Set(Object.values(printed).flatMap(keysOf));
   assertEquals([...fields].filter((field) => !explainedFields.has(field)), [], "undocumented fields");
 });
 
-systemTest("formats.md lists the fields of every event", () => {
+systemTest("json.md lists the fields of every event", () => {
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   const state = { instanceNumber: 1, snapshot: { machine: null }, acceptor };
   const events: { [K in NodeEvent["kind"]]: Extract<NodeEvent, { kind: K }> } = {
@@ -111,7 +111,7 @@ systemTest("formats.md lists the fields of every event", () => {
   }
 });
 
-systemTest("the documents list every HTTP route and status code", () => {
+systemTest("http.md lists every HTTP route and status code", () => {
   const sources = [...Deno.readDirSync(new URL("../../src/http/", import.meta.url))].map(({ name }) =>
     read(`src/http/${name}`).text
   );
@@ -119,15 +119,13 @@ systemTest("the documents list every HTTP route and status code", () => {
   const all = (pattern: RegExp) => [...new Set([...code.matchAll(pattern)].map(([, found]) => found!))].sort();
   const [, paths] = /const PATHS = "(.*)";/.exec(code)!;
   assertEquals([...all(/(?:case|pathname ===) "(\/\w+)"/g), "/values/NAME"].sort(), paths!.split(", ").sort());
-  const requests = sectionOf(read("src/docs/reference/formats.md"), "HTTP");
-  const named = (pattern: RegExp) => [...new Set([...requests.matchAll(pattern)].map(([, found]) => found!))].sort();
+  const page = read("src/docs/reference/http.md").text;
+  const named = (pattern: RegExp) => [...new Set([...page.matchAll(pattern)].map(([, found]) => found!))].sort();
   assertEquals(named(/`([A-Z]+) \/val/g), all(/method === "(\w+)"/g));
   assertEquals(named(/NAME\?(\w+)/g), all(/query\.(?:get|has)\("(\w+)"/g));
-  const pages = read("src/docs/reference/formats.md").text + read("src/docs/guides/operations.md").text;
-  assertEquals(paths!.split(", ").filter((path) => !pages.includes(`${path}\``)), []);
+  assertEquals(paths!.split(", ").filter((path) => !page.includes(`${path}\``)), []);
   const statuses = sources.flatMap((text) => [...text.matchAll(/(?:\(|: |status === )([2-5]\d\d)\b/g)]);
-  const table = sectionOf(read("src/docs/reference/formats.md"), "HTTP");
-  const missing = new Set(statuses.map(([, status]) => status!).filter((status) => !table.includes(`\n| ${status} `)));
+  const missing = new Set(statuses.map(([, status]) => status!).filter((status) => !page.includes(`\n| ${status} `)));
   assertEquals([...missing], []);
 });
 
@@ -142,7 +140,7 @@ systemTest("commands.md lists every environment variable that elect and watch se
   assertEquals([...names].filter((name) => !page.includes(name)), []);
 });
 
-systemTest("formats.md lists the log-only events and the common fields of log lines", () => {
+systemTest("json.md lists the log-only events and the common fields of log lines", () => {
   const code = ["cli/serve/serve", "cli/serve/node_log", "http/event_feed"].map((file) => read(`src/${file}.ts`).text);
   const calls = [...code.join().matchAll(/(?:write\(|#publish\(|logLine\([\w.]+, )"(\w+)", \{ (\w[^}]*) \}/g)];
   assert(calls.length >= 8, `${calls.length} calls`);
@@ -171,4 +169,18 @@ systemTest("commands.md lists every exit code that a command uses", () => {
     const known = [EXIT.usage, ...listed(section.slice(section.indexOf("Exit codes:")))!];
     assertEquals(used.map(([, word]) => codes[word!]!).filter((code) => !known.includes(code)), [], name);
   }
+});
+
+systemTest("configuration.md lists the settings and numeric defaults that `paxos help init` shows", () => {
+  const help = sectionOf(read("src/docs/reference/commands.md"), "init");
+  const expected = [...help.matchAll(/^ {2}(\w+) {2,}(.*(?:\n {4}.*)*)/gm)].map(([, name, text]) => [
+    name,
+    /default:\s+(\d+)/.exec(text!)?.[1],
+  ]);
+  const table = sectionOf(read("src/docs/reference/configuration.md"), "Settings");
+  const listed = [...table.matchAll(/^\|(.*?)\|(.*?)\|/gm)].flatMap(([, names, defaults]) =>
+    namesIn(names!).map((name, index) => [name, defaults!.match(/\d+/g)?.[index]])
+  );
+  assert(listed.length > 10);
+  assertEquals(listed, expected);
 });

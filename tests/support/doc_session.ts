@@ -82,7 +82,8 @@ export class DocSession implements AsyncDisposable {
       case "file":
         return this.#write(step.name, step.text);
       case "merge": {
-        const before = JSON.parse(Deno.readTextFileSync(`${this.directory}/${step.name}`));
+        const path = step.name === "paxos.json" ? this.#config : `${this.directory}/${step.name}`;
+        const before = JSON.parse(Deno.readTextFileSync(path));
         return this.#write(step.name, JSON.stringify(merged(before, JSON.parse(this.#localize(step.text)))));
       }
       case "output":

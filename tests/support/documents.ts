@@ -49,13 +49,11 @@ export function linksOf({ path, text }: Document): Link[] {
     });
 }
 
-/** Returns the anchors of a document: its heading slugs and explicit IDs. */
+/** Returns the anchors of a document: its heading slugs. */
 export function anchorsOf({ text }: Document): string[] {
-  const earlier = [...text.matchAll(/^<a id="([^"]+)"><\/a>$/gm)].map(([, id]) => id!);
-  const headings = [...withoutCode(text).matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
+  return [...withoutCode(text).matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
     title!.toLowerCase().replace(/[^\p{L}\p{N} _-]/gu, "").replaceAll(" ", "-")
   );
-  return [...headings, ...earlier];
 }
 
 /** Returns the fenced code blocks in one language. */

@@ -1,4 +1,4 @@
-// Sends the example datagrams of formats.md to a real node, and expects the documented replies.
+// Sends the example datagrams of protocol.md to a real node, and expects the documented replies.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
@@ -11,7 +11,7 @@ import { succeeds, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { blocksOf, read } from "../support/documents.ts";
 
-const PAGE = "src/docs/reference/formats.md";
+const PAGE = "src/docs/internals/protocol.md";
 
 /** One datagram of an example exchange. */
 interface Line {
@@ -67,7 +67,9 @@ class Conversation implements AsyncDisposable {
         this.#nextDatagram.resolve();
       });
     }
-    const [state] = blocksOf(read(PAGE), "json").map((block) => JSON.stringify(JSON.parse(block)));
+    const [state] = blocksOf(read("src/docs/internals/storage.md"), "json").map((block) =>
+      JSON.stringify(JSON.parse(block))
+    );
     const store = StateStore.open(statePath(this.#directory, "example", "A"));
     store.save(this.#withTestPorts(state!));
     store.close();
@@ -145,7 +147,7 @@ async function play(blocks: readonly (readonly Line[])[], master: boolean): Prom
 }
 
 systemTest(
-  "a real node answers every example datagram as formats.md shows",
+  "a real node answers every example datagram as protocol.md shows",
   async () => {
     const { random } = Math;
     // The examples contain randomly generated IDs.
@@ -194,7 +196,7 @@ systemTest(
 
 const SECRET = "0123456789abcdef0123456789abcdef";
 
-systemTest("signing the example message yields the tag in formats.md", async () => {
+systemTest("signing the example message yields the tag in protocol.md", async () => {
   const [line, payload] = /^sealed @me \w+ (.*)$/m.exec(read(PAGE).text)!;
   const security = await MessageSecurity.create("@me", new TextEncoder().encode(SECRET));
   const signed = security.seal("A", new TextEncoder().encode(payload), security.signedProtection)!;
@@ -212,11 +214,11 @@ systemTest(
     for (const one of opened) assert(!("refused" in one) && new TextDecoder().decode(one.payload) === message);
 
     const answer = a.seal("@me", new TextEncoder().encode("from A"))!;
-    const program = blocksOf(read(PAGE), "python").find((block) => block.includes("def unseal"))!;
+    const program = blocksOf(read(PAGE), "python").find((block) => block.includes("def decrypt"))!;
     const calls = `
 secret, message = b"${SECRET}", b'${message}'
-sealed = seal(secret, b"@me", b"A", bytes(range(16)), 0, message)
-print(sealed.hex(), unseal(secret, b"A", sealed) == message, unseal(secret, b"@me", bytes.fromhex("${answer.toHex()}")))
+sealed = encrypt(secret, b"@me", b"A", bytes(range(16)), 0, message)
+print(sealed.hex(), decrypt(secret, b"A", sealed) == message, decrypt(secret, b"@me", bytes.fromhex("${answer.toHex()}")))
 `;
     const { stdout } = await new Deno.Command("python3", { args: ["-c", program + calls], stderr: "inherit" }).output();
     assertEquals(new TextDecoder().decode(stdout), `${sealed[0]!.split(/ +/)[1]} True b'from A'\n`);
