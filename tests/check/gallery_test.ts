@@ -9,9 +9,17 @@ import type { Schedule } from "../../src/sim/shrink/schedule.ts";
 import { tellStory } from "../../src/sim/report/story.ts";
 import { traceSchedule } from "../../src/sim/report/trace.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { searchAll } from "./models.ts";
 
 const MAX_STEPS = 20;
+/** Bugs whose search takes seconds. */
+const SLOW = [
+  "learner-mixes-instances",
+  "master-counts-from-learning",
+  "prepare-outlives-members",
+  "restart-forgets-lease",
+];
 
 /** Violations that the simulator detects only later, when a node learns the value or the liveness phase ends. */
 const SEEN_EARLY = ["exactly-once", "chain", "liveness"];
@@ -22,7 +30,8 @@ function replayInSimulator(schedule: Schedule, { subject }: Model): Violation | 
 }
 
 for (const { bug: name, plan, nodes } of GALLERY) {
-  Deno.test(`the model checker finds ${name} with a counterexample of at most ${MAX_STEPS} steps`, () => {
+  const test = SLOW.includes(name) ? longTest : Deno.test;
+  test(`the model checker finds ${name} with a counterexample of at most ${MAX_STEPS} steps`, () => {
     const model = modelOf(planOf(plan)!, nodes, findBug(name));
     const { counterexample } = searchAll(model);
     assert(counterexample !== null, `${name} is not found any more`);

@@ -4,7 +4,7 @@ import { linesOf } from "../../src/cli/shared/lines.ts";
 import { join } from "../../src/platform/paths.ts";
 import { newSecret } from "../../src/security/secret.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 
 const root = new URL("../../", import.meta.url);
 
@@ -165,7 +165,7 @@ systemTest("nodes and clients request only the minimal permissions", async () =>
   for (const [name, line] of auditLogs) assertEquals(excessRequests(installation.auditLog(name), line), [], name);
 });
 
-systemTest(
+longTest(
   "without any one of the minimal permissions, paxos names it and exits with code 2",
   async () => {
     await using installation = new Installation();

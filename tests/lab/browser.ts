@@ -1,9 +1,9 @@
 // Serves the lab and opens it in headless Chromium.
-import { type Browser, chromium, type Page } from "playwright-core";
+import type { Browser, Page } from "playwright-core";
 import { loadPage } from "../../src/cli/lab/page.ts";
 import { answer } from "../../src/cli/lab/server.ts";
 import { assertEquals } from "../assert.ts";
-import { hasPermissions } from "../permissions.ts";
+import { hasPermissions, systemTest } from "../permissions.ts";
 
 const PLACES = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
 
@@ -18,11 +18,6 @@ const ARGUMENTS = [
 
 const executablePath = hasPermissions ? PLACES.find(isFile) : undefined;
 
-if (hasPermissions && executablePath === undefined) {
-  console.log("Skipped the browser tests: Chromium was not found. Install it with `apt-get install chromium`");
-  if (Deno.env.get("CI") === "true") throw new Error("CI=true: no test may be ignored, install chromium");
-}
-
 export interface LabPage {
   readonly url: string;
   /** HTTP origins of real nodes, shown by pages opened afterwards. */
@@ -35,13 +30,11 @@ export interface LabPage {
 
 /** Registers a browser test that also fails on console errors and cross-origin requests. */
 export function browserTest(name: string, run: (lab: LabPage) => Promise<void>): void {
-  Deno.test({
-    name,
-    ignore: executablePath === undefined,
+  systemTest(name, () => withLab(run), {
+    needs: [{ name: "chromium", isMet: () => executablePath !== undefined }],
     // The browser's pipes outlive it by a moment.
     sanitizeOps: false,
     sanitizeResources: false,
-    fn: () => withLab(run),
   });
 }
 
@@ -57,6 +50,8 @@ export async function withLab(run: (lab: LabPage) => Promise<void>): Promise<voi
     (request) => answer(request, files, () => true, attached),
   );
   const url = `http://127.0.0.1:${(server.addr as Deno.NetAddr).port}/`;
+  // Imported late, because Playwright needs permissions just to load.
+  const { chromium } = await import("playwright-core");
   browser ??= chromium.launch({ executablePath: executablePath!, args: ARGUMENTS });
   const [errors, requests]: [string[], string[]] = [[], []];
   const context = await (await browser).newContext({ viewport: { width: 1440, height: 900 }, hasTouch: true });

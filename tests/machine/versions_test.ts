@@ -10,6 +10,7 @@ import { Host, type HostOptions } from "../../src/sim/world/host.ts";
 import { Search } from "../../src/sim/search.ts";
 import type { StateMachine } from "../../src/node/state/state_machine.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
 
@@ -57,7 +58,7 @@ function clusterOf(Machine: new () => StateMachine) {
 const reportsOf = ({ nodes }: VirtualCluster) =>
   nodes.map(({ name, health }) => ({ name, status: health.status(null) }));
 
-Deno.test("status reports diverged states until the diverged node is wiped", () => {
+longTest("status reports diverged states until the diverged node is wiped", () => {
   const { cluster, propose, replace } = clusterOf(First);
   const diagnosticsAfterWrites = () => {
     for (let count = 0; count < CHECKSUM_INSTANCES; count++) propose('["add",1]');
@@ -160,7 +161,7 @@ class UngatedUpgradeNode extends PlainNode {
   override readonly machines: MachineVersions = new UngatedVersions(this);
 }
 
-Deno.test("storms with mixed machine versions pass, and catch a node that upgrades too early", () => {
+longTest("storms with mixed machine versions pass, and catch a node that upgrades too early", () => {
   const subject = {
     createMachine: () => new Second(),
     hostClass: LateUpgradeHost,

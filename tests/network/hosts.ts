@@ -15,7 +15,7 @@ async function runOrThrow(command: string, ...args: string[]): Promise<void> {
 
 /** Returns the command line that runs a program of this folder. */
 export function denoRun(file: string): string[] {
-  const importMap = `--import-map=${import.meta.resolve("#import-map")}`;
+  const importMap = `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`;
   return [Deno.execPath(), "run", "-A", "--quiet", "--unstable-net", importMap, import.meta.resolve(`./${file}`)];
 }
 

@@ -8,6 +8,7 @@ import { Values } from "../../src/node/state/values.ts";
 import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
 
 function tally(all: readonly Answers[]): Record<string, number> {
@@ -32,7 +33,7 @@ function write(cluster: VirtualCluster, clients: number, sequence: number): Reco
 
 const sizes = ({ nodes }: VirtualCluster) => nodes.map(({ state }) => state.save().sessions.length);
 
-Deno.test("with 5,000 clients writing every second, only idle sessions are evicted", () => {
+longTest("with 5,000 clients writing every second, only idle sessions are evicted", () => {
   for (const nodeClass of [PlainNode, MasterNode]) {
     const cluster = new VirtualCluster({ nodeClass });
     cluster.run(3000);

@@ -1,9 +1,10 @@
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { drawBug } from "./make.ts";
 import { drawOutcomes, runScenarios } from "./outcomes.ts";
 import { drawProposal, recordProposal } from "./proposal.ts";
 
-Deno.test("the space-time diagram shows node lanes, message arrows, a caption per event and the violation", () => {
+longTest("the space-time diagram shows node lanes, message arrows, a caption per event and the violation", () => {
   const picture = drawBug("own-value-wins");
   const events = Number(/shrunk to (\d+) events/.exec(picture)?.[1]);
   assert(events >= 5, picture);

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { importsOf, tokensOf } from "../support/source.ts";
 import { type Files, layerOf, PURE, violations, warnings } from "./layers.ts";
 
@@ -174,7 +174,7 @@ async function checkPure(...paths: string[]): Promise<{ success: boolean; text: 
   return { success, text: new TextDecoder().decode(stderr) };
 }
 
-systemTest("the pure layers compile without the types of any runtime", async () => {
+longTest("the pure layers compile without the types of any runtime", async () => {
   const present = new Set([...sourceFiles().keys()].map(layerOf));
   const paths = [...PURE.filter((layer) => present.has(layer)).map((layer) => `src/${layer}`), "src/lab/model"];
   assert(paths.length >= 6, `${paths}`);

@@ -1,7 +1,7 @@
 // Every export is permanent, so the API must neither shrink nor grow by accident.
 import { fromFileUrl } from "@std/path";
 import { assert, assertEquals } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { deno, exportNamesOf } from "./exports.ts";
 import listed from "./public_api.json" with { type: "json" };
 
@@ -19,7 +19,7 @@ systemTest("the entry points export exactly the names in public_api.json", async
   assertEquals([...now!.difference(before!)], [], "if users need these exports, add them to public_api.json");
 });
 
-systemTest("the recorded exports and programs of past releases still compile", async () => {
+longTest("the recorded exports and programs of past releases still compile", async () => {
   const releases = [...Deno.readDirSync(new URL("./", import.meta.url))].filter(({ isDirectory }) => isDirectory);
   assert(releases.length >= 3);
   const folders = releases.map(({ name }) => `tests/promises/${name}`);

@@ -88,7 +88,7 @@ await Promise.all(nodes.map((node) => node.stop()));`;
     "run",
     "-A",
     "--no-config",
-    `--import-map=${import.meta.resolve("#import-map")}`,
+    `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`,
     `${stateDir}/program.ts`,
   ];
   const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();

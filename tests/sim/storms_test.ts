@@ -6,6 +6,7 @@ import { findBug } from "../../src/sim/bugs/index.ts";
 import { mixed } from "../../src/sim/bugs/modes.ts";
 import { MASTER_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
 import { assert } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
 import { assertStormsPass } from "./storms.ts";
 
@@ -17,22 +18,22 @@ Deno.test("nodes with a master are safe and live in storms", () => {
   assertStormsPass({ nodeClass: MasterNode, stormMs: MASTER_STORM_MS }, 100);
 });
 
-Deno.test("nodes with a master are safe and live in storms that target leases", () => {
+longTest("nodes with a master are safe and live in storms that target leases", () => {
   assertStormsPass(WITH_MASTER, 100);
 });
 
-Deno.test("a mix of master candidates and followers is safe and live in storms", () => {
+longTest("a mix of master candidates and followers is safe and live in storms", () => {
   assertStormsPass({ ...WITH_MASTER, nodeClass: mixed(FollowingNode) }, 100);
   assertStormsPass({ nodeClass: mixed(FollowingNode), stormMs: MASTER_STORM_MS }, 40);
 });
 
-Deno.test("clusters are safe and live in storms with membership changes and disk losses", () => {
+longTest("clusters are safe and live in storms with membership changes and disk losses", () => {
   assertStormsPass(WITH_CHURN, 60);
   assertStormsPass({ ...WITH_CHURN, founded: false, nodes: 4 }, 40);
   assertStormsPass({ ...WITH_CHURN, nodeClass: MasterNode }, 60);
 });
 
-Deno.test("mixed-version clusters survive upgrades and downgrades, and raise their protocol version", () => {
+longTest("mixed-version clusters survive upgrades and downgrades, and raise their protocol version", () => {
   let changes = 0;
   const counting: Slip = (Base) =>
     class extends Base {
@@ -60,7 +61,7 @@ Deno.test("a user-defined state machine is replicated correctly in storms", () =
   assert(machines.some((machine) => machine.save() > 10_000), "nothing was counted");
 });
 
-Deno.test("agreement and liveness hold under excessive clock drift", () => {
+longTest("agreement and liveness hold under excessive clock drift", () => {
   assertStormsPass({ ...findBug("clocks-beyond-bound")!.subject, tolerates: ["mastership", "linearizability"] }, 60);
 });
 

@@ -1,8 +1,8 @@
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { killNode } from "./kill9.ts";
 
-systemTest("a node that is killed ten times while it votes keeps every promise", async () => {
+longTest("a node that is killed ten times while it votes keeps every promise", async () => {
   const { answers, instances, violations } = await killNode(10);
   assertEquals(violations, []);
   assert(answers > 20 && instances > 10, `${answers} answers, ${instances} instances`);

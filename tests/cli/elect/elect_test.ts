@@ -3,7 +3,7 @@ import { linesOf } from "../../../src/cli/shared/lines.ts";
 import { selfCommand } from "../../../src/cli/shared/self.ts";
 import { join } from "../../../src/platform/paths.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
-import { systemTest } from "../../permissions.ts";
+import { longTest, systemTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { paxos } from "../fake_terminal.ts";
 
@@ -68,7 +68,7 @@ async function until<T>(
   }
 }
 
-systemTest("elect runs the command on one of three hosts despite kills, pauses and quorum loss", async (t) => {
+longTest("elect runs the command on one of three hosts despite kills, pauses and quorum loss", async (t) => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   const file = join(cluster.directory, "ticks");

@@ -1,12 +1,12 @@
 // During a rolling upgrade, old and new versions of `paxos elect` share jobs and services.
 import { assert, assertEquals } from "../../assert.ts";
-import { systemTest } from "../../permissions.ts";
+import { longTest, systemTest } from "../../permissions.ts";
 import { type Candidate, Hosts, type Older } from "./hosts.ts";
 
 const MINUTE_MS = 60_000;
 const SLOTS = 4;
 
-systemTest("a job runs once per slot on mixed-version hosts despite clock skew", async () => {
+longTest("a job runs once per slot on mixed-version hosts despite clock skew", async () => {
   for (const isOlder of [["b"], ["a", "c"]]) {
     await using hosts = await Hosts.create();
     const left: Promise<number>[] = [];
