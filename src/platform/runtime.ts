@@ -1,0 +1,42 @@
+// What the Deno and Node.js implementations of the platform have in common.
+
+/** The subset of Deno's UDP socket API that paxos uses. */
+export interface DatagramSocket extends Pick<Deno.DatagramConn, "addr" | "send" | "close"> {
+  /** Receives a datagram into the buffer. */
+  receive(buffer?: Uint8Array): Promise<[Uint8Array, Deno.Addr]>;
+}
+
+/** A TCP connection. */
+export interface ByteStream {
+  /** The remote address. */
+  readonly address: Deno.NetAddr;
+  /** Incoming bytes. Each chunk is valid only until the next one is requested. */
+  readonly input: AsyncIterable<Uint8Array>;
+  /** Sends bytes. */
+  write(bytes: Uint8Array): Promise<unknown>;
+  /** Closes the connection. */
+  close(): void;
+}
+
+/** The operations whose implementation depends on the JavaScript runtime. */
+export interface Platform {
+  /** The name of the operating system, as in `Deno.build.os`. */
+  readonly os: string;
+  /** Returns an environment variable. */
+  env(name: string): string | undefined;
+  readFileSync(path: string): Uint8Array;
+  /** Returns the type, the size and the permissions of a file. */
+  statSync(path: string): Pick<Deno.FileInfo, "mode" | "isFile" | "size">;
+  /** Opens a UDP socket. */
+  listen(address: Pick<Deno.NetAddr, "hostname" | "port">): DatagramSocket;
+  /** Opens a TCP connection. `signal` aborts the attempt. */
+  connect(address: Pick<Deno.NetAddr, "hostname" | "port">, signal?: AbortSignal): Promise<ByteStream>;
+  /** Calls `fire` after the delay. Returns a function that cancels the timer. */
+  startTimer(delayMs: number, fire: () => void): () => void;
+}
+
+/** Implements `Platform.startTimer` with `setTimeout`. */
+export function startTimeout(delayMs: number, fire: () => void): () => void {
+  const timer = setTimeout(fire, delayMs);
+  return () => clearTimeout(timer);
+}
