@@ -7,6 +7,7 @@ import { type ClusterConfiguration, nodeAddress } from "../config/configuration.
 import { BACKLOG } from "../net/connection_listener.ts";
 import { NetworkError, osReason } from "../platform/errors.ts";
 import type { Traffic } from "../server/messenger.ts";
+import "./abort_warning.ts";
 import { type AccessRules, type Certificate, readRefusal, tokenRefusal, writeRefusal } from "./access.ts";
 import type { EventFeed } from "./event_feed.ts";
 import { stateFields } from "./event_json.ts";

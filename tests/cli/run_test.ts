@@ -49,7 +49,7 @@ Deno.test("an unknown command is rejected with a suggestion", async () => {
 Deno.test("error messages suggest commands with the launcher in use", async () => {
   const { noted } = await paxos(["get", "--config", "/nowhere.json"]);
   assertMatch(noted[0]!, new RegExp(`^error: Cannot read .* with: ${programName()} init$`));
-  const launcher = Deno.execPath().split(/[/\\]/).includes("_npx") ? "npx -y deno" : "deno";
+  const launcher = Deno.execPath().split(/[/\\]/).includes("_npx") ? `npx -y deno@${Deno.version.deno}` : "deno";
   assertEquals(programName(), `${launcher} task paxos`, "the tests run in a checkout");
 });
 

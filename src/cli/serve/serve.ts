@@ -37,8 +37,7 @@ const DESCRIPTION = {
     "listen ADDRESS":
       "listen on HOST or HOST:PORT instead of the address in the configuration, as in containers and behind NAT; 0.0.0.0 is every IPv4 address of the host",
     insecure: "without a secret, listen on an address that other hosts can reach; all of them may then write",
-    "node FILE.ts":
-      "run your own state machine or node class, which this file exports (not in the compiled executables)",
+    "node FILE.ts": "run your own state machine or node class, which this file exports",
     quiet: "print only start, stop, problems and new masters",
     verbose: "print every message and every chosen value, however many; this slows a busy node down",
     "log text|json": "print text, or one JSON object per line (default: text)",

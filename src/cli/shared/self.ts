@@ -1,4 +1,5 @@
-// Starts the program again as another process, and knows how a person would start it.
+// Command lines that start this program: for child processes, and for hints to the user.
+import { fromFileUrl, join } from "../../platform/paths.ts";
 
 /** The environment variables that the program reads. It needs no permission for others. */
 export const ENVIRONMENT_VARIABLES = {
@@ -24,10 +25,7 @@ export interface SelfCommand {
   readonly args: readonly string[];
 }
 
-/**
- * Returns the command line that runs `paxos ARGS` as another process. From source it includes the permissions of a node, and these
- * additional ones.
- */
+/** Returns the command that runs `paxos ARGS` in a child process. `more` adds Deno flags when running from source. */
 export function selfCommand(args: readonly string[], more: readonly string[] = []): SelfCommand {
   const command = EXECUTABLE;
   if (Deno.build.standalone) return { command, args };
@@ -42,7 +40,6 @@ export function selfCommand(args: readonly string[], more: readonly string[] = [
       "--no-config",
       "--unstable-lazy-dynamic-imports",
       "--unstable-net",
-      "--unstable-no-legacy-abort",
       HEAP_FLAG,
       ...permissions,
       ...importMap(),
@@ -52,35 +49,36 @@ export function selfCommand(args: readonly string[], more: readonly string[] = [
   };
 }
 
-/** The child process needs the same import map, and each map names itself. A published program has none. */
+/** Each import map names itself. A checkout started without one uses the default; the JSR package needs none. */
 function importMap(): string[] {
   try {
     return [`--import-map=${import.meta.resolve("#import-map")}`];
   } catch {
-    return [];
+    return ROOT.protocol === "file:" ? [`--import-map=${new URL("src/npm_import_map.json", ROOT)}`] : [];
   }
 }
 
 /** Returns how to start the program here: `paxos` if it is installed, or `deno task paxos` in a checkout. */
 export function programName(): string {
-  if (Deno.build.standalone || ROOT.protocol !== "file:" || !isHere()) return "paxos";
-  return /[/\\]_npx[/\\]/.test(EXECUTABLE) ? "npx -y deno task paxos" : "deno task paxos";
+  if (Deno.build.standalone || ROOT.protocol !== "file:" || !isInCheckout()) return "paxos";
+  return /[/\\]_npx[/\\]/.test(EXECUTABLE) ? `npx -y deno@${Deno.version.deno} task paxos` : "deno task paxos";
 }
 
 /** Returns whether the current directory is in the checkout. Tasks always run there, and may lack the permission to check. */
-function isHere(): boolean {
+function isInCheckout(): boolean {
   try {
-    return `${Deno.cwd()}/`.startsWith(decodeURIComponent(ROOT.pathname));
+    return join(Deno.cwd(), "/").startsWith(fromFileUrl(ROOT));
   } catch {
     return true;
   }
 }
 
-/** Replaces `paxos` in a text by the command that works here. */
+/** Replaces `paxos` in suggested commands with `programName()`. */
 export function asTyped(text: string): string {
   return text.replace(/(^ *|: |[`(])paxos (?=[a-z<])/gm, `$1${programName()} `);
 }
 
+/** Quotes an argument for a POSIX shell, if necessary. */
 export function quoted(argument: string): string {
   return /^[\w@%+=:,./-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
 }
