@@ -1,9 +1,9 @@
-// A strategy of one's own, in the place of `Resolution`: `paxos serve A --node tests/strategies/own_strategy.ts` runs it.
+// A custom strategy that replaces `Resolution`: `paxos serve A --node tests/strategies/own_strategy.ts` runs it.
 import { type Constructor, ReplicatedValue, Synchronization } from "../../src/mod.ts";
 
-/** Whenever a timer goes off and something is undecided, it tries under a new ID: it never sends again, and never makes room. */
-function Stubbornness<B extends Constructor<ReplicatedValue>>(Base: B): B {
-  return class Stubbornness extends Base {
+/** Retries an undecided instance under a new proposal ID on every timer, without retransmission or backoff. */
+function NaiveResolution<B extends Constructor<ReplicatedValue>>(Base: B): B {
+  return class NaiveResolution extends Base {
     override decisionWanted(): void {
       super.decisionWanted();
       if (this.paxos.proposer.proposalId === null) this.#drive();
@@ -20,10 +20,9 @@ function Stubbornness<B extends Constructor<ReplicatedValue>>(Base: B): B {
       const prepare = this.paxos.prepare();
       this.paxos.proposeValue(this.nextEntry());
       this.broadcast(prepare);
-      this.out.setTimer("again", 100 * (1 + this.env.random()));
+      this.out.setTimer("retry", 100 * (1 + this.env.random()));
     }
   };
 }
 
-/** A node like any other, but stubborn. */
-export default class StubbornNode extends Stubbornness(Synchronization(ReplicatedValue)) {}
+export default class NaiveNode extends NaiveResolution(Synchronization(ReplicatedValue)) {}

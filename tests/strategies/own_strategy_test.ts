@@ -1,10 +1,10 @@
 import { assert, assertEquals } from "../assert.ts";
 import { formatResult } from "../support/story.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
-import StubbornNode from "./own_strategy.ts";
+import NaiveNode from "./own_strategy.ts";
 
 Deno.test("nodes with a custom resolution strategy bootstrap and decide despite message loss and a crash", () => {
-  const cluster = new VirtualCluster({ nodeClass: StubbornNode, founded: false });
+  const cluster = new VirtualCluster({ nodeClass: NaiveNode, founded: false });
   cluster.isLost = () => cluster.random() < 0.1;
   for (const name of ["A", "B", "C"]) cluster.start(name);
   const told = ["A", "B", "C"].map((name) => cluster.propose(name, name, {}, 60_000));
