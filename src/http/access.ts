@@ -50,7 +50,8 @@ export function writeRefusal({ token, mayWrite }: AccessRules): Response | null 
 
 /** Compares in constant time to avoid a timing side channel. */
 function isToken(header: string | null, token: string): boolean {
-  const [given, expected] = [header ?? "", `Bearer ${token}`];
+  // The scheme is case-insensitive (RFC 9110, section 11.1).
+  const [given, expected] = [header?.replace(/^bearer +/i, "Bearer ") ?? "", `Bearer ${token}`];
   let difference = given.length ^ expected.length;
   for (let i = 0; i < expected.length; i++) difference |= given.charCodeAt(i) ^ expected.charCodeAt(i);
   return difference === 0;

@@ -1,9 +1,9 @@
 // Protection against CSRF and DNS rebinding: any web page can make a browser send requests to this service.
 
 /** Returns why the request is refused; `null` if it cannot come from a page of another site. */
-export function crossSiteRefusal(headers: Headers, ownHosts: readonly string[]): string | null {
-  const host = headers.get("host");
-  // Browsers always send a Host header.
+export function crossSiteRefusal(headers: Headers, ownHosts: readonly string[], url = ""): string | null {
+  // HTTP/2 has no Host header. Its :authority is part of the URL.
+  const host = headers.get("host") ?? URL.parse(url)?.host ?? null;
   if (host !== null && !isTrustedHost(host, ownHosts)) {
     return `the Host header names ${JSON.stringify(host)}, which could be a DNS rebinding attack: ` +
       "allow the name with --http-host, or let the proxy send another one";

@@ -19,6 +19,7 @@ import { closeServer, HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
 import { PauseDetector } from "./pause_detector.ts";
 import { crossSiteRefusal } from "./cross_site.ts";
 import { ValueService } from "./value_service.ts";
+import { LongPolls } from "./long_polls.ts";
 
 /** An address to listen on. */
 export interface HttpAddress {
@@ -84,7 +85,8 @@ export class HttpService {
     const { feed, observed: { node }, address: { host, port }, name, configuration, certificate, token } = options;
     this.#options = options;
     this.#hosts = [host, ...options.hosts ?? [], ...Array.from(configuration.nodes.values(), ({ host }) => host)];
-    this.#values = new ValueService({ client, name, stopping: this.#stopping.signal });
+    const polls = new LongPolls(node, this.#stopping.signal);
+    this.#values = new ValueService({ client, name, polls, stopping: this.#stopping.signal });
     this.#health = new Health(client, name);
     feed.extraFields = () => {
       const { master, leaseRemainingMs } = node.leaseStatus();
@@ -128,7 +130,7 @@ export class HttpService {
   }
 
   async #route(request: Request): Promise<Response> {
-    const refusal = crossSiteRefusal(request.headers, this.#hosts);
+    const refusal = crossSiteRefusal(request.headers, this.#hosts, request.url);
     if (refusal !== null) return text(403, refusal);
     const { pathname } = new URL(request.url);
     if (/^\/values?(\/|$)/.test(pathname)) return this.#value(request);

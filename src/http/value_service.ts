@@ -1,5 +1,5 @@
 import type { GetOutcome, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
-import { jsonBytes, MAX_COMMAND_BYTES, tooLarge } from "../node/state/limits.ts";
+import { jsonBytes, keyError, MAX_COMMAND_BYTES, tooLarge } from "../node/state/limits.ts";
 import { ALL_VALUES } from "../node/state/values.ts";
 import {
   type Condition,
@@ -11,6 +11,7 @@ import {
   tagOf,
 } from "./entity_tags.ts";
 import { outcomeToJson } from "./json.ts";
+import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";
 import { HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
 
 /** How long a read or a write may take, in milliseconds. */
@@ -31,7 +32,8 @@ export interface ValueOptions {
   readonly client: PaxosClient;
   /** The node that answers `?local`. */
   readonly name: string;
-  /** Aborts long polls when the node stops. */
+  readonly polls: LongPolls;
+  /** Aborts when the node stops. */
   readonly stopping: AbortSignal;
 }
 
@@ -50,8 +52,10 @@ export class ValueService {
     const url = new URL(request.url);
     const key = keyOf(url.pathname);
     if (key === null) return text(404, "name a value, as in /values/primary");
+    const invalid = key === ALL_VALUES ? null : keyError(key);
+    if (invalid !== null) return text(400, invalid);
     const isRead = request.method === "GET" || request.method === "HEAD";
-    if (isRead) return this.#read(key, url.searchParams, request.headers);
+    if (isRead) return this.#read(key, url.searchParams, request);
     const isWrite = request.method === "PUT" || request.method === "DELETE";
     if (!isWrite || key === ALL_VALUES) {
       const allow = key === ALL_VALUES ? "GET, HEAD" : "GET, HEAD, PUT, DELETE";
@@ -60,14 +64,16 @@ export class ValueService {
     return refusal ?? this.#write(key, request);
   }
 
-  async #read(key: string, query: URLSearchParams, headers: Headers): Promise<Response> {
+  async #read(key: string, query: URLSearchParams, request: Request): Promise<Response> {
+    const { headers } = request;
     const after = query.get("after")?.replace(/^"(.*)"$/, "$1") ?? null;
     if (after !== null && !/^\d{1,15}$/.test(after)) return text(400, "use the number of an instance, as in ?after=7");
     const isLocal = query.has("local");
     const found = after === null
       ? await this.#get(key, isLocal)
-      : await this.#waitForChange(key, Number(after), isLocal);
-    if (found === null) return notModified(tagOf(Number(after)));
+      : await this.#waitForChange(key, Number(after), isLocal, request.signal);
+    if (found === "busy") return text(503, `this node has ${MAX_LONG_POLLS} long polls, which is the limit`, TRY_AGAIN);
+    if (found === "timeout") return notModified(tagOf(Number(after)));
     if (found.outcome !== "value") {
       return found.outcome === "unknown" ? json(504, found) : json(503, found, TRY_AGAIN);
     }
@@ -76,6 +82,8 @@ export class ValueService {
     const latest = tagOf(instanceNumber ?? nodeInstanceNumber - 1);
     if (value === null) return text(404, "there is no value", { etag: latest });
     const etag = key === ALL_VALUES ? this.#tagOfAll(value, latest) : latest;
+    const required = parseTags(headers.get("if-match"));
+    if (required !== null && !(required && matches(required, etag))) return text(412, `the ETag is ${etag}`, { etag });
     const known = parseTags(headers.get("if-none-match"));
     if (known && matches(known, etag)) return notModified(etag);
     const type = key === ALL_VALUES ? "application/json" : "text/plain; charset=utf-8";
@@ -93,20 +101,33 @@ export class ValueService {
     return client.get({ key, timeoutMs: TIMEOUT_MS, ...(isLocal && { local: true, node: name }) });
   }
 
-  /** Waits for a change after instance `after` and returns the new value; `null` on timeout. */
-  async #waitForChange(key: string, after: number, isLocal: boolean): Promise<GetOutcome | null> {
-    const { client, name, stopping } = this.options;
-    const signal = AbortSignal.any([AbortSignal.timeout(LONG_POLL_MS), stopping]);
-    for await (const event of client.watch({ key, from: after + 1, signal, ...(isLocal && { node: name }) })) {
-      const found = await this.#get(key, isLocal);
-      // The value may have changed during a gap.
-      const isOld = event.kind === "gap" && found.outcome === "value" && (found.instanceNumber ?? Infinity) <= after;
-      if (!isOld) return found;
-    }
-    return null;
+  /** Waits for a change after instance `after` and returns the new value. */
+  #waitForChange(
+    key: string,
+    after: number,
+    isLocal: boolean,
+    signal: AbortSignal,
+  ): Promise<GetOutcome | "timeout" | "busy"> {
+    return this.options.polls.until({
+      ...(key === ALL_VALUES ? { key: "", prefix: true } : { key }),
+      from: after + 1,
+      readId: `get ${isLocal} ${key}`,
+      read: () => this.#get(key, isLocal),
+      isNew: (found, hasChanged) => {
+        if (found.outcome !== "value") return true;
+        // Answering with the client's own ETag would make it poll in a tight loop.
+        if (key === ALL_VALUES) return this.#all?.text !== found.value || this.#all.tag !== tagOf(after);
+        return hasChanged || (found.instanceNumber ?? Infinity) > after;
+      },
+      timeoutMs: LONG_POLL_MS,
+      signal,
+    });
   }
 
   async #write(key: string, request: Request): Promise<Response> {
+    if (request.headers.has("content-range")) return text(400, "Content-Range is not supported: send the whole value");
+    // Deno only starts to watch for a disconnect when the signal is first accessed.
+    const { signal } = request;
     const conditions = conditionsOf(request.headers);
     if (typeof conditions === "string") return text(400, conditions);
     const value = request.method === "DELETE" ? null : await bodyOf(request);
@@ -120,7 +141,7 @@ export class ValueService {
     const sizeError = tooLarge(jsonBytes({ value, key }));
     if (sizeError !== null) return text(413, sizeError);
     // A proxy may have timed out and retried on another node. Applying this copy could overwrite a later write.
-    if (request.signal.aborted) return text(503, "the client disconnected", TRY_AGAIN);
+    if (signal.aborted) return text(503, "the client disconnected", TRY_AGAIN);
     const outcome = await this.#propose(key, value, conditions);
     const body = outcomeToJson(value, outcome);
     if (outcome.outcome === "chosen") return json(200, body, { etag: tagOf(outcome.instanceNumber) });
@@ -166,7 +187,7 @@ function keyOf(pathname: string): string | null {
   if (pathname === "/values") return ALL_VALUES;
   try {
     const name = decodeURIComponent(pathname.replace(/^\/values?\//, ""));
-    return pathname.startsWith("/values/") && name !== "" && name !== ALL_VALUES && name.length <= 200 ? name : null;
+    return pathname.startsWith("/values/") && name !== "" && name !== ALL_VALUES ? name : null;
   } catch {
     return null;
   }

@@ -1,62 +1,104 @@
 import type { Asker } from "../node/pending_updates.ts";
-import type { WatchRequest } from "../node/requests.ts";
+import type { ClientAddress } from "../node/ports.ts";
+import type { UpdatesResult, WatchRequest } from "../node/requests.ts";
 import type { UpdateResult } from "../node/state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";
-import { respond } from "./replies.ts";
+import { ChangeHistory, MAX_RECENT, type Target } from "./change_history.ts";
+import { refuse, respond } from "./replies.ts";
 
-/** Maximum number of instances in the watch history. */
-export const MAX_RECENT = 1024;
+export { MAX_RECENT, MAX_RECENT_UNITS } from "./change_history.ts";
 
-/** Maximum total length of the values in the watch history, in UTF-16 units. */
-export const MAX_RECENT_UNITS = 100_000;
+/** Maximum number of pending watch requests per node. Further ones are refused. */
+export const MAX_WATCHERS = 20_000;
 
-/** Maximum number of watchers per node. Beyond it, the oldest is evicted. */
-export const MAX_WATCHERS = 1024;
+/** Minimum interval between scans for expired watch requests. */
+const SWEEP_MS = 1000;
 
-/** Soft limit on the total length of the values in one response, in UTF-16 units. */
-const MAX_RESPONSE_UNITS = 8_000;
-
-/** One instance's changes as alternating keys and values. A flat array costs the garbage collector less than pairs. */
-type Changes = readonly (string | null)[];
-
-const NO_CHANGES: Changes = [];
-
-interface Watcher {
-  readonly asker: Asker;
-  readonly key: string;
+interface Subscription extends Target {
   readonly from: number;
-  readonly deadlineMs: number;
+  readonly wake: (result: UpdatesResult) => void;
 }
 
-/** Serves long-polling watch requests from a bounded history of updates. */
+interface Watch {
+  readonly asker: Asker;
+  readonly deadlineMs: number;
+  readonly cancel: () => void;
+}
+
+/** Wakes those who wait for a key or prefix to change. A write costs nothing for the watchers of other keys. */
 export class Watchers {
-  /** Ring buffer of the changes in instances [`#first`, `#next`). `null` marks an instance skipped by a snapshot. */
-  #recent: (Changes | null)[] = [];
-  #first = 0;
-  #next = 0;
-  #units = 0;
-  /** Pending watches by request ID. */
-  #waiting = new Map<string, Watcher>();
+  readonly #history = new ChangeHistory();
+  readonly #byKey = new Groups<Subscription>();
+  readonly #byPrefix = new Groups<Subscription>();
+  /** Pending watch requests by request ID. */
+  readonly #watches = new Map<string, Watch>();
+  readonly #byClient = new Groups<string>();
+  #sweptAtMs = -Infinity;
 
   /** `node` is the node to watch. */
   constructor(readonly node: ChainView) {}
 
   /** How many clients are watching. */
   get size(): number {
-    return this.#waiting.size;
+    return this.#watches.size;
   }
 
   /** Responds immediately if the history has matching updates, and otherwise when one is applied. */
-  add(asker: Asker, { requestId, key = "", from, timeoutMs }: WatchRequest): void {
-    const { instanceNumber, env } = this.node;
+  add(asker: Asker, request: WatchRequest & { readonly prefix?: boolean }): void {
+    const { node, node: { instanceNumber, env } } = this;
+    const { requestId, key = "", prefix = false, from, timeoutMs } = request;
+    this.#end(requestId);
+    this.#sweep();
     // Give a new watcher its start position first, so that it can retry a lost notification without missing updates.
-    if (from === null) return this.#answer(asker, key, instanceNumber);
-    this.#waiting.delete(requestId);
-    const watcher = { asker, key, from, deadlineMs: env.now() + timeoutMs };
-    if (this.#notifyIfDue(watcher, from)) return;
-    this.#waiting.set(requestId, watcher);
-    const [oldest] = this.#waiting.keys();
-    if (this.#waiting.size > MAX_WATCHERS && oldest !== undefined) this.#waiting.delete(oldest);
+    // Also advance one that is far behind, so that it can resume on a node with a shorter history.
+    if (from === null || instanceNumber - from >= MAX_RECENT / 2) {
+      return respond(node, asker, {
+        result: "updates",
+        ...this.#history.since({ key, prefix }, from ?? instanceNumber),
+      });
+    }
+    if (this.size >= MAX_WATCHERS) {
+      return refuse(node, asker, "busy", `node ${node.name} has ${MAX_WATCHERS} watchers, which is the limit`);
+    }
+    const deadlineMs = env.now() + timeoutMs;
+    const cancel = this.subscribe({ key, prefix }, from, (result) => {
+      this.#end(requestId);
+      if (env.now() < deadlineMs) respond(node, asker, result);
+    });
+    if (cancel === null) return;
+    this.#watches.set(requestId, { asker, deadlineMs, cancel });
+    this.#byClient.add(asker.address, requestId);
+  }
+
+  /**
+   * Calls `wake` once, with the first updates or gap at or after instance `from`, or rarely with neither. Returns a
+   * function that cancels the subscription, or `null` if `wake` was called immediately.
+   *
+   * @internal
+   */
+  subscribe(
+    { key, prefix = false }: { readonly key: string; readonly prefix?: boolean },
+    from: number,
+    wake: (result: UpdatesResult) => void,
+  ): (() => void) | null {
+    const subscription = { key, prefix, from, wake };
+    const found = this.#history.since(subscription, from);
+    if (found.updates.length > 0 || found.from > from || found.next < this.node.instanceNumber) {
+      wake({ result: "updates", ...found });
+      return null;
+    }
+    const index = prefix ? this.#byPrefix : this.#byKey;
+    index.add(key, subscription);
+    return () => index.remove(key, subscription);
+  }
+
+  /**
+   * Drops the watches of a client that has disconnected.
+   *
+   * @internal
+   */
+  release(client: ClientAddress): void {
+    for (const requestId of this.#byClient.get(client) ?? []) this.#end(requestId);
   }
 
   /** Call this when an instance was applied with these results. */
@@ -67,81 +109,62 @@ export class Watchers {
       changes[2 * index] = key;
       changes[2 * index + 1] = value;
     });
-    this.#append(changes);
-    if (this.#waiting.size > 0) this.#notifyAll();
-  }
-
-  #append(changes: Changes | null): void {
-    this.#units += unitsOf(changes ?? NO_CHANGES);
-    while (this.#first < this.#next && (this.#next - this.#first >= MAX_RECENT || this.#units > MAX_RECENT_UNITS)) {
-      this.#units -= unitsOf(this.#changesOf(this.#first) ?? NO_CHANGES);
-      this.#recent[this.#first++ % MAX_RECENT] = NO_CHANGES;
+    const unseen = this.#history.next;
+    if (!this.#history.add(changes)) return this.#wakeAll(unseen);
+    for (let at = 0; at < changes.length; at += 2) {
+      const key = changes[at]!;
+      this.#wake(this.#byKey, key, unseen);
+      for (let end = 0; this.#byPrefix.size > 0 && end <= key.length; end++) {
+        this.#wake(this.#byPrefix, key.slice(0, end), unseen);
+      }
     }
-    this.#recent[this.#next++ % MAX_RECENT] = changes;
   }
 
   /** Records the instances skipped by a snapshot, which watchers see as a gap. */
   skipped(): void {
-    const { instanceNumber } = this.node;
-    const count = instanceNumber - this.#next;
-    if (this.#first === this.#next || count < 0 || count >= MAX_RECENT) {
-      this.#recent = [];
-      this.#units = 0;
-      this.#first = this.#next = instanceNumber;
-    }
-    while (this.#next < instanceNumber) this.#append(null);
-    this.#notifyAll();
+    const unseen = this.#history.next;
+    this.#history.skipTo(this.node.instanceNumber);
+    if (this.#history.next !== unseen) this.#wakeAll(unseen);
   }
 
-  #changesOf(instanceNumber: number): Changes | null {
-    return instanceNumber < this.#next ? this.#recent[instanceNumber % MAX_RECENT] ?? null : NO_CHANGES;
+  #wakeAll(unseen: number): void {
+    for (const index of [this.#byKey, this.#byPrefix]) for (const key of index.keys()) this.#wake(index, key, unseen);
   }
 
-  /** Checks only the latest instance: pending watchers were already checked against the earlier ones. */
-  #notifyAll(): void {
-    for (const [requestId, watcher] of this.#waiting) {
-      if (this.#notifyIfDue(watcher, Math.max(watcher.from, this.#next - 1))) this.#waiting.delete(requestId);
+  /** Pending subscriptions have missed nothing before instance `unseen`, even if the history no longer shows that. */
+  #wake(index: Groups<Subscription>, key: string, unseen: number): void {
+    for (const subscription of index.get(key) ?? []) {
+      if (subscription.from >= this.#history.next) continue;
+      index.remove(key, subscription);
+      const { from, next, updates } = this.#history.since(subscription, unseen);
+      subscription.wake({ result: "updates", from: from > unseen ? from : subscription.from, next, updates });
     }
   }
 
-  /** Responds if there is an update or gap at or after instance `unseen`. Returns whether the watch is finished. */
-  #notifyIfDue({ asker, key, from, deadlineMs }: Watcher, unseen: number): boolean {
-    // Advance the watcher of an idle key with an empty response before its position leaves the history. Otherwise it
-    // would see a false gap.
-    let isDue = from < this.#first || this.node.instanceNumber - from >= MAX_RECENT / 2;
-    for (let at = unseen; !isDue && at < this.#next; at++) {
-      const changes = this.#changesOf(at);
-      isDue = changes === null || valuesOf(changes, key).length > 0;
-    }
-    if (isDue && this.node.env.now() < deadlineMs) this.#answer(asker, key, from);
-    return isDue;
+  #sweep(): void {
+    const nowMs = this.node.env.now();
+    if (nowMs - this.#sweptAtMs < SWEEP_MS) return;
+    this.#sweptAtMs = nowMs;
+    for (const [requestId, { deadlineMs }] of this.#watches) if (deadlineMs <= nowMs) this.#end(requestId);
   }
 
-  #answer(asker: Asker, key: string, wanted: number): void {
-    let from = Math.max(wanted, this.#first);
-    while (this.#changesOf(from) === null) from++;
-    const updates: [number, string | null][] = [];
-    let next = from;
-    for (let units = 0; next < this.node.instanceNumber; next++) {
-      const changes = this.#changesOf(next);
-      // The next response reports the gap.
-      if (changes === null) break;
-      const values = valuesOf(changes, key);
-      for (const value of values) units += value?.length ?? 0;
-      // A single instance always fits.
-      if (updates.length > 0 && units > MAX_RESPONSE_UNITS) break;
-      for (const value of values) updates.push([next, value]);
-    }
-    respond(this.node, asker, { result: "updates", from, next, updates });
+  #end(requestId: string): void {
+    const watch = this.#watches.get(requestId);
+    if (watch === undefined) return;
+    watch.cancel();
+    this.#watches.delete(requestId);
+    this.#byClient.remove(watch.asker.address, requestId);
   }
 }
 
-function valuesOf(changes: Changes, key: string): (string | null)[] {
-  return changes.filter((_, at) => at % 2 === 1 && changes[at - 1] === key);
-}
+/** A multimap that drops empty groups. */
+class Groups<T> extends Map<string, Set<T>> {
+  add(key: string, item: T): void {
+    this.set(key, (this.get(key) ?? new Set<T>()).add(item));
+  }
 
-function unitsOf(changes: Changes): number {
-  let units = 0;
-  for (let at = 1; at < changes.length; at += 2) units += changes[at]?.length ?? 0;
-  return units;
+  remove(key: string, item: T): void {
+    const group = this.get(key);
+    if (group?.delete(item) && group.size === 0) this.delete(key);
+  }
 }

@@ -7,7 +7,7 @@ import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
 let requests = 0;
 
 function watch(cluster: VirtualCluster, name: string, from: number | null, key?: string, timeoutMs = 600_000): Answers {
-  const requestId = `watch ${++requests}`;
+  const requestId = `+watch ${++requests}`;
   return cluster.request(name, { operation: "watch", requestId, from, timeoutMs, ...(key !== undefined && { key }) });
 }
 
@@ -53,14 +53,24 @@ Deno.test("a watcher sees a gap when its node catches up from a snapshot", () =>
   assertEquals(batches(waiting), [[3, [], 3]]);
 });
 
-Deno.test("the watcher of an idle key is advanced before its position leaves the history", () => {
+Deno.test("the watcher of an idle key gets no traffic and no gap while other keys fill the history", () => {
   const cluster = new VirtualCluster();
   const idle = watch(cluster, "B", 1, "idle");
-  choose(cluster, Array(MAX_RECENT / 2).fill("x"));
-  assertEquals(batches(idle), [[1, [], 1 + MAX_RECENT / 2]]);
-  choose(cluster, Array(MAX_RECENT).fill("x"));
-  const [answer] = batches(watch(cluster, "B", 1, "idle"));
-  assertEquals(answer?.[0], 1 + MAX_RECENT / 2, "older instances are reported as a gap");
+  const next = MAX_RECENT + 11;
+  choose(cluster, Array(next - 1).fill("x"));
+  assertEquals(idle, []);
+  assertEquals(batches(watch(cluster, "B", 1, "idle")), [[1, [], next]], "a renewed watch is advanced");
+  assertEquals(batches(watch(cluster, "B", 1))[0]?.[0], 11, "forgotten updates are reported as a gap");
+  choose(cluster, ["y"], "idle");
+  assertEquals(batches(idle), [[1, [[next, "y"]], next + 1]]);
+});
+
+Deno.test("a prefix subscription is woken once, by a key under it", () => {
+  const cluster = new VirtualCluster();
+  const woken: unknown[] = [];
+  cluster.node("B").watchers.subscribe({ key: "app/", prefix: true }, 1, ({ updates }) => woken.push(updates));
+  for (const key of ["app", "app/a", "app/b"]) choose(cluster, ["x"], key);
+  assertEquals(woken, [[[2, null]]]);
 });
 
 Deno.test("large updates are split across watch responses", () => {
@@ -70,13 +80,15 @@ Deno.test("large updates are split across watch responses", () => {
   assertEquals(answers.map(([, updates, next]) => [updates.length, next]), [[1, 2], [1, 3], [1, 4]]);
 });
 
-Deno.test("the oldest watcher is evicted at the limit, and expired watchers get no response", () => {
+Deno.test("watchers beyond the limit are refused, and expired watchers get no response", () => {
   const cluster = new VirtualCluster();
   const late = watch(cluster, "A", 1, undefined, 100);
-  cluster.run(200);
-  const [first, ...others] = Array.from({ length: MAX_WATCHERS + 1 }, () => watch(cluster, "A", 1));
+  cluster.run(1200);
+  const others = Array.from({ length: MAX_WATCHERS }, () => watch(cluster, "A", 1));
+  const excess = watch(cluster, "A", 1);
   choose(cluster, ["x"]);
-  assertEquals([late, first, others.every((answers) => answers.length === 1)], [[], [], true]);
+  assertEquals([late, Object(excess[0]).cause], [[], "busy"]);
+  assertEquals(others.every((answers) => batches(answers).length === 1), true);
   assertEquals(cluster.node("A").watchers.size, 0);
 });
 

@@ -69,3 +69,13 @@ export function tooLarge(bytes: number, maxBytes: number = MAX_COMMAND_BYTES): s
   return `the value takes ${bytes} bytes as JSON, and ${maxBytes} is the limit: ` +
     `propose a shorter one, or a pointer to it${upgradeHint}`;
 }
+
+/** Maximum length of a key in UTF-16 units. Released nodes drop entries with longer keys. */
+const MAX_KEY_UNITS = 200;
+
+/** Explains why no value can be stored under this key; `null` if one can. */
+export function keyError(key: string): string | null {
+  if (key === "*") return 'the key "*" is reserved for reading all values: use another one';
+  if (key.length <= MAX_KEY_UNITS) return null;
+  return `the key has ${key.length} UTF-16 code units (an emoji takes two), and ${MAX_KEY_UNITS} is the limit: use a shorter one`;
+}

@@ -1,0 +1,102 @@
+import type { UpdatesResult } from "../node/requests.ts";
+import type { Target } from "../service/change_history.ts";
+import type { ReplicatedValue } from "../service/replicated_value.ts";
+
+/** Maximum number of pending long polls per node. */
+export const MAX_LONG_POLLS = 6000;
+/** Maximum number of concurrent reads. A snapshot wakes the polls of all keys at once, which must not flood the node. */
+const MAX_READS = 128;
+
+export interface LongPoll<T> extends Target {
+  /** The first instance of interest. Without it, the poll begins with a read. */
+  readonly from?: number;
+  /** Polls with the same ID share the results of `read`. */
+  readonly readId: string;
+  readonly read: () => Promise<T>;
+  /** Whether a result ends the poll. `hasChanged` is false if a change is merely possible, as after a snapshot. */
+  readonly isNew: (result: T, hasChanged: boolean) => boolean;
+  readonly timeoutMs: number;
+  /** Aborts when the client disconnects. */
+  readonly signal: AbortSignal;
+}
+
+/** Parks HTTP requests until the local node applies a change. A parked request causes no work. */
+export class LongPolls {
+  /** The function that ends each pending poll. */
+  readonly #pending = new Set<() => void>();
+  readonly #queuedReads = new Map<string, { readonly start: () => void; readonly result: Promise<unknown> }>();
+  readonly #activeReads = new Set<string>();
+
+  constructor(
+    private readonly node: Pick<ReplicatedValue, "watchers" | "instanceNumber">,
+    private readonly stopping: AbortSignal,
+  ) {
+    stopping.addEventListener("abort", () => this.#pending.forEach((end) => end()));
+  }
+
+  /** Reads after each change until the result is new. A disconnect or shutdown counts as a timeout. */
+  async until<T extends object>(poll: LongPoll<T>): Promise<T | "timeout" | "busy"> {
+    if (this.#pending.size >= MAX_LONG_POLLS) return "busy";
+    let { from } = poll;
+    let isOver = poll.signal.aborted || this.stopping.aborted;
+    let interrupt = () => {};
+    const end = () => {
+      isOver = true;
+      interrupt();
+    };
+    const timer = setTimeout(end, poll.timeoutMs);
+    poll.signal.addEventListener("abort", end);
+    this.#pending.add(end);
+    try {
+      while (!isOver) {
+        let hasChanged = false;
+        if (from !== undefined) {
+          const { promise, resolve } = Promise.withResolvers<UpdatesResult | null>();
+          interrupt = () => resolve(null);
+          const cancel = this.node.watchers.subscribe(poll, from, resolve);
+          const found = await promise;
+          cancel?.();
+          if (found === null) break;
+          hasChanged = found.updates.length > 0;
+          if (!hasChanged && found.from === from) {
+            from = found.next;
+            continue;
+          }
+        }
+        // The read covers everything that this node has applied so far.
+        from = this.node.instanceNumber;
+        const result = await this.read(poll.readId, poll.read);
+        if (poll.isNew(result, hasChanged)) return result;
+      }
+      return "timeout";
+    } finally {
+      clearTimeout(timer);
+      poll.signal.removeEventListener("abort", end);
+      this.#pending.delete(end);
+    }
+  }
+
+  /** Shares a read among callers with the same ID. To stay linearizable, nobody joins a read that has already begun. */
+  read<T>(id: string, read: () => Promise<T>): Promise<T> {
+    const queued = this.#queuedReads.get(id);
+    if (queued !== undefined) return queued.result as Promise<T>;
+    const { promise: started, resolve: start } = Promise.withResolvers<void>();
+    const result = started.then(read).finally(() => {
+      this.#activeReads.delete(id);
+      this.#startReads();
+    });
+    this.#queuedReads.set(id, { start, result });
+    queueMicrotask(() => this.#startReads());
+    return result;
+  }
+
+  #startReads(): void {
+    for (const [id, { start }] of this.#queuedReads) {
+      if (this.#activeReads.size >= MAX_READS) return;
+      if (this.#activeReads.has(id)) continue;
+      this.#queuedReads.delete(id);
+      this.#activeReads.add(id);
+      start();
+    }
+  }
+}
