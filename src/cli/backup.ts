@@ -5,7 +5,7 @@ import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { commandLine } from "./shared/findings.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
-import { asTyped } from "./shared/self.ts";
+import { asTyped, quoted } from "./shared/self.ts";
 
 /** The JSON format of a backup file. */
 export interface Backup {
@@ -46,7 +46,7 @@ export const backup: Command = command({
         }`
         : local
         ? "Start one of the nodes"
-        : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${file}`)}`;
+        : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${quoted(file)}`)}`;
       terminal.note(escapeForTerminal(`error: nothing was saved: ${found.reason}. ${next}`));
       return EXIT.unknown;
     }

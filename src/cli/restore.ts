@@ -1,6 +1,5 @@
 import type { PaxosClient, ProposeOutcome } from "../client/client.ts";
-import { ConfigurationError, osReason } from "../platform/errors.ts";
-import type { Backup } from "./backup.ts";
+import { readBackup } from "./backup_file.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
@@ -54,25 +53,4 @@ async function failureReason(
     return "the cluster has another value: to replace it, add --overwrite";
   }
   return outcome.reason;
-}
-
-/** Also accepts a flat JSON object, such as the output of `paxos get --all --json`. */
-function readBackup(file: string): Pick<Backup, "value" | "values"> {
-  let json: unknown;
-  try {
-    json = JSON.parse(Deno.readTextFileSync(file));
-  } catch (error) {
-    if (error instanceof Deno.errors.NotCapable) throw error;
-    const reason = error instanceof SyntaxError ? `it is not JSON: ${error.message}` : osReason(error);
-    throw new ConfigurationError(`Cannot read the backup ${file}: ${reason}.`, { cause: error });
-  }
-  const saved = Object(json) as Record<string, unknown>;
-  const { value, values } = isStringRecord(saved) ? { value: null, values: saved } : saved;
-  if (isStringRecord(values) && (value === null || typeof value === "string")) return { value, values };
-  throw new ConfigurationError(`${file} is not a backup: make one with: paxos backup ${file}`);
-}
-
-function isStringRecord(json: unknown): json is Record<string, string> {
-  const isObject = typeof json === "object" && json !== null && !Array.isArray(json);
-  return isObject && Object.values(json).every((value) => typeof value === "string");
 }

@@ -2,9 +2,10 @@
 import { DEFAULT_SETTINGS, type Settings } from "../node/ports.ts";
 import type { NodeAddress } from "../net/addresses.ts";
 import { ConfigurationError, isNamed, osCode, osReason } from "../platform/errors.ts";
-import { decodeJson, type JsonDocument, parseJson } from "./json_document.ts";
+import { fieldsOf, type JsonDocument, parseJson, refuse } from "./json_document.ts";
 import { dirname, isAbsolute, join } from "../platform/paths.ts";
 import { platform } from "../platform/platform.ts";
+import { decodeText, readBytes } from "./text_file.ts";
 
 /** The content of a configuration file. */
 export interface ClusterConfiguration {
@@ -52,7 +53,7 @@ export const builtInConfiguration: ClusterConfiguration = {
  * configuration. Throws a `ConfigurationError` if the file cannot be used.
  */
 export function loadConfiguration(options: LoadOptions = {}): ClusterConfiguration {
-  const { configFile, env = platform.env, readFile = platform.readFileSync } = options;
+  const { configFile, env = platform.env, readFile = readBytes } = options;
   // If `--config` is given, the environment variable is not read, and needs no permission.
   const fromEnvironment = configFile === undefined ? env("PAXOS_CONFIG") || undefined : undefined;
   const named = configFile ?? fromEnvironment;
@@ -70,7 +71,7 @@ export function loadConfiguration(options: LoadOptions = {}): ClusterConfigurati
       { cause: error },
     );
   }
-  return parseConfiguration(decodeJson(bytes, path), path);
+  return parseConfiguration(decodeText(bytes, path), path);
 }
 
 /** Parses a configuration, allowing comments and trailing commas. Relative paths are resolved against the directory of `source`. */
@@ -221,30 +222,4 @@ function parseInteger(document: JsonDocument, key: string, value: unknown, min: 
   const number = typeof value === "string" && /^\d+$/.test(value) ? Number(value) : value;
   if (typeof number === "number" && Number.isInteger(number) && number >= min && number <= max) return number;
   return refuse(document, key, value, `use a whole number from ${min} to ${max}`);
-}
-
-/** Returns the fields of a JSON object. If `known` is given, no other keys are allowed. */
-function fieldsOf(
-  document: JsonDocument,
-  key: string,
-  value: unknown,
-  known?: readonly string[],
-): Record<string, unknown> {
-  if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    return refuse(document, key || "the document", value, "use a JSON object");
-  }
-  for (const [name, field] of Object.entries(value)) {
-    if (known !== undefined && !known.includes(name)) {
-      const path = key ? `${key}.${name}` : name;
-      refuse(document, path, field, `this key is unknown, the known ones are ${known.join(", ")}`);
-    }
-  }
-  return { ...value };
-}
-
-/** Throws an error that gives the line number of the key at `keyPath`. */
-function refuse(document: JsonDocument, key: string, value: unknown, why: string, keyPath: string = key): never {
-  const text = JSON.stringify(value) ?? "missing";
-  const shown = text.length > 80 ? `${text.slice(0, 80)}...` : text;
-  throw new ConfigurationError(`${document.locate(keyPath)}: ${key} is ${shown}: ${why}.`);
 }

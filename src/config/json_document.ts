@@ -1,6 +1,10 @@
-// Parses hand-edited JSON: UTF-8 or UTF-16, with comments and trailing commas. The only file that uses @std/jsonc.
+// Parses hand-edited JSON, with comments and trailing commas. The only file that uses @std/jsonc.
 import { parse } from "@std/jsonc/parse";
 import { ConfigurationError } from "../platform/errors.ts";
+import { lineOf } from "./text_file.ts";
+
+/** No format has deeper keys, and recording their paths would take quadratic space. */
+const MAX_KEY_DEPTH = 4;
 
 export interface JsonDocument {
   readonly value: unknown;
@@ -10,23 +14,6 @@ export interface JsonDocument {
   readonly repeated: ReadonlySet<string>;
   /** Returns where the key is, such as `paxos.json:7`. For a missing key, this is the line of the object that should have it. */
   locate(path: string): string;
-}
-
-/** Decodes UTF-8 or UTF-16. Throws a `ConfigurationError` for any other encoding. */
-export function decodeJson(bytes: Uint8Array, source: string): string {
-  // The first two characters of JSON are ASCII, so they show the encoding of a file that has no byte-order mark.
-  const isBigEndian = bytes[0] === 0 || (bytes[0] === 0xfe && bytes[1] === 0xff);
-  const isLittleEndian = bytes[1] === 0 || (bytes[0] === 0xff && bytes[1] === 0xfe);
-  const encoding = isBigEndian ? "utf-16be" : isLittleEndian ? "utf-16le" : "utf-8";
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch (error) {
-    const text = new TextDecoder(encoding).decode(bytes);
-    const location = `${source}:${lineOf(text, text.indexOf("\ufffd"))}`;
-    throw new ConfigurationError(`${location} has a character that is not UTF-8. Save the file as UTF-8.`, {
-      cause: error,
-    });
-  }
 }
 
 /** Parses a JSON document with comments and trailing commas. Throws a `ConfigurationError` that names the line if it is invalid. */
@@ -53,9 +40,10 @@ export function parseJson(text: string, source: string): JsonDocument {
 }
 
 function describeSyntaxError(text: string, source: string, error: unknown): string {
+  if (error instanceof RangeError) return `${source} is nested too deeply. Check that it is the right file.`;
   const position = / at position (\d+)$/.exec(error instanceof Error ? error.message : "")?.[1];
   if (position === undefined) {
-    return `${source} is not JSON: it ends too early. Close all braces, quotes and comments, or write a file with: paxos init`;
+    return `${source} is not JSON: it ends too early. Close all braces, quotes and comments.`;
   }
   const [rest] = text.slice(Number(position)).split(/[\r\n]/, 1);
   const line = lineOf(text, Number(position));
@@ -74,11 +62,11 @@ function findKeys(text: string): { positions: Map<string, number>; repeated: Set
   const path: string[] = [];
   let depth = 0;
   let last = { token: "", index: 0 };
-  for (const { 0: token, index } of text.matchAll(/\/\/[^\r\n]*|\/\*[^]*?\*\/|"(?:[^"\\]|\\.)*"|[{}:]/g)) {
+  for (const { 0: token, index } of text.matchAll(/\/\/[^\r\n]*|\/\*[^]*?\*\/|"[^"\\]*(?:\\.[^"\\]*)*"|[{}:]/g)) {
     if (token === "{") depth++;
     else if (token === "}") depth--;
     else if (token.startsWith('"')) last = { token, index };
-    else if (token === ":") {
+    else if (token === ":" && depth <= MAX_KEY_DEPTH) {
       path.splice(depth - 1, Infinity, JSON.parse(last.token));
       const key = path.join(".");
       if (positions.has(key)) repeated.add(key);
@@ -88,7 +76,28 @@ function findKeys(text: string): { positions: Map<string, number>; repeated: Set
   return { positions, repeated };
 }
 
-/** Returns the 1-based line number of a position. */
-function lineOf(text: string, position: number): number {
-  return text.slice(0, position).split(/\r\n|\r|\n/).length;
+/** Returns the fields of a JSON object. If `known` is given, no other keys are allowed. */
+export function fieldsOf(
+  document: JsonDocument,
+  key: string,
+  value: unknown,
+  known?: readonly string[],
+): Record<string, unknown> {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) {
+    return refuse(document, key || "the document", value, "use a JSON object");
+  }
+  for (const [name, field] of Object.entries(value)) {
+    if (known !== undefined && !known.includes(name)) {
+      const path = key ? `${key}.${name}` : name;
+      refuse(document, path, field, `this key is unknown, the known ones are ${known.join(", ")}`);
+    }
+  }
+  return { ...value };
+}
+
+/** Throws an error that gives the line number of the key at `keyPath`. */
+export function refuse(document: JsonDocument, key: string, value: unknown, why: string, keyPath: string = key): never {
+  const text = JSON.stringify(value) ?? "missing";
+  const shown = text.length > 80 ? `${text.slice(0, 80)}...` : text;
+  throw new ConfigurationError(`${document.locate(keyPath)}: ${key} is ${shown}: ${why}.`);
 }

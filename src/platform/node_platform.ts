@@ -8,6 +8,14 @@ export const platform: Platform = {
   os: process.platform === "win32" ? "windows" : process.platform,
   env: (name) => process.env[name],
   readFileSync: (path) => fs.readFileSync(path),
+  openSync(path) {
+    const fd = fs.openSync(path, "r");
+    return {
+      readSync: (buffer) => fs.readSync(fd, buffer) || null,
+      statSync: () => fs.fstatSync(fd),
+      close: () => fs.closeSync(fd),
+    };
+  },
   statSync(path) {
     const file = fs.statSync(path);
     return { mode: file.mode, isFile: file.isFile(), size: file.size };

@@ -21,6 +21,7 @@ async function denoPlatform(): Promise<Platform> {
     os: Deno.build.os,
     env: (name) => Deno.env.get(name),
     readFileSync: (path) => Deno.readFileSync(path),
+    openSync: (path) => Deno.openSync(path),
     statSync: (path) => Deno.statSync(path),
     listen: listenAsNode ?? (({ hostname, port }) => Deno.listenDatagram({ transport: "udp", hostname, port })),
     connect: async ({ hostname, port }, signal) =>

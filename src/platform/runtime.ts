@@ -25,6 +25,8 @@ export interface Platform {
   /** Returns an environment variable. */
   env(name: string): string | undefined;
   readFileSync(path: string): Uint8Array;
+  /** Opens a file for reading. */
+  openSync(path: string): Pick<Deno.FsFile, "readSync" | "close"> & { statSync(): { size: number } };
   /** Returns the type, the size and the permissions of a file. */
   statSync(path: string): Pick<Deno.FileInfo, "mode" | "isFile" | "size">;
   /** Opens a UDP socket. */

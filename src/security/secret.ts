@@ -1,6 +1,7 @@
 // Reads and writes the file that holds the cluster's shared secrets.
 import { ConfigurationError, isNamed, osCode, osReason } from "../platform/errors.ts";
 import { type Platform, platform } from "../platform/platform.ts";
+import { quoted } from "../platform/shell.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -56,7 +57,7 @@ export function readSecret(
   files: SecretFiles = platform,
   os: string = platform.os,
 ): Uint8Array<ArrayBuffer> {
-  return parseSingleSecret(readPrivate(path, files, os, MAX_SECRET_BYTES), path);
+  return parseSingleSecret(readPrivateFile(path, files, os, MAX_SECRET_BYTES), path);
 }
 
 function parseSingleSecret(content: Uint8Array, path: string): Uint8Array<ArrayBuffer> {
@@ -68,7 +69,7 @@ function parseSingleSecret(content: Uint8Array, path: string): Uint8Array<ArrayB
 /** Reads a file with one secret or several. Throws a `ConfigurationError` if it cannot be used. */
 export function readSecrets(path: string, files: SecretFiles = platform, os: string = platform.os): Secrets {
   // Read only once, because the file may be replaced at any time. The factor 2 allows for base64.
-  const content = readPrivate(path, files, os, 2 * MAX_SECRETS * MAX_SECRET_BYTES);
+  const content = readPrivateFile(path, files, os, 2 * MAX_SECRETS * MAX_SECRET_BYTES);
   const text = decoder.decode(content);
   const [first, ...lines] = text.split("\n").map((line) => line.trim()).filter((line) => line !== "");
   if (first !== KEY_RING_HEADER) return { ring: [parseSingleSecret(content, path)], allowsSigned: true };
@@ -112,7 +113,12 @@ function fromBase64(text: string, path: string): Uint8Array {
 const SIZE_ADVICE = `a secret is a file of at most ${MAX_SECRET_BYTES} bytes; make one with: paxos init --secret`;
 
 /** Returns the content of a file that only its owner can read. */
-function readPrivate(path: string, files: SecretFiles, os: string, maxBytes: number): Uint8Array {
+export function readPrivateFile(
+  path: string,
+  files: SecretFiles = platform,
+  os: string = platform.os,
+  maxBytes: number = MAX_SECRET_BYTES,
+): Uint8Array {
   try {
     const { mode, isFile, size } = files.statSync(path);
     if (!isFile || size > maxBytes) return refuse(path, SIZE_ADVICE);
@@ -120,7 +126,7 @@ function readPrivate(path: string, files: SecretFiles, os: string, maxBytes: num
     if (os !== "windows" && mode !== null && (mode & 0o077) !== 0) {
       const bits = (mode & 0o777).toString(8).padStart(4, "0");
       const risk = `other users can read it (mode ${bits}), and could pretend to be a node`;
-      return refuse(path, `${risk}; run: chmod 600 ${path}`);
+      return refuse(path, `${risk}; run: chmod 600 ${quoted(path)}`);
     }
     return files.readFileSync(path);
   } catch (error) {

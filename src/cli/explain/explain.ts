@@ -1,6 +1,6 @@
 import type { Decision, PaxosClient } from "../../client/client.ts";
 import { formatProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
-import { ConfigurationError, osReason, UsageError } from "../../platform/errors.ts";
+import { ConfigurationError, UsageError } from "../../platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
@@ -8,8 +8,10 @@ import { escapeForTerminal } from "../shared/escape.ts";
 import { type Explanation, explanationJson, explanationLines } from "./explanation.ts";
 import { askNodes, membersOf } from "../shared/reports.ts";
 import type { Terminal } from "../shared/terminal.ts";
+import { readText } from "../../config/text_file.ts";
 
 const TIMEOUT_MS = 1000;
+const MAX_TRACE_BYTES = 100_000_000;
 
 export const explain: Command = command({
   name: "explain",
@@ -75,22 +77,13 @@ function mergeAcceptors(best: Decision, decisions: readonly Decision[]): Decisio
 }
 
 async function readTrace(path: string, number: number): Promise<Found> {
-  const refuse = (reason: string): never => {
-    throw new ConfigurationError(
-      `Cannot read the trace ${path}: ${reason}. Name a file that \`paxos sim --trace\` wrote.`,
-    );
-  };
-  let text = "";
-  try {
-    text = Deno.readTextFileSync(path);
-  } catch (error) {
-    refuse(osReason(error));
-  }
+  const advice = "Name a file that `paxos sim --trace` wrote";
+  const text = readText(path, "the trace", advice, MAX_TRACE_BYTES);
   const { explainTrace } = await import("../../sim/report/explain.ts");
-  const traced = explainTrace(text.split("\n"), number);
+  const traced = explainTrace(text.split("\n").map((line) => line.trim()), number);
   switch (traced.kind) {
     case "damaged":
-      return refuse(`line ${traced.line}: ${traced.reason}`);
+      throw new ConfigurationError(`Cannot read the trace ${path}: line ${traced.line}: ${traced.reason}. ${advice}.`);
     case "undecided":
       return { reason: unexplainedReason(number, traced.reached, "the trace does not show how"), code: EXIT.no };
     case "decided": {

@@ -1,6 +1,7 @@
 import type { HttpAddress, HttpOptions } from "../../http/http_service.ts";
-import { ConfigurationError, osReason, UsageError } from "../../platform/errors.ts";
-import { readSecret } from "../../security/secret.ts";
+import { ConfigurationError, UsageError } from "../../platform/errors.ts";
+import { MIN_SECRET_BYTES, readPrivateFile } from "../../security/secret.ts";
+import { decodeText, readText } from "../../config/text_file.ts";
 
 /** Parses `--http`. A bare port means loopback. Throws a `UsageError` if the value is invalid. */
 export function parseHttpAddress(text: string): HttpAddress {
@@ -26,19 +27,22 @@ export function httpAccess(given: AccessOptions): Pick<HttpOptions, "token" | "c
     throw new UsageError("--http-cert and --http-key go together: name the certificate and its private key");
   }
   return {
-    ...(token !== undefined && { token: new TextDecoder().decode(readSecret(token)) }),
+    ...(token !== undefined && { token: readToken(token) }),
     ...(cert !== undefined && key !== undefined && { certificate: { cert: readPem(cert), key: readPem(key) } }),
     ...(hosts !== undefined && { hosts: hosts.split(",").map((name) => name.trim()) }),
   };
 }
 
 function readPem(path: string): string {
-  try {
-    return Deno.readTextFileSync(path);
-  } catch (error) {
-    if (error instanceof Deno.errors.NotCapable) throw error;
-    throw new ConfigurationError(`Cannot read ${path}: ${osReason(error)}. Name a file in PEM format.`, {
-      cause: error,
-    });
+  return readText(path, "the file", "Name a file in PEM format");
+}
+
+function readToken(path: string): string {
+  const token = decodeText(readPrivateFile(path), path).trim();
+  if (token.length >= MIN_SECRET_BYTES && /^[\t -~\xa0-\xff]+$/.test(token) && !/\s(#|\/\/)\s/.test(token)) {
+    return token;
   }
+  throw new ConfigurationError(
+    `Cannot use the token file ${path}: write one line of at least ${MIN_SECRET_BYTES} ASCII characters, without comments.`,
+  );
 }

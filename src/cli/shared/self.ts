@@ -1,6 +1,8 @@
 // Command lines that start this program: for child processes, and for hints to the user.
 import { fromFileUrl, join } from "../../platform/paths.ts";
 
+export { quoted } from "../../platform/shell.ts";
+
 /** The environment variables that the program reads. It needs no permission for others. */
 export const ENVIRONMENT_VARIABLES = {
   PAXOS_CONFIG: "the configuration file, unless --config names one",
@@ -76,9 +78,4 @@ function isInCheckout(): boolean {
 /** Replaces `paxos` in suggested commands with `programName()`. */
 export function asTyped(text: string): string {
   return text.replace(/(^ *|: |[`(])paxos (?=[a-z<])/gm, `$1${programName()} `);
-}
-
-/** Quotes an argument for a POSIX shell, if necessary. */
-export function quoted(argument: string): string {
-  return /^[\w@%+=:,./-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
 }

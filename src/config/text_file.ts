@@ -1,0 +1,57 @@
+// Reads the files that people write: limited in size, in UTF-8 or UTF-16, with or without a byte-order mark.
+import { ConfigurationError, isNamed, osReason } from "../platform/errors.ts";
+import { platform } from "../platform/platform.ts";
+
+/** Default size limit. A backup of a full store fits, even indented and in UTF-16. */
+export const MAX_FILE_BYTES = 4_000_000;
+
+/** Reads a text file. Throws a `ConfigurationError` that calls it `what`, such as "the backup", and ends with `advice`. */
+export function readText(path: string, what: string, advice: string, maxBytes: number = MAX_FILE_BYTES): string {
+  try {
+    return decodeText(readBytes(path, maxBytes), path);
+  } catch (error) {
+    if (error instanceof ConfigurationError || isNamed(error, "NotCapable")) throw error;
+    throw new ConfigurationError(`Cannot read ${what} ${path}: ${osReason(error)}. ${advice}.`, { cause: error });
+  }
+}
+
+/** Reads a file, or throws if it exceeds `maxBytes`. Pipes and devices have no size, so they are read up to the limit. */
+export function readBytes(path: string, maxBytes: number = MAX_FILE_BYTES): Uint8Array {
+  const file = platform.openSync(path);
+  try {
+    if (file.statSync().size <= maxBytes) {
+      // Pages that are never written take no memory.
+      const buffer = new Uint8Array(maxBytes + 1);
+      for (let length = 0; length <= maxBytes;) {
+        const count = file.readSync(buffer.subarray(length));
+        if (count === null) return buffer.subarray(0, length);
+        length += count;
+      }
+    }
+    throw new RangeError(`it exceeds the limit of ${maxBytes} bytes`);
+  } finally {
+    file.close();
+  }
+}
+
+/** Decodes UTF-8 or UTF-16. Throws a `ConfigurationError` for any other encoding. */
+export function decodeText(bytes: Uint8Array, source: string): string {
+  // All our formats begin with an ASCII character, which shows the encoding of a file without a byte-order mark.
+  const isBigEndian = bytes[0] === 0 || (bytes[0] === 0xfe && bytes[1] === 0xff);
+  const isLittleEndian = bytes[1] === 0 || (bytes[0] === 0xff && bytes[1] === 0xfe);
+  const encoding = isBigEndian ? "utf-16be" : isLittleEndian ? "utf-16le" : "utf-8";
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch (error) {
+    const text = new TextDecoder(encoding).decode(bytes);
+    const location = `${source}:${lineOf(text, text.indexOf("\ufffd"))}`;
+    throw new ConfigurationError(`${location} has a character that is not UTF-8. Save the file as UTF-8.`, {
+      cause: error,
+    });
+  }
+}
+
+/** Returns the 1-based line number of a position. */
+export function lineOf(text: string, position: number): number {
+  return text.slice(0, position).split(/\r\n|\r|\n/).length;
+}

@@ -1,0 +1,47 @@
+import { parseBackup, readBackup } from "../../src/cli/backup_file.ts";
+import { MAX_FILE_BYTES } from "../../src/config/text_file.ts";
+import { ConfigurationError } from "../../src/platform/errors.ts";
+import { assertEquals, assertThrows } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+
+Deno.test("a backup may have comments, trailing commas and no unnamed value", () => {
+  assertEquals(parseBackup('// flags\n{"values": {"a": "b",},}', "b.json"), { value: null, values: { a: "b" } });
+  assertEquals(Object.keys(parseBackup('{"values":"x","__proto__":"y"}', "b.json").values), ["values", "__proto__"]);
+});
+
+Deno.test("an invalid backup is refused with the key and its line", () => {
+  const errors = {
+    '{\n"port": 5432}': "b.json:2: port is 5432: values are strings",
+    '{"values": {\n\n"a": null}}': "b.json:3: values.a is null",
+    '{"a": "1",\n"a": "2"}': "b.json:2: the key a appears twice",
+    '{"values": {}, "b": "c"}': "this key is unknown",
+    '{"*": "c"}': "is reserved",
+    '"abc"': "use a JSON object",
+    "null": "use a JSON object",
+    ["[".repeat(100_000)]: "nested too deeply",
+  };
+  for (const [text, error] of Object.entries(errors)) {
+    assertThrows(() => parseBackup(text, "b.json"), ConfigurationError, error);
+  }
+});
+
+systemTest("a backup file is read as UTF-8 or UTF-16, up to the size limit", () => {
+  const file = Deno.makeTempFileSync();
+  const read = (bytes: Iterable<number>) => {
+    Deno.writeFileSync(file, Uint8Array.from(bytes));
+    return readBackup(file).values;
+  };
+  try {
+    const latin1 = Array.from('{"a":"café"}', (character) => character.charCodeAt(0));
+    assertEquals(read([0xff, 0xfe, ...latin1.flatMap((byte) => [byte, 0])]), { a: "café" });
+    assertThrows(() => read(latin1), ConfigurationError, ":1 has a character that is not UTF-8");
+    assertEquals(
+      read(new TextEncoder().encode(`{"a":"${"x".repeat(MAX_FILE_BYTES - 8)}"}`)).a?.length,
+      MAX_FILE_BYTES - 8,
+    );
+    Deno.truncateSync(file, MAX_FILE_BYTES + 1);
+    assertThrows(() => readBackup(file), ConfigurationError, "exceeds the limit");
+  } finally {
+    Deno.removeSync(file);
+  }
+});
