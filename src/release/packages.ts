@@ -1,15 +1,15 @@
 // `deno task package`: builds two packages for npm from the last commit, the program and the client.
+import { fromFileUrl } from "../platform/paths.ts";
 import { VERSION } from "../version.ts";
 
-const ROOT = new URL("../../", import.meta.url).pathname;
+const ROOT = fromFileUrl(new URL("../../", import.meta.url));
 
-/** The files of the packages. */
 export const PACKAGES = {
   program: `paxos-paxos-${VERSION}.tgz`,
   client: `paxos-client-${VERSION}.tgz`,
 } as const;
 
-/** Builds both packages into a folder. Git writes the commit into the files of an archive. */
+/** Builds both packages into a folder. `git archive` writes the commit hash into src/version.ts. */
 export function buildPackages(folder: string): void {
   const source = Deno.makeTempDirSync({ prefix: "paxos-package-" });
   try {
@@ -22,48 +22,62 @@ export function buildPackages(folder: string): void {
   }
 }
 
-/** Makes one JavaScript file of the client and all that it imports, and puts the types of its exports beside it. */
+/** Bundles the client twice, as an ES module and as CommonJS, each with type declarations. */
 function buildClient(source: string, folder: string): void {
   const entry = "src/client/client";
-  // The types of `client.machine` come from the file of a machine, so a project must be able to compile that, too.
+  // `client.machine` takes its types from the user's state machine file, which imports this module.
   const machine = "src/machine/machine";
   const read = (path: string) => JSON.parse(Deno.readTextFileSync(`${source}/${path}`));
   const { version, license, engines } = read("package.json");
-  const about = { name: "@paxos/client", version, license };
-  // Deno makes types, but its JavaScript would lack the standard library, so that comes from the bundler. With the package.json of the program
-  // Deno would look for packages in a folder that npm has filled.
+  const identity = { name: "@paxos/client", version, license };
+  // `deno pack` supplies only the declarations, because its JavaScript would lack the standard library.
   const { imports } = read("src/npm_import_map.json");
   for (const name in imports) if (!imports[name].startsWith("npm:")) delete imports[name];
   const exports = { ".": `./${entry}.ts`, "./machine": `./${machine}.ts` };
-  Deno.writeTextFileSync(`${source}/deno.json`, JSON.stringify({ ...about, exports, imports }));
+  Deno.writeTextFileSync(`${source}/deno.json`, JSON.stringify({ ...identity, exports, imports }));
+  // With a package.json, Deno would look for packages in node_modules.
   Deno.removeSync(`${source}/package.json`);
   run(source, Deno.execPath(), "pack", "--allow-dirty", "--output=types.tgz");
-  run(source, "tar", "-xf", "types.tgz");
-  // The types name `Symbol.dispose`, which a project with an older target does not know.
-  const types = `${source}/package/${entry}.d.ts`;
-  Deno.writeTextFileSync(types, `/// <reference lib="esnext.disposable" />\n${Deno.readTextFileSync(types)}`);
-  run(source, Deno.execPath(), "bundle", "--platform=browser", "--output=package/client.js", `${entry}.ts`);
-  run(source, Deno.execPath(), "bundle", "--platform=browser", "--output=package/machine.js", `${machine}.ts`);
+  const bundle = (format: string, output: string): void => {
+    Deno.mkdirSync(output);
+    run(output, "tar", "-xf", `${source}/types.tgz`, "--strip-components=1");
+    // The declarations use `Symbol.dispose`, which older compilation targets lack.
+    const types = `${output}/${entry}.d.ts`;
+    Deno.writeTextFileSync(types, `/// <reference lib="esnext.disposable" />\n${Deno.readTextFileSync(types)}`);
+    for (const [name, path] of [["client", entry], ["machine", machine]]) {
+      const flags = ["--platform=browser", `--format=${format}`, `--output=${output}/${name}.js`];
+      run(source, Deno.execPath(), "bundle", ...flags, `${path}.ts`);
+    }
+  };
+  bundle("esm", `${source}/package`);
+  // These two modules select an implementation with top-level await, which CommonJS does not have.
+  Deno.writeTextFileSync(`${source}/src/platform/platform.ts`, 'export * from "./node_platform.ts";');
+  Deno.writeTextFileSync(`${source}/src/platform/paths.ts`, 'export * from "node:path";');
+  bundle("cjs", `${source}/package/cjs`);
+  Deno.writeTextFileSync(`${source}/package/cjs/package.json`, '{ "type": "commonjs" }');
 
+  const conditions = (name: string, path: string): object => ({
+    require: { types: `./cjs/${path}.d.ts`, default: `./cjs/${name}.js` },
+    default: { types: `./${path}.d.ts`, default: `./${name}.js` },
+  });
   const manifest = {
-    ...about,
-    description: "The client of paxos, for Node.js, Bun and Deno",
+    ...identity,
+    description: "The paxos client, for Node.js, Bun and Deno",
     type: "module",
-    exports: {
-      ".": { types: `./${entry}.d.ts`, default: "./client.js" },
-      "./machine": { types: `./${machine}.d.ts`, default: "./machine.js" },
-    },
-    files: ["/client.js", "/machine.js", "**/*.d.ts"],
+    main: "./cjs/client.js",
+    types: `./cjs/${entry}.d.ts`,
+    exports: { ".": conditions("client", entry), "./machine": conditions("machine", machine) },
+    files: ["/*.js", "/cjs/*.js", "/cjs/package.json", "**/*.d.ts"],
     engines,
   };
   Deno.writeTextFileSync(`${source}/package/package.json`, JSON.stringify(manifest, null, 2));
-  Deno.removeSync(`${source}/package/README.md`);
+  Deno.copyFileSync(`${source}/src/release/client_readme.md`, `${source}/package/README.md`);
   run(`${source}/package`, "npm", "pack", "--silent", `--pack-destination=${folder}`);
 }
 
 function run(cwd: string, command: string, ...args: string[]): void {
   const { success, stderr } = new Deno.Command(command, { args, cwd, env: { NO_COLOR: "1" } }).outputSync();
-  if (!success) throw new Error(`${command} ${args.join(" ")} fails: ${new TextDecoder().decode(stderr)}`);
+  if (!success) throw new Error(`${command} ${args.join(" ")} failed: ${new TextDecoder().decode(stderr)}`);
 }
 
 if (import.meta.main) {

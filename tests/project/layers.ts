@@ -34,7 +34,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   cli: [...CONSENSUS, ...SYSTEM, "storage", "server", "client", "http", "sim", "machine", "check", "lab", "version.ts"],
   "main.ts": ["cli"],
   // Build scripts, which are not shipped.
-  release: ["cli", "lab", "version.ts"],
+  release: ["platform", "cli", "lab", "version.ts"],
 };
 
 /** The deterministic layers: no I/O, clock, randomness or await. */
