@@ -15,6 +15,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The first release is built from its commit.
+          # The upgrade tests build past releases from their commits.
           fetch-depth: 0
+      # Becomes root with sudo, and fails if a test is skipped.
       - run: .ci/run

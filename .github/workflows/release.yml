@@ -1,5 +1,5 @@
-# A tag such as v1.2.3 releases the package, the executables and the page of the lab. Started by hand, this builds and tries everything,
-# and publishes nothing. src/docs/internals/contributing.md says what has to exist before the first release.
+# A tag such as v1.2.3 publishes the package, the executables and the lab. A manual run builds and tests everything but
+# publishes nothing. The one-time setup is in src/docs/internals/contributing.md.
 name: release
 
 on:
@@ -62,7 +62,7 @@ jobs:
       - run: chmod +x dist/paxos-*
       - run: tests/release/smoke.sh "dist/${{ matrix.file }}"
 
-  # The package first: if that fails, nothing is public. A second try passes over a package that is already there.
+  # The package first: if that fails, nothing is public. A retry skips a version that is already published.
   publish:
     if: github.ref_type == 'tag'
     needs: smoke
@@ -83,7 +83,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
         run: |
           awk -v version="[${GITHUB_REF_NAME#v}]" '/^## / { on = $2 == version; next } on' CHANGELOG.md |
-            gh release create "$GITHUB_REF_NAME" dist/paxos-* --verify-tag --notes-file -
+            gh release create "$GITHUB_REF_NAME" dist/paxos-* dist/SHA256SUMS --verify-tag --notes-file -
 
   lab:
     needs: publish

@@ -1,7 +1,9 @@
-// `deno task release [NAME...]`: builds executables in dist/, by default for all platforms.
+// Builds executables in dist/. `deno task compile` builds dist/paxos for this platform. `deno task release [NAME...]`
+// builds the named ones, by default all five, and their checksums.
+import { bundlePage } from "../cli/lab/page.ts";
 import { ENVIRONMENT, HEAP_FLAG } from "../cli/shared/self.ts";
 
-/** The names of the executables, with the platform names of the compiler. */
+/** Target triples by the file name of the released executable. */
 export const TARGETS: Readonly<Record<string, string>> = {
   "paxos-linux-x64": "x86_64-unknown-linux-gnu",
   "paxos-linux-arm64": "aarch64-unknown-linux-gnu",
@@ -10,50 +12,62 @@ export const TARGETS: Readonly<Record<string, string>> = {
   "paxos-windows-x64.exe": "x86_64-pc-windows-msvc",
 };
 
-/** Returns the arguments of `deno` for an executable. It includes the built page of the lab. */
-export function compileArgs(target: string, output: string): string[] {
-  return [
+/** Compiles without the npm import map, which would embed the whole standard library. */
+async function compile(name: string, target: string): Promise<void> {
+  const entryPoints: string[] = Object.values(JSON.parse(Deno.readTextFileSync("deno.json")).exports);
+  // main.ts does not import all of these. A file given to --node may import any entry point.
+  const included = [...entryPoints, "src/cli/sim/worker.ts", "src/cli/check/worker.ts", "dist/lab"];
+  const args = [
     "compile",
     "--quiet",
     `--target=${target}`,
-    `--output=${output}`,
-    // Use the real standard library from deno.json. The copy on npm would be embedded completely.
+    `--output=dist/${name}`,
     "--exclude-unused-npm",
+    // The cache has a predictable name in the shared temp folder, where another user could plant bytecode.
+    "--no-code-cache",
     "--unstable-net",
-    "--unstable-no-legacy-abort",
     HEAP_FLAG,
     // Clients may use any port, and files may be anywhere.
     "--allow-net",
     "--allow-read",
     "--allow-write",
     `--allow-env=${ENVIRONMENT.join(",")}`,
-    // For the nodes of the demo, and for the command of `elect`.
+    // For the nodes of the demo, and the commands of `elect` and `watch`.
     "--allow-run",
-    // Tells `elect` that the machine has slept.
+    // Lets `elect` detect that the host was suspended.
     "--allow-sys=osUptime",
     "--no-prompt",
-    // These modules are not imported anywhere.
-    ...["src/cli/sim/worker.ts", "src/cli/check/worker.ts", "dist/lab"].map((path) => `--include=${path}`),
+    ...included.map((path) => `--include=${path}`),
     "main.ts",
   ];
+  const { code } = await new Deno.Command(Deno.execPath(), { args }).spawn().status;
+  if (code !== 0) {
+    console.error(`error: cannot build dist/${name}. If a download failed, install with npm instead (see the README).`);
+    Deno.exit(code);
+  }
+  console.log(`made dist/${name}`);
+}
+
+async function release(names: readonly string[]): Promise<void> {
+  let checksums = "";
+  for (const name of names) {
+    await compile(name, TARGETS[name]!);
+    const digest = await crypto.subtle.digest("SHA-256", Deno.readFileSync(`dist/${name}`));
+    checksums += `${new Uint8Array(digest).toHex()}  ${name}\n`;
+  }
+  Deno.writeTextFileSync("dist/SHA256SUMS", checksums);
+  console.log("made dist/SHA256SUMS");
 }
 
 if (import.meta.main) {
-  const names = Deno.args.length > 0 ? Deno.args : Object.keys(TARGETS);
-  const unknown = names.find((name) => !(name in TARGETS));
+  const [task, ...names] = Deno.args;
+  const all = Object.keys(TARGETS);
+  const unknown = names.find((name) => task === "compile" || !all.includes(name));
   if (unknown !== undefined) {
-    console.error(`error: there is no ${unknown}; choose from ${Object.keys(TARGETS).join(", ")}`);
+    console.error(`error: unexpected argument ${unknown}. Use \`deno task release\` with any of: ${all.join(", ")}`);
     Deno.exit(2);
   }
-  await run(["task", "lab-page"]);
-  for (const name of names) {
-    await run(compileArgs(TARGETS[name]!, `dist/${name}`));
-    console.log(`made dist/${name}`);
-  }
-}
-
-/** Stops if the command fails. Deno has printed the reason. */
-async function run(args: string[]): Promise<void> {
-  const { code } = await new Deno.Command(Deno.execPath(), { args, stdout: "inherit", stderr: "inherit" }).output();
-  if (code !== 0) Deno.exit(code);
+  await bundlePage();
+  if (task === "compile") await compile(Deno.build.os === "windows" ? "paxos.exe" : "paxos", Deno.build.target);
+  else await release(names.length > 0 ? names : all);
 }

@@ -1,66 +1,78 @@
-// What npm installs, in empty folders and homes.
+// Installs the npm packages into empty folders, and uses them.
+import { fromFileUrl } from "@std/path";
 import npm from "../../package.json" with { type: "json" };
 import { MIN_DENO } from "../../src/cli/run.ts";
 import { buildPackages, PACKAGES } from "../../src/release/packages.ts";
 import { builtInConfiguration } from "../../src/config/configuration.ts";
+import { newSecret } from "../../src/security/secret.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { GIT_CHECKOUT, systemTest } from "../permissions.ts";
+import { blocksOf, read } from "../support/documents.ts";
 import { Servers } from "../support/servers.ts";
 
-const root = new URL("../../", import.meta.url).pathname;
-const folder = Deno.makeTempDirSync({ prefix: "paxos-npm-" });
-globalThis.addEventListener("unload", () => Deno.removeSync(folder, { recursive: true }));
+const root = fromFileUrl(new URL("../../", import.meta.url));
+const needs = [GIT_CHECKOUT, "npm", "curl"];
 
-const STOCK = Deno.readTextFileSync(`${root}tests/machine/examples/stock.ts`);
-const NPM_STOCK = STOCK.replace("@paxos/paxos/", "@paxos/client/");
+let scratch: string | undefined;
+Deno.test.afterAll(() => {
+  if (scratch !== undefined) Deno.removeSync(scratch, { recursive: true });
+});
 
-/** Runs a command with a home of its own, and returns what it prints. */
+/** Returns the temporary folder of these tests. The first call builds the packages into it. */
+function folder(): string {
+  if (scratch === undefined) buildPackages(scratch = Deno.makeTempDirSync({ prefix: "paxos-npm-" }));
+  return scratch;
+}
+
+/** Returns the example state machine, importing the client package. */
+function stockMachine(): string {
+  return read("tests/machine/examples/stock.ts").text.replace("@paxos/paxos/", "@paxos/client/");
+}
+
+/** Runs a command that must succeed in a temporary home, and returns its stdout. */
 async function output(cwd: string, command: string, ...args: string[]): Promise<string> {
-  const env = { HOME: `${folder}/home`, DENO_DIR: "", XDG_CACHE_HOME: "", NO_COLOR: "1" };
+  const env = { HOME: `${folder()}/home`, DENO_DIR: "", XDG_CACHE_HOME: "", NO_COLOR: "1" };
   const { success, stdout, stderr } = await new Deno.Command(command, { args, cwd, env, stdin: "null" }).output();
-  const [printed, said] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
-  assert(success, `${command} ${args.join(" ")}: ${printed}${said}`);
+  const [printed, errors] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
+  assert(success, `${command} ${args.join(" ")}: ${printed}${errors}`);
   return printed!;
 }
 
-systemTest("one line installs the program from git or from a package, and another removes it", async () => {
-  buildPackages(folder);
+systemTest("npm installs and removes the program, from a checkout, a package or a Git URL", async () => {
   const commit = (await output(root, "git", "rev-parse", "--short", "HEAD")).trim();
-  for (
-    const [source, version] of [[`${folder}/${PACKAGES.program}`, `(commit ${commit}, `], [`git+file://${root}`, "("]]
-  ) {
-    const prefix = Deno.makeTempDirSync({ dir: folder });
-    await output(prefix, "npm", "install", "--global", `--prefix=${prefix}`, source!);
+  const readme = /^sudo npm install -g --prefix \S+ (.*)$/m.exec(read("README.md").text)![1]!.split(" ");
+  const tarball = [`${folder()}/${PACKAGES.program}`];
+  for (const source of [readme, tarball, [`git+file://${root}`]]) {
+    const prefix = Deno.makeTempDirSync({ dir: folder() });
+    await output(root, "npm", "install", "--global", `--prefix=${prefix}`, ...source);
     const paxos = `${prefix}/bin/paxos`;
+    assert(!Deno.realPathSync(paxos).startsWith(root), "the installation only links to the checkout");
+    const version = `paxos ${npm.version} (${source === tarball ? `commit ${commit}, ` : ""}`;
     // The second start does not go through Node.js.
-    for (const _ of ["first", "second"]) assert((await output("/", paxos, "--version")).includes(version!));
-    // Nothing may come from the network any more, and a service has no home.
+    for (const _ of ["first", "second"]) assert((await output("/", paxos, "--version")).includes(version));
+    // An installed program must download nothing, and a service has no home.
     const nowhere = "http://127.0.0.1:9";
-    const without = [`HTTPS_PROXY=${nowhere}`, `HTTP_PROXY=${nowhere}`, "HOME=/nonexistent", "NO_PROXY=127.0.0.1"];
-    await output("/", "env", ...without, "bash", `${root}tests/release/smoke.sh`, paxos);
-    // A machine in somebody's project imports the library that came with the program.
-    const project = Deno.makeTempDirSync({ dir: folder, prefix: "my shop " });
+    const offline = [`HTTPS_PROXY=${nowhere}`, `HTTP_PROXY=${nowhere}`, "HOME=/nonexistent", "NO_PROXY=127.0.0.1"];
+    // All three sources install the files that package.json lists.
+    if (source === readme) await output("/", "env", ...offline, "bash", `${root}tests/release/smoke.sh`, paxos);
+    // A state machine in a user's project imports the library that came with the program.
+    const project = Deno.makeTempDirSync({ dir: folder(), prefix: "my shop " });
+    const nodes = Object.fromEntries(builtInConfiguration.nodes);
     Deno.writeTextFileSync(`${project}/package.json`, "{}");
-    Deno.writeTextFileSync(
-      `${project}/paxos.json`,
-      JSON.stringify({ nodes: Object.fromEntries(builtInConfiguration.nodes), node: "stock.ts" }),
-    );
-    for (const text of [STOCK, NPM_STOCK]) {
-      Deno.writeTextFileSync(`${project}/stock.ts`, text);
-      const stormed = await output(project, "env", ...without, paxos, "sim", "--seeds", "4");
-      assertMatch(stormed, /found no bugs/);
-    }
+    Deno.writeTextFileSync(`${project}/paxos.json`, JSON.stringify({ nodes, node: "stock.ts" }));
+    Deno.writeTextFileSync(`${project}/stock.ts`, `import "@paxos/paxos/machine";\n${stockMachine()}`);
+    assertMatch(await output(project, "env", ...offline, paxos, "sim", "--seeds", "4"), /found no bugs/);
     await output(prefix, "npm", "uninstall", "--global", `--prefix=${prefix}`, npm.name);
     assertEquals([...Deno.readDirSync(`${prefix}/bin`)], []);
   }
-});
+}, { needs });
 
 systemTest("a checkout runs with the oldest Deno that the program accepts", async () => {
-  const project = Deno.makeTempDirSync({ dir: folder });
+  const project = Deno.makeTempDirSync({ dir: folder() });
   await output(project, "npm", "install", `deno@${MIN_DENO}`);
   const deno = `${project}/node_modules/.bin/deno`;
   await output(root, "bash", "tests/release/smoke.sh", deno, "task", "--quiet", "paxos");
-});
+}, { needs });
 
 systemTest(
   "a TypeScript project installs the client, and runs on the oldest Node.js and on Deno without flags",
@@ -68,7 +80,7 @@ systemTest(
     await using servers = new Servers();
     await Promise.all(["A", "B"].map((name) => servers.start(name)));
     const { cluster, nodes } = servers;
-    const project = Deno.makeTempDirSync({ dir: folder });
+    const project = Deno.makeTempDirSync({ dir: folder() });
     Deno.writeTextFileSync(`${project}/paxos.json`, JSON.stringify({ cluster, nodes }));
     Deno.writeTextFileSync(`${project}/package.json`, '{ "type": "module" }');
     Deno.writeTextFileSync(
@@ -78,7 +90,7 @@ import Stock from "./stock.js";
 const client: PaxosClient = await PaxosClient.fromConfig();
 const left: number = new Stock().do("add", { item: "chair", count: 3 });
 const stock = client.machine<typeof Stock>();
-// @ts-expect-error: an item is a text
+// @ts-expect-error: an item is a string
 () => stock.ask("left", left);
 () => stock.ask("left", "chair");
 for await (const lease of client.terms("editor")) {
@@ -91,11 +103,10 @@ console.log(read.outcome === "value" ? read.value : read.reason);
 client.close();
 `,
     );
-    Deno.writeTextFileSync(`${project}/stock.ts`, NPM_STOCK);
-    buildPackages(project);
+    Deno.writeTextFileSync(`${project}/stock.ts`, stockMachine());
     const oldest = `${npm.engines.node.replace(">=", "")}.0.0`;
     const node = `node-${Deno.build.os}-${Deno.build.arch === "x86_64" ? "x64" : "arm64"}`;
-    const packages = [`./${PACKAGES.client}`, "typescript@5.9.3", `${node}@${oldest}`];
+    const packages = [`../${PACKAGES.client}`, "typescript@5.9.3", `${node}@${oldest}`];
     await output(project, "npm", "install", ...packages);
     await output(project, "npx", "tsc", "--strict", "--module", "nodenext", "--target", "es2022", "program.ts");
     const runtime = `${project}/node_modules/${node}/bin/node`;
@@ -103,4 +114,29 @@ client.close();
     assertEquals(await output(project, runtime, "program.js"), "on\n");
     assertEquals(await output(project, Deno.execPath(), "run", "-A", "program.ts"), "on\n");
   },
+  { needs },
 );
+
+systemTest("the client's README works in a default npm project, with require, import and TypeScript", async () => {
+  await using servers = new Servers();
+  const project = Deno.makeTempDirSync({ dir: folder() });
+  const write = (name: string, text: string) => Deno.writeTextFileSync(`${project}/${name}`, text, { mode: 0o600 });
+  // A secret makes the client load the modules that it imports lazily.
+  write("secret", newSecret());
+  await Promise.all(["A", "B"].map((name) => servers.start(name, { config: { secretFile: `${project}/secret` } })));
+  write("paxos.json", JSON.stringify({ cluster: servers.cluster, nodes: servers.nodes, secretFile: "secret" }));
+  await output(project, "npm", "init", "-y");
+  await output(project, "npm", "install", `../${PACKAGES.client}`, "typescript@5.9.3");
+
+  const path = `${project}/node_modules/@paxos/client/README.md`;
+  const [program, importLine] = blocksOf({ path, text: Deno.readTextFileSync(path) }, "js");
+  const withImport = program!.replace(/.*\n/, importLine!);
+  write("required.js", program!);
+  write("imported.mjs", withImport);
+  write("stock.ts", stockMachine());
+  write("typed.ts", `import "./stock.js";\n${withImport}`);
+  await output(project, "npx", "tsc", "--strict", "--module", "node16", "--target", "es2022", "typed.ts");
+  for (const file of ["required.js", "imported.mjs", "typed.js"]) {
+    assertEquals(await output(project, "node", file), "chosen on\n", file);
+  }
+}, { needs });

@@ -1,25 +1,29 @@
-// What is released: the package, the executables, and the workflow that makes them.
+// Tests the JSR package, the executables and the release workflow.
+import { fromFileUrl } from "@std/path";
+import deno from "../../deno.json" with { type: "json" };
 import { bundlePage } from "../../src/cli/lab/page.ts";
 import { ENVIRONMENT } from "../../src/cli/shared/self.ts";
 import { PAGE_FILES } from "../../src/lab/files.ts";
-import { compileArgs, TARGETS } from "../../src/release/build.ts";
+import { TARGETS } from "../../src/release/build.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
 import { tokensOf } from "../support/source.ts";
+import { installStandIn, readExecutable } from "../release/executable.ts";
 import { Registry } from "../release/registry.ts";
 
 const root = new URL("../../", import.meta.url);
+const SMOKE = fromFileUrl(new URL("tests/release/smoke.sh", root));
 
-/** Runs a command, by default in the root of the project, and gives all that it prints. It must succeed. */
+/** Runs a command that must succeed, and returns its stdout and stderr. */
 async function output(command: string, args: string[], env: Record<string, string>, cwd: URL | string = root) {
   const { success, stdout, stderr } = await new Deno.Command(command, { args, env, cwd, stdin: "null" }).output();
-  const [printed, said] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
-  assert(success, `${command} ${args.join(" ")}: ${printed}${said}`);
-  return printed! + said!;
+  const [printed, errors] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
+  assert(success, `${command} ${args.join(" ")}: ${printed}${errors}`);
+  return printed! + errors!;
 }
 
-systemTest("the package holds the program and no more, and runs once it is installed", async () => {
+systemTest("the JSR package contains only the program, and passes the smoke test once installed", async () => {
   await bundlePage();
   await using registry = new Registry();
   const published = await output(Deno.execPath(), ["publish", "--dry-run", "--allow-dirty"], registry.env);
@@ -35,51 +39,55 @@ systemTest("the package holds the program and no more, and runs once it is insta
     const env = { ...registry.env, DENO_INSTALL_ROOT: home, TMPDIR: home };
     const install = /^deno (install .* jsr:.*)$/m.exec(read("src/docs/guides/install.md").text)![1]!;
     await output(Deno.execPath(), install.split(" "), env, home);
-    const smoke = new URL("../release/smoke.sh", import.meta.url).pathname;
-    await output("bash", [smoke, `${home}/bin/paxos`], env, home);
+    await output("bash", [SMOKE, `${home}/bin/paxos`], { ...env, LIBRARY: `jsr:${deno.name}` }, home);
   } finally {
     Deno.removeSync(home, { recursive: true });
   }
-});
+}, { needs: ["curl", "node"] });
 
-systemTest(
-  "an executable holds the modules of the program, its workers and the lab, and nothing else",
-  async () => {
-    await bundlePage();
-    await using registry = new Registry();
-    const folder = Deno.makeTempDirSync({ prefix: "paxos-compile-" });
-    try {
-      // The runtime of executables may be out of reach. Deno itself can be packed into as well, but the result does not run.
-      const env = { ...registry.env, DENORT_BIN: Deno.execPath() };
-      await output(Deno.execPath(), compileArgs(Deno.build.target, `${folder}/paxos`), env);
-      const { modules } = JSON.parse(await output(Deno.execPath(), ["info", "--json", "main.ts"], env));
-      const known = new Set(modules.map(({ specifier }: { specifier: string }) => specifier.replace(root.href, "")));
-      const others = embeddedIn(Deno.readFileSync(`${folder}/paxos`)).filter((path) => !known.has(path));
-      // Deno adds the package.json that it finds.
-      assertEquals(others, [...PAGE, "package.json", "src/cli/check/worker.ts", "src/cli/sim/worker.ts"].sort());
-    } finally {
-      Deno.removeSync(folder, { recursive: true });
+systemTest("the compile and release tasks build a complete executable", async (t) => {
+  await using registry = new Registry();
+  const folder = Deno.makeTempDirSync({ prefix: "paxos-compile-" });
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => Deno.removeSync(folder, { recursive: true }));
+  // Build in a copy, so that a real executable in dist/ is not overwritten.
+  const source = `${folder}/my paxos`;
+  Deno.mkdirSync(source);
+  await output("cp", ["-R", "deno.json", "package.json", "main.ts", "src", source], {});
+  // Deno itself takes the place of the compile runtime. The result can be unpacked, but not executed.
+  const env = { ...registry.env, DENORT_BIN: Deno.execPath() };
+  await output(Deno.execPath(), ["task", "compile"], env, source);
+  const executable = readExecutable(`${source}/dist/paxos`);
+
+  await t.step("it does not use the code cache in the shared temp folder", () => {
+    assertEquals(executable.metadata.code_cache_key, null);
+  });
+
+  await t.step("it embeds every entry point, the workers and the lab, and nothing else", async () => {
+    const imported = new Set<string>();
+    for (const entry of Object.values(deno.exports)) {
+      assert(executable.files.has(entry.replace("./", "")), entry);
+      const { modules } = JSON.parse(await output(Deno.execPath(), ["info", "--quiet", "--json", entry], env));
+      for (const { specifier } of modules) imported.add(specifier.replace(root.href, ""));
     }
-  },
-);
+    const others = [...executable.files.keys()].filter((path) => !imported.has(path)).sort();
+    // Deno adds the package.json that it finds.
+    assertEquals(others, [...PAGE, "package.json", "src/cli/check/worker.ts", "src/cli/sim/worker.ts"].sort());
+  });
+
+  await t.step("its files pass the smoke test under its permissions", async () => {
+    await output("bash", [SMOKE, installStandIn(executable, `${folder}/unpacked`)], registry.env, folder);
+  });
+
+  await t.step("sha256sum verifies the checksums of a release", async () => {
+    const name = Object.keys(TARGETS).find((name) => TARGETS[name] === Deno.build.target)!;
+    await output(Deno.execPath(), ["task", "release", name], env, source);
+    assertEquals(await output("sha256sum", ["-c", "SHA256SUMS"], { LC_ALL: "C" }, `${source}/dist`), `${name}: OK\n`);
+  });
+}, { needs: ["curl", "node", "sha256sum"] });
 
 /** The built page of the lab. */
 const PAGE = [...PAGE_FILES.keys()].map((name) => `dist/lab/${name}`);
-
-/** A file or a folder, as `deno compile` lists them. */
-type Entry = { readonly File: { readonly n: string } } | { readonly Dir: { readonly n: string; readonly e: Entry[] } };
-
-/** The files in an executable, by their paths from the root of the project. A package from npm would be among them, whole. */
-function embeddedIn(bytes: Uint8Array): string[] {
-  const text = new TextDecoder("latin1").decode(bytes);
-  const begin = text.indexOf('[{"Dir":', text.lastIndexOf('{"argv":'));
-  const length = Number(new DataView(bytes.buffer).getBigUint64(begin - 8, true));
-  const paths = (entries: readonly Entry[], folder: string): string[] =>
-    entries.flatMap((entry) =>
-      "Dir" in entry ? paths(entry.Dir.e, `${folder}${entry.Dir.n}/`) : [`${folder}${entry.File.n}`]
-    );
-  return paths(JSON.parse(text.slice(begin, begin + length)), "").sort();
-}
 
 systemTest("an executable may read exactly the environment variables that the program looks up", () => {
   const named = new Set<string>();
@@ -91,7 +99,7 @@ systemTest("an executable may read exactly the environment variables that the pr
       }
     }
   };
-  for (const layer of ["runtime", "client", "cli"]) visit(new URL(`src/${layer}/`, root));
+  visit(new URL("src/", root));
   assertEquals([...named].sort(), [...ENVIRONMENT].sort());
 });
 
@@ -104,14 +112,8 @@ function lookedUp(source: string): string[] {
   });
 }
 
-systemTest("the workflow tries every executable on a machine of its own platform", () => {
+systemTest("the release workflow smoke-tests every target", () => {
   const { text } = read(".github/workflows/release.yml");
   const tried = [...text.matchAll(/^ +- \{ runner: \S+, file: (\S+) \}$/gm)].map(([, file]) => file);
   assertEquals(tried, Object.keys(TARGETS));
-});
-
-systemTest("the release workflow publishes with the version of Deno that `.ci/run` installs", () => {
-  const version = /^deno_version=(.*)$/m.exec(read(".ci/run").text)![1]!;
-  const named = [...read(".github/workflows/release.yml").text.matchAll(/deno@(\S+)/g)].map(([, found]) => found);
-  assertEquals(new Set(named), new Set([version]));
 });

@@ -1,6 +1,6 @@
 // Runs the commands in each document and compares their output with what the document shows.
 import { assert, assertEquals, assertThrows } from "../assert.ts";
-import { hasPermissions, systemTest } from "../permissions.ts";
+import { hasPermissions, longTest, systemTest } from "../permissions.ts";
 import { DocSession, writeImportMap } from "../support/doc_session.ts";
 import { expectedOutput, hasLines, type Step, stepsOf } from "../support/doc_steps.ts";
 import { documents } from "../support/documents.ts";
@@ -14,10 +14,11 @@ for (const document of hasPermissions ? documents() : []) {
   const steps = stepsOf(document).filter((step) => !("isLong" in step && step.isLong));
   if (!steps.some(({ kind }) => kind === "commands" || kind === "program")) continue;
   const needs = /^curl .*localhost/m.test(document.text) ? ["curl"] : [];
-  systemTest(`the commands in ${document.path} behave as documented`, () => follow(steps), { needs });
+  const test = document.path === "README.md" ? systemTest : longTest;
+  test(`the commands in ${document.path} behave as documented`, () => follow(steps), { needs });
 }
 
-systemTest("every program in the documents type-checks", async () => {
+longTest("every program in the documents type-checks", async () => {
   const folder = await Deno.makeTempDir({ prefix: "paxos-programs-" });
   try {
     const programs = documents().flatMap(stepsOf).filter(({ kind }) => kind === "program") as { text: string }[];

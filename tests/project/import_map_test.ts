@@ -7,6 +7,7 @@ import { HEAP_FLAG, selfCommand } from "../../src/cli/shared/self.ts";
 import { VERSION } from "../../src/version.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
+import { documents, read } from "../support/documents.ts";
 
 const root = new URL("../../", import.meta.url);
 
@@ -36,26 +37,29 @@ Deno.test("each import map resolves itself, the package's exports and the import
   }
 });
 
-systemTest("npm installs this version, with the Deno that the tests use", () => {
-  assertEquals([npm.name, npm.version], [deno.name, deno.version]);
-  const tested = /^deno_version=(.*)$/m.exec(Deno.readTextFileSync(new URL(".ci/run", root)))![1];
+systemTest("package.json, the documents and the release workflow pin the Deno version that CI tests", () => {
+  const tested = /^deno_version=(.*)$/m.exec(read(".ci/run").text)![1];
   assertEquals(npm.peerDependencies.deno, tested);
+  for (const { path, text } of [...documents(), read(".github/workflows/release.yml")]) {
+    for (const [, pinned] of text.matchAll(/npx -y deno(?:@([\d.]+))?/g)) assertEquals(pinned, tested, path);
+  }
 });
 
 Deno.test("every task that loads modules uses the npm import map", () => {
   for (const [name, task] of Object.entries(deno.tasks)) {
-    for (const command of task.split("&&")) {
-      const loads = /^\s*deno (run|test|check|doc|compile) /.test(command) && !command.includes("src/purity.json");
+    for (const command of task.command.split("&&")) {
+      const loads = /^\s*deno (run|test|check|doc|compile) /.test(command);
       assertEquals(command.includes("--import-map=src/npm_import_map.json"), loads, `${name}: ${command}`);
     }
   }
 });
 
 Deno.test("tasks and child processes start nodes with the heap flag", () => {
-  for (const task of [deno.tasks.paxos, deno.tasks.serve]) assert(task.includes(` ${HEAP_FLAG} `), task);
+  for (const { command: task } of [deno.tasks.paxos, deno.tasks.serve]) assert(task.includes(` ${HEAP_FLAG} `), task);
   assert(selfCommand(["serve", "A"]).args.includes(HEAP_FLAG));
 });
 
-Deno.test("VERSION equals the version in deno.json", () => {
+Deno.test("the program, deno.json and package.json have the same version", () => {
+  assertEquals([npm.name, npm.version], [deno.name, deno.version]);
   assertEquals(VERSION, deno.version);
 });

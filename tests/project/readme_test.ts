@@ -4,20 +4,21 @@ import { runPrompt } from "../../src/cli/demo/prompt.ts";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { STANDARD } from "../../src/check/models.ts";
-import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { hasLines } from "../support/doc_steps.ts";
 import { anchorsOf, blocksOf, documents, exists, linksOf, read } from "../support/documents.ts";
 
 const root = new URL("../../", import.meta.url);
 
-systemTest("the README fits on a few screens, and has both commands to begin with in the first two", () => {
+systemTest("the README is short, and its first screen shows how to try, test, build and run paxos", () => {
   const { text } = read("README.md");
   const lines = text.trimEnd().split("\n");
   const words = text.split(/\s+/).length;
   assert(lines.length <= 150 && words <= 900, `${lines.length} lines, ${words} words`);
-  const firstScreens = lines.slice(0, 60).join("\n");
-  for (const command of ["npx -y deno task demo", "npx -y deno task test"]) assertStringIncludes(firstScreens, command);
+  const firstScreen = lines.slice(0, 40).join("\n");
+  assertMatch(firstScreen, /task demo.*task test.*task compile.*npm install.*paxos serve B.*paxos propose A/s);
+  assertEquals(text.match(/OWNER|REPO|(?:chosen|instance|explain) \d+/g), null, "placeholders or instance numbers");
 });
 
 systemTest("the demo prints the transcript in the README", async () => {
@@ -44,8 +45,8 @@ systemTest("the demo prints the transcript in the README", async () => {
 
 systemTest("the README's counts of storms, planted bugs and models match the source", () => {
   const text = read("README.md").text.replace(/\s+/g, " ");
-  const tasks = read("deno.json").text;
-  const storms = [...tasks.matchAll(/--seeds (\d+)/g)].reduce((sum, [, count]) => sum + Number(count), 0);
+  const script = read(".ci/run").text;
+  const storms = [...script.matchAll(/--seeds (\d+)$/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
   assertStringIncludes(text, `${storms.toLocaleString("en")} simulated`);
   assertStringIncludes(text, `More than ${Math.floor((BUGS.length - 1) / 10) * 10} rules`);
   assertStringIncludes(

@@ -1,19 +1,65 @@
 #!/usr/bin/env bash
-# Tries the program that the arguments start: `smoke.sh dist/paxos-linux-x64`, or `smoke.sh deno task paxos`.
+# Smoke test of the program that the arguments start: `smoke.sh dist/paxos`, or `smoke.sh deno task paxos`.
+# It must run on macOS's bash 3.2 and in Git Bash on Windows. Needs curl and Node.js.
 set -euxo pipefail
 
-"$@" --version
-# Three nodes set values, while one loses its disk and another is killed.
-"$@" demo < /dev/null
-# Storms run in workers, which no import leads to.
-"$@" sim --seeds 100
+dir=$(mktemp -d)
+cleanup() {
+  [ $? = 0 ] || tail -n 20 "$dir"/*.log || true
+  for job in $(jobs -p); do kill "$job" || true; done
+  wait
+  rm -rf "$dir"
+}
+trap cleanup EXIT
 
-# The page of the lab is not made of modules.
-said=$(mktemp)
-"$@" lab --no-open > "$said" &
-trap 'kill $!' EXIT
-until url=$(grep -o 'http://[^ ]*' "$said"); do
-  kill -0 $!
-  sleep 0.1
-done
-curl --fail --silent --show-error "${url}lab.js" > /dev/null
+# Waits up to a minute for a pattern to appear in a log, and prints the match.
+await() {
+  for _ in $(seq 300); do
+    grep -s -m 1 -o "$2" "$dir/$1.log" && return
+    sleep 0.2
+  done 2>/dev/null
+  return 1
+}
+request() { curl --fail --silent --show-error --max-time 30 "$@"; }
+
+"$@" --version
+"$@" demo </dev/null
+
+# Workers and the lab's page are not reachable through imports, so a build could omit them.
+"$@" sim --seeds 100
+"$@" check decision restart --nodes 2
+"$@" lab --no-open >"$dir/lab.log" &
+request "$(await lab 'http://[^ ]*')lab.js" >/dev/null
+
+# A custom state machine can import every entry point. An installation from JSR has no import map, and sets LIBRARY.
+library=${LIBRARY:-@paxos/paxos}
+for entry in "" /core /client /simulator /server; do echo "import '$library$entry';"; done >"$dir/stock.ts"
+sed "s|@paxos/paxos|$library|" "$(dirname "$0")/../machine/examples/stock.ts" >>"$dir/stock.ts"
+"$@" sim --node "$dir/stock.ts" --seeds 4
+
+# Three nodes on free ports.
+node -e '
+  const servers = [0, 1, 2].map(() => net.createServer().listen(0, "127.0.0.1"));
+  Promise.all(servers.map((server) => events.once(server, "listening"))).then(() => {
+    const [A, B, C] = servers.map((server) => ({ host: "127.0.0.1", port: server.address().port }));
+    console.log(JSON.stringify({ cluster: "smoke", stateDir: "state", nodes: { A, B, C } }));
+    for (const server of servers) server.close();
+  });' >"$dir/paxos.json"
+config=(--config "$dir/paxos.json")
+for name in A B C; do "$@" serve "$name" "${config[@]}" --http 0 --log json >"$dir/$name.log" 2>&1 & done
+for name in A B C; do url=$(await "$name" 'http://[0-9.:]*'); done
+"$@" propose A hello "${config[@]}" --timeout 30
+test "$("$@" get B "${config[@]}" --timeout 30)" = hello
+
+"$@" watch "${config[@]}" --key colour --from 0 >"$dir/watch.log" &
+request -X PUT -d green "$url/values/colour"
+test "$(request "$url/values/colour")" = green
+await watch green
+# The runtime must not add warnings of its own to a JSON log.
+if grep -v '^{' "$dir/C.log"; then exit 1; fi
+
+case $OSTYPE in
+  msys* | cygwin*) { "$@" elect "${config[@]}" --key job -- node -v 2>&1 || true; } | grep Windows ;;
+  *) test "$("$@" elect "${config[@]}" --key job -- printenv PAXOS_KEY </dev/null)" = job ;;
+esac
+"$@" bench "${config[@]}" --seconds 0.2 --clients 2

@@ -101,7 +101,7 @@ export class DocSession implements AsyncDisposable {
         this.#printed = [];
         for (const [index, line] of step.lines.entries()) {
           const isLast = index === step.lines.length - 1;
-          const node = /^(?:paxos|deno task paxos|(?:npx -y )?deno task) serve (\w+)/.exec(line)?.[1];
+          const node = /^(?:paxos|deno task paxos|(?:npx -y )?deno\S* task) serve (\w+)/.exec(line)?.[1];
           if (node !== undefined && step.exit === 0 && !step.interrupt) await this.#start(node, line);
           else {
             await this.#settle();
