@@ -46,14 +46,14 @@ Deno.test("an unknown command is rejected with a suggestion", async () => {
   assertEquals((await paxos(["help", "nothing"])).code, 2);
 });
 
-Deno.test("error messages suggest commands with the launcher in use", async () => {
+systemTest("error messages suggest commands with the launcher in use", async () => {
   const { noted } = await paxos(["get", "--config", "/nowhere.json"]);
   assertMatch(noted[0]!, new RegExp(`^error: Cannot read .* with: ${programName()} init$`));
   const launcher = Deno.execPath().split(/[/\\]/).includes("_npx") ? `npx -y deno@${Deno.version.deno}` : "deno";
   assertEquals(programName(), `${launcher} task paxos`, "the tests run in a checkout");
 });
 
-Deno.test("completions offer commands, options, nodes and option values", async () => {
+systemTest("completions offer commands, options, nodes and option values", async () => {
   const offers = async (...words: string[]) => (await paxos(["completion-words", "--", ...words])).printed;
   assert((await offers()).includes("propose"));
   const get = await offers("get");

@@ -67,7 +67,7 @@ systemTest(
   },
 );
 
-Deno.test("every write outcome maps to a documented status code, with Retry-After only when busy", async () => {
+systemTest("every write outcome maps to a documented status code, with Retry-After only when busy", async () => {
   const outcome = { reason: "because", node: "A" };
   const cases: [ProposeOutcome, status: number, retryAfter: string | null][] = [
     [{ ...outcome, outcome: "chosen", instanceNumber: 7, result: null }, 200, null],

@@ -6,6 +6,7 @@ import { DEFAULT_START } from "../../src/lab/model/start.ts";
 import { testOf } from "../../src/lab/model/test_export.ts";
 import { run as runCommand } from "../../src/cli/run.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
 import { FakeTerminal } from "../cli/fake_terminal.ts";
 import { summarize } from "./summarize.ts";
 
@@ -42,7 +43,7 @@ Deno.test("a run is deterministic when resumed from an earlier moment or replaye
   assertStringIncludes(testOf(run, 10), 'Deno.test("a run of the lab breaks no rule"');
 });
 
-Deno.test("the lab reproduces a `paxos sim` storm from its seed, its trace or a link", async () => {
+systemTest("the lab reproduces a `paxos sim` storm from its seed, its trace or a link", async () => {
   const path = await Deno.makeTempFile();
   try {
     await runCommand(["sim", "--seed", "3", "--trace", path], new FakeTerminal());
