@@ -4,6 +4,7 @@ import { Search } from "../../src/check/search.ts";
 import { PlainNode } from "../../src/mod.ts";
 import type { Slip } from "../../src/sim/bugs/bug.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { boundedModel, searchAll } from "./models.ts";
 import { countStates } from "./naive.ts";
 
@@ -42,7 +43,7 @@ Deno.test("a paused search reports that it is incomplete and can resume", () => 
   assertEquals([search.progress.states, search.isComplete], [30_311, true]);
 });
 
-Deno.test("allowing more crashes enlarges the state space", () => {
+longTest("allowing more crashes enlarges the state space", () => {
   const states = (crashes: number) => searchAll(boundedModel("restart", { crashes })).progress.states;
   const [none, one, two] = [states(0), states(1), states(2)];
   assert(none < one && one < two, `${none}, ${one}, ${two}`);

@@ -5,7 +5,7 @@ import { openSocket } from "../../src/net/datagram_socket.ts";
 import { join } from "../../src/platform/paths.ts";
 import { newSecret } from "../../src/security/secret.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
 import { paxos } from "./fake_terminal.ts";
@@ -36,7 +36,7 @@ function configure(cluster: Cluster, name: string, change: Record<string, unknow
 
 const start = (cluster: Cluster, name: string) => `${programName()} serve ${name} --config ${cluster.configFile}`;
 
-systemTest("doctor passes a healthy cluster, and diagnoses a stopped, dead or damaged node", async () => {
+longTest("doctor passes a healthy cluster, and diagnoses a stopped, dead or damaged node", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   await cluster.founded();
@@ -86,7 +86,7 @@ systemTest("doctor advises looking for missing state files before bootstrapping 
   assertEquals(first?.next, `${programName()} serve A --config ${config} --state-dir ${cluster.directory}`);
 });
 
-systemTest("doctor reports whether the node or the client lacks the secret", async () => {
+longTest("doctor reports whether the node or the client lacks the secret", async () => {
   await using open = await Cluster.create({ serveArgs: ["--quiet"] });
   await open.start();
   const secretFile = join(open.directory, "secret");

@@ -7,7 +7,7 @@ import { platform } from "../../src/platform/platform.ts";
 import { MessageSecurity } from "../../src/security/message_security.ts";
 import { newSecret, readSecrets } from "../../src/security/secret.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { paxos } from "./fake_terminal.ts";
 
@@ -221,7 +221,7 @@ systemTest("a watch over TCP continues after its secret is retired", async () =>
   assertEquals(value?.kind, "update");
 });
 
-systemTest(
+longTest(
   "doctor distinguishes a wrong secret, a missing secret, a stopped node and a stale address",
   async () => {
     await using site = await Site.withSecret();

@@ -4,7 +4,7 @@ import { assert, assertEquals, assertStringIncludes, assertThrows } from "../ass
 import { loadSubject } from "../../src/cli/sim/job.ts";
 import { dryRun } from "../../src/cli/sim/dry_run.ts";
 import { Search } from "../../src/sim/search.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import Flags from "./examples/flags.ts";
 import Jobs from "./examples/jobs.ts";
 import Stock from "./examples/stock.ts";
@@ -41,7 +41,7 @@ const job = (name: string) => ({
   faults: [],
 });
 
-systemTest("the example machines pass the determinism check and storms, with every command exercised", async () => {
+longTest("the example machines pass the determinism check and storms, with every command exercised", async () => {
   for (const [name, Machine] of Object.entries({ flags: Flags, jobs: Jobs, stock: Stock })) {
     const { mistake, tallies } = dryRun(() => new Machine());
     assertEquals(mistake, null);

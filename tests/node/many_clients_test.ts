@@ -78,7 +78,7 @@ Deno.test("an update with an early deadline is proposed before those with later 
   assertEquals(tally([...patient, urgent]), { chosen: 41 });
 });
 
-Deno.test("an overloaded node shortens its queue so that some updates meet their deadline", () => {
+longTest("an overloaded node shortens its queue so that some updates meet their deadline", () => {
   const cluster = new VirtualCluster({ latencyMs: 25 });
   const offer = (ticks: number) =>
     tally(

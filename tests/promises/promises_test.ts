@@ -6,7 +6,7 @@ import { HttpService } from "../../src/http/http_service.ts";
 import { loadConfiguration, parseConfiguration } from "../../src/config/configuration.ts";
 import { assertEquals } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
-import { hasPermissions, systemTest } from "../permissions.ts";
+import { hasPermissions, longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { type CommandLine, type Datagram, type Exchange, request, TRACE, UdpProbe } from "./conversation.ts";
 import { corrected, jsonDifference, withoutNumbers } from "./differences.ts";
@@ -102,7 +102,7 @@ systemTest(
 );
 
 for (const release of RELEASES) {
-  systemTest(
+  longTest(
     `commands, datagrams and HTTP requests of ${release} get responses compatible with the recorded ones`,
     async () => {
       await using servers = new Servers("recorded");

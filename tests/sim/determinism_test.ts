@@ -2,6 +2,7 @@ import { Search } from "../../src/sim/search.ts";
 import type { Genes } from "../../src/sim/subject.ts";
 import { traceStorm } from "../../src/sim/report/trace.ts";
 import { assert, assertEquals, assertNotEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 
 interface Line {
   readonly event?: number;
@@ -36,7 +37,7 @@ Deno.test("a forked storm's trace matches its parent's up to the fork, then dive
   assertEquals(traceOf({ seed: 5, forks }), child);
 });
 
-Deno.test("the storm of a seed does not depend on which seeds were run before it", () => {
+longTest("the storm of a seed does not depend on which seeds were run before it", () => {
   const inOrder = new Search();
   const results = Array.from({ length: 16 }, (_, seed) => inOrder.run(seed));
   assert(results.some(({ genes }) => genes.forks.length > 0), "no storm was forked");

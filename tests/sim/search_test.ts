@@ -1,8 +1,9 @@
 import { blockOf, Search } from "../../src/sim/search.ts";
 import { Storm } from "../../src/sim/storm.ts";
 import { assert, assertEquals, assertNotEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 
-Deno.test("Search gives the same result for a seed alone, in order or in reverse order", () => {
+longTest("Search gives the same result for a seed alone, in order or in reverse order", () => {
   const inOrder = new Search();
   const results = Array.from({ length: 25 }, (_, seed) => inOrder.run(seed));
   assertEquals(new Search().run(24), results[24]!);

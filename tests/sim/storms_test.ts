@@ -14,7 +14,7 @@ Deno.test("the default node is safe and live in storms", () => {
   assert(assertStormsPass({}, 100) > 100 * 500, "the storms had too few events");
 });
 
-Deno.test("nodes with a master are safe and live in storms", () => {
+longTest("nodes with a master are safe and live in storms", () => {
   assertStormsPass({ nodeClass: MasterNode, stormMs: MASTER_STORM_MS }, 100);
 });
 

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { longTest, systemTest } from "../permissions.ts";
+import { longTest } from "../permissions.ts";
 import { killNode } from "./kill9.ts";
 
 longTest("a node that is killed ten times while it votes keeps every promise", async () => {
@@ -8,7 +8,7 @@ longTest("a node that is killed ten times while it votes keeps every promise", a
   assert(answers > 20 && instances > 10, `${answers} answers, ${instances} instances`);
 });
 
-systemTest("the kill test detects a node whose state file was rolled back", async () => {
+longTest("the kill test detects a node whose state file was rolled back", async () => {
   let first: Uint8Array | null = null;
   const { violations } = await killNode(10, (path) => {
     first ??= Deno.readFileSync(path);

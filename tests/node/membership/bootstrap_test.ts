@@ -2,6 +2,7 @@
 import { Storm } from "../../../src/sim/storm.ts";
 import { listOf } from "../../../src/sim/world/cluster.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 
 const FIVE = ["A", "B", "C", "D", "E"];
@@ -95,7 +96,7 @@ Deno.test("the configured nodes may change after bootstrap (M12)", () => {
   assertEquals(diagnosticAbout(cluster, "A", "C") + diagnosticAbout(cluster, "C", "A"), "");
 });
 
-Deno.test("separately bootstrapped clusters stay apart in storms", () => {
+longTest("separately bootstrapped clusters stay apart in storms", () => {
   let apart = 0;
   for (let seed = 0; seed < 40; seed++) {
     const storm = new Storm({ seed, forks: [] }, { nodes: 5, stormMs: 4000, faults: ["files"] });
