@@ -11,8 +11,8 @@ const MAX_ANSWER_MARGIN_MS = 100;
 export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome> {
   const { node } = response;
   if (response.result !== "proposed") {
-    const reason = reasonOf(response);
-    return { kind: "refusal", value: { outcome: "not_chosen", reason, cause: causeOf(response) ?? "busy", node } };
+    const value = notChosen(response);
+    return { kind: "refusal", value, isClusterWide: value.cause === "too_large" };
   }
   const { outcome, instanceNumber, text } = response;
   if (outcome === "chosen" && instanceNumber !== null) {
@@ -26,9 +26,21 @@ export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome>
   return { kind: "inconclusive", value: { outcome: "unknown", reason: text ?? "the node does not know", node } };
 }
 
+type NotChosen = Extract<ProposeOutcome, { outcome: "not_chosen" }>;
+
+/** An invalid request must not count as `busy`, which invites retries. */
+function notChosen(response: ClientResponse): NotChosen {
+  const cause = causeOf(response) ?? (codeOf(response) === undefined ? "busy" : "refused");
+  return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node };
+}
+
+function codeOf(response: ClientResponse): string | undefined {
+  return "cause" in response ? response.cause : legacyCauseOf(response);
+}
+
 /** Returns a response's error code, ignoring unknown ones from newer nodes. */
 function causeOf(response: ClientResponse): RefusalCause | undefined {
-  const code = "cause" in response ? response.cause : legacyCauseOf(response);
+  const code = codeOf(response);
   return (["condition", "too_large", "no_room", "refused", "busy"] as const).find((cause) => cause === code);
 }
 
@@ -47,10 +59,10 @@ export function isRefusedByMachine(found: GetOutcome): boolean {
 }
 
 /** Returns the session, or the reason why none was opened. */
-export function judgeOpened(response: ClientResponse): Verdict<OpenedResult["session"] | string> {
+export function judgeOpened(response: ClientResponse): Verdict<OpenedResult["session"] | NotChosen> {
   return response.result === "opened"
     ? { kind: "final", value: response.session }
-    : { kind: "refusal", value: reasonOf(response) };
+    : { kind: "refusal", value: notChosen(response) };
 }
 
 /** Returns the updates or a refusal's reason. A gap is inconclusive, because another node may have a longer history. */
@@ -83,8 +95,10 @@ export function outcomeOf(
   timeoutMs: number,
   caveat: string,
 ): ProposeOutcome {
-  const isUnknown = found === null || (found.kind === "refusal" && !found.allRefused);
-  return isUnknown ? timeoutOutcome(nodes, timeoutMs, caveat) : found.value;
+  if (found === null) return timeoutOutcome(nodes, timeoutMs, caveat);
+  if (found.kind !== "refusal" || found.allRefused || found.value.outcome === "chosen") return found.value;
+  const reason = `node ${found.node} refused: ${found.value.reason}; not every node answered, so ${caveat}`;
+  return { outcome: "unknown", reason, node: null };
 }
 
 /** The outcome when no node responds. `caveat` says what may still happen. */

@@ -56,8 +56,8 @@ export type { Diagnostic, DiagnosticKind } from "../node/diagnostic.ts";
 export type { ProposalId } from "../paxos/proposal_id.ts";
 export { ConfigurationError, type ReportedError, WatchRefusedError };
 
-/** Long-poll timeout of a watch. The client then renews it, so nodes can drop clients that are gone. */
-const WATCH_MS = 60_000;
+/** Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has silently died. */
+const WATCH_MS = 30_000;
 /** How long to look for a node that is not in the configuration, in milliseconds. */
 const DISCOVERY_MS = 1000;
 const STATUS: Question = { operation: "status", reach: false };
@@ -193,8 +193,9 @@ export class PaxosClient extends ComposedCalls {
       if (session === null) {
         const opened = await this.#ask(nodes, { operation: "open" }, untilMs, judgeOpened);
         if (opened === null) return timeoutOutcome(nodes, timeoutMs, MAY_BE_CHOSEN);
-        const { value: tag, node } = opened;
-        if (typeof tag === "string") return { outcome: "not_chosen", reason: tag, cause: "busy", node };
+        const { value: tag, allRefused } = opened;
+        // A node that has not answered may accept a retry.
+        if ("outcome" in tag) return allRefused ? tag : { ...tag, cause: "busy" };
         session = [...tag, 1];
       }
       const update: Update = { ...command, session };

@@ -5,6 +5,7 @@ import { Term } from "./leases/term.ts";
 import type { CallOptions, GetOptions, UpdateOptions, WatchOptions } from "./options.ts";
 import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "./outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
+import { keyError } from "../node/state/limits.ts";
 
 const CLOSED = "the client is closed";
 
@@ -93,7 +94,8 @@ export abstract class ComposedCalls extends DeprecatedCalls {
     const term = new Term(this, key, options, this.#terms);
     const interrupt = () => term.interrupt(signal?.reason);
     if (signal?.aborted) interrupt();
-    if (this.#isClosed) term.abandon(CLOSED);
+    const problem = this.#isClosed ? CLOSED : keyError(key);
+    if (problem !== null) term.abandon(problem);
     signal?.addEventListener("abort", interrupt);
     return [term, () => signal?.removeEventListener("abort", interrupt)];
   }

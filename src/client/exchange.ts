@@ -26,6 +26,8 @@ const MAX_UNANSWERED = 2;
 const TCP_ID_SUFFIX = "~";
 /** Other requests keep their ID to avoid being queued twice. Every nth retry repeats them over TCP to fetch the result. */
 const TCP_RESEND_EVERY = 5;
+/** A node cannot tell when a UDP client has left, so a watch by datagram expires soon unless it is retransmitted. */
+const UDP_WATCH_MS = 2000;
 /** How long to assume that a node only signs (protocol version 1) before checking for an upgrade. */
 const SIGNED_MS = 10_000;
 /** How long an authentication failure is reported as the reason for a node's silence. */
@@ -53,6 +55,8 @@ interface Pending {
   readonly request: ClientRequest;
   readonly finish: (response: ClientResponse | null) => void;
   readonly fail: (error: unknown) => void;
+  /** Set while a watch waits on its connection without retransmissions. Resumes them. */
+  resume?: (() => void) | undefined;
   /** Number of transmissions so far. */
   sent: number;
   /** Whether it waits for a connection that is being opened. */
@@ -62,7 +66,11 @@ interface Pending {
 }
 
 function isRead({ operation }: ClientRequest): boolean {
-  return operation === "get" || operation === "status";
+  return operation === "get" || operation === "status" || operation === "watch";
+}
+
+function asDatagram({ request }: Pending): ClientRequest {
+  return request.operation === "watch" ? { ...request, timeoutMs: Math.min(request.timeoutMs, UDP_WATCH_MS) } : request;
 }
 
 /** Guards against queueing a large request repeatedly on a slow connection. */
@@ -78,7 +86,10 @@ export class Exchange {
   #pending = new Map<string, Pending>();
   /** Requests to send in the next microtask, by node. */
   #outbox = new Map<string, Pending[]>();
-  readonly #connections = new Connections((line, connection) => this.#receivedLine(line, connection));
+  readonly #connections = new Connections(
+    (line, connection) => this.#receivedLine(line, connection),
+    (connection) => this.#resumeWatches(connection),
+  );
   /** Nodes whose datagrams probably do not get through. Requests to them use TCP immediately. */
   readonly #prefersTcp = new Set<string>();
   readonly #negotiation: CipherNegotiation | null;
@@ -86,6 +97,7 @@ export class Exchange {
   readonly #authFailures = new Map<string, { readonly failure: AuthFailure | null; readonly atMs: number }>();
   /** How the last requests were protected. */
   #protection: Protection = PLAIN;
+  #stopSecretsTimer: (() => void) | null = null;
   #closed = false;
 
   /** Starts receiving on the socket. */
@@ -102,7 +114,13 @@ export class Exchange {
     // Requests share datagrams, and one invalid request would make a node discard them all.
     const problem = clientRequest(request);
     if (problem !== null) {
-      return Promise.resolve({ result: "refused", reason: `the request is not valid: ${problem}`, requestId, node });
+      return Promise.resolve({
+        result: "refused",
+        reason: `the request is not valid: ${problem}`,
+        cause: "invalid",
+        requestId,
+        node,
+      });
     }
     const work = workOf(question);
     const beganMs = performance.now();
@@ -123,6 +141,15 @@ export class Exchange {
       const send = () => {
         const leftMs = deadlineMs - performance.now();
         if (leftMs <= 0) return finish(null);
+        pending.resume = undefined;
+        if (request.operation === "watch" && pending.connection?.isClosed === false) {
+          stopTimer = platform.startTimer(leftMs, abort);
+          pending.resume = () => {
+            stopTimer();
+            send();
+          };
+          return this.#watchSecrets();
+        }
         this.#sendSoon(pending);
         // Cap the delay, so that even a slow node gets a retry before the deadline.
         const retryDelayMs = this.timing.retryDelayMs(node, work, pending.sent + 1, timeoutMs / 2);
@@ -148,6 +175,7 @@ export class Exchange {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#stopSecretsTimer?.();
     this.options.socket.close();
     this.#connections.close();
     for (const { finish } of [...this.#pending.values()]) finish(null);
@@ -175,6 +203,22 @@ export class Exchange {
     this.#protection = security.protection;
     // Responses use the secret of their request, which is being retired, so resend over TCP with the new one.
     for (const pending of this.#pending.values()) pending.connection = null;
+    this.#resumeWatches(null);
+  }
+
+  /** Parked watches send nothing, so they need a timer to notice a rotation. */
+  #watchSecrets(): void {
+    if (this.options.security === null) return;
+    this.#stopSecretsTimer ??= platform.startTimer(RELOAD_INTERVAL_MS / 2, () => {
+      this.#stopSecretsTimer = null;
+      this.#reloadSecrets([]);
+      if ([...this.#pending.values()].some(({ resume }) => resume)) this.#watchSecrets();
+    });
+  }
+
+  #resumeWatches(connection: Connection | null): void {
+    if (this.#closed) return;
+    for (const pending of this.#pending.values()) if (pending.connection === connection) pending.resume?.();
   }
 
   #sendAll(): void {
@@ -185,7 +229,7 @@ export class Exchange {
       const maxUnits = addresses.every(({ hostname }) => isLoopback(hostname)) ? MAX_PACKED_UNITS : MAX_REMOTE_UNITS;
       const large: Uint8Array[] = [];
       if (batch.some(({ sent }) => sent > MAX_UNANSWERED)) this.#negotiation?.doubt(node);
-      for (const { bytes, question } of this.#encode(node, batch.map(({ request }) => request), maxUnits)) {
+      for (const { bytes, question } of this.#encode(node, batch.map(asDatagram), maxUnits)) {
         const datagram = question ?? bytes;
         const isSmall = addresses.every((address) => datagram.length <= maxDatagramBytes(address));
         if (!isSmall) large.push(bytes);
@@ -197,7 +241,8 @@ export class Exchange {
         if (pending.sent % TCP_RESEND_EVERY === 0 && !isRead(pending.request)) pending.connection = null;
       }
       const overTcp = batch.filter((pending) =>
-        (large.length > 0 || prefersTcp || pending.sent > MAX_UNANSWERED) &&
+        (large.length > 0 || prefersTcp ||
+          pending.sent > (pending.request.operation === "watch" ? 1 : MAX_UNANSWERED)) &&
         !isInFlightOverTcp(pending)
       );
       this.#sendOverTcp(node, overTcp, () => {

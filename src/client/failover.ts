@@ -12,6 +12,8 @@ export interface Verdict<T> {
   readonly value: T;
   /** `final` ends the call. After `inconclusive` or `refusal`, another node may know more or accept the request. */
   readonly kind: "final" | "inconclusive" | "refusal";
+  /** Whether the other nodes would refuse for the same reason. */
+  readonly isClusterWide?: boolean;
 }
 
 /** The most conclusive response received. */
@@ -47,6 +49,7 @@ export function askWithFailover<T>(
   const answered = new Set<string>();
   let best: BestResponse<T> | null = null;
   let stopNextTimer = () => {};
+  let isScheduled = false;
   let stopGraceTimer: (() => void) | undefined;
   /** Nodes that have redirected the request since the last failover. */
   const redirecting = new Set<string>();
@@ -86,7 +89,7 @@ export function askWithFailover<T>(
         redirected(response);
         redirecting.add(node);
         // If two nodes each name the other as master, do not ask them in a tight loop.
-        if (redirecting.has(response.master)) return;
+        if (redirecting.has(response.master)) return isScheduled ? undefined : scheduleNext();
         ask(response.master);
         return scheduleNext();
       }
@@ -97,6 +100,8 @@ export function askWithFailover<T>(
         best = found;
       }
       if (found.kind === "final" || nodes.every((name) => answered.has(name))) return finish();
+      // Asking a node that is down would turn this definite refusal into an unknown outcome.
+      if (found.isClusterWide && refused.size === asked.size) return finish();
       if (found.kind === "inconclusive") stopGraceTimer ??= platform.startTimer(GRACE_MS, finish);
       askNext();
     };
@@ -105,11 +110,15 @@ export function askWithFailover<T>(
       redirecting.clear();
       const next = nodes.find((node) => !asked.has(node)) ??
         nodes.find((node) => !inFlight.has(node) && !answered.has(node));
-      if (next !== undefined) ask(next);
+      // With no node left to try, only a response can change anything.
+      isScheduled = false;
+      if (next === undefined) return stopNextTimer();
+      ask(next);
       scheduleNext();
     };
     const scheduleNext = () => {
       stopNextTimer();
+      isScheduled = true;
       const work = inFlight.has(lastAsked) ? workOf(request) : "nothing";
       const delayMs = exchange.timing.failoverDelayMs(lastAsked, work, deadlineMs - performance.now());
       stopNextTimer = platform.startTimer(delayMs, askNext);

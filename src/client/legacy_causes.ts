@@ -10,5 +10,6 @@ export function legacyCauseOf(response: ClientResponse): string | undefined {
   if (response.result !== "refused") return undefined;
   if (response.reason === ASK_OVER_TCP) return "use_tcp";
   if (response.reason.startsWith("the state machine cannot read ")) return "refused";
+  if (/^the datagram|^node \S+ (belongs to cluster|cannot be removed:) /.test(response.reason)) return "invalid";
   return /^the (value|answer) takes \d+ bytes /.test(response.reason) ? "too_large" : undefined;
 }

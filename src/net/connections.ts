@@ -28,7 +28,10 @@ export class Connections {
   #isClosed = false;
 
   /** `received` is called for each line that a node sends back. */
-  constructor(readonly received: (line: Uint8Array, connection: Connection) => void) {}
+  constructor(
+    readonly received: (line: Uint8Array, connection: Connection) => void,
+    readonly closed: (connection: Connection) => void = () => {},
+  ) {}
 
   to(name: string): Connection | null {
     return this.#links.get(name)?.connection ?? null;
@@ -69,6 +72,7 @@ export class Connections {
 
   forget(connection: Connection): void {
     for (const link of this.#links.values()) if (link.connection === connection) link.connection = null;
+    this.closed(connection);
   }
 
   /** Closes idle connections. Must be called periodically. */
