@@ -5,6 +5,8 @@ import { eventFields, logLine } from "./event_json.ts";
 const MAX_READERS = 16;
 /** Events buffered per reader. Further ones are dropped. */
 const MAX_BUFFERED = 2048;
+/** A longer event counts as several. */
+const EVENT_UNITS = 1000;
 /** Idle time after which a keepalive comment is sent. */
 const PING_MS = 10_000;
 
@@ -59,7 +61,7 @@ export class EventFeed implements NodeLog {
         this.#schedulePing();
       },
       cancel: () => this.#unsubscribe(reader),
-    }, new CountQueuingStrategy({ highWaterMark: MAX_BUFFERED }));
+    }, { highWaterMark: MAX_BUFFERED, size: (text) => Math.ceil(text.length / EVENT_UNITS) });
   }
 
   /** Ends all streams. */

@@ -54,7 +54,7 @@ export class Health {
   }
 }
 
-function hasQuorum({ members, voters = [] }: StatusResult): boolean {
+export function hasQuorum({ members, voters = [] }: StatusResult): boolean {
   return voters.length > members.length / 2;
 }
 

@@ -15,11 +15,13 @@ import { Health } from "./health.ts";
 import { statusToJson } from "./json.ts";
 import { metricsText, metricsType } from "./metrics.ts";
 import { RequestCounts } from "./request_counts.ts";
-import { closeServer, HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
+import { HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
 import { PauseDetector } from "./pause_detector.ts";
 import { crossSiteRefusal } from "./cross_site.ts";
 import { ValueService } from "./value_service.ts";
 import { LongPolls } from "./long_polls.ts";
+import { Admission } from "./admission.ts";
+import { HttpListener } from "./listener.ts";
 
 /** An address to listen on. */
 export interface HttpAddress {
@@ -50,6 +52,7 @@ export interface HttpOptions {
   readonly certificate?: Certificate;
   /** The bearer token required to read and write values. */
   readonly token?: string;
+  readonly warn?: (text: string) => void;
 }
 
 const PATHS = "/value, /values, /values/NAME, /metrics, /healthz, /livez, /readyz, /status, /events";
@@ -57,7 +60,8 @@ const PATHS = "/value, /values, /values/NAME, /metrics, /healthz, /livez, /ready
 /** Serves `/metrics`, `/healthz`, `/status`, `/events` and the values. */
 export class HttpService {
   readonly url: string;
-  readonly #server: Deno.HttpServer<Deno.NetAddr>;
+  readonly #server: HttpListener;
+  readonly #admission: Admission = new Admission();
   readonly #options: HttpOptions;
   readonly #hosts: readonly string[];
   readonly #access: AccessRules;
@@ -93,7 +97,7 @@ export class HttpService {
       return { nodes: node.state.members.names, master, lease_remaining_ms: leaseRemainingMs };
     };
     try {
-      this.#server = Deno.serve(
+      this.#server = new HttpListener(
         // An error affects only the request that caused it.
         {
           hostname: host,
@@ -103,7 +107,9 @@ export class HttpService {
           onListen: () => {},
           onError: () => text(500, "this request has failed"),
         },
-        (request) => this.#requests.count(request, () => this.#route(request)),
+        (request, info) =>
+          this.#requests.count(request, () => this.#admission.handle(request, info, () => this.#route(request))),
+        options.warn ?? (() => {}),
       );
     } catch (error) {
       this.#pauseDetector.close();
@@ -125,7 +131,7 @@ export class HttpService {
     this.#stopping.abort();
     this.#pauseDetector.close();
     this.#options.feed.close();
-    await closeServer(this.#server);
+    await this.#server.close();
     this.client.close();
   }
 

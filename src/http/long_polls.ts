@@ -5,7 +5,9 @@ import type { ReplicatedValue } from "../service/replicated_value.ts";
 /** Maximum number of pending long polls per node. */
 export const MAX_LONG_POLLS = 6000;
 /** Maximum number of concurrent reads. A snapshot wakes the polls of all keys at once, which must not flood the node. */
-const MAX_READS = 128;
+const MAX_READS = 512;
+/** Maximum number of concurrent reads with one ID. Further callers share the next one. */
+const MAX_SAME_READS = 4;
 
 export interface LongPoll<T> extends Target {
   /** The first instance of interest. Without it, the poll begins with a read. */
@@ -25,7 +27,8 @@ export class LongPolls {
   /** The function that ends each pending poll. */
   readonly #pending = new Set<() => void>();
   readonly #queuedReads = new Map<string, { readonly start: () => void; readonly result: Promise<unknown> }>();
-  readonly #activeReads = new Set<string>();
+  readonly #activeReads = new Map<string, number>();
+  #activeCount = 0;
 
   constructor(
     private readonly node: Pick<ReplicatedValue, "watchers" | "instanceNumber">,
@@ -82,7 +85,7 @@ export class LongPolls {
     if (queued !== undefined) return queued.result as Promise<T>;
     const { promise: started, resolve: start } = Promise.withResolvers<void>();
     const result = started.then(read).finally(() => {
-      this.#activeReads.delete(id);
+      this.#countActive(id, -1);
       this.#startReads();
     });
     this.#queuedReads.set(id, { start, result });
@@ -90,12 +93,19 @@ export class LongPolls {
     return result;
   }
 
+  #countActive(id: string, change: number): void {
+    this.#activeCount += change;
+    const count = (this.#activeReads.get(id) ?? 0) + change;
+    if (count === 0) this.#activeReads.delete(id);
+    else this.#activeReads.set(id, count);
+  }
+
   #startReads(): void {
     for (const [id, { start }] of this.#queuedReads) {
-      if (this.#activeReads.size >= MAX_READS) return;
-      if (this.#activeReads.has(id)) continue;
+      if (this.#activeCount >= MAX_READS) return;
+      if (this.#activeReads.get(id) === MAX_SAME_READS) continue;
       this.#queuedReads.delete(id);
-      this.#activeReads.add(id);
+      this.#countActive(id, 1);
       start();
     }
   }

@@ -5,6 +5,7 @@ import { VERSION } from "../version.ts";
 import type { Counts } from "./counts.ts";
 import type { Histogram } from "./histogram.ts";
 import type { RequestCounts } from "./request_counts.ts";
+import { hasQuorum } from "./health.ts";
 
 const CLASSIC = "text/plain; version=0.0.4; charset=utf-8";
 const OPEN_METRICS = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -95,6 +96,7 @@ function statusGauges(name: string, status: StatusResult): Family[] {
     gauge("paxos_uptime_seconds", "Time since the node started", uptimeMs / 1000, "seconds"),
     gauge("paxos_instance_number", "The instance that this node is deciding", nodeInstanceNumber),
     gauge("paxos_votes", "Whether this node has a vote", Number(votes)),
+    gauge("paxos_quorum", "Whether a majority of voters responded during this scrape", Number(hasQuorum(status))),
     gauge("paxos_troubles", "Number of active diagnostics", troubles.length),
     {
       ...gauge("paxos_peer_up", "Whether the peer responded during this scrape", 0),

@@ -1,5 +1,5 @@
 import type { GetOutcome, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
-import { jsonBytes, keyError, MAX_COMMAND_BYTES, tooLarge } from "../node/state/limits.ts";
+import { jsonBytes, keyError, MAX_COMMAND_BYTES, tooLarge, utf8Bytes } from "../node/state/limits.ts";
 import { ALL_VALUES } from "../node/state/values.ts";
 import {
   type Condition,
@@ -70,7 +70,7 @@ export class ValueService {
     if (after !== null && !/^\d{1,15}$/.test(after)) return text(400, "use the number of an instance, as in ?after=7");
     const isLocal = query.has("local");
     const found = after === null
-      ? await this.#get(key, isLocal)
+      ? await this.options.polls.read(`get ${isLocal} ${key}`, () => this.#get(key, isLocal))
       : await this.#waitForChange(key, Number(after), isLocal, request.signal);
     if (found === "busy") return text(503, `this node has ${MAX_LONG_POLLS} long polls, which is the limit`, TRY_AGAIN);
     if (found === "timeout") return notModified(tagOf(Number(after)));
@@ -87,7 +87,9 @@ export class ValueService {
     const known = parseTags(headers.get("if-none-match"));
     if (known && matches(known, etag)) return notModified(etag);
     const type = key === ALL_VALUES ? "application/json" : "text/plain; charset=utf-8";
-    return new Response(value, { headers: { ...HEADERS, "content-type": type, etag } });
+    return new Response(value, {
+      headers: { ...HEADERS, "content-type": type, "content-length": `${utf8Bytes(value)}`, etag },
+    });
   }
 
   /** Keeps the ETag of `/values` stable while its content is unchanged. */

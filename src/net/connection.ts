@@ -4,8 +4,12 @@ import type { ByteStream } from "../platform/platform.ts";
 
 /** Large enough for the largest snapshot, encrypted and base64-encoded. */
 export const MAX_LINE_BYTES: number = 2 * 1024 * 1024;
-/** Send buffer limit for a slow receiver. Further messages are dropped, as datagrams would be. */
+/** Send buffer limit for a slow node. Further messages are dropped, as datagrams would be. */
 const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
+/** A client with this much unsent data is not read until it has caught up. */
+const BACKPRESSURE_BYTES = 256 * 1024;
+/** Approximate memory that a pending write takes besides its bytes. */
+const WRITE_OVERHEAD_BYTES = 1000;
 const NEWLINE = 0x0a;
 
 export interface ConnectionEvents {
@@ -15,10 +19,22 @@ export interface ConnectionEvents {
   readonly closed: (connection: Connection) => void;
 }
 
+/** The limits that all accepted connections share. */
+export interface SharedLimits {
+  /** Returns a promise if received bytes must wait for their turn. */
+  readonly admit: (bytes: number) => Promise<void> | null;
+  /** Reports a change of `bufferedBytes`. It may close any connection. */
+  readonly buffered: (change: number) => void;
+}
+
 /** A connection to a node or a client. */
 export class Connection {
   /** Whether the remote side has sent a valid message or is otherwise trusted. */
   isVerified = false;
+  /** Whether another node has opened this connection. It is then exempt from the limits on clients. */
+  isPeer = false;
+  /** The size of the partial line and the pending writes. */
+  bufferedBytes = 0;
   /** Whether an empty line came before the line that is being received. */
   followsEmptyLine = false;
   /** When a complete line was last sent or received. */
@@ -26,11 +42,12 @@ export class Connection {
   #partial: Uint8Array[] = [];
   #partialBytes = 0;
   #queuedBytes = 0;
+  #lastWrite: Promise<unknown> | null = null;
   #isClosed = false;
   #isEnding = false;
 
   /** Starts reading immediately. */
-  constructor(readonly stream: ByteStream, readonly events: ConnectionEvents) {
+  constructor(readonly stream: ByteStream, readonly events: ConnectionEvents, private readonly limits?: SharedLimits) {
     this.#receive();
   }
 
@@ -49,15 +66,19 @@ export class Connection {
 
   /** Sends a line. It may get lost if the connection breaks. */
   async send(line: Uint8Array): Promise<void> {
-    if (this.#isClosed || this.#queuedBytes > MAX_QUEUED_BYTES) return;
+    // Clients do not retransmit on an open connection, so a response is never dropped without closing it.
+    if (this.#isClosed || (!this.#isClient && this.#queuedBytes > MAX_QUEUED_BYTES)) return;
     const bytes = new Uint8Array(line.length + 1);
     bytes.set(line);
     bytes[line.length] = NEWLINE;
-    this.#queuedBytes += bytes.length;
+    const cost = bytes.length + (this.#isClient ? WRITE_OVERHEAD_BYTES : 0);
+    this.#queuedBytes += cost;
+    this.#account();
     this.usedAtMs = performance.now();
     try {
-      await this.stream.write(bytes);
-      this.#queuedBytes -= bytes.length;
+      await (this.#lastWrite = this.stream.write(bytes));
+      this.#queuedBytes -= cost;
+      this.#account();
       if (this.#isEnding && this.#queuedBytes === 0) this.close();
     } catch {
       this.close();
@@ -74,14 +95,32 @@ export class Connection {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#partial = [];
+    this.#account();
     this.stream.close();
     this.events.closed(this);
+  }
+
+  get #isClient(): boolean {
+    return this.limits !== undefined && !this.isPeer;
+  }
+
+  #account(): void {
+    const change = (this.#isClosed ? 0 : this.#partialBytes + this.#queuedBytes) - this.bufferedBytes;
+    this.bufferedBytes += change;
+    if (change !== 0) this.limits?.buffered(change);
   }
 
   async #receive(): Promise<void> {
     try {
       for await (const bytes of this.stream.input) {
+        if (this.#isClient) {
+          if (this.#queuedBytes > BACKPRESSURE_BYTES) await this.#lastWrite;
+          const turn = this.limits!.admit(bytes.length);
+          if (turn !== null) await turn;
+        }
         this.#split(bytes);
+        this.#account();
         if (this.#isEnding || this.#isClosed) return;
       }
     } catch {

@@ -1,11 +1,14 @@
 import { formatAddress, isLoopback } from "./addresses.ts";
-import { Connection, type ConnectionEvents } from "./connection.ts";
+import { Connection, type ConnectionEvents, type SharedLimits } from "./connection.ts";
 import { isNamed, osReason } from "../platform/errors.ts";
 import { streamOf } from "../platform/platform.ts";
+import { ReadPacer } from "./read_pacer.ts";
 
 /** Maximum number of connections that have not sent a valid message yet. Beyond it, the oldest is evicted. */
 export const MAX_UNVERIFIED = 32;
 export const MAX_CONNECTIONS = 10_000;
+/** Total size of partial lines and unsent responses. Beyond it, the clients that hold the most are disconnected. */
+export const MAX_BUFFERED_BYTES = 32_000_000;
 /** Length of the kernel's accept queue. */
 export const BACKLOG = 4096;
 /** How long a new connection is safe from eviction. */
@@ -32,6 +35,16 @@ export class ConnectionListener {
   readonly #all = new Set<Connection>();
   #unverified: Connection[] = [];
   #maxConnections = MAX_CONNECTIONS;
+  #shedAtMs = -Infinity;
+  #bufferedBytes = 0;
+  readonly #pacer = new ReadPacer();
+  readonly #limits: SharedLimits = {
+    admit: (bytes) => this.#pacer.admit(bytes),
+    buffered: (change) => {
+      this.#bufferedBytes += change;
+      if (change > 0 && this.#bufferedBytes > MAX_BUFFERED_BYTES) this.#shedBuffers();
+    },
+  };
 
   private constructor(readonly listener: Deno.Listener, readonly options: ConnectionListenerOptions) {
     this.finished = this.#accept();
@@ -51,6 +64,8 @@ export class ConnectionListener {
   /** Must be called periodically. */
   closeStalled(): void {
     const cutoffMs = performance.now() - LINE_TIMEOUT_MS;
+    // Something else, such as HTTP, may have used up the descriptors for a while.
+    if (this.#shedAtMs < cutoffMs) this.#maxConnections = MAX_CONNECTIONS;
     for (const connection of this.#all) {
       if (connection.usedAtMs < cutoffMs && (connection.hasPartialLine || !connection.isVerified)) connection.close();
     }
@@ -88,8 +103,17 @@ export class ConnectionListener {
     return this.#unverified.length >= MAX_UNVERIFIED ? this.#unverified[0] : undefined;
   }
 
-  /** Sheds connections after EMFILE, because a node that cannot open its state file has to stop. */
+  #shedBuffers(): void {
+    for (const connection of [...this.#all].sort((a, b) => b.bufferedBytes - a.bufferedBytes)) {
+      // Freeing a quarter at once keeps the sorting rare.
+      if (this.#bufferedBytes <= 0.75 * MAX_BUFFERED_BYTES || connection.bufferedBytes === 0) return;
+      if (!connection.isPeer) connection.close();
+    }
+  }
+
+  /** Sheds connections after EMFILE, so that the node can still open files and connect to its peers. */
   #shedConnections(): void {
+    this.#shedAtMs = performance.now();
     this.#maxConnections = Math.max(this.#all.size - RESERVED_DESCRIPTORS, RESERVED_DESCRIPTORS);
     for (const connection of [...this.#all].slice(this.#maxConnections)) connection.close();
   }
@@ -105,7 +129,7 @@ export class ConnectionListener {
         this.#all.delete(connection);
         closed(connection);
       },
-    });
+    }, this.#limits);
     connection.isVerified = trustsLoopback() && isLoopback(connection.stream.address.hostname);
     this.#all.add(connection);
     this.#unverified.push(connection);

@@ -18,7 +18,7 @@ export const platform: Platform = {
   },
   statSync(path) {
     const file = fs.statSync(path);
-    return { mode: file.mode, isFile: file.isFile(), size: file.size };
+    return { mode: file.mode, isFile: file.isFile(), size: file.size, uid: file.uid, gid: file.gid };
   },
   listen({ hostname, port }) {
     const socket = dgram.createSocket(hostname.includes(":") ? "udp6" : "udp4");

@@ -63,11 +63,22 @@ export function streamOf(connection: Deno.TcpConn): ByteStream {
   };
 }
 
+const MIN_BUFFER_BYTES = 512;
+/** Once all read buffers together have grown by this much, further ones stay small. */
+const MAX_GROWN_BYTES = 8_000_000;
+let grownBytes = 0;
+
 /** Reads into a buffer that grows on demand. Deno's streams hold 64 kB per connection, too much for thousands of them. */
 async function* readChunks(connection: Deno.TcpConn): AsyncGenerator<Uint8Array> {
-  let buffer = new Uint8Array(512);
-  for (let count; (count = await connection.read(buffer)) !== null;) {
-    yield buffer.subarray(0, count);
-    if (count === buffer.length && count < 2 ** 17) buffer = new Uint8Array(4 * count);
+  let buffer = new Uint8Array(MIN_BUFFER_BYTES);
+  try {
+    for (let count; (count = await connection.read(buffer)) !== null;) {
+      yield buffer.subarray(0, count);
+      if (count < buffer.length || count >= (grownBytes < MAX_GROWN_BYTES ? 2 ** 17 : 2 ** 11)) continue;
+      buffer = new Uint8Array(4 * count);
+      grownBytes += 3 * count;
+    }
+  } finally {
+    grownBytes -= buffer.length - MIN_BUFFER_BYTES;
   }
 }

@@ -28,7 +28,7 @@ export interface Platform {
   /** Opens a file for reading. */
   openSync(path: string): Pick<Deno.FsFile, "readSync" | "close"> & { statSync(): { size: number } };
   /** Returns the type, the size and the permissions of a file. */
-  statSync(path: string): Pick<Deno.FileInfo, "mode" | "isFile" | "size">;
+  statSync(path: string): Pick<Deno.FileInfo, "mode" | "isFile" | "size"> & Partial<Pick<Deno.FileInfo, "uid" | "gid">>;
   /** Opens a UDP socket. */
   listen(address: Pick<Deno.NetAddr, "hostname" | "port">): DatagramSocket;
   /** Opens a TCP connection. `signal` aborts the attempt. */

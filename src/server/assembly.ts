@@ -126,7 +126,19 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible.
     (message.type === "sync" && message.hello?.follows !== undefined);
   const allEncrypt = () => rulesOf(node.state.version).sealsMessages;
-  const messenger = new Messenger({ socket, sender, book, drops, monitor, log, security, allowsMixedMode, allEncrypt });
+  const disconnected = (client: string) => node.watchers.release(client);
+  const messenger = new Messenger({
+    socket,
+    sender,
+    book,
+    drops,
+    monitor,
+    log,
+    security,
+    allowsMixedMode,
+    allEncrypt,
+    disconnected,
+  });
   // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
   store.save(encodeState(node.save(), owner));
   const tcpWarning = options.withoutTcp ? null : messenger.transport.listen();

@@ -31,6 +31,9 @@ export interface InboundOptions extends TransportOptions {
 /** How long to wait for a peer's first heartbeat before logging a mode mismatch. */
 const HEARTBEAT_GRACE_MS = 1000;
 
+/** Maximum number of requests in one message. It is more than a datagram can hold. */
+export const MAX_REQUESTS = 2048;
+
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Authenticates and decodes incoming messages. Drops those that are malformed or from an incompatible sender. */
@@ -123,6 +126,17 @@ export class InboundFilter {
         return [{ kind: "message", from: decoded.from, message: decoded.message }];
       case "requests": {
         if (verifiedName !== null && !isClientName(verifiedName)) break;
+        if (decoded.requests.length > MAX_REQUESTS) {
+          this.#refuse(
+            undefined,
+            `a message has at most ${MAX_REQUESTS} requests`,
+            sender.cluster,
+            verifiedName,
+            origin,
+          );
+          drops.count("too many requests in one message");
+          return [];
+        }
         if (log.showsMessages) {
           const address = formatAddress(from);
           for (const request of decoded.requests) log.received(address, request);
@@ -188,7 +202,13 @@ export class InboundFilter {
     const { connection } = origin;
     // Over UDP, a client cannot match a refusal that has no request ID.
     if (requestId === undefined && connection === null) return;
-    const response = { result: "refused", reason, requestId: requestId ?? "", node: this.options.sender.from } as const;
+    const response = {
+      result: "refused",
+      reason,
+      cause: "invalid",
+      requestId: requestId ?? "",
+      node: this.options.sender.from,
+    } as const;
     const [text = ""] = encodeResponses([response], cluster);
     this.transport.toClient(this.transport.clientAt(verifiedName, origin), encodeText(text));
     // A web page can make a browser send HTTP to this port. Closing keeps its body from being parsed as a request.

@@ -16,6 +16,9 @@ export interface Traffic extends Counts {
 /** A burst of this many datagrams fills a third of Linux's default receive buffer. */
 export const OVERLOAD_DATAGRAMS = 64;
 
+/** Inputs beyond this number are not held back to share a save. */
+const MAX_BURST = 4096;
+
 /** Microtask ticks within which a socket delivers an already queued datagram. */
 const RECEIVE_TICKS = 4;
 
@@ -62,6 +65,7 @@ export class Messenger {
       }
       if (connection === null && inputs[0]?.kind === "request") datagrams++;
       burst.push(...inputs);
+      if (burst.length >= MAX_BURST) deliver();
     }, (connection) => this.inbound.rejectOversized(connection));
   }
 

@@ -21,6 +21,8 @@ export interface TransportOptions {
   readonly security: MessageSecurity | null;
   /** Returns whether the cluster's protocol version guarantees that all members encrypt. */
   readonly allEncrypt?: () => boolean;
+  /** Called when a client's connection has closed. */
+  readonly disconnected?: (client: ClientAddress) => void;
 }
 
 /** Counts of messages and bytes since the start of the process. */
@@ -42,6 +44,9 @@ export interface Origin {
 
 /** Receives a message. `connection` is `null` for a datagram. The bytes are only valid during the call. */
 export type Receive = (bytes: Uint8Array, from: Deno.NetAddr, connection: Connection | null) => void;
+
+/** Each client name and secret on a connection has its own reply address. */
+const MAX_CLIENTS_PER_CONNECTION = 64;
 
 export class Transport {
   readonly #connections = new Connections((line, connection) => this.#onLine(line, connection));
@@ -72,7 +77,9 @@ export class Transport {
     const forget = (connection: Connection) => {
       this.#connections.forget(connection);
       for (const client of this.#clientsOf.get(connection) ?? []) {
-        if (this.#clients.get(client) === connection) this.#clients.delete(client);
+        if (this.#clients.get(client) !== connection) continue;
+        this.#clients.delete(client);
+        this.options.disconnected?.(client);
       }
       this.#clientsOf.delete(connection);
     };
@@ -129,6 +136,7 @@ export class Transport {
     this.#negotiation?.heard(peer, protection);
     if (connection !== null) {
       connection.isVerified = true;
+      connection.isPeer = true;
       this.#connections.adopt(peer, connection);
       if (connection.followsEmptyLine) this.tcpFallback.onRequest(peer);
       return;
@@ -189,6 +197,7 @@ export class Transport {
     if (this.#clients.get(client) !== connection) {
       this.#clients.set(client, connection);
       this.#clientsOf.set(connection, [...this.#clientsOf.get(connection) ?? [], client]);
+      if (this.#clientsOf.get(connection)!.length > MAX_CLIENTS_PER_CONNECTION) connection.close();
     }
     return client;
   }

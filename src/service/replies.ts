@@ -1,12 +1,27 @@
-import { MAX_READ_BYTES } from "../node/state/limits.ts";
+import { excerptOf, MAX_READ_BYTES } from "../node/state/limits.ts";
 import { describeBuiltInError, refusalOf } from "../node/state/machine_errors.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../node/requests.ts";
 import { valueBytes } from "../node/state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
+import { budgetOf } from "./answer_budget.ts";
 
-export function respond({ out, name }: ChainView, { address, requestId }: Asker, result: ClientResult): void {
-  out.respond(address, { ...result, requestId, node: name });
+const OVER_BUDGET = "the node is sending too many large answers: try again later, or ask another node";
+
+export function respond(node: ChainView, { address, requestId }: Asker, result: ClientResult): void {
+  node.out.respond(address, { ...withinBudget(node, result), requestId, node: node.name });
+}
+
+/** Replaces a large answer with a short one while the budget is exhausted. */
+function withinBudget(node: ChainView, result: ClientResult): ClientResult {
+  if (result.result === "updates") {
+    const units = result.updates.reduce((sum, [, value]) => sum + (value?.length ?? 0) + "[1000,null],".length, 0);
+    // The watcher asks again from its first update, so it misses nothing.
+    if (!budgetOf(node).spend(units)) return { ...result, next: result.updates[0]![0], updates: [] };
+  } else if (result.result === "status" && result.value !== null && !budgetOf(node).spend(result.value.length)) {
+    return { ...result, value: excerptOf(result.value) };
+  }
+  return result;
 }
 
 /** Refuses a request with an error code. Older clients match the wording of `reason` instead, so keep it stable. */
@@ -17,6 +32,8 @@ export function refuse(node: ChainView, asker: Asker, cause: "busy" | "too_large
 /** Responds with the local value of a key, or refuses if the read throws or its result is too large. */
 export function respondValue(node: ChainView, asker: Asker, key: string, read: ValueResult["read"]): void {
   const { instanceNumber, state: { sessions } } = node;
+  const budget = budgetOf(node);
+  if (budget.refusedKeys.has(key)) return refuse(node, asker, "busy", OVER_BUDGET);
   let value: string | null;
   let decidedBy: number | null;
   try {
@@ -27,6 +44,10 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
       describeBuiltInError(error) ?? refusalOf(error)
     }`;
     return refuse(node, asker, "refused", reason);
+  }
+  if (!budget.spend(value?.length ?? 0)) {
+    budget.refusedKeys.add(key);
+    return refuse(node, asker, "busy", OVER_BUDGET);
   }
   const bytes = valueBytes(value);
   if (bytes > MAX_READ_BYTES) {

@@ -24,6 +24,9 @@ const TIMED_OUT = "no quorum has answered in time; the value may still be chosen
 /** Minimum interval between scans of a long queue for expired updates. */
 const SWEEP_MS = 50;
 
+/** Maximum number of clients waiting for a removal. */
+const MAX_REMOVALS = 64;
+
 /** Truncation limit for a result that exceeds a datagram. JSON escaping can expand it sixfold. */
 const EXCERPT = { maxResultBytes: 9_000 };
 
@@ -139,6 +142,8 @@ export class Writes {
       const reason = members.names.length === 1 ? "it is the only member" : "another memory has its seat by now";
       return respond(this.node, asker, { result: "refused", reason: `node ${member} cannot be removed: ${reason}` });
     }
+    // A client whose request is evicted still gets its answer by retransmitting.
+    if (this.#removals.size >= MAX_REMOVALS) this.#removals.delete(this.#removals.keys().next().value!);
     this.#removals.set(requestId, { asker, member, deadlineMs: node.env.now() + timeoutMs });
     this.#completeRemovals();
   }

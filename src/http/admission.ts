@@ -1,0 +1,84 @@
+import { MAX_COMMAND_BYTES } from "../node/state/limits.ts";
+import { text, TRY_AGAIN } from "./responses.ts";
+
+/** Maximum number of requests in progress, including long polls. */
+export const MAX_HTTP_REQUESTS = 10_000;
+/** Total size of the large bodies in transit, in each direction. */
+export const MAX_BODY_BYTES = 4_000_000;
+/** Smaller bodies never wait. */
+const FREE_BYTES = 2048;
+/** Waiting bodies are refused if no transfer has finished for this long. */
+const STALL_MS = 5000;
+
+/** Bounds the requests in progress and the memory of their bodies. Large bodies take turns. */
+export class Admission {
+  #requests = 0;
+  readonly #uploads = new ByteSemaphore();
+  readonly #downloads = new ByteSemaphore();
+
+  /** Only responses with a Content-Length header count as large. */
+  async handle(
+    request: Request,
+    info: { readonly completed: Promise<void> },
+    handler: () => Promise<Response>,
+  ): Promise<Response> {
+    if (this.#requests >= MAX_HTTP_REQUESTS) return busy(`has ${MAX_HTTP_REQUESTS} requests in progress`);
+    this.#requests++;
+    try {
+      const isUpload = request.method === "PUT" || request.method === "POST";
+      return await (isUpload ? this.#upload(request, handler) : this.#download(await handler(), info));
+    } finally {
+      this.#requests--;
+    }
+  }
+
+  async #upload({ headers }: Request, handler: () => Promise<Response>): Promise<Response> {
+    const bytes = Math.min(Number(headers.get("content-length") ?? Infinity), MAX_COMMAND_BYTES);
+    if (!(bytes > FREE_BYTES)) return handler();
+    if (!await this.#uploads.acquire(bytes)) return busy("is receiving too many large values");
+    return handler().finally(() => this.#uploads.release(bytes));
+  }
+
+  async #download(response: Response, info: { readonly completed: Promise<void> }): Promise<Response> {
+    const bytes = Number(response.headers.get("content-length"));
+    if (bytes <= FREE_BYTES) return response;
+    if (!await this.#downloads.acquire(bytes)) return busy("is sending too many large values");
+    const release = () => this.#downloads.release(bytes);
+    info.completed.then(release, release);
+    return response;
+  }
+}
+
+function busy(why: string): Response {
+  return text(503, `this node ${why}: try again later, or ask another node`, { ...TRY_AGAIN, connection: "close" });
+}
+
+class ByteSemaphore {
+  #bytes = 0;
+  readonly #waiting: { readonly bytes: number; readonly resolve: (isAdmitted: boolean) => void }[] = [];
+  #stallTimer: ReturnType<typeof setTimeout> | undefined;
+  #isStalled = false;
+
+  acquire(bytes: number): Promise<boolean> | boolean {
+    if (this.#isStalled) return false;
+    return new Promise((resolve) => {
+      if (this.#waiting.push({ bytes, resolve }) === 1) this.release(0);
+    });
+  }
+
+  release(bytes: number): void {
+    this.#bytes -= bytes;
+    this.#isStalled = false;
+    while (this.#waiting.length > 0 && this.#bytes < MAX_BODY_BYTES) {
+      const next = this.#waiting.shift()!;
+      this.#bytes += next.bytes;
+      next.resolve(true);
+    }
+    clearTimeout(this.#stallTimer);
+    if (this.#waiting.length === 0) return;
+    this.#stallTimer = setTimeout(() => {
+      this.#isStalled = true;
+      for (const { resolve } of this.#waiting.splice(0)) resolve(false);
+    }, STALL_MS);
+  }
+}

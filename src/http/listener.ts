@@ -1,0 +1,48 @@
+import { closeServer } from "./responses.ts";
+
+const RESTART_MS = 250;
+
+type ServeOptions = Deno.ServeTcpOptions & Partial<Deno.TlsCertifiedKeyPem>;
+
+/** An HTTP server that outlives a failed accept. `Deno.serve` gives up when the process runs out of file descriptors. */
+export class HttpListener {
+  readonly addr: Deno.NetAddr;
+  #server: Deno.HttpServer<Deno.NetAddr>;
+  #isClosed = false;
+
+  /** Throws if it cannot listen. */
+  constructor(
+    private readonly options: ServeOptions,
+    private readonly handler: Deno.ServeHandler,
+    private readonly warn: (text: string) => void,
+  ) {
+    this.#server = this.#serve(options);
+    this.addr = this.#server.addr;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await closeServer(this.#server);
+  }
+
+  #serve(options: ServeOptions): Deno.HttpServer<Deno.NetAddr> {
+    const connections = new AbortController();
+    const server = Deno.serve({ ...options, signal: connections.signal }, this.handler);
+    server.finished.catch((error) => {
+      this.warn(`HTTP drops its connections and restarts: ${error.message}. Raise the open-file limit (LimitNOFILE=)`);
+      connections.abort();
+      this.#restartSoon();
+    });
+    return server;
+  }
+
+  #restartSoon(): void {
+    setTimeout(() => {
+      try {
+        if (!this.#isClosed) this.#server = this.#serve({ ...this.options, port: this.addr.port });
+      } catch {
+        this.#restartSoon();
+      }
+    }, RESTART_MS);
+  }
+}

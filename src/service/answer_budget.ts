@@ -1,0 +1,34 @@
+import type { ChainView } from "./chain_view.ts";
+
+/** Smaller answers are free: the limits on requests and watchers bound them. In UTF-16 units. */
+const FREE_UNITS = 1000;
+/** The total length of the large answers that a node sends per window. */
+export const WINDOW_UNITS = 4_000_000;
+export const WINDOW_MS = 50;
+
+/** Limits the rate of large answers. A short request can ask for a long one, which takes time and memory to encode. */
+class AnswerBudget {
+  /** Keys that were refused in this window, and need not be read again to find that out. */
+  readonly refusedKeys = new Set<string>();
+  #units = 0;
+
+  constructor(readonly untilMs: number) {}
+
+  /** Charges for an answer. Returns `false` if it must not be sent. */
+  spend(units: number): boolean {
+    if (units <= FREE_UNITS) return true;
+    if (this.#units >= WINDOW_UNITS) return false;
+    this.#units += units;
+    return true;
+  }
+}
+
+const budgets = new WeakMap<ChainView, AnswerBudget>();
+
+/** Returns the node's budget for the current window. */
+export function budgetOf(node: ChainView): AnswerBudget {
+  const nowMs = node.env.now();
+  let budget = budgets.get(node);
+  if (budget === undefined || nowMs >= budget.untilMs) budgets.set(node, budget = new AnswerBudget(nowMs + WINDOW_MS));
+  return budget;
+}
