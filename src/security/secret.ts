@@ -48,16 +48,29 @@ export function newSecret(): string {
   return `${crypto.getRandomValues(new Uint8Array(32)).toHex()}\n`;
 }
 
-/**
- * Reads a secret from a file, without surrounding white space. Throws a `ConfigurationError` if the file cannot be read, can be read by
- * other users, or is too short.
- */
-export function readSecret(
-  path: string,
-  files: SecretFiles = platform,
-  os: string = platform.os,
-): Uint8Array<ArrayBuffer> {
-  return parseSingleSecret(readPrivateFile(path, files, os, MAX_SECRET_BYTES), path);
+/** Describes usable secrets that are probably mistakes. Refusing or normalizing them would lock out a running cluster. */
+export function secretWarnings(path: string | undefined, files: SecretFiles = platform): string[] {
+  if (path === undefined) return [];
+  try {
+    const problems = readSecrets(path, files).ring.flatMap((secret) => secret && problemOf(secret) || []);
+    return [...new Set(problems)].map((problem) => `a secret in ${path} ${problem}`);
+  } catch {
+    // Whoever loads the file reports why it is unusable.
+    return [];
+  }
+}
+
+function problemOf(secret: Uint8Array): string | null {
+  const text = Array.from(secret, (byte) => String.fromCharCode(byte)).join("");
+  const isUtf16 = text.split("\0").length > text.length / 3;
+  if (isUtf16 || text.startsWith("\xef\xbb\xbf")) {
+    return `${
+      isUtf16 ? "is in UTF-16" : "begins with a byte-order mark"
+    }, so it differs from the same text in plain UTF-8: ` +
+      "copy the file byte for byte to all hosts";
+  }
+  const isWeak = new Set(secret).size < 6 || /^(.{1,15})\1+.{0,8}$/s.test(text);
+  return isWeak ? "is repetitive and easy to guess: rotate it, beginning with: paxos secret add" : null;
 }
 
 function parseSingleSecret(content: Uint8Array, path: string): Uint8Array<ArrayBuffer> {
@@ -120,10 +133,12 @@ export function readPrivateFile(
   maxBytes: number = MAX_SECRET_BYTES,
 ): Uint8Array {
   try {
-    const { mode, isFile, size } = files.statSync(path);
+    const { mode, isFile, size, uid, gid } = files.statSync(path);
     if (!isFile || size > maxBytes) return refuse(path, SIZE_ADVICE);
+    // systemd's LoadCredential= grants access through an ACL, whose mask shows as the group's read bit.
+    const forbidden = uid === 0 && gid === 0 && !((mode ?? 0) & 0o200) ? 0o037 : 0o077;
     // Windows has no POSIX mode bits.
-    if (os !== "windows" && mode !== null && (mode & 0o077) !== 0) {
+    if (os !== "windows" && mode !== null && (mode & forbidden) !== 0) {
       const bits = (mode & 0o777).toString(8).padStart(4, "0");
       const risk = `other users can read it (mode ${bits}), and could pretend to be a node`;
       return refuse(path, `${risk}; run: chmod 600 ${quoted(path)}`);

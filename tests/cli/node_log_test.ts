@@ -3,11 +3,13 @@ import { type LogStyle, nodeLog } from "../../src/cli/serve/node_log.ts";
 import { BURST_LINES, FILE_LINES, PERIOD_LINES } from "../../src/cli/serve/log_budget.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { FakeSystem } from "../platform/fake_system.ts";
+import { ClusterLog } from "../../src/cli/serve/cluster_log.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
 
 /** Returns the log output for a sample of node events. */
 function tell(format: "text" | "json", quiet: boolean): string[] {
   const lines: string[] = [];
-  const log = nodeLog({ name: "A", format, quiet, print: (line) => lines.push(line) });
+  const log = nodeLog({ name: "A", format, quiet, verbose: !quiet, print: (line) => lines.push(line) });
   log.event({ kind: "listening", name: "A", address: "127.0.0.1:1", statePath: "/s/A.json", instanceNumber: 3 });
   if (log.showsMessages) {
     log.sent("B", { type: "sync", instanceNumber: 3 });
@@ -84,7 +86,7 @@ function busyLog(style: Partial<LogStyle>) {
   const system = new FakeSystem();
   const log = nodeLog({ name: "A", format: "text", quiet: false, print: (line) => lines.push(line), ...style }, system);
   const send = (count: number) => {
-    for (let i = 0; i < count; i++) log.sent("B", { type: "sync", instanceNumber: i });
+    for (let i = 0; i < count; i++) log.sent("B", { type: "position_request", poll: i + 1 });
   };
   return { lines, system, log, send };
 }
@@ -119,4 +121,48 @@ Deno.test("message logging to a file is capped unless --verbose is given", () =>
   assert(linesOf({ isPersistent: true }) < FILE_LINES + 1000);
   assert(linesOf({}) > 1000 * PERIOD_LINES);
   assertEquals(linesOf({ isPersistent: true, verbose: true }), 50_000);
+});
+
+Deno.test("the text log hides heartbeats, lease renewals and routine drops, and the JSON log keeps them", () => {
+  const linesOf = (style: Partial<LogStyle>) => {
+    const { lines, log } = busyLog(style);
+    const [proposalId, entry] = [{ number: 1, node: "B" }, { lease: { node: "B", memory: "m" } }];
+    log.event({ kind: "lease", change: "granted", holder: "B", forMs: 2000 });
+    log.sent("B", { type: "sync", instanceNumber: 3 });
+    log.received("B", { type: "accept", instanceNumber: 3, proposalId, value: entry });
+    log.event({ kind: "chosen", instanceNumber: 3, entry, results: [] });
+    log.event({ kind: "lease", change: "renewed", holder: "B", forMs: 2000 });
+    log.event({ kind: "dropped", counts: new Map([["prepare: this node may not vote for its sender now", 1]]) });
+    const updates = [{ value: "x", session: [0, "s", 1] }] as const;
+    log.received("B", { type: "accept", instanceNumber: 4, proposalId, value: { ...entry, updates } });
+    return lines.length;
+  };
+  assertEquals([linesOf({}), linesOf({ verbose: true }), linesOf({ format: "json" })], [2, 7, 7]);
+});
+
+Deno.test("the JSON log omits no decision", () => {
+  const { lines, log } = busyLog({ format: "json" });
+  for (let i = 0; i < 3 * BURST_LINES; i++) log.event({ kind: "chosen", instanceNumber: i, entry: {}, results: [] });
+  assertEquals(lines.length, 3 * BURST_LINES);
+});
+
+Deno.test("an idle node logs readiness, unreachable peers, and the loss and return of its quorum", () => {
+  const cluster = new VirtualCluster();
+  const changes: string[] = [];
+  const log = new ClusterLog(cluster.node("A"), (change) => changes.push(change));
+  const run = () => {
+    for (let i = 0; i < 40; i++) {
+      cluster.run(250);
+      log.check();
+    }
+    return changes.splice(0).sort();
+  };
+  assertEquals(run(), ["ready"]);
+  cluster.isolate("A");
+  assertEquals(run(), ["peer_unreachable", "peer_unreachable", "quorum_lost"]);
+  cluster.heal();
+  assertEquals(run(), ["peer_back", "peer_back", "quorum_regained"]);
+  const { memory } = cluster.node("C").seat;
+  cluster.request("A", { operation: "remove", requestId: "r", member: "C", memory, timeoutMs: 5000 });
+  assertEquals(run(), ["members"]);
 });

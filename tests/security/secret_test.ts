@@ -6,12 +6,13 @@ import {
   MIN_SECRET_BYTES,
   newSecret,
   randomClientName,
-  readSecret,
   readSecrets,
   type SecretFiles,
+  secretWarnings,
 } from "../../src/security/secret.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 
+const readSecret = (...args: Parameters<typeof readSecrets>): Uint8Array => readSecrets(...args).ring[0]!;
 const encode = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
@@ -20,7 +21,7 @@ Deno.test("random client names are unique and distinct from node names", () => {
   assert(one !== other && isClientName(one) && !isClientName("A") && one.length <= 64 && !one.includes(" "));
 });
 
-Deno.test("readSecret trims white space, and newSecret returns 64 random digits", () => {
+Deno.test("readSecrets trims white space, and newSecret returns 64 random digits", () => {
   assertEquals(
     decode(readSecret("s", file(" 0123456789abcdef 0123456789abcdef\r\n"))),
     "0123456789abcdef 0123456789abcdef",
@@ -111,3 +112,20 @@ function missing(error: Error, code: string): SecretFiles {
     },
   };
 }
+
+Deno.test("mode 0440 is accepted only for a file of root's user and group, such as a systemd credential", () => {
+  const credential = (gid: number, mode: number) => file(newSecret(), { mode, uid: 0, gid });
+  assertEquals(readSecret("s", credential(0, 0o440), "linux").length, 64);
+  for (const files of [credential(100, 0o440), credential(0, 0o444), credential(0, 0o640)]) {
+    assertThrows(() => readSecret("my $(date)", files, "linux"), ConfigurationError, "chmod 600 'my $(date)'");
+  }
+});
+
+Deno.test("a weak or re-encoded secret stays usable and gets a warning", () => {
+  const good = "9f2c41d07be85a36c1e04d79b2f8a563";
+  const warning = (text: string) => secretWarnings("s", file(text)).join();
+  assertEquals(warning(good), "");
+  assertStringIncludes(warning("password".repeat(4)), "easy to guess");
+  assertStringIncludes(warning(`\ufeff${good}`), "byte-order mark");
+  assertStringIncludes(warning([...good].join("\0")), "UTF-16");
+});

@@ -11,6 +11,7 @@ import { askNodes, membersOf, type NodeReport } from "../shared/reports.ts";
 import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "../shared/summary.ts";
+import { secretWarnings } from "../../security/secret.ts";
 
 /** Timeouts for the status request, and for follow-up requests to an unresponsive node. */
 const [STATUS_MS, RETRY_MS] = [1000, 300];
@@ -54,6 +55,7 @@ export const doctor: Command = command({
       ...mayWrite ? directoryFindings(stateDir) : [],
       ...findingsOf(reports, options, diagnose),
     ].map((finding) => ({ ...finding, next: asTyped(finding.next) }));
+    for (const warning of secretWarnings(secretFile)) terminal.note(escapeForTerminal(asTyped(`warning: ${warning}`)));
     const isHealthy = findings.length === 0;
     if (given.json) {
       terminal.print(JSON.stringify({ healthy: isHealthy, findings }));

@@ -1,5 +1,5 @@
 import { TTL_MS } from "../../client/leases/election.ts";
-import { jsonBytes, tooLarge } from "../../node/state/limits.ts";
+import { jsonBytes, keyError, tooLarge } from "../../node/state/limits.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { duration } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
@@ -7,12 +7,13 @@ import { type Command, command, CONFIG } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { commandLine } from "../shared/findings.ts";
 import { missingConfiguration } from "../shared/summary.ts";
-import { stopSignals } from "../shared/signals.ts";
+import { onStopSignal } from "../shared/signals.ts";
 import { Candidacy } from "./candidacy.ts";
 import type { Contender, Log } from "./contender.ts";
 import { GuardedCommand } from "./guarded.ts";
 import { Job } from "./job.ts";
 import { Service } from "./service.ts";
+import { warnIfInit } from "../shared/child.ts";
 
 const MAX_SECONDS = 86_400;
 /** The longest interval of a crontab is a year. */
@@ -67,8 +68,9 @@ export const elect: Command = command({
   if (Deno.build.os === "windows") throw new UsageError("elect needs process groups, which Windows does not have");
   const name = given.NAME ?? await hostName();
   const value = given.value ?? name;
-  const problem = tooLarge(jsonBytes({ value: `${"x".repeat(60)} ${value}`, key }));
+  const problem = keyError(key ?? "") ?? tooLarge(jsonBytes({ value: `${"x".repeat(60)} ${value}`, key }));
   if (problem !== null) throw new UsageError(problem);
+  warnIfInit(terminal);
 
   // Cron mails any output, so jobs are quiet by default.
   const isVerbose = !isJob || Deno.stderr.isTerminal();
@@ -106,9 +108,7 @@ export const elect: Command = command({
           ...(run !== null && { PAXOS_RUN: run }),
         }),
     });
-    for (const signal of stopSignals(Deno.build.os)) {
-      Deno.addSignalListener(signal, () => candidacy.interrupt(signal));
-    }
+    onStopSignal((signal) => candidacy.interrupt(signal));
     return await candidacy.run();
   });
 });

@@ -5,6 +5,7 @@ import { linesOf } from "../shared/lines.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { Deadline } from "../../client/leases/clock.ts";
 import { leaseMs } from "../../client/leases/election.ts";
+import { onStopSignal } from "../shared/signals.ts";
 
 /** Maximum interval between deadline checks. A short TTL shortens it. */
 const MAX_TICK_MS = 250;
@@ -45,7 +46,7 @@ class Guard {
     this.#deadline = new Deadline(stopMs);
     this.#graceMs = killMs - stopMs;
     // The guard must outlive the rest of its process group, so it ignores signals sent to the group.
-    for (const signal of ["SIGTERM", "SIGINT"] as const) Deno.addSignalListener(signal, () => {});
+    onStopSignal(() => {});
   }
 
   async run(command: readonly string[], deadlines: AsyncGenerator<number, void, void>): Promise<number> {

@@ -42,7 +42,7 @@ export const lab: Command = command({
   const address = run === null ? url : `${url}#run=${run}`;
   const { promise: interrupted, resolve } = Promise.withResolvers<void>();
   // Listen for signals before the address is printed, because a reader may interrupt the lab at once.
-  const ignore = onStopSignal(resolve);
+  const ignore = onStopSignal(() => resolve());
   terminal.print(`the lab is at ${address} (Ctrl+C ends it)`);
   if (terminal.isInteractive && !given["no-open"]) openBrowser(attached.length > 0 ? `${url}#live` : address);
   await interrupted;

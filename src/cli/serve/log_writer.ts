@@ -1,5 +1,6 @@
 /** Lines buffered for a slow reader. Further lines are counted and dropped. */
 const MAX_WAITING = 10_000;
+const MAX_WAITING_UNITS = 8_000_000;
 
 /**
  * Writes the log without blocking the node. Lines are dropped if the reader is slow, the disk is full or the pipe is closed; the next
@@ -7,6 +8,7 @@ const MAX_WAITING = 10_000;
  */
 export class LogWriter {
   #waiting: string[] = [];
+  #waitingUnits = 0;
   /** The number of lines in the current write. */
   #inFlight = 0;
   #lost = 0;
@@ -16,8 +18,11 @@ export class LogWriter {
   constructor(readonly write: (text: string) => Promise<boolean>) {}
 
   print(line: string): void {
-    if (this.#waiting.length >= MAX_WAITING) this.#lost++;
-    else this.#waiting.push(line);
+    if (this.#waiting.length >= MAX_WAITING || this.#waitingUnits > MAX_WAITING_UNITS) this.#lost++;
+    else {
+      this.#waiting.push(line);
+      this.#waitingUnits += line.length;
+    }
     this.#written ??= this.#writeAll().finally(() => this.#written = null);
   }
 
@@ -35,6 +40,7 @@ export class LogWriter {
     await Promise.resolve();
     while (this.#waiting.length > 0) {
       const lines = this.#waiting.splice(0);
+      this.#waitingUnits = 0;
       const lost = this.#lost;
       const notice = lost === 0 ? [] : [`${lost} lines could not be printed`];
       this.#inFlight = lines.length;

@@ -6,13 +6,14 @@ import { eventFields, logLine } from "../../http/event_json.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { SYSTEM_TIMERS, type SystemTimers } from "../../platform/timers.ts";
 import { LogBudget } from "./log_budget.ts";
+import { IdleFilter } from "./idle_filter.ts";
 
 export interface LogStyle {
   readonly name: string;
   readonly format: "text" | "json";
   /** Whether to leave out messages and chosen instances. */
   readonly quiet: boolean;
-  /** Disables rate limiting. */
+  /** Disables rate limiting, and shows idle traffic. */
   readonly verbose?: boolean;
   /** Whether the output may be written to disk, which tightens the rate limit. */
   readonly isPersistent?: boolean;
@@ -34,20 +35,29 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   };
   // Separate budgets keep message traffic from crowding out decisions.
   const [messages, decisions] = [budgetOf("messages"), budgetOf("decisions")];
+  // Programs read the JSON log, and may rely on every event and decision.
+  const idle = format === "text" && !verbose ? new IdleFilter() : null;
+  const shows = (message: Message) => !idle?.hides(message) && messages.allows();
   return {
     showsMessages: !quiet,
     sent(to, message) {
-      if (messages.allows()) write("sent", { to, message }, () => `-> ${to} ${messageText(message)}`, messages);
+      if (shows(message)) write("sent", { to, message }, () => `-> ${to} ${messageText(message)}`, messages);
     },
     received(from, message) {
-      if (messages.allows()) write("received", { from, message }, () => `<- ${from} ${messageText(message)}`, messages);
+      if (shows(message)) write("received", { from, message }, () => `<- ${from} ${messageText(message)}`, messages);
     },
-    event(event) {
-      if (event.kind === "saved") return;
+    event(original) {
+      const event = idle === null ? original : idle.filter(original);
+      if (event === null || event.kind === "saved") return;
       if (event.kind === "stopped") { for (const budget of [messages, decisions]) budget.flush(); }
       const isDecision = event.kind === "chosen" || event.kind === "caught_up" || isRoutine(event);
       if (isDecision && (quiet || !decisions.allows())) return;
-      write(event.kind, eventFields(event), () => eventText(event), isDecision ? decisions : undefined);
+      write(
+        event.kind,
+        eventFields(event),
+        () => eventText(event),
+        isDecision && format === "text" ? decisions : undefined,
+      );
     },
   };
 }
@@ -60,7 +70,7 @@ function messageText(message: Message): string {
   return `${name} ${JSON.stringify(rest)}`;
 }
 
-/** Lease renewals are frequent, so they are rate-limited like decisions. */
+/** Lease renewals are frequent, so `--quiet` omits them like decisions. */
 function isRoutine(event: NodeEvent): boolean {
   return event.kind === "lease" && event.change === "renewed";
 }

@@ -14,9 +14,13 @@ import { httpAccess, parseHttpAddress } from "./http_address.ts";
 import { LogWriter } from "./log_writer.ts";
 import { nodeLog } from "./node_log.ts";
 import { onStopSignal } from "../shared/signals.ts";
+import { ClusterLog } from "./cluster_log.ts";
+import { escapeForTerminal } from "../shared/escape.ts";
+import { secretWarnings } from "../../security/secret.ts";
 
 /** How long to wait for the log to flush at exit. */
 const FLUSH_MS = 500;
+const CLUSTER_CHECK_MS = 250;
 
 const DESCRIPTION = {
   name: "serve",
@@ -38,8 +42,8 @@ const DESCRIPTION = {
       "listen on HOST or HOST:PORT instead of the address in the configuration, as in containers and behind NAT; 0.0.0.0 is every IPv4 address of the host",
     insecure: "without a secret, listen on an address that other hosts can reach; all of them may then write",
     "node FILE.ts": "run your own state machine or node class, which this file exports",
-    quiet: "print only start, stop, problems and new masters",
-    verbose: "print every message and every chosen value, however many; this slows a busy node down",
+    quiet: "print only start, stop, problems, and changes of quorum, members and master",
+    verbose: "also print heartbeats and lease renewals, without a rate limit; this slows a busy node down",
     "log text|json": "print text, or one JSON object per line (default: text)",
     rejoin: "has no effect; older versions needed it after a node had lost its state",
   },
@@ -60,6 +64,8 @@ const DESCRIPTION = {
 
 /** `paxos serve`: runs a node. */
 export const serve: Command = command(DESCRIPTION, async (given, terminal) => {
+  // A node that has failed must exit even if nobody reads its errors, so that its supervisor restarts it.
+  terminal.unblockNotes?.();
   try {
     return await runNode(given, terminal);
   } catch (error) {
@@ -105,6 +111,7 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
     composition: await loadComposition(given.node ?? configuration.node, given.master),
     log: httpAddress === null ? log : tee(log, feed),
   });
+  const warn = (text: string) => log.event({ kind: "trouble", text });
   let http: HttpService | null = null;
   // Drain in-flight HTTP requests first. A second signal skips the wait.
   const stop = () => void (http?.close() ?? Promise.resolve()).then(() => server.stop());
@@ -112,7 +119,7 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
   try {
     if (httpAddress !== null) {
       const mayWrite = configuration.secretFile === undefined || given["http-write"];
-      const options = { name, configuration, observed: server, feed, mayWrite, ...access };
+      const options = { name, configuration, observed: server, feed, mayWrite, warn, ...access };
       const { HttpService } = httpModule!;
       http = await HttpService.start({ address: httpAddress, ...options });
       print(format === "json" ? logLine(name, "http", { url: http.url }) : `serves HTTP on ${http.url}`);
@@ -122,7 +129,15 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
     await server.finished;
     throw error;
   }
+  secretWarnings(configuration.secretFile).forEach(warn);
+  const clusterLog = new ClusterLog(
+    server.node,
+    (change, text) => print(format === "json" ? logLine(name, "cluster", { change, text }) : escapeForTerminal(text)),
+  );
+  clusterLog.check();
+  const checks = setInterval(() => clusterLog.check(), CLUSTER_CHECK_MS);
   const error = await server.finished;
+  clearInterval(checks);
   removeSignalHandler();
   await http?.close();
   const lost = await output.flush(FLUSH_MS);

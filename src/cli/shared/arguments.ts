@@ -55,8 +55,16 @@ export function parseCommandLine<const S extends Syntax>(args: readonly string[]
     if (all.length > 1) throw new UsageError(`--${name} is given twice`);
     given[name!] = value === undefined ? all.length > 0 : all[0];
   }
+  Object.assign(given, nameParameters(values, tail, syntax.parameters ?? []));
+  // The runtime has already replaced invalid bytes, so the original text is lost.
+  const garbled = ["VALUE", "KEY", "value", "key"].find((name) => String(given[name]).includes("\ufffd"));
+  if (garbled !== undefined) {
+    throw new UsageError(
+      `the ${garbled.toLowerCase()} is not UTF-8 text: convert it with iconv. To store U+FFFD itself, use standard input or HTTP`,
+    );
+  }
   // The names come from the syntax, but the compiler cannot verify that.
-  return Object.assign(given, nameParameters(values, tail, syntax.parameters ?? [])) as Given<S>;
+  return given as Given<S>;
 }
 
 /**

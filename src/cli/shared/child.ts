@@ -17,3 +17,11 @@ export function startCommand(
     return error instanceof Deno.errors.NotFound ? NOT_FOUND : NOT_EXECUTABLE;
   }
 }
+
+/** PID 1 inherits orphaned processes, and Deno can only reap the children that it has spawned. */
+export function warnIfInit(terminal: Terminal, pid: number = Deno.pid): void {
+  if (pid !== 1) return;
+  terminal.note(
+    "warning: paxos runs as PID 1 and cannot reap orphaned processes: use an init, such as `docker run --init`",
+  );
+}

@@ -3,6 +3,8 @@ import { PaxosClient } from "../../client/client.ts";
 import { type ClusterConfiguration, loadConfiguration } from "../../config/configuration.ts";
 import { positiveNumber } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
+import { secretWarnings } from "../../security/secret.ts";
+import { escapeForTerminal } from "./escape.ts";
 
 export const TIMEOUT = { "timeout SECONDS": "how long to wait for the outcome (default: 5)" } as const;
 
@@ -24,7 +26,11 @@ export async function withClient<T>(
   try {
     return await use(client, configuration);
   } finally {
+    const isRejected = client.nodes.some((node) => client.objectionOf(node)?.kind === "wrong_secret");
     client.close();
+    if (isRejected) {
+      for (const warning of secretWarnings(secretFile)) terminal.note(escapeForTerminal(`warning: ${warning}`));
+    }
   }
 }
 

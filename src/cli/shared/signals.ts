@@ -7,27 +7,27 @@ export function stopSignals(os: typeof Deno.build.os): readonly Deno.Signal[] {
 
 /**
  * Calls `stop` on a stop signal, and returns a function that removes the listeners. SIGHUP also stops the command,
- * unless it runs under `nohup` or `survives` is set.
+ * unless it has no terminal, as under `nohup`, or `survives` is set.
  */
-export function onStopSignal(stop: () => void, survives = false): () => void {
-  // Adding a listener overrides the disposition set by `nohup`, so check it first.
-  const hangUp = survives || ignoresHangUp() ? () => {} : stop;
-  const listeners = stopSignals(Deno.build.os).map((signal) => [signal, stop] as const);
-  if (Deno.build.os !== "windows") listeners.push(["SIGHUP", hangUp]);
+export function onStopSignal(stop: (signal: Deno.Signal) => void, survives = false): () => void {
+  const listeners = stopSignals(Deno.build.os).map((signal): [Deno.Signal, () => void] => [signal, () => stop(signal)]);
+  if (Deno.build.os !== "windows") {
+    // Deno replaces the disposition that `nohup` sets, but `nohup` also moves both output streams off the terminal.
+    const ignoresHangUp = survives || !(Deno.stdout.isTerminal() || Deno.stderr.isTerminal());
+    listeners.push(["SIGHUP", ignoresHangUp ? () => {} : () => stop("SIGHUP")], ["SIGUSR1", closeDebugger]);
+  }
   for (const [signal, listener] of listeners) Deno.addSignalListener(signal, listener);
   return () => {
     for (const [signal, listener] of listeners) Deno.removeSignalListener(signal, listener);
   };
 }
 
-/** Linux exposes ignored signals as a bit mask whose lowest bit is SIGHUP. Returns `false` on other systems. */
-function ignoresHangUp(): boolean {
-  const path = "/proc/self/status";
-  if (Deno.permissions.querySync({ name: "read", path }).state !== "granted") return false;
-  try {
-    const ignored = /^SigIgn:\s*([0-9a-f]+)$/m.exec(Deno.readTextFileSync(path))?.[1];
-    return ignored !== undefined && (BigInt(`0x${ignored}`) & 1n) === 1n;
-  } catch {
-    return false;
-  }
+/**
+ * Log rotation often sends SIGUSR1, on which `deno run` opens a debugger for every local user. No flag prevents that,
+ * and it may happen after this listener has run.
+ */
+async function closeDebugger(): Promise<void> {
+  if (Deno.build.standalone) return;
+  const inspector = await import("node:inspector");
+  for (const delayMs of [0, 10, 100, 1000]) setTimeout(() => inspector.close(), delayMs);
 }

@@ -12,12 +12,27 @@ export interface Terminal {
   write(text: string): Promise<boolean>;
   /** Writes a line to standard error, for notes and errors. */
   note(line: string): void;
+  /** Makes `note` asynchronous, so that a full pipe cannot block the process. */
+  unblockNotes?(): void;
   /** Reads standard input to the end, up to a limit; returns `null` if it is closed. */
   readInput(limitBytes: number): Promise<Uint8Array | null>;
 }
 
 const encoder = new TextEncoder();
 let hasReportedError = false;
+/** The pending notes after `unblockNotes`. */
+let notes: Promise<void> | null = null;
+const FLUSH_NOTES_MS = 1000;
+
+/** Waits briefly for pending notes. Call it before exiting. */
+export async function flushNotes(): Promise<void> {
+  if (notes !== null) await Promise.race([notes, new Promise((resolve) => setTimeout(resolve, FLUSH_NOTES_MS))]);
+}
+
+async function writeAll(stream: Pick<Deno.FsFile, "write">, text: string): Promise<void> {
+  const bytes = encoder.encode(text);
+  for (let written = 0; written < bytes.length;) written += await stream.write(bytes.subarray(written));
+}
 
 export const systemTerminal: Terminal = {
   isInteractive: Deno.stdout.isTerminal(),
@@ -33,14 +48,20 @@ export const systemTerminal: Terminal = {
   },
   async write(text) {
     try {
-      const bytes = encoder.encode(text);
-      for (let written = 0; written < bytes.length;) written += await Deno.stdout.write(bytes.subarray(written));
+      await writeAll(Deno.stdout, text);
       return true;
     } catch (error) {
       return reportWriteError(error);
     }
   },
+  unblockNotes() {
+    notes ??= Promise.resolve();
+  },
   note(line) {
+    if (notes !== null) {
+      notes = notes.then(() => writeAll(Deno.stderr, `${line}\n`)).catch(() => {});
+      return;
+    }
     try {
       const bytes = encoder.encode(`${line}\n`);
       for (let written = 0; written < bytes.length;) written += Deno.stderr.writeSync(bytes.subarray(written));

@@ -3,6 +3,7 @@ import { startCommand } from "../shared/child.ts";
 import { EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
+import { ReportedError } from "../../platform/errors.ts";
 
 interface Version {
   readonly value: string | null;
@@ -40,6 +41,8 @@ export class Runner {
     if (found.instanceNumber === null || found.instanceNumber >= from) this.#newest = found;
     const stop = new AbortController();
     const watching = this.#watch(found.nodeInstanceNumber, AbortSignal.any([signal, stop.signal]));
+    // A refusal may arrive while the command runs. It is thrown afterwards.
+    watching.catch(() => {});
     try {
       while (!signal.aborted) {
         const version = this.#newest;
@@ -53,7 +56,6 @@ export class Runner {
       return EXIT.done;
     } finally {
       stop.abort();
-      watching.catch(() => {});
     }
   }
 
@@ -77,6 +79,9 @@ export class Runner {
       const found = await Promise.race([client.get(options), interrupted]);
       if (found?.outcome === "value") return found;
       if (found === null) break;
+      if (found.outcome === "refused" && (found.cause === "refused" || found.cause === "too_large")) {
+        throw new ReportedError(`The value cannot be read: ${found.reason}.`);
+      }
       terminal.note(escapeForTerminal(`cannot read the value: ${found.reason}`));
       if (found.outcome === "refused") await Promise.race([new Promise((wake) => setTimeout(wake, 1000)), interrupted]);
     }

@@ -9,6 +9,7 @@ import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { onStdoutClosed } from "./reader.ts";
 import { Runner } from "./runner.ts";
+import { warnIfInit } from "../shared/child.ts";
 
 export const watch: Command = command({
   name: "watch",
@@ -39,6 +40,7 @@ export const watch: Command = command({
   if (program.length > 0 && json) {
     throw new UsageError("use only one of --json and COMMAND");
   }
+  if (program.length > 0) warnIfInit(terminal);
   const end = new AbortController();
   const { signal } = end;
   const removeListeners = onStopSignal(() => end.abort());

@@ -1,0 +1,61 @@
+import type { ReplicatedValue } from "../../service/replicated_value.ts";
+
+/** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
+const SILENT_INTERVALS = 6;
+
+type Change = "ready" | "quorum_lost" | "quorum_regained" | "peer_unreachable" | "peer_back" | "members";
+
+/** Logs changes of quorum, reachability and membership. It only observes the node, and causes no traffic. */
+export class ClusterLog {
+  /** `null` until the node is ready. */
+  #hasQuorum: boolean | null = null;
+  #unreachable: readonly string[] = [];
+  /** The storage ID of each member, and the uptime at which it was first listed. */
+  #members = new Map<string, { readonly memory: string | null; readonly sinceMs: number }>();
+
+  constructor(private readonly node: ReplicatedValue, private readonly log: (change: Change, text: string) => void) {}
+
+  /** Must be called periodically. */
+  check(): void {
+    const { name: self, health, introductions, reach, settings, state: { members } } = this.node;
+    const { peers, votes, uptimeMs } = health.status(null);
+    this.#checkMembers(uptimeMs);
+    const voters = votes ? [self] : [];
+    const unreachable: string[] = [];
+    for (const { name, heardMs } of peers) {
+      const member = this.#members.get(name);
+      if (member === undefined) continue;
+      if ((heardMs ?? uptimeMs - member.sinceMs) > SILENT_INTERVALS * settings.syncIntervalMs) {
+        unreachable.push(name);
+        if (!this.#unreachable.includes(name)) this.log("peer_unreachable", `node ${name} is unreachable`);
+      } else if (heardMs !== null) {
+        if (this.#unreachable.includes(name)) this.log("peer_back", `node ${name} is reachable again`);
+        if (members.isVoter(name, introductions.of(name)?.memory ?? member.memory)) voters.push(name);
+      }
+    }
+    this.#unreachable = unreachable;
+
+    const hasQuorum = reach.hasQuorum && members.hasQuorum((name) => voters.includes(name));
+    if (this.#hasQuorum === null) {
+      if (!hasQuorum || !votes || members.isFounding) return;
+      this.log("ready", `node ${self} is ready: it votes and reaches a quorum of ${members.names.join(", ")}`);
+    } else if (hasQuorum !== this.#hasQuorum) {
+      if (hasQuorum) this.log("quorum_regained", "quorum regained");
+      else this.log("quorum_lost", `quorum lost: node ${self} reaches no majority of ${members.names.join(", ")}`);
+    }
+    this.#hasQuorum = hasQuorum;
+  }
+
+  #checkMembers(uptimeMs: number): void {
+    const { members } = this.node.state;
+    const before = this.#members;
+    const changes = [...before.keys()].filter((name) => !members.find(name)).map((name) => `${name} was removed`);
+    this.#members = new Map(members.names.map((name) => {
+      const [{ memory }, known] = [members.find(name)!, before.get(name)];
+      if (known?.memory !== memory) changes.push(`${name} ${known?.memory ? "was replaced" : "joined"}`);
+      return [name, { memory, sinceMs: known?.sinceMs ?? uptimeMs }];
+    }));
+    if (before.size === 0 || changes.length === 0) return;
+    this.log("members", `the members are ${members.names.join(", ")}: ${changes.join(", ")}`);
+  }
+}

@@ -1,0 +1,35 @@
+import type { Entry } from "../../node/entry.ts";
+import type { Message, NodeEvent } from "../../server/log.ts";
+
+/** Drops that are normal while nodes start or a master changes. The sender retries. */
+const ROUTINE_DROP = /\byet\b|may not vote for its sender now|not known to have the version/;
+
+/** Recognizes what a node does even when it is idle: heartbeats, probes and lease renewals. */
+export class IdleFilter {
+  #master: string | null = null;
+  /** The last instance in which the master proposed nothing but its lease. */
+  #renewal = -1;
+
+  hides(message: Message): boolean {
+    if (!("type" in message)) return false;
+    if (message.type === "sync" || ("poll" in message && message.poll === 0)) return true;
+    if (message.type === "accept") this.#renewal = this.#isRenewal(message.value) ? message.instanceNumber : -1;
+    return ["accept", "accepted", "decided"].includes(message.type) && Object(message).instanceNumber === this.#renewal;
+  }
+
+  /** Returns the part of the event that is worth printing, if any. */
+  filter(event: NodeEvent): NodeEvent | null {
+    if (event.kind === "lease") {
+      this.#master = event.change === "granted" || event.change === "renewed" ? event.holder : null;
+      return event.change === "renewed" ? null : event;
+    }
+    if (event.kind === "chosen") return this.#isRenewal(event.entry) ? null : event;
+    if (event.kind !== "dropped") return event;
+    const counts = new Map([...event.counts].filter(([reason]) => !ROUTINE_DROP.test(reason)));
+    return counts.size === 0 ? null : { ...event, counts };
+  }
+
+  #isRenewal({ lease, updates, members, version, machineVersion }: Entry): boolean {
+    return lease?.node === this.#master && !updates?.length && !members?.length && !version && !machineVersion;
+  }
+}
