@@ -25,18 +25,27 @@ export class Admission {
     if (this.#requests >= MAX_HTTP_REQUESTS) return busy(`has ${MAX_HTTP_REQUESTS} requests in progress`);
     this.#requests++;
     try {
-      const isUpload = request.method === "PUT" || request.method === "POST";
-      return await (isUpload ? this.#upload(request, handler) : this.#download(await handler(), info));
+      // Only a read's response may be replaced by a refusal, because a write has taken effect by then.
+      if (request.method === "GET") return await this.#download(await handler(), info);
+      return await this.#upload(request, handler);
     } finally {
       this.#requests--;
     }
   }
 
-  async #upload({ headers }: Request, handler: () => Promise<Response>): Promise<Response> {
-    const bytes = Math.min(Number(headers.get("content-length") ?? Infinity), MAX_COMMAND_BYTES);
+  async #upload(request: Request, handler: () => Promise<Response>): Promise<Response> {
+    const length = request.headers.get("content-length") ?? (request.body === null ? 0 : Infinity);
+    const bytes = Math.min(Number(length), MAX_COMMAND_BYTES);
     if (!(bytes > FREE_BYTES)) return handler();
-    if (!await this.#uploads.acquire(bytes)) return busy("is receiving too many large values");
-    return handler().finally(() => this.#uploads.release(bytes));
+    const [{ signal }, untilMs] = [request, performance.now() + STALL_MS];
+    const isAdmitted = await this.#uploads.acquire(bytes);
+    try {
+      // After a long wait the client may have retried elsewhere, and this copy could overwrite a later write.
+      const isFresh = !signal.aborted && performance.now() < untilMs;
+      return isAdmitted && isFresh ? await handler() : busy("is receiving too many large values");
+    } finally {
+      if (isAdmitted) this.#uploads.release(bytes);
+    }
   }
 
   async #download(response: Response, info: { readonly completed: Promise<void> }): Promise<Response> {

@@ -1,3 +1,5 @@
+import { utf8Bytes } from "../node/state/limits.ts";
+
 /** Set on every response, to prevent caching, MIME sniffing and cross-origin reads. */
 export const HEADERS: Readonly<Record<string, string>> = {
   "cache-control": "no-store",
@@ -8,10 +10,21 @@ export const HEADERS: Readonly<Record<string, string>> = {
 /** For a failed request that had no effect and is safe to retry. */
 export const TRY_AGAIN: Readonly<Record<string, string>> = { "retry-after": "1" };
 
+/** A lone surrogate is sent as U+FFFD, which takes three bytes. */
+export function contentLength(body: string): string {
+  return String(utf8Bytes(body.toWellFormed()));
+}
+
 export function text(status: number, body: string, headers: Readonly<Record<string, string>> = {}): Response {
-  return new Response(body.endsWith("\n") ? body : `${body}\n`, {
+  const content = body.endsWith("\n") ? body : `${body}\n`;
+  return new Response(content, {
     status,
-    headers: { "content-type": "text/plain; charset=utf-8", ...HEADERS, ...headers },
+    headers: {
+      "content-type": "text/plain; charset=utf-8",
+      "content-length": contentLength(content),
+      ...HEADERS,
+      ...headers,
+    },
   });
 }
 

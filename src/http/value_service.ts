@@ -1,5 +1,5 @@
 import type { GetOutcome, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
-import { jsonBytes, keyError, MAX_COMMAND_BYTES, tooLarge, utf8Bytes } from "../node/state/limits.ts";
+import { jsonBytes, keyError, MAX_COMMAND_BYTES, tooLarge } from "../node/state/limits.ts";
 import { ALL_VALUES } from "../node/state/values.ts";
 import {
   type Condition,
@@ -12,7 +12,7 @@ import {
 } from "./entity_tags.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";
-import { HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
+import { contentLength, HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
 
 /** How long a read or a write may take, in milliseconds. */
 const TIMEOUT_MS = 5000;
@@ -88,7 +88,7 @@ export class ValueService {
     if (known && matches(known, etag)) return notModified(etag);
     const type = key === ALL_VALUES ? "application/json" : "text/plain; charset=utf-8";
     return new Response(value, {
-      headers: { ...HEADERS, "content-type": type, "content-length": `${utf8Bytes(value)}`, etag },
+      headers: { ...HEADERS, "content-type": type, "content-length": contentLength(value), etag },
     });
   }
 

@@ -14,7 +14,7 @@ export class IdleFilter {
     if (!("type" in message)) return false;
     if (message.type === "sync" || ("poll" in message && message.poll === 0)) return true;
     if (message.type === "accept") this.#renewal = this.#isRenewal(message.value) ? message.instanceNumber : -1;
-    return ["accept", "accepted", "decided"].includes(message.type) && Object(message).instanceNumber === this.#renewal;
+    return (message.type === "accept" || message.type === "accepted") && message.instanceNumber === this.#renewal;
   }
 
   /** Returns the part of the event that is worth printing, if any. */
