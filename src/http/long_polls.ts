@@ -3,7 +3,7 @@ import type { Target } from "../service/change_history.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 
 /** Maximum number of pending long polls per node. */
-export const MAX_LONG_POLLS = 6000;
+export const MAX_LONG_POLLS = 5120;
 /** Maximum number of concurrent reads. A snapshot wakes the polls of all keys at once, which must not flood the node. */
 const MAX_READS = 512;
 /** Maximum number of concurrent reads with one ID. Further callers share the next one. */

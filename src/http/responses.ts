@@ -1,5 +1,3 @@
-import { utf8Bytes } from "../node/state/limits.ts";
-
 /** Set on every response, to prevent caching, MIME sniffing and cross-origin reads. */
 export const HEADERS: Readonly<Record<string, string>> = {
   "cache-control": "no-store",
@@ -10,21 +8,29 @@ export const HEADERS: Readonly<Record<string, string>> = {
 /** For a failed request that had no effect and is safe to retry. */
 export const TRY_AGAIN: Readonly<Record<string, string>> = { "retry-after": "1" };
 
-/** A lone surrogate is sent as U+FFFD, which takes three bytes. */
-export function contentLength(body: string): string {
-  return String(utf8Bytes(body.toWellFormed()));
+/** Longer bodies are encoded only when they are sent. In UTF-16 units. */
+const MAX_EAGER_UNITS = 2048;
+
+/** `new Response` copies a string at once, which thousands of responses that wait for their turn cannot afford. */
+export function withBody(status: number, body: string, headers: Readonly<Record<string, string>>): Response {
+  if (body.length <= MAX_EAGER_UNITS) return new Response(body, { status, headers: { ...HEADERS, ...headers } });
+  const stream = new ReadableStream({
+    pull(controller) {
+      controller.enqueue(new TextEncoder().encode(body));
+      controller.close();
+    },
+  }, { highWaterMark: 0 });
+  if (measured.body !== body) measured = { body, length: String(new TextEncoder().encode(body).length) };
+  return new Response(stream, { status, headers: { ...HEADERS, ...headers, "content-length": measured.length } });
 }
 
+/** The last long body. Long polls that wake together all send the same one. */
+let measured = { body: "", length: "0" };
+
 export function text(status: number, body: string, headers: Readonly<Record<string, string>> = {}): Response {
-  const content = body.endsWith("\n") ? body : `${body}\n`;
-  return new Response(content, {
-    status,
-    headers: {
-      "content-type": "text/plain; charset=utf-8",
-      "content-length": contentLength(content),
-      ...HEADERS,
-      ...headers,
-    },
+  return withBody(status, body.endsWith("\n") ? body : `${body}\n`, {
+    "content-type": "text/plain; charset=utf-8",
+    ...headers,
   });
 }
 

@@ -12,7 +12,7 @@ import {
 } from "./entity_tags.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";
-import { contentLength, HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
+import { HEADERS, json, text, TRY_AGAIN, withBody } from "./responses.ts";
 
 /** How long a read or a write may take, in milliseconds. */
 const TIMEOUT_MS = 5000;
@@ -87,9 +87,7 @@ export class ValueService {
     const known = parseTags(headers.get("if-none-match"));
     if (known && matches(known, etag)) return notModified(etag);
     const type = key === ALL_VALUES ? "application/json" : "text/plain; charset=utf-8";
-    return new Response(value, {
-      headers: { ...HEADERS, "content-type": type, "content-length": contentLength(value), etag },
-    });
+    return withBody(200, value, { "content-type": type, etag });
   }
 
   /** Keeps the ETag of `/values` stable while its content is unchanged. */

@@ -8,7 +8,7 @@ import { ReadPacer } from "./read_pacer.ts";
 export const MAX_UNVERIFIED = 32;
 export const MAX_CONNECTIONS = 10_000;
 /** Total size of partial lines and unsent responses. Beyond it, the clients that hold the most are disconnected. */
-export const MAX_BUFFERED_BYTES = 32_000_000;
+export const MAX_BUFFERED_BYTES = 16_000_000;
 /** Length of the kernel's accept queue. */
 export const BACKLOG = 4096;
 /** How long a new connection is safe from eviction. */

@@ -15,6 +15,7 @@ import { StateError } from "../platform/errors.ts";
 import { COPIES, pairOf } from "../node/state_copies.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { encodeSlots, holds, newestText, SlotBuffer } from "./state_slots.ts";
+import { quoted } from "../platform/shell.ts";
 
 /** A file made by this process. Files from earlier runs are never overwritten in place. */
 interface SlotFile {
@@ -171,6 +172,8 @@ export class StateStore {
 
 /** Returns recovery instructions for an unusable state file. */
 export function adviceFor(path: string): string {
-  return `Move it away (mv ${path} ${path}.damaged) and start the node again: the other members readmit it. ` +
+  return `Move it away (mv -i ${quoted(path)} ${
+    quoted(`${path}.damaged`)
+  }) and start the node again: the other members readmit it. ` +
     `Never put an older copy in its place.`;
 }

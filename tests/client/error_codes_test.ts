@@ -64,3 +64,23 @@ Deno.test("update() recognizes a read that the state machine refused by its erro
   const result = await network.run(client.update(() => "x"));
   assertEquals(result.outcome === "not_chosen" && result.cause, "refused");
 });
+
+Deno.test("an invalid request is refused, not busy", async () => {
+  using network = new VirtualNetwork({
+    A: withSessions(() => ({ result: "refused", reason: "bad", cause: "invalid" })),
+  });
+  using client = await network.client();
+  for (const key of ["k", "k".repeat(201)]) {
+    assertEquals(Object(await network.run(client.propose("x", { key }))).cause, "refused");
+  }
+});
+
+Deno.test("a size refusal reaches the caller although a node is down", async () => {
+  const refuses = withSessions(() => ({ result: "refused", reason: "too long", cause: "too_large" }));
+  using network = new VirtualNetwork({ A: refuses, B: withSessions(() => null) });
+  using client = await network.client();
+  assertEquals(Object(await network.run(client.propose("x"))).cause, "too_large");
+  using other = await network.client("B", "A");
+  const reason = "node A refused: too long; not every node answered, so the value may still be chosen";
+  assertEquals(await network.run(other.propose("x")), { outcome: "unknown", reason, node: null });
+});

@@ -1,5 +1,6 @@
 import { assertEquals, assertMatch } from "../assert.ts";
 import type { PaxosClient, ProposeOutcome } from "../../src/client/client.ts";
+import type { LongPolls } from "../../src/http/long_polls.ts";
 import { ValueService } from "../../src/http/value_service.ts";
 import type { Command } from "../../src/node/state/state_machine.ts";
 import { Values } from "../../src/node/state/values.ts";
@@ -80,7 +81,12 @@ systemTest("every write outcome maps to a documented status code, with Retry-Aft
   ];
   for (const [result, status, retryAfter] of cases) {
     const client = { propose: () => Promise.resolve(result) } as unknown as PaxosClient;
-    const service = new ValueService({ client, name: "A", stopping: new AbortController().signal });
+    const service = new ValueService({
+      client,
+      name: "A",
+      polls: {} as LongPolls,
+      stopping: new AbortController().signal,
+    });
     const response = await service.answer(new Request("http://localhost/value", { method: "PUT", body: "x" }), null);
     assertEquals([response.status, response.headers.get("retry-after")], [status, retryAfter], JSON.stringify(result));
     assertMatch(read("src/docs/reference/http.md").text, new RegExp(`^\\| ${status} `, "m"));
@@ -211,3 +217,23 @@ for (const [name, command, ...args] of CLIENTS) {
     assertEquals(printed, "db-1 True 412\n");
   }, { needs: [name] });
 }
+
+systemTest("a long poll of /values wakes on any key, and a large value arrives whole", async () => {
+  await using http = await HttpCluster.start();
+  const [, tag] = await http.ask("GET", "/values");
+  const waiting = http.ask("GET", `/values?after=${tag}`);
+  const body = "é😀".repeat(3000);
+  await http.ask("PUT", "/values/k", { body });
+  assertEquals(JSON.parse((await waiting)[2]), { k: body });
+  assertEquals((await http.ask("HEAD", "/values/k"))[0], 200);
+});
+
+systemTest("the host check covers HTTP/2, and the Bearer scheme is case-insensitive", async () => {
+  await using http = await HttpCluster.start({ token: "t" });
+  const status = async (host: string) => {
+    const headers = ["-H", `Host: ${host}`, "-H", "Authorization: bearer t"];
+    const args = ["-si", "--noproxy", "*", "--http2-prior-knowledge", ...headers, http.url("/values")];
+    return new TextDecoder().decode((await new Deno.Command("curl", { args }).output()).stdout).slice(0, 10);
+  };
+  assertEquals([await status("localhost"), await status("www.example.com")], ["HTTP/2 200", "HTTP/2 403"]);
+}, { needs: ["curl"] });

@@ -1,0 +1,38 @@
+import { httpAccess } from "../../src/cli/serve/http_address.ts";
+import { ConfigurationError } from "../../src/platform/errors.ts";
+import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { paxos } from "./fake_terminal.ts";
+
+systemTest("invalid keys and garbled arguments exit with code 2 before the configuration is read", async () => {
+  const cases = {
+    "200 is the limit": ["elect", "w", "--key", "k".repeat(201), "--", "true"],
+    "is reserved": ["elect", "w", "--key", "*", "--", "true"],
+    "not UTF-8": ["propose", "A", "caf\ufffd"],
+  };
+  for (const [error, args] of Object.entries(cases)) {
+    const { code, noted } = await paxos(args.toSpliced(1, 0, "--config", "missing.json"));
+    assertEquals(code, 2);
+    assertStringIncludes(noted[0]!, error);
+  }
+});
+
+systemTest("a token file may be UTF-16, but may have no comment", () => {
+  const [file, token] = [Deno.makeTempFileSync(), "0123456789abcdef".repeat(2)];
+  const read = (text: string) => {
+    Deno.writeTextFileSync(file, text);
+    return httpAccess({
+      http: "1",
+      "http-token": file,
+      "http-cert": undefined,
+      "http-key": undefined,
+      "http-host": undefined,
+    }).token;
+  };
+  try {
+    assertEquals(read(`${token}\r\n`.replace(/./gs, "$&\0")), token);
+    assertThrows(() => read(`# ours\n${token}`), ConfigurationError, "without comments");
+  } finally {
+    Deno.removeSync(file);
+  }
+});

@@ -1,0 +1,55 @@
+import { Admission, MAX_BODY_BYTES, MAX_HTTP_REQUESTS } from "../../src/http/admission.ts";
+import { LongPolls, MAX_LONG_POLLS } from "../../src/http/long_polls.ts";
+import { text } from "../../src/http/responses.ts";
+import { assertEquals } from "../assert.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
+
+const settle = () => new Promise((resolve) => setImmediate(resolve));
+
+Deno.test("long polls are bounded, released on disconnect, and share one read after a change", async () => {
+  const cluster = new VirtualCluster();
+  const polls = new LongPolls(cluster.node("A"), new AbortController().signal);
+  let reads = 0;
+  const read = () => Promise.resolve({ read: ++reads });
+  const poll = ({ signal } = new AbortController()) =>
+    polls.until({ key: "k", from: 1, readId: "k", read, isNew: () => true, timeoutMs: 60_000, signal });
+  const client = new AbortController();
+  const abandoned = poll(client);
+  const waiting = Array.from({ length: MAX_LONG_POLLS - 1 }, () => poll());
+  assertEquals(await poll(), "busy");
+  client.abort();
+  assertEquals(await abandoned, "timeout");
+  waiting.push(poll());
+  for (const key of ["other", "k"]) {
+    assertEquals(reads, 0);
+    cluster.propose("A", "x", { key });
+    cluster.run(10);
+    await settle();
+  }
+  assertEquals([...new Set(await Promise.all(waiting))], [{ read: 1 }]);
+});
+
+Deno.test("a caller never shares a read that began before its call", async () => {
+  const polls = new LongPolls(new VirtualCluster().node("A"), new AbortController().signal);
+  const slow = Promise.withResolvers<string>();
+  const first = polls.read("k", () => slow.promise);
+  await settle();
+  const second = polls.read("k", () => Promise.resolve("new"));
+  slow.resolve("old");
+  assertEquals(await Promise.all([first, second]), ["old", "new"]);
+});
+
+Deno.test("large responses wait for earlier ones, and requests beyond the limit get 503", async () => {
+  const admission = new Admission();
+  const { promise: completed, resolve } = Promise.withResolvers<void>();
+  const request = new Request("http://localhost/value");
+  const get = (response: Response) => admission.handle(request, { completed }, () => Promise.resolve(response));
+  const [small, large] = [text(200, "x"), text(200, "x".repeat(MAX_BODY_BYTES))];
+  await get(large);
+  assertEquals((await get(small)).status, 200);
+  const waiting = Array.from({ length: MAX_HTTP_REQUESTS }, () => get(large));
+  await settle();
+  assertEquals((await get(small)).status, 503);
+  resolve();
+  assertEquals((await Promise.all(waiting)).every(({ ok }) => ok), true);
+});
