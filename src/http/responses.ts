@@ -8,24 +8,25 @@ export const HEADERS: Readonly<Record<string, string>> = {
 /** For a failed request that had no effect and is safe to retry. */
 export const TRY_AGAIN: Readonly<Record<string, string>> = { "retry-after": "1" };
 
-/** Longer bodies are encoded only when they are sent. In UTF-16 units. */
+/** Longer bodies are streamed from a shared buffer. In UTF-16 units. */
 const MAX_EAGER_UNITS = 2048;
 
 /** `new Response` copies a string at once, which thousands of responses that wait for their turn cannot afford. */
 export function withBody(status: number, body: string, headers: Readonly<Record<string, string>>): Response {
   if (body.length <= MAX_EAGER_UNITS) return new Response(body, { status, headers: { ...HEADERS, ...headers } });
+  if (encoded.body !== body) encoded = { body, bytes: new TextEncoder().encode(body) };
+  const { bytes } = encoded;
   const stream = new ReadableStream({
-    pull(controller) {
-      controller.enqueue(new TextEncoder().encode(body));
+    start(controller) {
+      controller.enqueue(bytes);
       controller.close();
     },
-  }, { highWaterMark: 0 });
-  if (measured.body !== body) measured = { body, length: String(new TextEncoder().encode(body).length) };
-  return new Response(stream, { status, headers: { ...HEADERS, ...headers, "content-length": measured.length } });
+  });
+  return new Response(stream, { status, headers: { ...HEADERS, ...headers, "content-length": `${bytes.length}` } });
 }
 
 /** The last long body. Long polls that wake together all send the same one. */
-let measured = { body: "", length: "0" };
+let encoded = { body: "", bytes: new Uint8Array() };
 
 export function text(status: number, body: string, headers: Readonly<Record<string, string>> = {}): Response {
   return withBody(status, body.endsWith("\n") ? body : `${body}\n`, {

@@ -147,7 +147,11 @@ export class ValueService {
     if (outcome.outcome === "chosen") return json(200, body, { etag: tagOf(outcome.instanceNumber) });
     if (outcome.outcome === "unknown") {
       const reason = "this node was stopped; the value may still be chosen";
-      return json(504, this.options.stopping.aborted ? { ...body, reason } : body);
+      return json(504, {
+        ...body,
+        node: outcome.node ?? this.options.name,
+        ...(this.options.stopping.aborted && { reason }),
+      });
     }
     const status = REFUSED[outcome.cause ?? "refused"];
     return json(status, body, status === 503 ? TRY_AGAIN : {});

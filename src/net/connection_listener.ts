@@ -1,6 +1,6 @@
 import { formatAddress, isLoopback } from "./addresses.ts";
 import { Connection, type ConnectionEvents, type SharedLimits } from "./connection.ts";
-import { isNamed, osReason } from "../platform/errors.ts";
+import { isNamed, isOutOfDescriptors, osReason } from "../platform/errors.ts";
 import { streamOf } from "../platform/platform.ts";
 import { ReadPacer } from "./read_pacer.ts";
 
@@ -84,7 +84,7 @@ export class ConnectionListener {
         accepted = await this.listener.accept() as Deno.TcpConn;
       } catch (error) {
         if (isNamed(error, "BadResource", "Interrupted")) return;
-        if (String(error).includes("(os error 24)")) this.#shedConnections();
+        if (isOutOfDescriptors(error)) this.#shedConnections();
         // The client disconnected before the accept, or file descriptors ran out.
         await new Promise((resolve) => setTimeout(resolve, 10));
         continue;

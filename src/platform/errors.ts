@@ -42,3 +42,8 @@ export function osReason(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error);
   return code === null ? message : `${code}, ${message.replace(/ \(os error \d+\).*$/s, "")}`;
 }
+
+/** Recognizes ENFILE and EMFILE by number, because Deno does not give every such error a code. */
+export function isOutOfDescriptors(error: unknown): boolean {
+  return /\(os error 2[34]\)/.test(String(error));
+}

@@ -5,7 +5,7 @@ import type { Announcement, Outside, Store } from "../node/ports.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { formatAddress } from "../net/addresses.ts";
 import { RESOLVE_INTERVAL_MS } from "../net/listener.ts";
-import { ConfigurationError } from "../platform/errors.ts";
+import { ConfigurationError, isOutOfDescriptors } from "../platform/errors.ts";
 import { adviceFor } from "../storage/state_store.ts";
 import { LEAVE } from "../strategies/lease/leadership_transfer.ts";
 import { assemble, type ServerOptions, type ServerParts } from "./assembly.ts";
@@ -79,9 +79,18 @@ export class Server {
       this.#parts.monitor.checkClocks();
       reloadSecrets(this.#parts);
       this.#parts.messenger.transport.maintain();
-      this.#step(() => this.#parts.store.verify());
+      this.#step(() => this.#verifyStore());
       if (!this.#isStopped) this.#scheduleHealthCheck();
     });
+  }
+
+  #verifyStore(): void {
+    try {
+      this.#parts.store.verify();
+    } catch (error) {
+      // Clients can use up all descriptors, which says nothing about the file. The next check tries again.
+      if (!isOutOfDescriptors(asError(error).cause)) throw error;
+    }
   }
 
   /** Rebinds the socket whenever the node's host name resolves to a new address. */

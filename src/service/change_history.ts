@@ -34,6 +34,9 @@ export class ChangeHistory {
   readonly #changedAt = new Map<string, number>();
   #trackedFrom = 0;
 
+  /** `writtenAt` returns the instance that set a key's current value, if known. It proves a key idle even across a gap. */
+  constructor(private readonly writtenAt: (key: string) => number | null) {}
+
   /** The first instance that is not recorded yet. */
   get next(): number {
     return this.#next;
@@ -81,7 +84,7 @@ export class ChangeHistory {
 
   #isIdle({ key, prefix }: Target, from: number): boolean {
     if (from >= this.#next) return true;
-    if (from < this.#trackedFrom) return false;
+    if (from < this.#trackedFrom) return !prefix && (this.writtenAt(key) ?? from) < from;
     if (!prefix) return (this.#changedAt.get(key) ?? -1) < from;
     if (from >= this.#first) return false;
     for (const [changed, at] of this.#changedAt) if (at >= from && changed.startsWith(key)) return false;

@@ -5,6 +5,7 @@ import type { UpdateResult } from "../node/state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";
 import { ChangeHistory, MAX_RECENT, type Target } from "./change_history.ts";
 import { refuse, respond } from "./replies.ts";
+import { Values } from "../node/state/values.ts";
 
 export { MAX_RECENT, MAX_RECENT_UNITS } from "./change_history.ts";
 
@@ -27,7 +28,10 @@ interface Watch {
 
 /** Wakes those who wait for a key or prefix to change. A write costs nothing for the watchers of other keys. */
 export class Watchers {
-  readonly #history = new ChangeHistory();
+  readonly #history = new ChangeHistory((key) => {
+    const { machine } = this.node.state.sessions;
+    return machine instanceof Values ? machine.decidedBy(key) : null;
+  });
   readonly #byKey = new Groups<Subscription>();
   readonly #byPrefix = new Groups<Subscription>();
   /** Pending watch requests by request ID. */
@@ -110,7 +114,7 @@ export class Watchers {
       changes[2 * index + 1] = value;
     });
     const unseen = this.#history.next;
-    if (!this.#history.add(changes)) return this.#wakeAll(unseen);
+    if (!this.#history.add(changes)) return this.#wakeAll(unseen, true);
     for (let at = 0; at < changes.length; at += 2) {
       const key = changes[at]!;
       this.#wake(this.#byKey, key, unseen);
@@ -124,19 +128,22 @@ export class Watchers {
   skipped(): void {
     const unseen = this.#history.next;
     this.#history.skipTo(this.node.instanceNumber);
-    if (this.#history.next !== unseen) this.#wakeAll(unseen);
+    if (this.#history.next !== unseen) this.#wakeAll(unseen, false);
   }
 
-  #wakeAll(unseen: number): void {
-    for (const index of [this.#byKey, this.#byPrefix]) for (const key of index.keys()) this.#wake(index, key, unseen);
+  #wakeAll(unseen: number, includesIdle: boolean): void {
+    for (const index of [this.#byKey, this.#byPrefix]) {
+      for (const key of index.keys()) this.#wake(index, key, unseen, includesIdle);
+    }
   }
 
   /** Pending subscriptions have missed nothing before instance `unseen`, even if the history no longer shows that. */
-  #wake(index: Groups<Subscription>, key: string, unseen: number): void {
+  #wake(index: Groups<Subscription>, key: string, unseen: number, includesIdle = false): void {
     for (const subscription of index.get(key) ?? []) {
       if (subscription.from >= this.#history.next) continue;
-      index.remove(key, subscription);
       const { from, next, updates } = this.#history.since(subscription, unseen);
+      if (updates.length === 0 && from === unseen && !includesIdle) continue;
+      index.remove(key, subscription);
       subscription.wake({ result: "updates", from: from > unseen ? from : subscription.from, next, updates });
     }
   }

@@ -1,7 +1,7 @@
 // A node's process under signals, a low open-file limit and a blocked log.
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assertEquals } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { succeeds, systemTest } from "../permissions.ts";
 
 /** Runs a script in which "$@" is paxos, and returns its output. Its own namespaces isolate its ports and end its processes. */
 async function run(script: string): Promise<string> {
@@ -16,7 +16,8 @@ async function run(script: string): Promise<string> {
   return new TextDecoder().decode(stdout).trim();
 }
 
-const NEEDS = { needs: ["unshare", "ip", "ss", "curl", "bash", "timeout"] };
+const NAMESPACES = succeeds("user namespaces", "unshare", "-rnpf", "--mount-proc", "ip", "link", "set", "lo", "up");
+const NEEDS = { needs: [NAMESPACES, "ip", "ss", "prlimit", "curl", "bash", "timeout"] };
 
 systemTest("serve, watch and elect survive SIGHUP under nohup, and SIGUSR1 leaves no debugger", async () => {
   const script = `
@@ -35,6 +36,13 @@ systemTest("a node keeps voting when HTTP clients use up its file descriptors", 
     until grep -q 'open-file limit' log; do sleep 0.1; done
     live; "$@" propose B x --timeout 20 >/dev/null; echo $?`;
   assertEquals(await run(script), "ok\nok\n0");
+}, NEEDS);
+
+systemTest("a node survives while it has no free descriptor to check its state file", async () => {
+  const script = `
+    "$@" serve A --state-dir . --http 80 >/dev/null &
+    live; prlimit --pid $! --nofile=3:; sleep 2.5; prlimit --pid $! --nofile=512: && live`;
+  assertEquals(await run(script), "ok\nok");
 }, NEEDS);
 
 systemTest("a failed node exits although nobody reads its output", async () => {

@@ -109,3 +109,15 @@ Deno.test("the watch history keeps the updates before and after a skipped instan
   });
   assertEquals(batches, [[1, 2, [[1, "before"]]], [3, 4, [[3, "after"]]]]);
 });
+
+Deno.test("a snapshot is no gap for a key whose value is older than the watch", () => {
+  const cluster = new VirtualCluster();
+  for (const key of ["idle", "changed", "deleted"]) choose(cluster, ["x"], key);
+  const waiting = ["idle", "changed", "deleted"].map((key) => watch(cluster, "C", 4, key));
+  cluster.isolate("C");
+  choose(cluster, ["y"], "changed");
+  choose(cluster, [null], "deleted");
+  cluster.heal();
+  cluster.run(2000);
+  assertEquals(waiting.map(batches), [[], [[6, [], 6]], [[6, [], 6]]]);
+});
