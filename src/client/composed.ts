@@ -6,6 +6,7 @@ import type { CallOptions, GetOptions, UpdateOptions, WatchOptions } from "./opt
 import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "./outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
 import { keyError } from "../node/state/limits.ts";
+import { ALL_VALUES } from "../node/state/values.ts";
 
 const CLOSED = "the client is closed";
 
@@ -94,7 +95,8 @@ export abstract class ComposedCalls extends DeprecatedCalls {
     const term = new Term(this, key, options, this.#terms);
     const interrupt = () => term.interrupt(signal?.reason);
     if (signal?.aborted) interrupt();
-    const problem = this.#isClosed ? CLOSED : keyError(key);
+    // The term detects the reserved key by reading it, but a read does not reveal that a key is too long.
+    const problem = this.#isClosed ? CLOSED : key === ALL_VALUES ? null : keyError(key);
     if (problem !== null) term.abandon(problem);
     signal?.addEventListener("abort", interrupt);
     return [term, () => signal?.removeEventListener("abort", interrupt)];
