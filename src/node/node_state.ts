@@ -30,6 +30,8 @@ export interface NodeState {
 export const STATE_FORMAT = 2;
 /** The file format from protocol version 2, which older programs refuse. */
 const LATER_FORMAT = 3;
+/** The file format from protocol version 3: a checkpoint and a log of changes. */
+export const LOG_FORMAT = 4;
 
 /** The state cannot be used. The node must not start without it, because it would forget its promises. */
 export class StateDamage extends Error {
@@ -61,17 +63,28 @@ export function sameState(a: NodeState, b: NodeState): boolean {
 /** Returns the text of the state file. Throws if the state breaks an invariant, because such a state must never be saved. */
 export function encodeState(state: NodeState, { name, cluster }: Owner): string {
   checkInvariants(state);
-  const format = versionOf(state) > 1 ? LATER_FORMAT : STATE_FORMAT;
-  return JSON.stringify({ format, cluster, node: name, ...state });
+  return JSON.stringify({ format: formatOf(state), cluster, node: name, ...state });
+}
+
+/** Returns the format in which to save a state. It follows the protocol version, so a node can be downgraded until that rises. */
+export function formatOf(state: NodeState): number {
+  if ((state.snapshot.version ?? 1) >= 3) return LOG_FORMAT;
+  return versionOf(state) > 1 ? LATER_FORMAT : STATE_FORMAT;
+}
+
+/** Returns the owner that the text of a state file names. */
+export function ownerOf(text: string): Owner {
+  const { cluster, node } = parse(text);
+  return { name: String(node), cluster: String(cluster) };
 }
 
 /** Reads the text of a state file whose checksum is correct. Throws `StateDamage` if it cannot be used. */
 export function decodeState(text: string, owner: Owner): NodeState {
   const { format, cluster, node, ...state } = parse(text);
-  if (format !== STATE_FORMAT && format !== LATER_FORMAT) {
+  if (format !== STATE_FORMAT && format !== LATER_FORMAT && format !== LOG_FORMAT) {
     const message = `it has format ${
       JSON.stringify(format)
-    }, and this program reads ${STATE_FORMAT} and ${LATER_FORMAT}`;
+    }, and this program reads ${STATE_FORMAT} to ${LOG_FORMAT}`;
     throw new StateDamage("newer", `${message}: use the program that wrote it`);
   }
   if (node !== owner.name || cluster !== owner.cluster) {
@@ -81,7 +94,7 @@ export function decodeState(text: string, owner: Owner): NodeState {
   checkInvariants(state);
   const version = versionOf(state);
   if (version > NEWEST_VERSION) {
-    const message = `it follows version ${version} of the rules, and this program knows ${NEWEST_VERSION}`;
+    const message = `it has protocol version ${version}, and this program knows ${NEWEST_VERSION}`;
     throw new StateDamage("newer", `${message}: use the program that wrote it`);
   }
   return state;
@@ -100,7 +113,8 @@ function parse(text: string): NodeState & { format?: unknown; cluster?: unknown;
   }
 }
 
-function checkInvariants({ memory, acceptor, instanceNumber, snapshot }: NodeState): void {
+/** Throws `StateDamage` if the state is incomplete or its acceptor is inconsistent. */
+export function checkInvariants({ memory, acceptor, instanceNumber, snapshot }: NodeState): void {
   const isWhole = typeof memory === "string" && Number.isInteger(instanceNumber) && snapshot && acceptor;
   if (!isWhole) throw new StateDamage("damaged", "its keys are not those of a state file");
   const { promisedId, acceptedId, acceptedValue } = acceptor;

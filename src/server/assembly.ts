@@ -1,6 +1,6 @@
 // Builds a server's parts from its configuration.
 import type { PeerMessage } from "../node/messages.ts";
-import { encodeState, type Owner } from "../node/node_state.ts";
+import type { Owner } from "../node/node_state.ts";
 import type { NodeOptions } from "../node/ports.ts";
 import { rulesOf } from "../node/versions/rules.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
@@ -140,7 +140,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     disconnected,
   });
   // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
-  store.save(encodeState(node.save(), owner));
+  store.saveState(node.save(), owner);
   const tcpWarning = options.withoutTcp ? null : messenger.transport.listen();
   if (tcpWarning !== null) warn(tcpWarning);
   undo.move();

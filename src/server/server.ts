@@ -1,6 +1,5 @@
 // Runs one node: drives its effect loop with a real socket, state file and clock, and shuts it down.
 import { EffectLoop } from "../node/effect_loop.ts";
-import { encodeState } from "../node/node_state.ts";
 import type { Announcement, Outside, Store } from "../node/ports.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { formatAddress } from "../net/addresses.ts";
@@ -148,7 +147,7 @@ export class Server {
         messenger.beforeSave();
         const startMs = performance.now();
         try {
-          store.save(encodeState(state, owner));
+          store.saveState(state, owner);
         } catch (error) {
           return done(asError(error));
         }
@@ -182,7 +181,7 @@ export class Server {
     // Persist decisions learned since the last save, so that a restart need not relearn them.
     if (error === null) {
       this.#step(() => {
-        store.save(encodeState(node.save(), owner));
+        store.saveState(node.save(), owner);
         store.copy();
       });
     }

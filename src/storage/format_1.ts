@@ -2,6 +2,7 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import type { Entry, SessionTag } from "../node/entry.ts";
+import { Members } from "../node/membership/members.ts";
 import { encodeState, type NodeState, type Owner } from "../node/node_state.ts";
 import type { SessionState } from "../node/state/sessions.ts";
 import type { NamedValue } from "../node/state/values.ts";
@@ -78,6 +79,15 @@ export function upgradeFormat1(
   }
 }
 
+/** Converts an intact format 1 file without a configuration, so its members have no addresses. Returns `null` for other content. */
+export function readFormat1(bytes: Uint8Array): { name: string; state: NodeState } | null {
+  const content: Format1 | null = JSON.parse(textOf(bytes) ?? "null");
+  if (content === null) return null;
+  const members = new Members(new Map(content.nodes.map((name) => [name, ""]))).save();
+  const snapshot = { members, sessions: [], watermark: -1, machine: [] };
+  return { name: content.uid, state: convert(content, { memory: ID_PREFIX, snapshot }) };
+}
+
 /** Returns the lease window in the node's format 1 file; `null` if there is no intact one. */
 export function leaseWindowOfFormat1(stateDir: string, name: string): number | null {
   try {
@@ -96,7 +106,10 @@ function textOf(bytes: Uint8Array): string | null {
     return trailer !== undefined && checksum(text.slice(0, -trailer.length)) === sum;
   };
   if (isIntact(text)) return text;
-  // A node that was killed left two slots. The newest intact one wins.
+  // A node that was killed left two slots, and the newest intact one wins. A truncated file has no slot boundary in its middle.
+  const middle = bytes.length / 2;
+  const boundary = new TextDecoder().decode(bytes.subarray(middle - 1, middle + 8));
+  if (!Number.isInteger(Math.log2(middle)) || !/^\n|\{"save":$/.test(boundary)) return null;
   const slots = [bytes.subarray(0, bytes.length / 2), bytes.subarray(bytes.length / 2)].flatMap((slot) => {
     const [header, save, length] = /^\{"save":(\d+),"bytes":(\d+),"checksum":"[0-9a-f]{8}"\}\n/.exec(
       new TextDecoder().decode(slot.subarray(0, 80)),
@@ -116,7 +129,7 @@ function checksum(text: string): string {
   return crc32(Buffer.from(text, "utf16le")).toString(16).padStart(8, "0");
 }
 
-function convert(old: Format1, fresh: NodeState): NodeState {
+function convert(old: Format1, fresh: Pick<NodeState, "memory" | "snapshot">): NodeState {
   const instanceNumber = old.instance_number;
   // An unused cluster bootstraps again. A promise counts as use, because the node may have missed the first decision.
   const isBootstrapped = instanceNumber > 0 || old.promised_id !== null;

@@ -1,6 +1,25 @@
-import { decodeState, type NodeState, type Owner, StateDamage } from "../node/node_state.ts";
+import { decodeState, encodeState, type NodeState, type Owner, ownerOf, StateDamage } from "../node/node_state.ts";
 import { ConfigurationError, StateError } from "../platform/errors.ts";
+import { absentAsNull } from "./atomic_file.ts";
+import { readFormat1 } from "./format_1.ts";
+import { newestText } from "./state_slots.ts";
 import { adviceFor, type StateStore } from "./state_store.ts";
+
+/**
+ * Reads a state file of any format without locking or changing it; `null` if it does not exist. Throws `StateDamage` if it is unusable or
+ * does not belong to `expected`, and the OS error if it is unreadable. Format 1 records neither a cluster name nor addresses.
+ */
+export function readState(path: string, expected?: Owner): { state: NodeState; owner: Owner } | null {
+  const bytes = absentAsNull(() => Deno.readFileSync(path));
+  if (bytes === null) return null;
+  const old = readFormat1(bytes);
+  const newest = old === null
+    ? newestText(bytes)
+    : { text: encodeState(old.state, { name: old.name, cluster: expected?.cluster ?? "" }) };
+  if ("damage" in newest) throw new StateDamage("damaged", newest.damage);
+  const owner = expected ?? ownerOf(newest.text);
+  return { state: decodeState(newest.text, owner), owner };
+}
 
 /**
  * Loads the state of a node; `null` if it has none. A removed member that joins again also starts from nothing, because its old promises no

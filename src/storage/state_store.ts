@@ -12,18 +12,18 @@ import {
   writeAtomically,
 } from "./atomic_file.ts";
 import { StateError } from "../platform/errors.ts";
+import { encodeState, formatOf, LOG_FORMAT, type NodeState, type Owner } from "../node/node_state.ts";
 import { COPIES, pairOf } from "../node/state_copies.ts";
 import { dirname, join } from "../platform/paths.ts";
-import { encodeSlots, holds, newestText, SlotBuffer } from "./state_slots.ts";
+import { StateLog } from "./state_log.ts";
+import { encodeSlots, newestSlot, newestText, SlotBuffer } from "./state_slots.ts";
 import { quoted } from "../platform/shell.ts";
 
-/** A file made by this process. Files from earlier runs are never overwritten in place. */
-interface SlotFile {
-  readonly file: OpenedFile;
+/** The content of a file in which every save is a whole state. */
+interface WholeStates {
   readonly slot: SlotBuffer;
   /** The unpadded length of each slot. */
   readonly used: number[];
-  lastSave: number;
   /** Whether the other half still needs a copy of the last save. */
   copyDue: boolean;
 }
@@ -39,10 +39,15 @@ export function statePath(stateDir: string, cluster: string, name: string): stri
  * Loads and saves the state of one node. The lock file next to it, `<NODE>.lock`, is held while the node runs. It is never renamed or
  * deleted, because a lock belongs to the inode.
  *
- * The first save replaces the file atomically. Later saves overwrite a pair of slots in place.
+ * The first save replaces the file atomically. Later saves write to a pair of slots in place, until the slots need another size.
  */
 export class StateStore {
-  #current: SlotFile | null = null;
+  /** A file made by this process. Files from earlier runs are never written in place. */
+  #file: OpenedFile | null = null;
+  /** What that file holds; `null` if it must not be written again, as after a failed write. */
+  #content: WholeStates | StateLog | null = null;
+  #lastSave = 0;
+  #isDegraded = false;
 
   private constructor(readonly path: string, readonly machine: Machine, readonly lock: OpenedFile) {}
 
@@ -87,25 +92,35 @@ export class StateStore {
     throw new StateError(`The state file ${path} is damaged: ${newest.damage}. ${adviceFor(path)}`);
   }
 
-  /** Saves the text durably. Call `copy` later. After a `StateError` the node must stop without sending anything. */
-  save(text: string): void {
-    const current = this.#current;
-    // After a failed write the file is not used again.
-    this.#current = null;
-    if (current !== null && this.#overwrite(current, text)) {
-      this.#current = current;
-      return;
+  /** Saves the state durably, in the format of its protocol version. After a `StateError` the node must stop without sending anything. */
+  saveState(state: NodeState, owner: Owner): void {
+    if (formatOf(state) < LOG_FORMAT) return this.save(encodeState(state, owner));
+    const log = this.#content;
+    this.#content = null;
+    // Appending would not repair a corrupt copy.
+    if (log instanceof StateLog && !this.#isDegraded) {
+      const write = log.next(this.#lastSave + 1, state);
+      if (write !== null) {
+        return this.#commit(log, (index) => this.#write(index * log.slotBytes + write.offset, write.bytes));
+      }
     }
-    current?.file.close();
-    const { path, machine } = this;
-    const slots = encodeSlots(text);
-    writeAtomically(machine, path, slots);
-    const file = step("open", path, () => machine.files.openSync(path, { write: true }));
-    const slotBytes = slots.length / COPIES;
-    const used = Array<number>(COPIES).fill(slotBytes);
-    const slot = new SlotBuffer(slotBytes);
+    const created = StateLog.create(state, owner);
+    this.#replace(created.log, created.content);
+  }
+
+  /** Saves a whole encoded state durably. Call `copy` later. */
+  save(text: string): void {
+    const content = this.#content;
+    this.#content = null;
+    if (content !== null && "slot" in content) {
+      const used = content.slot.fill(this.#lastSave + 1, text);
+      content.copyDue = true;
+      if (used !== null) return this.#commit(content, (index) => this.#writeSlot(content, index, used));
+    }
+    const bytes = encodeSlots(text);
+    const slot = new SlotBuffer(bytes.length / COPIES);
     slot.fill(0, text);
-    this.#current = { file, slot, used, lastSave: 0, copyDue: false };
+    this.#replace({ slot, used: Array<number>(COPIES).fill(slot.bytes.length), copyDue: false }, bytes);
   }
 
   /**
@@ -113,11 +128,10 @@ export class StateStore {
    * and would load a stale state if the newer slot were corrupt.
    */
   copy(): void {
-    const current = this.#current;
-    if (!current?.copyDue) return;
-    const { lastSave, used } = current;
-    this.#write(current, pairOf(lastSave + 1)[0], used[pairOf(lastSave)[0]]!);
-    current.copyDue = false;
+    const content = this.#content;
+    if (content instanceof StateLog || !content?.copyDue) return;
+    this.#writeSlot(content, pairOf(this.#lastSave + 1)[0], content.used[pairOf(this.#lastSave)[0]]!);
+    content.copyDue = false;
   }
 
   /**
@@ -126,7 +140,8 @@ export class StateStore {
    */
   verify(): void {
     const { path, machine } = this;
-    if (this.#current === null) return;
+    const content = this.#content;
+    if (content === null) return;
     const bytes = step("read", path, () => absentAsNull(() => machine.files.readFileSync(path)));
     if (bytes === null) {
       throw new StateError(
@@ -134,38 +149,52 @@ export class StateStore {
           "Make sure that the disk is there, and start the node again: if the file is lost, the other members readmit the node.",
       );
     }
-    if (holds(bytes, this.#current.slot)) return;
-    throw new StateError(
-      `The state file ${path} was changed or replaced while the node was running. ${adviceFor(path)}`,
-    );
+    const newest = newestSlot(bytes);
+    if ("damage" in newest || newest.line !== ("slot" in content ? content.slot.header : content.trailer)) {
+      throw new StateError(
+        `The state file ${path} was changed or replaced while the node was running. ${adviceFor(path)}`,
+      );
+    }
+    this.#isDegraded = newest.isDegraded;
   }
 
   /** Releases the lock. */
   close(): void {
-    this.#current?.file.close();
+    this.#file?.close();
     // Unlock explicitly: a child process between fork and exec shares the descriptor and would keep the lock.
     this.lock.unlockSync();
     this.lock.close();
   }
 
-  #overwrite(current: SlotFile, text: string): boolean {
-    const save = current.lastSave + 1;
-    const used = current.slot.fill(save, text);
-    if (used === null) return false;
-    for (const index of pairOf(save)) this.#write(current, index, used);
-    step("sync", this.path, () => current.file.syncDataSync());
-    current.copyDue = true;
-    current.lastSave = save;
-    return true;
+  #commit(content: WholeStates | StateLog, writeSlot: (index: number) => void): void {
+    for (const index of pairOf(++this.#lastSave)) writeSlot(index);
+    step("sync", this.path, () => this.#file!.syncDataSync());
+    this.#content = content;
+  }
+
+  #replace(content: WholeStates | StateLog, bytes: Uint8Array): void {
+    const { path, machine } = this;
+    // Closing first frees the one descriptor that the next steps need, even if clients hold all others.
+    this.#file?.close();
+    this.#file = null;
+    writeAtomically(machine, path, bytes);
+    this.#file = step("open", path, () => machine.files.openSync(path, { write: true }));
+    this.#content = content;
+    this.#lastSave = 0;
+    this.#isDegraded = false;
   }
 
   /** Writes only enough bytes to cover the slot's old and new content, skipping the padding. */
-  #write({ file, slot, used }: SlotFile, index: number, length: number): void {
+  #writeSlot({ slot, used }: WholeStates, index: number, length: number): void {
     const bytes = slot.bytes.subarray(0, Math.max(length, used[index]!));
     used[index] = length;
+    this.#write(index * slot.bytes.length, bytes);
+  }
+
+  #write(offset: number, bytes: Uint8Array): void {
     step("write", this.path, () => {
-      file.seekSync(index * slot.bytes.length, Deno.SeekMode.Start);
-      writeAll(file, bytes);
+      this.#file!.seekSync(offset, Deno.SeekMode.Start);
+      writeAll(this.#file!, bytes);
     });
   }
 }

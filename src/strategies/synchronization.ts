@@ -5,6 +5,8 @@ import type { Constructor } from "./constructor.ts";
 
 /** Minimum interval between sync requests, and between snapshots, to one peer. */
 export const SYNC_PAUSE_MS = 50;
+/** A node that has advanced by this many instances in one sync interval skips its periodic request. */
+const BUSY_INSTANCES = 32;
 
 /**
  * Catches up on missed instances, since a lagging node cannot vote. It sends its instance number to a random peer periodically, and
@@ -22,9 +24,11 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
     #ahead: { readonly name: string; readonly of: number } | null = null;
     /** Until when each high-latency peer is presumed to be in sync. */
     #inStepUntilMs = new Map<string, number>();
+    #instanceAtLastInterval = 0;
 
     override start(): void {
       super.start();
+      this.#instanceAtLastInterval = this.instanceNumber;
       for (const name of this.peers) this.#ask(name);
     }
 
@@ -64,6 +68,10 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
 
     override syncIntervalElapsed(): void {
       super.syncIntervalElapsed();
+      const isBusy = this.instanceNumber - this.#instanceAtLastInterval >= BUSY_INSTANCES;
+      this.#instanceAtLastInterval = this.instanceNumber;
+      // Under load, the request would be stale on arrival and fetch a needless snapshot. The traffic itself reveals any gap.
+      if (isBusy && this.leaseView() !== "unknown") return;
       const { peers } = this;
       const left = this.#unasked.filter((peer) => peers.includes(peer));
       this.#unasked = left.length > 0 ? left : [...peers];

@@ -239,7 +239,8 @@ Deno.test("two-slot state files load, and older releases find the newest state i
   const twoSlots = new Uint8Array(2 * SMALLEST_SLOT_BYTES);
   for (const save of [6, 7]) {
     slot.fill(save, `save ${save}`);
-    twoSlots.set(slot.bytes, (save % 2) * SMALLEST_SLOT_BYTES);
+    // That release pads with spaces only.
+    twoSlots.set(slot.bytes.with(-2, 0x20), (save % 2) * SMALLEST_SLOT_BYTES);
   }
   assertEquals(Object(newestText(twoSlots)).text, "save 7");
 

@@ -1,4 +1,5 @@
 import { assert, assertEquals } from "../assert.ts";
+import { withMaster } from "../support/masters.ts";
 import { formatResult } from "../support/story.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 
@@ -62,6 +63,16 @@ Deno.test("a node that falls behind during the sync rate limit retries when it e
   cluster.send("A", "C", { type: "sync", instanceNumber: 3 });
   cluster.run(70);
   assertEquals(cluster.node("C").instanceNumber, 3);
+});
+
+Deno.test("nodes that keep up with a busy master fetch no snapshots", () => {
+  const { cluster, master } = withMaster({ latencyMs: 5, maxSessions: 4 });
+  cluster.trace.length = 0;
+  for (let count = 0; count < 400; count++) {
+    const answers = cluster.propose(master, "x");
+    assert(cluster.runUntil(() => answers.length > 0));
+  }
+  assertEquals(cluster.trace.filter((line) => line.includes("snapshot")), []);
 });
 
 Deno.test("periodic synchronization asks every peer once before repeating any", () => {

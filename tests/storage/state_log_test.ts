@@ -1,0 +1,142 @@
+// State format 4 on a fault-injecting disk, and truncated files of every format.
+import { Buffer } from "node:buffer";
+import { encodeState, type NodeState } from "../../src/node/node_state.ts";
+import { COPIES } from "../../src/node/state_copies.ts";
+import { StateError } from "../../src/platform/errors.ts";
+import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
+import { readFormat1 } from "../../src/storage/format_1.ts";
+import { readState } from "../../src/storage/saved_state.ts";
+import { newestText } from "../../src/storage/state_slots.ts";
+import { StateStore } from "../../src/storage/state_store.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { longTest, systemTest } from "../permissions.ts";
+import { FakeDisk } from "./fake_disk.ts";
+
+const PATH = "state/A.json";
+const OWNER = { name: "A", cluster: "test" };
+const BASE = bootstrappedStates(["A"], undefined, 1).get("A")!;
+
+/** A state with one value of `bytes` bytes that differs in each instance, and one that never changes. */
+function state(instanceNumber: number, bytes: number, version = 3, ballast = "é"): NodeState {
+  const machine = [["ballast", ballast, 0], ["key", String(instanceNumber % 10).repeat(bytes), instanceNumber]];
+  return { ...BASE, instanceNumber, snapshot: { ...BASE.snapshot, version, machine } };
+}
+
+const open = (files: FakeDisk) => StateStore.open(PATH, { files, os: "linux" });
+const textOf = (bytes: Uint8Array | null): string | null => bytes && (Object(newestText(bytes)).text ?? "refused");
+
+/** Migrates from format 2 through 3 to 4, appends, checkpoints both pairs, appends again and grows. */
+const HISTORY = [
+  state(0, 1, 1),
+  state(1, 1, 2),
+  ...[9000, 10, 9000, 9000, 2000, 10, 10, 30_000, 10].map((bytes, index) => state(index + 2, bytes)),
+];
+
+/** Cuts the power at every file system call, and checks each disk that `outcomes` says it can leave. */
+function searchCrashes(outcomes: (disk: FakeDisk, keepsNames: boolean) => Iterable<FakeDisk>, dataSync = true): void {
+  for (let failAt = 0;; failAt++) {
+    const disk = Object.assign(new FakeDisk({ dataSync }), { failAt, failure: "power" as const });
+    let allowed: (string | null)[] = [null];
+    try {
+      const store = open(disk);
+      for (const next of HISTORY) {
+        allowed.push(encodeState(next, OWNER));
+        store.saveState(next, OWNER);
+        allowed = allowed.slice(-1);
+      }
+    } catch (error) {
+      assert(error instanceof StateError, String(error));
+    }
+    const check = (text: string | null) => assert(allowed.includes(text), `lost a save at call ${failAt}`);
+    for (const keepsNames of [false, true]) for (const left of outcomes(disk, keepsNames)) check(textOf(left.bytes(PATH)));
+    check(open(disk.afterKill()).load());
+    if (disk.calls.length <= failAt) return;
+  }
+}
+
+Deno.test("a crash at any call of a migration, append or checkpoint loses no save", () => {
+  const outcomes = (disk: FakeDisk, keepsNames: boolean) => [disk.afterPowerFailure(keepsNames)];
+  searchCrashes(outcomes);
+  assertThrows(() => searchCrashes(outcomes, false), Error, "lost a save");
+});
+
+longTest("torn writes of a migration, append or checkpoint plus one corrupt copy lose no save", () => {
+  searchCrashes((disk, keepsNames) => disk.afterPowerFailures(keepsNames, PATH, keepsNames ? COPIES : 0));
+});
+
+/** Returns a store that has saved these states. */
+function saved(states: readonly NodeState[]): { disk: FakeDisk; store: StateStore; file: Uint8Array } {
+  const disk = new FakeDisk();
+  const store = open(disk);
+  for (const next of states) store.saveState(next, OWNER);
+  return { disk, store, file: disk.bytes(PATH)! };
+}
+
+Deno.test("a save appends only its change, whatever is stored", () => {
+  const ballast = "x".repeat(250_000);
+  const { file } = saved([0, 1, 2].map((at) => state(at, 1, 3, ballast)));
+  assertEquals(Buffer.from(file).toString().split("\n").slice(3, 5), [
+    '{"patch":{"instanceNumber":[1],"snapshot":{"machine":{"1":[1,["key","1",1]]}}}}',
+    '{"patch":{"instanceNumber":[2],"snapshot":{"machine":{"1":[1,["key","2",2]]}}}}',
+  ]);
+});
+
+Deno.test("saves and checkpoints take one sync each, and the file shrinks with the state", () => {
+  const { disk, store } = saved([state(0, 100_000)]);
+  for (let at = 1; at < 60; at++) {
+    disk.calls.length = 0;
+    store.saveState(state(at, 9000), OWNER);
+    assertEquals(textOf(disk.bytes(PATH)), encodeState(state(at, 9000), OWNER));
+    if (at < 30) continue;
+    assertEquals(disk.calls, [`write ${PATH}`, `write ${PATH}`, `sync-data ${PATH}`]);
+    assertEquals(disk.bytes(PATH)!.length, 131_072);
+  }
+});
+
+Deno.test("fields that a strategy adds, mutates or removes are saved", () => {
+  const { disk, store } = saved([state(0, 1)]);
+  const save: number[] = [];
+  for (const extra of [{ save }, { save }, {}]) {
+    save.push(1);
+    const next = { ...state(0, 1), ...extra };
+    store.saveState(next, OWNER);
+    assertEquals(textOf(disk.bytes(PATH)), encodeState(next, OWNER));
+  }
+});
+
+Deno.test("corruption anywhere in one log is tolerated and repaired, and a replaced file is detected", () => {
+  const { disk, store, file } = saved([0, 1, 2].map((at) => state(at, 1)));
+  for (let at = 0; at < 800; at++) {
+    file[at]! ^= 1;
+    assertEquals(textOf(file), encodeState(state(2, 1), OWNER));
+    file[at]! ^= 1;
+  }
+  file[200]! ^= 1;
+  store.verify();
+  store.saveState(state(3, 1), OWNER);
+  assertEquals(disk.bytes(PATH), saved([state(3, 1)]).file);
+  disk.put(PATH, file);
+  assertThrows(() => store.verify(), StateError, "changed or replaced");
+});
+
+Deno.test("a truncated state file is refused in formats 2 to 4", () => {
+  for (const version of [1, 2, 3]) {
+    const { file } = saved([20_000, 1, 1, 1].map((bytes, at) => state(at, bytes, version)));
+    // `cc7f528` writes no tabs.
+    const whole = version === 2 ? file.map((byte) => byte === 0x09 ? 0x20 : byte) : file;
+    assertEquals(textOf(whole), encodeState(state(3, 1, version), OWNER));
+    for (let end = 0; end < whole.length; end += 2048) assertEquals(textOf(whole.subarray(0, end)), "refused");
+    if (version === 3) assertEquals(textOf(whole.fill(0, whole.length / 2)), "refused");
+  }
+});
+
+systemTest("readState reads the files of all releases, and a truncated format 1 file is refused", () => {
+  const promises = `${import.meta.dirname}/../promises`;
+  for (const directory of ["8854041/killed", "ed101d4/state/recorded", "cc7f528/state/recorded"]) {
+    const { state, owner } = readState(`${promises}/${directory}/A.json`)!;
+    assertEquals([owner.name, state.wasMember], ["A", true]);
+  }
+  assertEquals(readState(`${promises}/absent.json`), null);
+  const file = Deno.readFileSync(`${promises}/8854041/killed/A.json`);
+  for (let end = 0; end < file.length; end += 512) assertEquals(readFormat1(file.subarray(0, end)), null);
+});
