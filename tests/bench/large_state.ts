@@ -1,0 +1,73 @@
+// What a commit and a catch-up cost one node as the store grows, with the size limit lifted. It uses a real disk, but no network:
+//
+//   deno run -A --import-map=src/npm_import_map.json tests/bench/large_state.ts [COMMITS]
+import { PlainNode } from "../../src/mod.ts";
+import { encodeState, formatOf } from "../../src/node/node_state.ts";
+import { DEFAULT_SETTINGS } from "../../src/node/ports.ts";
+import { NEWEST_VERSION, rulesOf } from "../../src/node/versions/rules.ts";
+import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
+import { StateStore } from "../../src/storage/state_store.ts";
+import { decodeDatagram, encodePeerMessage } from "../../src/wire/datagram.ts";
+
+const commits = Number(Deno.args[0] ?? 3000);
+const OWNER = { name: "A", cluster: "bench" };
+const ROW_BYTES = 120;
+Object.assign(rulesOf(NEWEST_VERSION), { maxStateBytes: Infinity });
+
+function createNode(rows: number): PlainNode {
+  const env = { now: () => 0, random: Math.random };
+  const node = new PlainNode({ name: "A", founders: new Map([["A", "A"]]), env, settings: DEFAULT_SETTINGS });
+  const state = bootstrappedStates(["A"], undefined, NEWEST_VERSION).get("A")!;
+  const machine = Array.from({ length: rows }, (_, row) => [`key/${100_000 + row}`, "x".repeat(100), 0]);
+  node.restore({ ...state, snapshot: { ...state.snapshot, machine } });
+  return node;
+}
+
+function meanMs(count: number, run: (index: number) => void): number {
+  const startMs = performance.now();
+  for (let index = 0; index < count; index++) run(index);
+  return Number(((performance.now() - startMs) / count).toFixed(2));
+}
+
+function measure(store: StateStore, bytes: number): Record<string, number> {
+  const node = createNode(bytes / ROW_BYTES);
+  store.saveState(node.save(), OWNER);
+  const commit = meanMs(commits, (index) => {
+    node.learn({ updates: [{ key: "hot", value: String(index).padEnd(100), session: [0, "bench", index + 1] }] });
+    node.out.take();
+    store.saveState(node.save(), OWNER);
+  });
+  if (Number(node.state.sessions.read("hot")) !== commits - 1) throw new Error("the writes were not applied");
+  const fileBytes = Deno.statSync(store.path).size;
+  const verify = meanMs(5, () => store.verify());
+  const whole = meanMs(50, () => store.save(encodeState(node.save(), OWNER)));
+
+  const empty = createNode(0);
+  store.saveState(empty.save(), OWNER);
+  const catchUp = meanMs(1, () => {
+    const { instanceNumber, snapshot } = node.save();
+    const message = { type: "snapshot", instanceNumber, snapshot, lease: "none", answers: null } as const;
+    const datagram = decodeDatagram(encodePeerMessage(message, { cluster: "bench", from: "B", leaseWindowMs: 0 }));
+    if (datagram.kind !== "peer" || datagram.message.type !== "snapshot") throw new Error("the snapshot was refused");
+    empty.catchUp("B", datagram.message);
+    store.saveState(empty.save(), OWNER);
+  });
+  return {
+    "stored kB": bytes / 1000,
+    format: formatOf(node.save()),
+    "commit ms": commit,
+    "whole-state save ms": whole,
+    "catch-up ms": catchUp,
+    "file check ms": verify,
+    "file kB": Math.round(fileBytes / 1000),
+  };
+}
+
+const directory = Deno.makeTempDirSync();
+const store = StateStore.open(`${directory}/A.json`);
+try {
+  console.table([0, 250_000, 3_000_000].map((bytes) => measure(store, bytes)));
+} finally {
+  store.close();
+  Deno.removeSync(directory, { recursive: true });
+}
