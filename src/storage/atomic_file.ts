@@ -79,7 +79,7 @@ export function temporaryPath(path: string): string {
  * Replaces the content of the file (mode 0600), and returns when it is durable. Throws a `StateError` if any step fails. The old content
  * stays until the rename. The caller must hold the lock.
  */
-export function writeAtomically(machine: Machine, path: string, bytes: Uint8Array): void {
+export function writeAtomically(machine: Machine, path: string, bytes: Uint8Array, chunkBytes?: number): void {
   const { files } = machine;
   const temporary = temporaryPath(path);
   const file = step(
@@ -89,7 +89,7 @@ export function writeAtomically(machine: Machine, path: string, bytes: Uint8Arra
   );
   try {
     try {
-      step("write", temporary, () => writeAll(file, bytes));
+      step("write", temporary, () => writeAll(file, bytes, chunkBytes));
       inheritOwner(machine, temporary);
       step("sync", temporary, () => file.syncSync());
     } finally {
@@ -152,6 +152,6 @@ export function inheritOwner({ files }: Machine, path: string): void {
   }
 }
 
-export function writeAll(file: OpenedFile, bytes: Uint8Array): void {
-  for (let written = 0; written < bytes.length;) written += file.writeSync(bytes.subarray(written));
+export function writeAll(file: OpenedFile, bytes: Uint8Array, chunkBytes = Infinity): void {
+  for (let written = 0; written < bytes.length;) written += file.writeSync(bytes.subarray(written, written + chunkBytes));
 }

@@ -6,7 +6,6 @@
 // `state_copies.ts` decides which slots a save overwrites and which one recovery uses.
 //
 // Older releases write two slots and read only the first slot of each half, so the layouts are compatible in both directions.
-import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { COPIES, newestSave } from "../node/state_copies.ts";
 import { applyPatch } from "./json_patch.ts";
@@ -18,6 +17,7 @@ const [SPACE, NEWLINE, TAB] = [0x20, 0x0a, 0x09];
 /** The tab marks a slot as one of four. Otherwise half of a format 2 file would pass for a whole file with two slots. */
 const SLOT_END = [TAB, NEWLINE];
 const LOG_STUB = /^\{"format":4,"slotBytes":(\d+)\}$/;
+const TRAILER_INITIAL = "save".charCodeAt(0);
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 export const MAX_HEADER_BYTES = 80;
@@ -100,8 +100,7 @@ interface Slot {
 }
 
 /** Returns the slot with the newest save, and whether any other is corrupt or has lost a write. */
-export function newestSlot(content: Uint8Array): Slot & { isDegraded: boolean } | { damage: string } {
-  const file = Buffer.from(content.buffer, content.byteOffset, content.length);
+export function newestSlot(file: Uint8Array): Slot & { isDegraded: boolean } | { damage: string } {
   const halfBytes = file.length / 2;
   const wrongSize = { damage: `it has an invalid size of ${file.length} bytes` };
   if (halfBytes < SMALLEST_SLOT_BYTES || !Number.isInteger(Math.log2(halfBytes))) return wrongSize;
@@ -123,7 +122,7 @@ export function newestSlot(content: Uint8Array): Slot & { isDegraded: boolean } 
 }
 
 /** Decodes the slot at the start of `bytes`; `null` if it is not valid. */
-function decodeSlot(bytes: Buffer): Slot | null {
+function decodeSlot(bytes: Uint8Array): Slot | null {
   const header = checksumLineAt(bytes, 0);
   if (header === null) return null;
   const start = header.line.length + 1;
@@ -139,8 +138,10 @@ function decodeSlot(bytes: Buffer): Slot | null {
 }
 
 /** A log is valid only as a whole: accepting a prefix would turn corruption into a forgotten vote. */
-function decodeLog(bytes: Buffer, start: number, slotBytes: number): Slot | null {
-  const end = bytes.indexOf('\n{"save":', start) + 1;
+function decodeLog(bytes: Uint8Array, start: number, slotBytes: number): Slot | null {
+  // The checkpoint and the patches begin with `{"f` and `{"p`.
+  let end = start;
+  while (end > 0 && bytes[end + 2] !== TRAILER_INITIAL) end = bytes.indexOf(NEWLINE, end) + 1;
   const trailer = checksumLineAt(bytes, end);
   if (trailer === null || logTrailer(trailer.save, end, crc32(bytes.subarray(0, end))) !== trailer.line) return null;
   return { ...trailer, body: bytes.subarray(start, end - 1), isLog: true, fileSizes: [COPIES * slotBytes] };

@@ -28,6 +28,9 @@ interface WholeStates {
   copyDue: boolean;
 }
 
+/** Linux caches a large write in large folios, and each later append would dirty a whole one. So a log is created page by page. */
+const PAGE_BYTES = 4096;
+
 export const REAL_HOST: Machine = { files: Deno, os: Deno.build.os };
 
 /** Returns the path of a state file. Each cluster has a directory, and each node a file. */
@@ -177,7 +180,7 @@ export class StateStore {
     // Closing first frees the one descriptor that the next steps need, even if clients hold all others.
     this.#file?.close();
     this.#file = null;
-    writeAtomically(machine, path, bytes);
+    writeAtomically(machine, path, bytes, content instanceof StateLog ? PAGE_BYTES : undefined);
     this.#file = step("open", path, () => machine.files.openSync(path, { write: true }));
     this.#content = content;
     this.#lastSave = 0;
