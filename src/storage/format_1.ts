@@ -85,7 +85,7 @@ export function readFormat1(bytes: Uint8Array): { name: string; state: NodeState
   if (content === null) return null;
   const members = new Members(new Map(content.nodes.map((name) => [name, ""]))).save();
   const snapshot = { members, sessions: [], watermark: -1, machine: [] };
-  return { name: content.uid, state: convert(content, { memory: ID_PREFIX, snapshot }) };
+  return { name: content.uid, state: convert(content, { memory: ID_PREFIX, wasMember: false, snapshot }) };
 }
 
 /** Returns the lease window in the node's format 1 file; `null` if there is no intact one. */
@@ -129,7 +129,7 @@ function checksum(text: string): string {
   return crc32(Buffer.from(text, "utf16le")).toString(16).padStart(8, "0");
 }
 
-function convert(old: Format1, fresh: Pick<NodeState, "memory" | "snapshot">): NodeState {
+function convert(old: Format1, fresh: Pick<NodeState, "memory" | "wasMember" | "snapshot">): NodeState {
   const instanceNumber = old.instance_number;
   // An unused cluster bootstraps again. A promise counts as use, because the node may have missed the first decision.
   const isBootstrapped = instanceNumber > 0 || old.promised_id !== null;
