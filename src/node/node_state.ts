@@ -82,9 +82,7 @@ export function ownerOf(text: string): Owner {
 export function decodeState(text: string, owner: Owner): NodeState {
   const { format, cluster, node, ...state } = parse(text);
   if (format !== STATE_FORMAT && format !== LATER_FORMAT && format !== LOG_FORMAT) {
-    const message = `it has format ${
-      JSON.stringify(format)
-    }, and this program reads ${STATE_FORMAT} to ${LOG_FORMAT}`;
+    const message = `it has format ${JSON.stringify(format)}, and this program reads ${STATE_FORMAT} to ${LOG_FORMAT}`;
     throw new StateDamage("newer", `${message}: use the program that wrote it`);
   }
   if (node !== owner.name || cluster !== owner.cluster) {

@@ -153,5 +153,7 @@ export function inheritOwner({ files }: Machine, path: string): void {
 }
 
 export function writeAll(file: OpenedFile, bytes: Uint8Array, chunkBytes = Infinity): void {
-  for (let written = 0; written < bytes.length;) written += file.writeSync(bytes.subarray(written, written + chunkBytes));
+  for (let written = 0; written < bytes.length;) {
+    written += file.writeSync(bytes.subarray(written, written + chunkBytes));
+  }
 }

@@ -57,7 +57,9 @@ export function applyPatch(value: unknown, patch: Patch): unknown {
 function diffArrays(before: readonly unknown[], after: readonly unknown[]): Patch | null {
   let patch: Record<number, unknown[]> | null = null;
   for (let from = 0, to = 0;;) {
-    while (from < before.length && to < after.length && (before[from] === after[to] || equal(before[from], after[to]))) {
+    while (
+      from < before.length && to < after.length && (before[from] === after[to] || equal(before[from], after[to]))
+    ) {
       from++;
       to++;
     }

@@ -10,7 +10,9 @@ Deno.test("a patch reproduces any edit of JSON data, including key order", () =>
   const leaf = () => pick<unknown>(null, 0, 1, key(), [], {}, [key(), 0]);
   const edit = (value: unknown): unknown => {
     if (random() < 0.3) return pick(value, value, value, leaf());
-    if (Array.isArray(value)) return [...value.flatMap((item) => pick([], [edit(item)], [leaf(), item])), ...some(leaf)];
+    if (Array.isArray(value)) {
+      return [...value.flatMap((item) => pick([], [edit(item)], [leaf(), item])), ...some(leaf)];
+    }
     if (typeof value !== "object" || value === null) return leaf();
     const kept = Object.entries(value).map(([name, item]) => [name, random() < 0.1 ? undefined : edit(item)]);
     return Object.fromEntries([...pick(kept, kept, kept.toReversed()), ...some(() => [key(), leaf()])]);
@@ -19,7 +21,10 @@ Deno.test("a patch reproduces any edit of JSON data, including key order", () =>
   for (let round = 0, before: unknown = {}; round < 10_000; round++) {
     const after = edit(before);
     const patch = diff(before, after);
-    assertEquals(JSON.stringify(patch === null ? before : applyPatch(copy(before), copy(patch))), JSON.stringify(after));
+    assertEquals(
+      JSON.stringify(patch === null ? before : applyPatch(copy(before), copy(patch))),
+      JSON.stringify(after),
+    );
     before = after;
   }
 });

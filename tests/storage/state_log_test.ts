@@ -48,7 +48,9 @@ function searchCrashes(outcomes: (disk: FakeDisk, keepsNames: boolean) => Iterab
       assert(error instanceof StateError, String(error));
     }
     const check = (text: string | null) => assert(allowed.includes(text), `lost a save at call ${failAt}`);
-    for (const keepsNames of [false, true]) for (const left of outcomes(disk, keepsNames)) check(textOf(left.bytes(PATH)));
+    for (const keepsNames of [false, true]) {
+      for (const left of outcomes(disk, keepsNames)) check(textOf(left.bytes(PATH)));
+    }
     check(open(disk.afterKill()).load());
     if (disk.calls.length <= failAt) return;
   }
