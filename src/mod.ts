@@ -56,6 +56,15 @@
  * export default class MyNode extends MasterLease(Resolution(Announcing(Synchronization(ReplicatedValue)))) {}
  * ```
  *
+ * Every shipped strategy is exported, so you can choose your own combination:
+ *
+ * ```ts
+ * import { DistinguishedLearner, Following, LeadershipTransfer, MasterLease, PlainNode, SingleRoundTrip } from "@paxos/paxos";
+ *
+ * export class WithoutPhase1 extends Following(DistinguishedLearner(SingleRoundTrip(PlainNode))) {}
+ * export class WithMaster extends LeadershipTransfer(MasterLease(PlainNode)) {}
+ * ```
+ *
  * By default nodes replicate a small key-value store. You can use another state machine, such as this extension. Here node A may become master,
  * and node B only follows:
  *
