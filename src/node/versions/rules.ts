@@ -53,23 +53,28 @@ const VERSION_1: Rules = {
   sealsMessages: false,
 };
 
+/** Protocol version 2. */
+const VERSION_2: Rules = {
+  ...VERSION_1,
+  maxSessionsAtWork: MAX_ACTIVE_SESSIONS,
+  maxBytesAtWork: MAX_ACTIVE_SESSION_BYTES,
+  maxStateBytes: MAX_STATE_BYTES,
+  maxCommandBytes: MAX_COMMAND_BYTES,
+  maxResultBytes: MAX_RESULT_BYTES,
+  checksResults: true,
+  restoresState: true,
+  tellsTime: true,
+  namesMachine: true,
+  sealsMessages: true,
+};
+
+/** Protocol version 3. Its state is saved in format 4. */
+const VERSION_3: Rules = {
+  ...VERSION_2,
+};
+
 /** The rules in version order. Never change a released version; append a new one. */
-const VERSIONS: readonly Rules[] = [
-  VERSION_1,
-  {
-    ...VERSION_1,
-    maxSessionsAtWork: MAX_ACTIVE_SESSIONS,
-    maxBytesAtWork: MAX_ACTIVE_SESSION_BYTES,
-    maxStateBytes: MAX_STATE_BYTES,
-    maxCommandBytes: MAX_COMMAND_BYTES,
-    maxResultBytes: MAX_RESULT_BYTES,
-    checksResults: true,
-    restoresState: true,
-    tellsTime: true,
-    namesMachine: true,
-    sealsMessages: true,
-  },
-];
+const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3];
 
 /** The highest version that this program knows. */
 export const NEWEST_VERSION: number = VERSIONS.length;

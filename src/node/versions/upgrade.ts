@@ -48,10 +48,11 @@ export class Upgrade {
       (hello !== null && hello.version >= version && (memory === null || memory === hello.memory));
   }
 
-  /** Adds the next protocol version to an entry once all members support it. */
+  /** Adds the highest protocol version that all members support to an entry, if it is newer than the current one. */
   addTo(entry: Entry | null): Entry | null {
-    const version = this.node.state.version + 1;
     if ((entry === null && !this.#isOverdue) || !this.#isDue) return entry;
+    let version = this.#newest;
+    while (this.lacking(version).length > 0) version--;
     // Nodes admitted by this entry must support the version too.
     const isKnown = (change: MemberChange) =>
       change.kind === "remove" || change.name === this.node.name || this.knows(change.name, change.memory, version);
