@@ -5,6 +5,7 @@ import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
+import { hintKey, hintPrefix } from "./shared/hints.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
 export const get: Command = command({
@@ -37,13 +38,16 @@ export const get: Command = command({
   return await withClient(terminal, given.config, async (client, configuration) => {
     const wanted = all ? ALL_VALUES : key;
     const options = { local, timeoutMs: waitMs, ...(node && { node }), ...(wanted !== undefined && { key: wanted }) };
-    const found = await explainWait(client, configuration, terminal, client.get(options));
+    const found = await explainWait(client, configuration, terminal, client.get(options)).catch(hintKey("get", node));
     if (found.outcome !== "value") {
       terminal.note(escapeForTerminal(`${found.outcome}: ${found.reason}`));
       return found.outcome === "refused" ? EXIT.no : EXIT.unknown;
     }
     if (all) return printAll(found.value, json, terminal);
-    if (found.value === null) terminal.note("there is no value");
+    if (found.value === null) {
+      terminal.note("there is no value");
+      hintPrefix("list", key, terminal);
+    }
     const isPrinted = json
       ? terminal.print(toJson(found))
       : found.value === null || terminal.print(found.value, given.raw ? "" : "\n");

@@ -1,5 +1,6 @@
 import { UsageError } from "../platform/errors.ts";
 import { type Command, command, type CommandRegistry, EXIT, type ListedCommand } from "./shared/command.ts";
+import { kvCommandFor } from "./shared/hints.ts";
 import { asTyped, ENVIRONMENT_VARIABLES } from "./shared/self.ts";
 
 const COLUMNS = 88;
@@ -92,7 +93,8 @@ function wrap(text: string, indent: string = ""): string {
 export function refuseCommand(name: string, names: readonly string[]): never {
   const ranked = names.map((known) => ({ known, distance: known.startsWith(name) ? 0 : editDistance(name, known) }));
   const { known, distance } = ranked.sort((a, b) => a.distance - b.distance)[0]!;
-  const hint = distance > 2 ? "`paxos help` lists all commands" : `did you mean ${known}?`;
+  const meant = kvCommandFor(name) ?? (distance > 2 ? null : known);
+  const hint = meant === null ? "`paxos help` lists all commands" : `did you mean ${meant}?`;
   throw new UsageError(`there is no command ${JSON.stringify(name)}: ${hint}`);
 }
 

@@ -1,12 +1,14 @@
 import { DEFAULT_SETTINGS, type Settings } from "../node/ports.ts";
-import { builtInConfiguration, type ClusterConfiguration } from "../config/configuration.ts";
-import { osReason } from "../platform/errors.ts";
+import { builtInConfiguration, type ClusterConfiguration, parseConfiguration } from "../config/configuration.ts";
+import { isLoopback, literal, type NodeAddress, parseAddress } from "../net/addresses.ts";
+import { osReason, UsageError } from "../platform/errors.ts";
 import { newSecret, SECRET_FILE } from "../security/secret.ts";
 import { type Command, command, EXIT } from "./shared/command.ts";
 import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
 const FILE = "paxos.json";
+const DEFAULT_PORT = 1234;
 
 type Key = Exclude<keyof ClusterConfiguration, "source" | "settings">;
 
@@ -42,10 +44,14 @@ const TIME_ROWS = Object.entries(TIMES).map(([key, text]) => [
 export const init: Command = command({
   name: "init",
   summary: `write a configuration file, ${FILE}`,
-  options: { secret: `also write ${SECRET_FILE}, the shared secret of all nodes and clients` },
+  parameters: ["NAME=HOST..."],
+  options: {
+    secret: `also write ${SECRET_FILE}, the shared secret of all nodes and clients; implied if a HOST is not loopback`,
+    "state-dir DIR": "set stateDir",
+  },
   help: [
-    `Writes ${FILE} into this directory: a new cluster, with nodes A, B and C on this host. Edit the addresses, and copy the file to ` +
-    "all hosts. Existing files are never changed.",
+    `Writes ${FILE} into this directory: a new cluster, by default with nodes A, B and C on this host. HOST may end in :PORT ` +
+    `(default: ${DEFAULT_PORT}). Copy the file to all hosts. Existing files are never changed.`,
     "A cluster that other hosts can reach needs a secret: nodes then ignore unauthenticated messages. To add one to " +
     "a running cluster, use `paxos secret add`.",
   ],
@@ -55,10 +61,23 @@ export const init: Command = command({
   },
   examples: {
     "paxos init": "a cluster on this host",
-    "paxos init --secret": "a cluster on several hosts",
+    "paxos init A=host1 B=host2 C=host3": "a cluster on several hosts",
   },
-}, ({ secret }, terminal) => {
-  if (secret) {
+}, (given, terminal) => {
+  const named = given["NAME=HOST"];
+  const nodes = named.length === 0 ? builtInConfiguration.nodes : parseNodes(named);
+  const secret = given.secret ||
+    [...nodes.values()].some(({ host }) => host !== "localhost" && !literal(host)?.every(isLoopback));
+  const configuration = {
+    cluster: `cluster-${crypto.randomUUID().slice(0, 8)}`,
+    nodes: Object.fromEntries(nodes),
+    ...(secret && { secretFile: SECRET_FILE }),
+    stateDir: given["state-dir"],
+  };
+  const text = `${JSON.stringify(configuration, null, 2)}\n`;
+  parseConfiguration(text, `the new ${FILE}`);
+  // Only a bare --secret may add to an existing configuration.
+  if (secret && (!exists(FILE) || (named.length === 0 && configuration.stateDir === undefined))) {
     if (!write(terminal, SECRET_FILE, newSecret(), 0o600)) return EXIT.no;
     terminal.print(`wrote ${SECRET_FILE}: copy it to all nodes and clients, readable by its owner only (mode 0600)`);
     if (exists(FILE)) {
@@ -66,15 +85,29 @@ export const init: Command = command({
       return EXIT.done;
     }
   }
-  const configuration = {
-    cluster: `cluster-${crypto.randomUUID().slice(0, 8)}`,
-    nodes: Object.fromEntries(builtInConfiguration.nodes),
-    ...(secret && { secretFile: SECRET_FILE }),
-  };
-  if (!write(terminal, FILE, `${JSON.stringify(configuration, null, 2)}\n`)) return EXIT.no;
-  terminal.print(asTyped(`wrote ${FILE}: give it to all nodes, then start each of them: paxos serve A`));
+  if (!write(terminal, FILE, text)) return EXIT.no;
+  const [first] = nodes.keys();
+  terminal.print(asTyped(`wrote ${FILE}: give it to all nodes, then start each of them: paxos serve ${first}`));
   return EXIT.done;
 });
+
+/** Nodes that share a host and name no port get consecutive ones. */
+function parseNodes(words: readonly string[]): Map<string, NodeAddress> {
+  const nodes = new Map<string, NodeAddress>();
+  for (const word of words) {
+    const [, name, address] = /^([^=]+)=(.+)$/.exec(word) ?? [];
+    if (name === undefined || address === undefined) {
+      throw new UsageError(`${JSON.stringify(word)} is not NAME=HOST: write, for example, A=10.0.0.5 or A=db1:1234`);
+    }
+    if (nodes.has(name)) throw new UsageError(`node ${name} is given twice`);
+    const host = address.replace(/^\[(.*)\]$/, "$1");
+    const taken = [...nodes.values()].filter((node) => node.host === host).map(({ port }) => port);
+    let port = DEFAULT_PORT;
+    while (taken.includes(port)) port++;
+    nodes.set(name, parseAddress(address) ?? { host, port });
+  }
+  return nodes;
+}
 
 function write(terminal: Terminal, path: string, text: string, mode?: number): boolean {
   try {

@@ -1,4 +1,4 @@
-import type { ProposeOutcome } from "../client/client.ts";
+import type { PaxosClient, ProposeOutcome } from "../client/client.ts";
 import { outcomeToJson } from "../http/json.ts";
 import { jsonBytes, MAX_COMMAND_BYTES, tooLarge } from "../node/state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
@@ -7,13 +7,16 @@ import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
+import { hintKey, hintPrefix } from "./shared/hints.ts";
 import { onStopSignal } from "./shared/signals.ts";
 import type { Terminal } from "./shared/terminal.ts";
+
+const MEMBERS_TIMEOUT_MS = 500;
 
 export const propose: Command = command({
   name: "propose",
   summary: "set a value, and wait for the outcome",
-  parameters: ["NODE", "VALUE?"],
+  parameters: ["NODE?", "VALUE?"],
   options: {
     "key KEY": "the key to set (default: the unnamed value)",
     delete: "delete the value; omit VALUE",
@@ -26,7 +29,7 @@ export const propose: Command = command({
     ...CONFIG,
   },
   help: [
-    "NODE is the node to ask. The command returns when a majority of the nodes has saved the value.",
+    "Without NODE, any node may answer; VALUE must then not be a node's name. The command returns when a majority of the nodes has saved the value.",
     "If VALUE is `-`, it is read from standard input, as UTF-8 text. Write -- before a value that begins with a dash.",
     "Prints one of these lines:\n" +
     "  chosen INSTANCE VALUE   the value is set (exit code 0)\n" +
@@ -34,7 +37,7 @@ export const propose: Command = command({
     "  unknown: REASON         no answer came in time; the value may still be set (3)",
   ],
   examples: {
-    "paxos propose A hello": "set the value through node A",
+    "paxos propose hello": "set the value through any node",
     "paxos propose B v2 --expect v1": "set v2 only if the value is still v1",
     "paxos propose A on --key dark-mode": "set the key dark-mode",
     "paxos propose A - < notes.txt": "store a small file",
@@ -43,20 +46,33 @@ export const propose: Command = command({
   const condition = conditionOf(given.expect, given["expect-none"], given["expect-instance"]);
   const waitMs = timeoutMs(given.timeout);
   const { key } = given;
-  const value = await valueOf(given.VALUE, given.delete, terminal);
+  const isValueAlone = given.VALUE === undefined && !given.delete;
+  const [node, typed] = isValueAlone ? [undefined, given.NODE] : [given.NODE, given.VALUE];
+  const value = await valueOf(typed, given.delete, terminal);
   const problem = tooLarge(jsonBytes({ value, ...(key !== undefined && { key }), ...condition }));
   if (problem !== null) throw new UsageError(problem);
   const others = [key, given.timeout, ...Object.values(condition)].some((option) => option !== undefined);
   if (given["no-wait"] && (value === null || given.json || others)) {
     throw new UsageError("--no-wait takes only NODE, VALUE and --config, because it does not report an outcome");
   }
+  if (given["no-wait"] && node === undefined) throw new UsageError("--no-wait needs both NODE and VALUE");
   return await withClient(terminal, given.config, async (client, configuration) => {
-    if (given["no-wait"] && value !== null) {
-      await client.proposeWithoutAnswer(given.NODE, value);
+    if (isValueAlone && await isNodeName(client, typed!)) {
+      throw new UsageError(`${typed} is a node: give either VALUE or --delete. To store its name, write it twice`);
+    }
+    if (given["no-wait"]) {
+      await client.proposeWithoutAnswer(node!, value!);
       return EXIT.done;
     }
-    const options = { node: given.NODE, timeoutMs: waitMs, ...(key !== undefined && { key }), ...condition };
-    const outcome = await orInterruption(explainWait(client, configuration, terminal, client.propose(value, options)));
+    const options = {
+      ...(node !== undefined && { node }),
+      timeoutMs: waitMs,
+      ...(key !== undefined && { key }),
+      ...condition,
+    };
+    const proposing = client.propose(value, options).catch(hintKey(value === null ? "del" : "put", node));
+    const outcome = await orInterruption(explainWait(client, configuration, terminal, proposing));
+    if (value === null) hintPrefix("del", key, terminal);
     terminal.print(
       given.json ? JSON.stringify(outcomeToJson(value, outcome)) : escapeForTerminal(outcomeText(value, outcome)),
     );
@@ -64,6 +80,14 @@ export const propose: Command = command({
     return { chosen: EXIT.done, not_chosen: EXIT.no, unknown: EXIT.unknown }[outcome.outcome];
   });
 });
+
+/** Members that joined later are not in the configuration, so this also asks the first node that answers. */
+async function isNodeName(client: PaxosClient, word: string): Promise<boolean> {
+  if (!client.nodes.includes(word)) {
+    await Promise.race(client.nodes.map((node) => client.status(node, { timeoutMs: MEMBERS_TIMEOUT_MS })));
+  }
+  return client.nodes.includes(word);
+}
 
 interface Condition {
   readonly expect?: string | null;

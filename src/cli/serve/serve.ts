@@ -1,6 +1,6 @@
 import { EventFeed } from "../../http/event_feed.ts";
 import type { HttpService } from "../../http/http_service.ts";
-import { loadConfiguration } from "../../config/configuration.ts";
+import { type ClusterConfiguration, loadConfiguration } from "../../config/configuration.ts";
 import { ReportedError, UsageError } from "../../platform/errors.ts";
 import type { NodeLog } from "../../server/log.ts";
 import { logLine } from "../../http/event_json.ts";
@@ -10,6 +10,7 @@ import type { Given } from "../shared/arguments.ts";
 import { type Command, command, CONFIG, type Description, EXIT } from "../shared/command.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
+import { singleNode } from "./development.ts";
 import { httpAccess, parseHttpAddress } from "./http_address.ts";
 import { LogWriter } from "./log_writer.ts";
 import { nodeLog } from "./node_log.ts";
@@ -21,13 +22,15 @@ import { secretWarnings } from "../../security/secret.ts";
 /** How long to wait for the log to flush at exit. */
 const FLUSH_MS = 500;
 const CLUSTER_CHECK_MS = 250;
+const DEV_HTTP_PORT = "8080";
 
 const DESCRIPTION = {
   name: "serve",
   summary: "run one node of a cluster",
-  parameters: ["NODE"],
+  parameters: ["NODE?"],
   options: {
     ...CONFIG,
+    dev: `for development: run a one-node cluster with HTTP on port ${DEV_HTTP_PORT}, and delete its state at exit`,
     "state-dir DIR": "where to keep the state (default: stateDir in the configuration, else a directory of this user)",
     master: "elect one node as master, which answers faster; switch it on or off one node at a time",
     join: "wait until a running cluster admits this node, even under a new name; never start a new cluster",
@@ -55,6 +58,7 @@ const DESCRIPTION = {
     "saved state. If that is lost, the other nodes readmit it automatically.",
   ],
   examples: {
+    "paxos serve --dev": "one node to develop against; needs no NODE",
     "paxos serve A": "the first node; run B and C in two more terminals, then: paxos status",
     "paxos serve A --quiet --state-dir /var/lib/paxos": "as a service",
     "paxos serve D --join": "add a node to a running cluster",
@@ -66,17 +70,38 @@ const DESCRIPTION = {
 export const serve: Command = command(DESCRIPTION, async (given, terminal) => {
   // A node that has failed must exit even if nobody reads its errors, so that its supervisor restarts it.
   terminal.unblockNotes?.();
+  if (given.NODE === undefined && !given.dev) throw new UsageError("NODE is missing; for a single node, use --dev");
+  if (given.dev && (given.join || given["state-dir"] !== undefined)) {
+    throw new UsageError("--dev starts a new cluster with temporary state: leave out --join and --state-dir");
+  }
+  let name = given.NODE;
   try {
-    return await runNode(given, terminal);
+    const configuration = loadConfiguration({ configFile: given.config, env: (name) => terminal.env(name) });
+    name ??= [...configuration.nodes.keys()][0]!;
+    if (!given.dev) return await runNode(name, configuration, given, terminal);
+    const single = singleNode(configuration, name);
+    const directory = Deno.makeTempDirSync({ prefix: "paxos-dev-" });
+    const defaults = {
+      http: given.http ?? DEV_HTTP_PORT,
+      quiet: given.quiet || !given.verbose,
+      "state-dir": directory,
+    };
+    return await runNode(name, single, { ...given, ...defaults }, terminal)
+      .finally(() => Deno.removeSync(directory, { recursive: true }));
   } catch (error) {
     if (given.log !== "json" || !(error instanceof ReportedError) || error instanceof UsageError) throw error;
-    terminal.note(logLine(given.NODE, "error", { text: error.message, exit_code: error.exitCode }));
+    terminal.note(logLine(name ?? "", "error", { text: error.message, exit_code: error.exitCode }));
     return error.exitCode;
   }
 });
 
-async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Promise<number> {
-  const { NODE: name, log: format = "text" } = given;
+async function runNode(
+  name: string,
+  configuration: ClusterConfiguration,
+  given: Given<typeof DESCRIPTION>,
+  terminal: Terminal,
+): Promise<number> {
+  const { log: format = "text" } = given;
   if (format !== "text" && format !== "json") {
     throw new UsageError(`--log is ${JSON.stringify(format)}: use text or json`);
   }
@@ -85,7 +110,6 @@ async function runNode(given: Given<typeof DESCRIPTION>, terminal: Terminal): Pr
   const access = httpAccess(given);
   // Imported lazily, so that a node without HTTP spends no memory on the HTTP and client code.
   const httpModule = httpAddress && await import("../../http/http_service.ts");
-  const configuration = loadConfiguration({ configFile: given.config, env: (name) => terminal.env(name) });
   const output = new LogWriter((text) => terminal.write(text));
   // Redirected text logs get timestamps. JSON lines already have them.
   const hasTimestamps = format === "text" && !terminal.isInteractive;

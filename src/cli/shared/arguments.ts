@@ -96,11 +96,11 @@ export function positiveNumber(name: string, text: string, max: number = 1_000_0
   throw new UsageError(`${name} is ${JSON.stringify(text)}: use a number above 0, at most ${max}`);
 }
 
-const UNIT_SECONDS: Readonly<Record<string, number>> = { "": 1, s: 1, m: 60, h: 3600, d: 86_400 };
+const UNIT_SECONDS: Readonly<Record<string, number>> = { "": 1, ms: 0.001, s: 1, m: 60, h: 3600, d: 86_400 };
 
 /** Parses a time, such as `90`, `1.5h` or `10m`, and returns it in milliseconds. Without a unit it is in seconds. */
 export function duration(name: string, text: string, minSeconds: number, maxSeconds: number): number {
-  const [, number, unit] = /^(\d+\.?\d*|\.\d+)([smhd]?)$/.exec(text) ?? [];
+  const [, number, unit] = /^(\d+\.?\d*|\.\d+)(ms|[smhd]?)$/.exec(text) ?? [];
   const seconds = Number(number) * UNIT_SECONDS[unit ?? ""]!;
   if (seconds >= minSeconds && seconds <= maxSeconds) return Math.round(seconds * 1000);
   throw new UsageError(

@@ -1,12 +1,12 @@
 // Functions for commands that talk to a cluster.
 import { PaxosClient } from "../../client/client.ts";
 import { type ClusterConfiguration, loadConfiguration } from "../../config/configuration.ts";
-import { positiveNumber } from "./arguments.ts";
+import { duration } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
 import { secretWarnings } from "../../security/secret.ts";
 import { escapeForTerminal } from "./escape.ts";
 
-export const TIMEOUT = { "timeout SECONDS": "how long to wait for the outcome (default: 5)" } as const;
+export const TIMEOUT = { "timeout SECONDS": "how long to wait, such as 500ms or 1m (default: 5s)" } as const;
 
 const MAX_TIMEOUT_SECONDS = 86_400;
 
@@ -35,6 +35,8 @@ export async function withClient<T>(
 }
 
 /** The value of `--timeout`, in milliseconds: at least 1. */
-export function timeoutMs(seconds: string = "5"): number {
-  return Math.max(Math.round(positiveNumber("--timeout", seconds, MAX_TIMEOUT_SECONDS) * 1000), 1);
+export function timeoutMs(time: string = "5"): number {
+  // Released versions round less than a millisecond up.
+  const isTiny = /^0*\.000\d*[1-9]\d*$/.test(time);
+  return isTiny ? 1 : duration("--timeout", time, 0.001, MAX_TIMEOUT_SECONDS);
 }

@@ -134,7 +134,8 @@ export function adviceOf(reports: readonly NodeReport[], configuration: ClusterC
   const { source, nodes, join } = configuration;
   const answers = answersOf(reports);
   const members = membersOf(reports);
-  if (members.length === 0 || source === builtInConfiguration.source) return [];
+  // A single member is a development cluster, which no configuration can describe.
+  if (members.length <= 1 || source === builtInConfiguration.source) return [];
   if (
     answers.length === reports.length &&
     answers.every(({ troubles }) => troubles.some(({ kind }) => kind === "waiting"))
