@@ -220,6 +220,10 @@ export type {
   ExplainedResult,
   ExplainRequest,
   GetRequest,
+  LeasesRequest,
+  LeasesResult,
+  ListedResult,
+  ListRequest,
   /** @deprecated */ OPEN_ID,
   OpenedResult,
   OpenRequest,
@@ -235,11 +239,27 @@ export type {
   StaleKeyClient,
   StatusRequest,
   StatusResult,
+  StoreUsage,
   UpdatesResult,
   ValueResult,
   VersionReport,
   WatchRequest,
 } from "./node/requests.ts";
+export type {
+  CheckStep,
+  DeleteStep,
+  GrantStep,
+  KeyAttributes,
+  KeyConditions,
+  KeyLease,
+  LeaseOptions,
+  RenewStep,
+  RevokeStep,
+  Row,
+  SetStep,
+  Step,
+  StepFailure,
+} from "./node/state/steps.ts";
 export type { /** @deprecated */ NEWEST_VERSION, Rules, /** @deprecated */ rulesOf } from "./node/versions/rules.ts";
 export type { Voter, VoterStatus } from "./node/membership/voter.ts";
 export type { VoterNode } from "./node/membership/voter_node.ts";

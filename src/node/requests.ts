@@ -4,6 +4,7 @@ import type { Decision } from "./decisions.ts";
 import type { Update } from "./entry.ts";
 import type { Member } from "./membership/members.ts";
 import type { Diagnostic } from "./diagnostic.ts";
+import type { KeyLease, Row, StepFailure } from "./state/steps.ts";
 
 /** A client whose request IDs begin like this ignores unknown keys in responses. */
 export const OPEN_ID = "+";
@@ -37,10 +38,34 @@ export interface GetRequest extends Request<"get"> {
   readonly timeoutMs: number;
 }
 
+/** Reads a key or a prefix of the built-in store, with metadata. Needs protocol version 3. */
+export interface ListRequest extends Request<"list"> {
+  /** The key or prefix. */
+  readonly key: string;
+  /** Whether to read all keys that begin with `key`. The empty prefix includes the default key. */
+  readonly prefix: boolean;
+  /** Whether to send empty values. */
+  readonly keysOnly?: boolean;
+  /** Whether the node may answer at once with its own state, which may be out of date. */
+  readonly local: boolean;
+  /** How long the node may try, in milliseconds. */
+  readonly timeoutMs: number;
+}
+
+/** Reads the leases of the built-in store, linearizably. Needs protocol version 3. */
+export interface LeasesRequest extends Request<"leases"> {
+  /** The ID of the only lease of interest. */
+  readonly lease?: string;
+  /** How long the node may try, in milliseconds. */
+  readonly timeoutMs: number;
+}
+
 /** Waits for updates from an instance on. */
 export interface WatchRequest extends Request<"watch"> {
   /** The key to watch. Absent for the default key. */
   readonly key?: string;
+  /** Watches all keys that begin with `key`. Each instance that changes any of them is reported once, with `null`. */
+  readonly prefix?: boolean;
   /** The first instance of interest. `null` asks where the next updates will be. */
   readonly from: number | null;
   /** How long the node shall wait, in milliseconds. */
@@ -74,6 +99,8 @@ export type ClientRequest =
   | OpenRequest
   | ProposeRequest
   | GetRequest
+  | ListRequest
+  | LeasesRequest
   | WatchRequest
   | StatusRequest
   | ExplainRequest
@@ -101,6 +128,14 @@ export interface ProposedResult extends Result<"proposed"> {
   readonly text: string | null;
   /** The error code of `not_chosen`. Older nodes omit it, and newer ones may add codes. */
   readonly cause?: string;
+  /** The revision of a chosen update, also after a retry. Absent before protocol version 3 and for custom state machines. */
+  readonly revision?: number;
+  /** Whether a later write in the same instance replaced this one's value. Only `revision` is a safe condition then. */
+  readonly replaced?: boolean;
+  /** The index of the step that made a transaction fail, counted from 0. `cause` is then `condition`. */
+  readonly failedStep?: number;
+  /** Why that step failed. */
+  readonly failure?: StepFailure;
 }
 
 /** Answers `get`. */
@@ -113,6 +148,29 @@ export interface ValueResult extends Result<"value"> {
   readonly nodeInstanceNumber: number;
   /** How the value was read. */
   readonly read: "linearizable" | "local";
+}
+
+/** Answers `list`. To follow changes, watch from `nodeInstanceNumber`, and list again after an update or a gap. */
+export interface ListedResult extends Result<"listed"> {
+  /** The matching keys, in the order of their UTF-8 bytes. */
+  readonly rows: readonly Row[];
+  /**
+   * A positive number that grows whenever the answer changes, also by a deletion. It is the revision of a single key
+   * that exists. Otherwise, deletions of many other keys can raise it too.
+   */
+  readonly revision: number;
+  /** The current instance of the node. The answer reflects all earlier ones. */
+  readonly nodeInstanceNumber: number;
+  /** How the keys were read. */
+  readonly read: "linearizable" | "local";
+}
+
+/** Answers `leases`. */
+export interface LeasesResult extends Result<"leases"> {
+  /** The leases, oldest first. */
+  readonly leases: readonly KeyLease[];
+  /** A positive number that grows whenever a lease is granted or ends. */
+  readonly revision: number;
 }
 
 /** Answers `watch`. */
@@ -165,6 +223,24 @@ export interface StatusResult extends Result<"status"> {
   readonly secrets?: SecretsReport;
   /** The state machine's name and version. Absent for the default, `Values`. */
   readonly machine?: VersionReport & { readonly name: string };
+  /** How full the store is. Absent from nodes that do not support protocol version 3. */
+  readonly usage?: StoreUsage;
+}
+
+/** The size of the replicated state, and its limits. */
+export interface StoreUsage {
+  /** The size of all keys and values, or of a custom state machine's state. */
+  readonly bytes: number;
+  /** The size beyond which writes that add data are refused. Keys with a lease may exceed it a little. */
+  readonly maxBytes: number;
+  /** The number of keys; 0 for a custom state machine. */
+  readonly keys: number;
+  /** The number of key leases. */
+  readonly leases: number;
+  /** The size of the key leases. */
+  readonly leaseBytes: number;
+  /** The size beyond which grants are refused. */
+  readonly maxLeaseBytes: number;
 }
 
 /** The progress of a protocol or state machine upgrade. */
@@ -223,7 +299,10 @@ export interface ExplainedResult extends Result<"explained"> {
 export interface RefusedResult extends Result<"refused"> {
   /** The problem, and what to do. */
   readonly reason: string;
-  /** The error code, if the refusal has one. Older nodes omit it, and newer ones may add codes. */
+  /**
+   * The error code, if the refusal has one. Older nodes omit it, and newer ones may add codes. `unsupported` means that
+   * the operation needs a newer protocol version or the built-in store.
+   */
   readonly cause?: string;
 }
 
@@ -240,6 +319,8 @@ export type ClientResult =
   | OpenedResult
   | ProposedResult
   | ValueResult
+  | ListedResult
+  | LeasesResult
   | UpdatesResult
   | StatusResult
   | ExplainedResult

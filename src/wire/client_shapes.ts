@@ -2,17 +2,23 @@
 // responses, for forward compatibility.
 import { listOf, oneOf, orNull, record, type Shape, text, tuple, typed, variant, whole } from "./shapes.ts";
 import { member, name, proposalId, update } from "./peer_shapes.ts";
+import { keyLease, leaseId, revision, row } from "./store_shapes.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const timeoutMs = whole(0, DAY_MS);
 const requestId = text(64, 1);
+const flag = typed("boolean");
 
 export const clientRequest: Shape = variant("operation", {
   open: (operation) => record({ ...operation, requestId }),
   propose: (operation) => record({ ...operation, requestId, update: update("refuse"), timeoutMs }),
   // The key limit is higher here, because a state machine query encodes its argument in the key.
   get: (operation) => record({ ...operation, requestId, local: typed("boolean"), timeoutMs }, { key: text(4000) }),
-  watch: (operation) => record({ ...operation, requestId, from: orNull(whole()), timeoutMs }, { key: text(200) }),
+  list: (operation) =>
+    record({ ...operation, requestId, key: text(200), prefix: flag, local: flag, timeoutMs }, { keysOnly: flag }),
+  leases: (operation) => record({ ...operation, requestId, timeoutMs }, { lease: leaseId }),
+  watch: (operation) =>
+    record({ ...operation, requestId, from: orNull(whole()), timeoutMs }, { key: text(200), prefix: flag }),
   status: (operation) => record({ ...operation, requestId, reach: typed("boolean") }),
   explain: (operation) => record({ ...operation, requestId, instanceNumber: whole() }),
   remove: (operation) => record({ ...operation, requestId, member: name, memory: orNull(name), timeoutMs }),
@@ -45,6 +51,14 @@ const secrets = openRecord({
   allowsSigned: typed("boolean"),
   stragglers: listOf(staleKeyClient),
 });
+const usage = openRecord({
+  bytes: whole(),
+  maxBytes: whole(),
+  keys: whole(),
+  leases: whole(),
+  leaseBytes: whole(),
+  maxLeaseBytes: whole(),
+});
 
 const response =
   (fields: Readonly<Record<string, Shape>>, optional?: Readonly<Record<string, Shape>>) =>
@@ -58,13 +72,20 @@ export const clientResponse: Shape = variant("result", {
     outcome: oneOf("chosen", "not_chosen", "unknown"),
     instanceNumber: maybeWhole,
     text: maybeText,
-  }, { cause: text() }),
+  }, { cause: text(), revision, replaced: flag, failedStep: whole(), failure: text() }),
   value: response({
     value: maybeText,
     instanceNumber: maybeWhole,
     nodeInstanceNumber: whole(),
     read: oneOf("linearizable", "local"),
   }),
+  listed: response({
+    rows: listOf(row),
+    revision,
+    nodeInstanceNumber: whole(),
+    read: oneOf("linearizable", "local"),
+  }),
+  leases: response({ leases: listOf(keyLease("remove")), revision }),
   updates: response({ from: whole(), next: whole(), updates: listOf(tuple([whole(), maybeText])) }),
   status: response({
     nodeInstanceNumber: whole(),
@@ -81,7 +102,7 @@ export const clientResponse: Shape = variant("result", {
     members: listOf(member("remove")),
     peers: listOf(peer),
     troubles: listOf(diagnostic),
-  }, { rules, memory: name, secrets, machine, voters: listOf(name) }),
+  }, { rules, memory: name, secrets, machine, voters: listOf(name), usage }),
   explained: response({ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }),
   refused: response({ reason: text() }, { cause: text() }),
   redirected: response({ master: name, address: text(300) }),

@@ -4,9 +4,9 @@ import { excerptOf } from "../node/state/limits.ts";
 
 /** The response keys added after protocol version 1, by result type. */
 const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
-  status: ["rules", "memory", "secrets", "machine", "voters"],
+  status: ["rules", "memory", "secrets", "machine", "voters", "usage"],
   explained: ["members"],
-  proposed: ["cause"],
+  proposed: ["cause", "revision", "replaced", "failedStep", "failure"],
   refused: ["cause"],
 };
 

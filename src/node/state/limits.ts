@@ -24,6 +24,18 @@ export const MAX_STATE_BYTES = 300_000;
 /** The largest command as JSON, in bytes. */
 export const MAX_COMMAND_BYTES = 300_000;
 
+/** The largest transaction as JSON. It can write a full store of the shortest keys, with a condition on each. */
+export const MAX_TRANSACTION_BYTES = 1_300_000;
+
+/** Room beyond `MAX_STATE_BYTES` for keys with a lease, so that a full store does not block locks. */
+export const LEASED_RESERVE_BYTES = 20_000;
+
+/** Maximum size of all key leases as JSON. They do not count towards `MAX_STATE_BYTES`. */
+export const MAX_LEASE_BYTES = 150_000;
+
+/** The longest lifetime or lock delay of a key lease: a year. */
+export const MAX_LEASE_MS: number = 365 * 24 * 60 * 60 * 1000;
+
 /** Maximum JSON size of a batch of updates. A larger update gets its own entry. */
 export const MAX_ENTRY_BYTES: number = MAX_DATAGRAM_BYTES - 10 * ENVELOPE_BYTES;
 

@@ -1,6 +1,7 @@
 // Computes JSON sizes without serializing. They must be exact, because all nodes evict sessions based on them.
 import type { Update } from "../entry.ts";
 import { jsonBytes } from "./limits.ts";
+import type { KeyAttributes } from "./steps.ts";
 
 /** A character that JSON escapes, or that takes several bytes. */
 const SPECIAL = /[^ !#-[\]-~]/;
@@ -46,4 +47,15 @@ export function updateBytes(update: Update): number {
     if (value !== undefined) bytes += key.length + '"":,'.length + valueBytes(value);
   }
   return bytes;
+}
+
+/**
+ * Returns what a key counts towards the store's limit from protocol version 3 on. Revisions are free, so that a
+ * backup always fits again. A key that has a lease, or was ever acquired, pays a flat rate, so that a release never grows it.
+ */
+export function storedBytes(key: string, value: string, attributes?: KeyAttributes): number {
+  const bytes = valueBytes(key) + valueBytes(value) + "[,,0],".length;
+  if (attributes === undefined) return bytes;
+  const { binary, flags, lease, lockIndex } = attributes;
+  return bytes + (binary ? 16 : 0) + (flags ? 32 : 0) + (lease || lockIndex ? 80 : 0);
 }

@@ -1,0 +1,64 @@
+// Schemas of transactions and of the records of the built-in store.
+import { keyError, MAX_LEASE_MS } from "../node/state/limits.ts";
+import type { Step } from "../node/state/steps.ts";
+import { listOf, oneOf, record, type Shape, text, tuple, typed, type UnknownKeys, variant, whole } from "./shapes.ts";
+
+const flag = typed("boolean");
+export const revision: Shape = whole(0, Number.MAX_SAFE_INTEGER);
+
+function matching(isValid: (text: string) => boolean, description: string): Shape {
+  return (json) => typeof json === "string" && isValid(json) ? null : ` must be ${description}`;
+}
+
+export const leaseId: Shape = matching((id) => /^[\w-]{1,40}$/.test(id), "1 to 40 letters, digits, - or _");
+const flags = matching(
+  (digits) => /^(0|[1-9]\d{0,19})$/.test(digits) && BigInt(digits) < 2n ** 64n,
+  "an unsigned 64-bit number, as decimal text",
+);
+const conditions = { ifRevision: revision, ifValue: text(), ifExists: flag, ifLease: leaseId };
+const leaseOptions = {
+  ttlMs: whole(1, MAX_LEASE_MS),
+  behavior: oneOf("delete", "release"),
+  lockDelayMs: whole(0, MAX_LEASE_MS),
+  endsWhenEmpty: flag,
+  name: text(200),
+  note: text(200),
+};
+
+const key = text();
+const stepFields = variant("op", {
+  set: (op) =>
+    record(
+      { ...op, key, value: text() },
+      { ...conditions, binary: flag, flags, lease: leaseId, acquire: flag, keepLease: flag },
+    ),
+  delete: (op) => record({ ...op, key }, { ...conditions, prefix: flag }),
+  check: (op) => record({ ...op, key }, conditions),
+  grant: (op) => record({ ...op, lease: leaseId }, leaseOptions),
+  renew: (op) => record({ ...op, lease: leaseId }),
+  revoke: (op) => record({ ...op, lease: leaseId }),
+});
+
+/** Returns why the fields of a step do not go together. */
+function conflictIn(step: Step): string | null {
+  if (!("key" in step)) return null;
+  const isPrefix = step.op === "delete" && step.prefix === true;
+  const invalid = isPrefix && step.key === "*" ? null : keyError(step.key);
+  if (invalid !== null) return `.key is invalid: ${invalid}`;
+  if (isPrefix && Object.keys(conditions).some((name) => name in step)) return ".prefix allows no conditions";
+  if (step.op !== "set") return null;
+  if (step.acquire && step.lease === undefined) return ".acquire needs a lease";
+  if (step.keepLease && step.lease !== undefined) return ".keepLease allows no lease";
+  const isValid = !step.binary || (step.value.length % 4 === 0 && /^[A-Za-z\d+/]*={0,2}$/.test(step.value));
+  return isValid ? null : ".value must be padded base64";
+}
+
+/** The steps of a transaction. Unknown fields are refused everywhere, because ignoring one could drop a condition. */
+export const steps: Shape = listOf((json) => stepFields(json) ?? conflictIn(json as Step));
+
+const attributes = record({}, { binary: flag, flags, lease: leaseId, lockIndex: whole() }, "remove");
+export const row: Shape = tuple([text(), text(), whole(), whole(), revision, attributes], 3);
+
+export function keyLease(unknownKeys: UnknownKeys): Shape {
+  return record({ id: leaseId, createRevision: revision, revision }, leaseOptions, unknownKeys);
+}
