@@ -57,7 +57,7 @@ Deno.test("golden: a node that is behind is read", async (t) => {
   await t.assertSnapshot(cluster.trace.join("\n"));
 });
 
-Deno.test("golden: two nodes found a cluster", async (t) => {
+Deno.test("golden: two nodes bootstrap a cluster", async (t) => {
   const cluster = quiet({ nodes: ["A", "B"], founded: false });
   cluster.start("A");
   cluster.run(50);

@@ -22,18 +22,18 @@ Deno.test("the next update carries the protocol upgrade once all members support
   assertEquals(cluster.node("A").upgrade.report, { version: 1, next: 2, lacking: [] });
   cluster.propose("A", "x");
   cluster.run(100);
-  assertEquals(cluster.chain.get(1)?.version, 2);
-  assertEquals(cluster.nodes.map(({ state }) => state.version), [2, 2, 2]);
+  assertEquals(cluster.chain.get(1)?.version, NEWEST_VERSION);
+  assertEquals(cluster.nodes.map(({ state }) => state.version), Array(3).fill(NEWEST_VERSION));
   cluster.propose("B", "y");
   cluster.run(100);
   assertEquals(cluster.chain.get(2)?.version, undefined);
-  assertEquals(formats(cluster), [3, 3, 3]);
+  assertEquals(formats(cluster), [4, 4, 4]);
 });
 
 Deno.test("an idle cluster upgrades its protocol version", () => {
   const cluster = upgrading();
   cluster.run(5_000);
-  assertEquals(cluster.nodes.map(({ state }) => state.version), [2, 2, 2]);
+  assertEquals(cluster.nodes.map(({ state }) => state.version), Array(3).fill(NEWEST_VERSION));
   assert(cluster.chain.size <= 3, `${cluster.chain.size} instances`);
 });
 
@@ -73,7 +73,7 @@ Deno.test("a member that is down blocks the protocol upgrade until it is removed
   assertEquals(cluster.node("A").state.version, 1);
   cluster.request("A", { operation: "remove", requestId: "r", member: "C", memory, timeoutMs: 5000 });
   cluster.run(10_000);
-  assertEquals(cluster.nodes.map(({ state }) => state.version), [2, 2]);
+  assertEquals(cluster.nodes.map(({ state }) => state.version), [NEWEST_VERSION, NEWEST_VERSION]);
 });
 
 Deno.test("a protocol version 1 node is not admitted after the upgrade", () => {
