@@ -4,7 +4,7 @@ import type { AcceptMessage, PaxosMessage } from "../paxos/messages.ts";
 import { compareProposalIds, type ProposalId, sameProposalId } from "../paxos/proposal_id.ts";
 import { Components } from "./components.ts";
 import type { Entry } from "./entry.ts";
-import { deliver, reasonToDrop, route } from "./inbound.ts";
+import { deliver, reasonToDrop, route, serve } from "./inbound.ts";
 import { invariant } from "./invariant.ts";
 import * as lifecycle from "./lifecycle.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "./messages.ts";
@@ -30,7 +30,7 @@ export class Chain extends Components {
   step(input: Input): void {
     if (input.kind === "start") this.start();
     if (input.kind === "timer") this.timerFired(input.name);
-    if (input.kind === "request") this.clients.receive(input.from, input.request);
+    if (input.kind === "request") serve(this, input.from, input.request);
     if (input.kind === "message") deliver(this, input.from, input.message);
     this.#deliverToSelf();
   }

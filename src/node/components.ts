@@ -4,6 +4,7 @@ import { ClusterTime } from "./state/cluster_time.ts";
 import { Decisions } from "./decisions.ts";
 import type { Entry } from "./entry.ts";
 import { Bootstrap } from "./membership/bootstrap.ts";
+import { Identity } from "./membership/identity.ts";
 import { IdleSessions } from "./state/idle_sessions.ts";
 import { Heartbeats } from "./peers/heartbeats.ts";
 import { LeaseGuard } from "./lease_guard.ts";
@@ -38,7 +39,7 @@ export abstract class Components extends Hooks {
     new Sessions(this.options.createMachine?.() ?? new Values(), this.options.maxSessions),
   );
   /** Effects waiting for the effect loop. */
-  readonly out: Outbox = new Outbox(this.name, (to, message) => this.foundings.maySend(to, message));
+  readonly out: Outbox = new Outbox(this.name, (to, message) => this.foundings.maySend(to, message), this.state);
   /** Decides whether this node has a vote. */
   readonly seat: Voter = new Voter(this);
   /** Updates and membership changes waiting to be chosen. */
@@ -51,6 +52,8 @@ export abstract class Components extends Hooks {
   readonly introductions: Heartbeats = new Heartbeats(this);
   /** Rejects peers from a separately bootstrapped cluster. */
   readonly foundings: Bootstrap = new Bootstrap(this);
+  /** Chooses and checks the cluster ID. */
+  readonly identity: Identity = new Identity(this);
   /** Upgrades the protocol version. */
   readonly upgrade: Upgrade = new Upgrade(this);
   /** Upgrades the state machine version. */
@@ -111,7 +114,7 @@ export abstract class Components extends Hooks {
   /** Returns the next entry to propose; `null` if nothing is pending. */
   nextEntry(): Entry | null {
     const entry = this.idleSessions.addTo(this.proposals.nextEntry(this.state.members));
-    return this.time.addTo(this.machines.addTo(this.upgrade.addTo(entry)));
+    return this.time.addTo(this.machines.addTo(this.identity.addTo(this.upgrade.addTo(entry))));
   }
 
   /** Sends the replicated state to a peer. `answers` is the storage ID that requested it, if any. */

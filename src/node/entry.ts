@@ -35,6 +35,8 @@ export interface Entry {
   readonly machineVersion?: number;
   /** The cluster timestamp in Unix milliseconds, if the state machine uses time. */
   readonly now?: number;
+  /** A random ID for the cluster. The first one that is chosen stays forever. */
+  readonly clusterId?: string;
 }
 
 /** Describes the entry in words. */

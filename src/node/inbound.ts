@@ -1,6 +1,13 @@
 // Filters incoming peer messages, and routes those that are not part of Paxos.
 import type { Components } from "./components.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "./messages.ts";
+import type { ClientAddress } from "./ports.ts";
+import type { ClientRequest } from "./requests.ts";
+
+/** The single entry point for requests from clients. */
+export function serve(node: Components, from: ClientAddress, request: ClientRequest): void {
+  if (node.identity.serves(from, request)) node.clients.receive(from, request);
+}
 
 /** The single entry point for messages from the network. No component or strategy sees a message earlier. */
 export function deliver(node: Components, from: string, message: PeerMessage): void {

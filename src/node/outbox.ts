@@ -1,6 +1,6 @@
 import type { PeerMessage } from "./messages.ts";
 import type { ClientAddress, Effect } from "./ports.ts";
-import type { ClientResponse } from "./requests.ts";
+import { type ClientResponse, OPEN_ID } from "./requests.ts";
 
 /** Buffers the node's effects until the effect loop takes them. */
 export class Outbox {
@@ -9,8 +9,12 @@ export class Outbox {
   #effects: Effect[] = [];
   #toSelf: PeerMessage[] = [];
 
-  /** `name` is the name of the node. A message to a peer is lost unless `maySend` allows it. */
-  constructor(readonly name: string, readonly maySend: (to: string, message: PeerMessage) => boolean = () => true) {}
+  /** `name` is the name of the node. A message to a peer is lost unless `maySend` allows it. `state` provides the cluster ID. */
+  constructor(
+    readonly name: string,
+    readonly maySend: (to: string, message: PeerMessage) => boolean = () => true,
+    private readonly state: { readonly clusterId?: string | undefined } = {},
+  ) {}
 
   /** Sends a message. A message to the node itself is delivered within the same step. */
   send(to: string, message: PeerMessage, beforeSave = false): void {
@@ -25,6 +29,8 @@ export class Outbox {
    * the save, unless this node has just voted: its own vote may be part of that quorum.
    */
   respond(to: ClientAddress, response: ClientResponse): void {
+    const { clusterId } = this.state;
+    if (clusterId !== undefined && response.requestId.startsWith(OPEN_ID)) response = { ...response, clusterId };
     this.put(this.hasVoted ? { kind: "respond", to, response } : { kind: "respond", to, response, beforeSave: true });
   }
 

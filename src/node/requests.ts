@@ -15,6 +15,11 @@ export interface Request<Operation extends string> {
   readonly operation: Operation;
   /** A random ID that identifies the request. */
   readonly requestId: string;
+  /**
+   * The cluster that the request is for. A node of another cluster refuses it with the cause `other_cluster`, unless it asks for the status.
+   * Older nodes refuse this key, so send it only after a response has carried it.
+   */
+  readonly clusterId?: string;
 }
 
 /** Opens a session. Updates in a session can safely be resent, to any node. */
@@ -333,4 +338,6 @@ export type ClientResponse = ClientResult & {
   readonly requestId: string;
   /** The node that answers. */
   readonly node: string;
+  /** The ID of the node's cluster, once it has one. Sent only to clients that ignore unknown keys. */
+  readonly clusterId?: string;
 };

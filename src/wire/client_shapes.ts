@@ -9,23 +9,25 @@ const timeoutMs = whole(0, DAY_MS);
 const requestId = text(64, 1);
 const flag = typed("boolean");
 
+type Keys = Readonly<Record<string, Shape>>;
+
+const request = (fields: Keys, optional?: Keys) => (operation: Keys): Shape =>
+  record({ ...operation, requestId, ...fields }, { ...optional, clusterId: name });
+
 export const clientRequest: Shape = variant("operation", {
-  open: (operation) => record({ ...operation, requestId }),
-  propose: (operation) => record({ ...operation, requestId, update: update("refuse"), timeoutMs }),
+  open: request({}),
+  propose: request({ update: update("refuse"), timeoutMs }),
   // The key limit is higher here, because a state machine query encodes its argument in the key.
-  get: (operation) => record({ ...operation, requestId, local: typed("boolean"), timeoutMs }, { key: text(4000) }),
-  list: (operation) =>
-    record({ ...operation, requestId, key: text(200), prefix: flag, local: flag, timeoutMs }, { keysOnly: flag }),
-  leases: (operation) => record({ ...operation, requestId, timeoutMs }, { lease: leaseId }),
-  watch: (operation) =>
-    record({ ...operation, requestId, from: orNull(whole()), timeoutMs }, { key: text(200), prefix: flag }),
-  status: (operation) => record({ ...operation, requestId, reach: typed("boolean") }),
-  explain: (operation) => record({ ...operation, requestId, instanceNumber: whole() }),
-  remove: (operation) => record({ ...operation, requestId, member: name, memory: orNull(name), timeoutMs }),
+  get: request({ local: typed("boolean"), timeoutMs }, { key: text(4000) }),
+  list: request({ key: text(200), prefix: flag, local: flag, timeoutMs }, { keysOnly: flag }),
+  leases: request({ timeoutMs }, { lease: leaseId }),
+  watch: request({ from: orNull(whole()), timeoutMs }, { key: text(200), prefix: flag }),
+  status: request({ reach: typed("boolean") }),
+  explain: request({ instanceNumber: whole() }),
+  remove: request({ member: name, memory: orNull(name), timeoutMs }),
 });
 
-const openRecord = (keys: Readonly<Record<string, Shape>>, optional?: Readonly<Record<string, Shape>>): Shape =>
-  record(keys, optional, "remove");
+const openRecord = (keys: Keys, optional?: Keys): Shape => record(keys, optional, "remove");
 const decision = openRecord({
   instanceNumber: whole(),
   proposalId,
@@ -60,9 +62,8 @@ const usage = openRecord({
   maxLeaseBytes: whole(),
 });
 
-const response =
-  (fields: Readonly<Record<string, Shape>>, optional?: Readonly<Record<string, Shape>>) =>
-  (result: Record<string, Shape>): Shape => openRecord({ ...result, requestId, node: name, ...fields }, optional);
+const response = (fields: Keys, optional?: Keys) => (result: Keys): Shape =>
+  openRecord({ ...result, requestId, node: name, ...fields }, { ...optional, clusterId: name });
 const maybeText = orNull(text());
 const maybeWhole = orNull(whole());
 

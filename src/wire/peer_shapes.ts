@@ -49,6 +49,7 @@ const entry = replicatedRecord({}, {
   updates: listOf(update("keep")),
   version: whole(1),
   now: whole(),
+  clusterId: name,
 });
 
 export function member(unknownKeys: UnknownKeys): Shape {
@@ -66,6 +67,7 @@ const snapshot = replicatedRecord(
     version: whole(1),
     now: whole(),
     closedUpTo: whole(),
+    clusterId: name,
     runs: replicatedRecord({ name: text(100), version: whole(1) }),
   },
 );

@@ -3,6 +3,7 @@ import { invariant } from "../invariant.ts";
 import type { JoinMessage, SnapshotMessage } from "../messages.ts";
 import type { NodeState } from "../node_state.ts";
 import { forwardJoin, proposeAdmission, screenApplicant } from "./admission.ts";
+import { randomId } from "./identity.ts";
 import { OPEN_SEAT } from "./members.ts";
 import { Retirement } from "./retirement.ts";
 import type { VoterNode } from "./voter_node.ts";
@@ -44,7 +45,7 @@ export class Voter {
 
   /** Generates a storage ID, which `restore` replaces if a state file exists. */
   constructor(readonly node: VoterNode) {
-    this.memory = this.#newStorageId();
+    this.memory = randomId(node.env);
     this.#pauseMs = node.settings.joinIntervalMs;
   }
 
@@ -104,7 +105,7 @@ export class Voter {
   /** Switches to a new storage ID, which needs admission, because the old one has lost promises or votes. */
   renew(): void {
     const { env, introductions, leaseGuard, out } = this.node;
-    this.memory = this.#newStorageId();
+    this.memory = randomId(env);
     this.wasMember = false;
     introductions.renew();
     leaseGuard.begin(this.memory, env.now(), Math.max(leaseGuard.windowMs, leaseGuard.savedWindowMs));
@@ -120,7 +121,7 @@ export class Voter {
     this.#answeredBy.clear();
     this.node.proposals.dropChanges();
     if (acceptor.promisedId !== null) return this.renew();
-    this.memory = this.#newStorageId();
+    this.memory = randomId(env);
     leaseGuard.begin(this.memory, env.now(), leaseGuard.savedWindowMs);
     introductions.renew();
   }
@@ -183,10 +184,6 @@ export class Voter {
       { kind: "waiting", about: name, text: `node ${name} has no vote yet and waits to ${what}${missing}` },
       ...foreign,
     ];
-  }
-
-  #newStorageId(): string {
-    return Math.floor(this.node.env.random() * 2 ** 52).toString(36);
   }
 
   get #seat(): string {

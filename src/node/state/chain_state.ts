@@ -15,12 +15,15 @@ export interface Snapshot extends SessionsState {
   readonly now?: number;
   /** The state machine's name and version. Absent for the built-in `Values`. */
   readonly runs?: RunningMachine;
+  /** The random ID that distinguishes this cluster from others of the same name. Absent before protocol version 3. */
+  readonly clusterId?: string;
 }
 
 /** The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it. */
 export class ChainState {
   #saved: Snapshot | null = null;
   #version = 1;
+  #clusterId: string | undefined;
 
   /** Takes the members and sessions in their initial state. */
   constructor(readonly members: Members, readonly sessions: Sessions) {}
@@ -30,9 +33,14 @@ export class ChainState {
     return this.#version;
   }
 
+  /** The cluster ID, once the chain has chosen one. */
+  get clusterId(): string | undefined {
+    return this.#clusterId;
+  }
+
   /** Applies the entry that the instance chose. */
   apply(
-    { members = [], updates = [], version = 1, now = 0, machineVersion, idleUpTo }: Entry,
+    { members = [], updates = [], version = 1, now = 0, machineVersion, idleUpTo, clusterId }: Entry,
     instanceNumber: number,
   ): UpdateResult[] {
     if (idleUpTo !== undefined) {
@@ -46,6 +54,7 @@ export class ChainState {
     this.sessions.now = Math.max(now, this.sessions.now);
     const results = this.sessions.apply(updates, instanceNumber, before);
     this.#setVersion(Math.max(version, this.#version));
+    this.#clusterId ??= clusterId;
     if (machineVersion === this.sessions.machineVersion + 1) this.sessions.upgradeMachine();
     return results;
   }
@@ -61,6 +70,7 @@ export class ChainState {
     if (this.#version > 1) saved.version = this.#version;
     if (now > 0) saved.now = now;
     if (runs !== undefined) saved.runs = runs;
+    if (this.#clusterId !== undefined) saved.clusterId = this.#clusterId;
     return this.#saved = saved;
   }
 
@@ -70,6 +80,7 @@ export class ChainState {
     this.sessions.now = snapshot.now ?? 0;
     this.sessions.restore(snapshot, snapshot.runs?.version);
     this.#setVersion(snapshot.version ?? 1);
+    this.#clusterId = snapshot.clusterId;
     this.#saved = snapshot;
   }
 

@@ -35,6 +35,8 @@ export interface Rules {
   readonly namesMachine: boolean;
   /** Whether all members encrypt their messages, if they have a secret. */
   readonly sealsMessages: boolean;
+  /** Whether the chain chooses a cluster ID, which every message carries. */
+  readonly hasClusterId: boolean;
 }
 
 /** Protocol version 1. */
@@ -51,6 +53,7 @@ const VERSION_1: Rules = {
   tellsTime: false,
   namesMachine: false,
   sealsMessages: false,
+  hasClusterId: false,
 };
 
 /** Protocol version 2. */
@@ -71,6 +74,7 @@ const VERSION_2: Rules = {
 /** Protocol version 3. Its state is saved in format 4. */
 const VERSION_3: Rules = {
   ...VERSION_2,
+  hasClusterId: true,
 };
 
 /** The rules in version order. Never change a released version; append a new one. */

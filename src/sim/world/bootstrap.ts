@@ -23,6 +23,7 @@ export function bootstrappedStates(
     ...sessions.save(),
     ...(version > 1 && { version }),
     ...sessions.runs,
+    ...(sessions.rules.hasClusterId && { clusterId: "first" }),
   };
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   return new Map(names.map((name): [string, NodeState] => {
