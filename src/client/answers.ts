@@ -12,16 +12,19 @@ export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome>
   const { node } = response;
   if (response.result !== "proposed") {
     const value = notChosen(response);
-    return { kind: "refusal", value, isClusterWide: value.cause === "too_large" };
+    return { kind: "refusal", value, isClusterWide: value.cause === "too_large" || value.unsupported === true };
   }
-  const { outcome, instanceNumber, text } = response;
+  const { outcome, instanceNumber, text, revision, replaced, failedStep, failure } = response;
   if (outcome === "chosen" && instanceNumber !== null) {
-    return { kind: "final", value: { outcome, instanceNumber, result: text, node } };
+    const version = { ...(revision !== undefined && { revision }), ...(replaced && { replaced }) };
+    return { kind: "final", value: { outcome, instanceNumber, result: text, node, ...version } };
   }
   if (outcome === "not_chosen") {
     const reason = text ?? "the state machine has refused it";
     const refusedBy = instanceNumber !== null && { instanceNumber };
-    return { kind: "final", value: { outcome, reason, cause: causeOf(response) ?? "refused", ...refusedBy, node } };
+    const step = failedStep !== undefined && failure !== undefined && { failedStep, failure };
+    const cause = causeOf(response) ?? "refused";
+    return { kind: "final", value: { outcome, reason, cause, ...refusedBy, ...step, node } };
   }
   return { kind: "inconclusive", value: { outcome: "unknown", reason: text ?? "the node does not know", node } };
 }
@@ -31,7 +34,11 @@ type NotChosen = Extract<ProposeOutcome, { outcome: "not_chosen" }>;
 /** An invalid request must not count as `busy`, which invites retries. */
 function notChosen(response: ClientResponse): NotChosen {
   const cause = causeOf(response) ?? (codeOf(response) === undefined ? "busy" : "refused");
-  return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node };
+  return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node, ...unsupported(response) };
+}
+
+function unsupported(response: ClientResponse): { cause: "refused"; unsupported: true } | null {
+  return codeOf(response) === "unsupported" ? { cause: "refused", unsupported: true } : null;
 }
 
 function codeOf(response: ClientResponse): string | undefined {
@@ -44,11 +51,20 @@ function causeOf(response: ClientResponse): RefusalCause | undefined {
   return (["condition", "too_large", "no_room", "refused", "busy"] as const).find((cause) => cause === code);
 }
 
+/** Interprets any response other than the result that a read expects. */
+export function refusedRead(response: ClientResponse): Verdict<Extract<GetOutcome, { outcome: "refused" }>> {
+  const cause = codeOf(response) === "invalid" ? "refused" : causeOf(response);
+  const value = {
+    outcome: "refused",
+    reason: reasonOf(response),
+    ...(cause && { cause }),
+    ...unsupported(response),
+  } as const;
+  return { kind: "refusal", value, isClusterWide: value.unsupported === true };
+}
+
 export function judgeValue(response: ClientResponse): Verdict<GetOutcome> {
-  if (response.result !== "value") {
-    const cause = causeOf(response);
-    return { kind: "refusal", value: { outcome: "refused", reason: reasonOf(response), ...(cause && { cause }) } };
-  }
+  if (response.result !== "value") return refusedRead(response);
   const { value, instanceNumber, nodeInstanceNumber, node, read } = response;
   return { kind: "final", value: { outcome: "value", value, instanceNumber, nodeInstanceNumber, node, read } };
 }

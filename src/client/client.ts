@@ -4,7 +4,8 @@
  * @module
  */
 import type { Update } from "../node/entry.ts";
-import { jsonBytes, tooLarge } from "../node/state/limits.ts";
+import { jsonBytes, MAX_COMMAND_BYTES, MAX_TRANSACTION_BYTES, tooLarge } from "../node/state/limits.ts";
+import type { Step } from "../node/state/steps.ts";
 import type { ClientResponse, ExplainedResult, StatusResult } from "../node/requests.ts";
 import { type NodeAddress, resolveAddress } from "../net/addresses.ts";
 import { loadConfiguration } from "../config/configuration.ts";
@@ -30,6 +31,7 @@ import {
 import { ComposedCalls } from "./composed.ts";
 import { type ConditionOptions, type FormerOptions, optionsOf, proposeArguments } from "./deprecated.ts";
 import { Exchange, type Question } from "./exchange.ts";
+import { createKvClient, type KvClient } from "./kv/kv.ts";
 import { NodeList } from "./node_list.ts";
 import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
 import { DEFAULT_TIMEOUT_MS } from "./options.ts";
@@ -43,6 +45,23 @@ export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from
 export type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
 export type { ExplainedResult, GetOutcome, NodeAddress, ProposeOutcome, RefusalCause, StatusResult, WatchEvent };
 export { type HeldLease, LeaseError, type LeaseOptions } from "./leases/lease.ts";
+export type { KvClient };
+export type * from "./kv/types.ts";
+export type {
+  CheckStep,
+  DeleteStep,
+  GrantStep,
+  KeyAttributes,
+  KeyConditions,
+  KeyLease,
+  KeyValue,
+  LeaseOptions as KeyLeaseOptions,
+  RenewStep,
+  RevokeStep,
+  SetStep,
+  Step,
+  StepFailure,
+} from "../node/state/steps.ts";
 export type { UpdateOptions } from "./options.ts";
 export type { UpdateOutcome } from "./outcomes.ts";
 export type { ValueChange } from "./update.ts";
@@ -112,6 +131,18 @@ export class PaxosClient extends ComposedCalls {
   readonly #nodes: NodeList;
   readonly #exchange: Exchange;
   readonly #sessions: SessionPool = new SessionPool();
+  /** Prefixes, transactions, expiring keys and binary values of the built-in store. */
+  readonly kv: KvClient = createKvClient({
+    ask: async (request, { node, timeoutMs = DEFAULT_TIMEOUT_MS, signal }, judge) => {
+      const untilMs = performance.now() + timeoutMs;
+      const nodes = await this.#candidates(node);
+      const found = await this.#ask(nodes, request, untilMs, judge, signal);
+      return found ? found.value : this.#withAuthFailure({ outcome: "unknown", reason: noAnswer(nodes, timeoutMs) });
+    },
+    propose: async (steps, options) => this.#withAuthFailure(await this.#propose(null, options, steps)),
+    watch: (options) => this.watch(options),
+    isClosed: () => this.#exchange.closed,
+  });
 
   /** @deprecated Name the cluster too. */
   static open(options: FormerOptions): Promise<PaxosClient>;
@@ -170,7 +201,7 @@ export class PaxosClient extends ComposedCalls {
     return { ...outcome, current: { value: found.value, instanceNumber: found.instanceNumber } };
   }
 
-  async #propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome> {
+  async #propose(value: string | null, options: ProposeOptions, steps?: readonly Step[]): Promise<ProposeOutcome> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, expect, expectInstance } = options;
     const untilMs = performance.now() + timeoutMs;
     const nodes = await this.#candidates(node);
@@ -179,8 +210,9 @@ export class PaxosClient extends ComposedCalls {
       ...(key !== undefined && { key }),
       ...(expect !== undefined && { expect }),
       ...(expectInstance !== undefined && { expectInstance }),
+      ...(steps && { steps }),
     };
-    const sizeError = tooLarge(jsonBytes(command));
+    const sizeError = tooLarge(jsonBytes(command), steps ? MAX_TRANSACTION_BYTES : MAX_COMMAND_BYTES);
     if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
     if (!await this.#sessions.acquire(timeoutMs)) {
       const reason = `${MAX_OUTSTANDING} proposals from this client are in flight: retry when some have finished`;
@@ -234,11 +266,12 @@ export class PaxosClient extends ComposedCalls {
    */
   watch(options?: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   async *watch(first?: string | null | WatchOptions, second?: WatchOptions): AsyncGenerator<WatchEvent, void, void> {
-    const { node, key, signal, from: start = null } = optionsOf(first, second);
+    const { node, key, prefix, signal, from: start = null } = optionsOf(first, second);
     let from = start;
     await this.#candidates(node);
     while (!signal?.aborted && !this.#exchange.closed) {
-      const request = { operation: "watch", from, timeoutMs: WATCH_MS, ...(key !== undefined && { key }) } as const;
+      const keys = { ...(key !== undefined && { key }), ...(prefix && { prefix }) };
+      const request = { operation: "watch", from, timeoutMs: WATCH_MS, ...keys } as const;
       const judge = (response: ClientResponse) => judgeUpdates(response, from);
       const untilMs = performance.now() + WATCH_MS;
       const found = await this.#ask(this.#nodes.candidates(node), request, untilMs, judge, signal);

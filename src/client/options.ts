@@ -64,6 +64,8 @@ export interface WatchOptions {
   readonly node?: string;
   /** The key to watch. Defaults to the empty key. */
   readonly key?: string;
+  /** Report each instance that changes a key beginning with `key`, without values. `kv.watch` also returns those. */
+  readonly prefix?: boolean;
   /** The first instance of interest. By default this is the current instance of the first node that answers. */
   readonly from?: number;
   /** Cancels the watch. */

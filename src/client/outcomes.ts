@@ -1,4 +1,5 @@
 // The results of the client. "Not chosen" is final: such a value will not be chosen later either.
+import type { StepFailure } from "../node/state/steps.ts";
 import { ReportedError } from "../platform/errors.ts";
 
 /**
@@ -14,6 +15,10 @@ export type ProposeOutcome =
     readonly outcome: "chosen";
     /** The instance that chose it. */
     readonly instanceNumber: number;
+    /** Identifies this write, as a condition for `kv` calls. Absent before protocol version 3 and for custom state machines. */
+    readonly revision?: number;
+    /** Whether a later write in the same instance replaced the value. Only `revision` is a safe condition then. */
+    readonly replaced?: boolean;
     /** The state machine's result; `null` if there is none, as with the built-in key-value store. */
     readonly result: string | null;
     /** The node that answered. */
@@ -27,6 +32,12 @@ export type ProposeOutcome =
     readonly cause?: RefusalCause;
     /** The instance in which the update was rejected, if it reached the chain. */
     readonly instanceNumber?: number;
+    /** Set if the operation needs a newer protocol version or the built-in store. `cause` is then `refused`. */
+    readonly unsupported?: true;
+    /** The index of the step that made a transaction fail. */
+    readonly failedStep?: number;
+    /** Why that step failed. */
+    readonly failure?: StepFailure;
     /** With the option `current`: the value and its instance, read after the refusal. It is missing if that read fails. */
     readonly current?: { readonly value: string | null; readonly instanceNumber: number | null };
     /** The node that answered; `null` if no node was asked. */
@@ -68,6 +79,8 @@ export type GetOutcome =
     readonly reason: string;
     /** The machine-readable counterpart of `reason`, if there is one. */
     readonly cause?: RefusalCause;
+    /** Set if the operation needs a newer protocol version or the built-in store. `cause` is then `refused`. */
+    readonly unsupported?: true;
   }
   /** No node has answered in time. */
   | {

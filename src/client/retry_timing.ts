@@ -19,7 +19,7 @@ export function workOf(
   { operation, local, reach }: Pick<ClientRequest, "operation"> & { local?: boolean; reach?: boolean },
 ): Work {
   if (operation === "propose" || operation === "remove") return "write";
-  return local === false || reach === true ? "read" : "nothing";
+  return local === false || reach === true || operation === "leases" ? "read" : "nothing";
 }
 
 /** Smoothed latency and its variation for one kind of request. Source: RFC 6298, section 2. */

@@ -1,0 +1,211 @@
+import type { ClientResponse } from "../../node/requests.ts";
+import type { LeaseOptions, Step } from "../../node/state/steps.ts";
+import { platform } from "../../platform/platform.ts";
+import { nodeTimeoutMs, refusedRead } from "../answers.ts";
+import type { Question } from "../exchange.ts";
+import type { Verdict } from "../failover.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, type WatchOptions } from "../options.ts";
+import { type GetOutcome, type ProposeOutcome, type WatchEvent, WatchRefusedError } from "../outcomes.ts";
+import { encodeValue, entryOf } from "./encoding.ts";
+import type * as Kv from "./types.ts";
+
+/** The protocol version that introduced transactions and listings. */
+const MIN_VERSION = 3;
+/** The pause before a starting cluster or a busy node is asked again. */
+const RETRY_MS = 100;
+
+type Failure = Exclude<GetOutcome, { outcome: "value" }>;
+
+/** What the store's methods need from a client. */
+export interface Transport {
+  /** Asks nodes until one gives a final answer. Resolves with an unknown outcome if none answers. */
+  ask<T>(
+    request: Question,
+    options: CallOptions & WatchOptions,
+    judge: (response: ClientResponse) => Verdict<T>,
+  ): Promise<T | Failure>;
+  propose(steps: readonly Step[], options: CallOptions): Promise<ProposeOutcome>;
+  watch(options: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
+  isClosed(): boolean;
+}
+
+/** The methods of `client.kv`. They are refused as `unsupported` until all members run protocol version 3. */
+export interface KvClient {
+  /** Writes a key. Without `ttlMs` or `lease`, it no longer expires. */
+  put(key: string, value: string | Uint8Array, options?: Kv.KvPutOptions): Promise<Kv.KvWriteOutcome>;
+  /** Reads a key. `entry` is `null` if it does not exist. */
+  get(
+    key: string,
+    options?: Kv.KvReadOptions,
+  ): Promise<Kv.KvReadOutcome<Kv.KvListing & { readonly entry: Kv.KvEntry | null }>>;
+  /** Reads all keys that begin with the prefix, at one point in time. */
+  list(prefix?: string, options?: Kv.KvReadOptions): Promise<Kv.KvReadOutcome<Kv.KvListing>>;
+  /** Deletes a key or a prefix. It also succeeds if there is nothing to delete, unless `ifExists` is set. */
+  delete(key: string, options?: Kv.KvDeleteOptions): Promise<Kv.KvWriteOutcome>;
+  /** Runs the steps in order: all of them or none, at most once. */
+  txn(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome>;
+  /**
+   * Yields the current state, and then the latest one after each change. It may skip intermediate states, but never
+   * shows half a transaction. Throws a `WatchRefusedError` if no node allows it.
+   */
+  watch(key: string, options?: Kv.KvWatchOptions): AsyncGenerator<Kv.KvChange, void, void>;
+  /** Creates a lease for keys to share. The outcome has its ID as `lease`. */
+  grant(settings: LeaseOptions, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
+  /** Restarts a lease's lifetime, which counts from before this call. `failure` is `no_lease` if it has ended. */
+  renew(lease: string, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
+  /** Ends a lease, which deletes its keys. */
+  revoke(lease: string, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
+  /** Reads all leases, or only the given one. */
+  leases(options?: CallOptions & { readonly lease?: string }): Promise<Kv.KvReadOutcome<Kv.KvLeases>>;
+}
+
+export function createKvClient(transport: Transport): KvClient {
+  let isSupported = false;
+
+  /** Older nodes ignore the new requests, so sending one would end as "unknown" instead of a clear refusal. */
+  async function ifSupported<T>(options: CallOptions, call: (timeoutMs: number) => Promise<T>): Promise<T | Failure> {
+    const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+    const untilMs = performance.now() + timeoutMs;
+    let leftMs = timeoutMs;
+    while (!isSupported) {
+      const failure = await transport.ask(
+        { operation: "status", reach: false },
+        { ...options, timeoutMs: leftMs },
+        judgeSupport,
+      );
+      if (failure === null) isSupported = true;
+      else if (failure.outcome === "unknown" || failure.cause !== "busy") return failure;
+      else if (untilMs - performance.now() < 2 * RETRY_MS) return failure;
+      else await pause(RETRY_MS);
+      leftMs = Math.max(Math.ceil(untilMs - performance.now()), 1);
+    }
+    return await call(leftMs);
+  }
+
+  function read(
+    key: string,
+    prefix: boolean,
+    options: Kv.KvReadOptions & WatchOptions,
+  ): Promise<Kv.KvReadOutcome<Kv.KvListing>> {
+    const { local = false, keysOnly = false } = options;
+    return ifSupported(options, (timeoutMs) => {
+      const request = { operation: "list", key, prefix, keysOnly, local, timeoutMs: nodeTimeoutMs(timeoutMs) } as const;
+      return transport.ask<Kv.KvReadOutcome<Kv.KvListing>>(request, { ...options, timeoutMs }, (response) => {
+        if (response.result !== "listed") return refusedRead(response);
+        const { rows, revision, nodeInstanceNumber, node } = response;
+        return {
+          kind: "final",
+          value: { outcome: "value", entries: rows.map(entryOf), revision, nodeInstanceNumber, node },
+        };
+      });
+    });
+  }
+
+  async function txn(steps: readonly Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
+    const encoded = steps.map((step) => step.op === "set" ? { ...step, ...encodeValue(step.value) } : step);
+    const outcome = await ifSupported(options, (timeoutMs) => transport.propose(encoded, { ...options, timeoutMs }));
+    if (outcome.outcome === "refused") return { ...outcome, outcome: "not_chosen", node: null };
+    return { node: null, ...outcome } as Kv.KvWriteOutcome;
+  }
+
+  async function withNewLease(settings: LeaseOptions, steps: (lease: string) => Kv.KvStep[], options?: CallOptions) {
+    const lease = crypto.randomUUID();
+    const outcome = await txn([{ ...settings, op: "grant", lease }, ...steps(lease)], options);
+    return outcome.outcome === "chosen" ? { ...outcome, lease } : outcome;
+  }
+
+  return {
+    txn,
+    put(key, value, options = {}) {
+      // Whatever is left must be a field of the step, so that a misspelled condition is refused rather than ignored.
+      const { node: _node, timeoutMs: _timeoutMs, ttlMs, ...fields } = options;
+      const step = { ...fields, op: "set", key, value } as const;
+      if (ttlMs === undefined) return txn([step], options);
+      if (fields.lease !== undefined) return Promise.reject(new TypeError("use only one of ttlMs and lease"));
+      return withNewLease({ ttlMs, endsWhenEmpty: true }, (lease) => [{ ...step, lease }], options);
+    },
+    async get(key, options = {}) {
+      const found = await read(key, false, options);
+      return found.outcome === "value" ? { ...found, entry: found.entries[0] ?? null } : found;
+    },
+    list: (prefix = "", options = {}) => read(prefix, true, options),
+    delete(key, options = {}) {
+      const { node: _node, timeoutMs: _timeoutMs, ...fields } = options;
+      return txn([{ ...fields, op: "delete", key }], options);
+    },
+    async *watch(key, options = {}) {
+      let last: Kv.KvListing | null = null;
+      while (true) {
+        const found = await read(key, options.prefix ?? false, options);
+        if (options.signal?.aborted || transport.isClosed()) return;
+        if (found.outcome !== "value") {
+          const isFinal = found.outcome === "refused" && found.cause !== undefined && found.cause !== "busy";
+          if (isFinal) throw new WatchRefusedError(`The keys cannot be watched: ${found.reason}.`);
+          await pause(RETRY_MS);
+          continue;
+        }
+        const { entries, revision, nodeInstanceNumber } = found;
+        const { written, deleted } = difference(last?.entries ?? [], entries);
+        if (last === null || written.length + deleted.length > 0) {
+          yield { entries, revision, nodeInstanceNumber, written, deleted };
+        }
+        last = found;
+        // An update and a gap both mean that the listing may be out of date.
+        const events = transport.watch({ ...options, key, from: nodeInstanceNumber });
+        await events.next();
+        await events.return();
+      }
+    },
+    grant: (settings, options) => withNewLease(settings, () => [], options),
+    renew: (lease, options) => txn([{ op: "renew", lease }], options),
+    revoke: (lease, options) => txn([{ op: "revoke", lease }], options),
+    leases: ({ lease, ...options } = {}) =>
+      ifSupported(options, (timeoutMs) => {
+        const request = {
+          operation: "leases",
+          timeoutMs: nodeTimeoutMs(timeoutMs),
+          ...(lease !== undefined && { lease }),
+        } as const;
+        return transport.ask<Kv.KvReadOutcome<Kv.KvLeases>>(request, { ...options, timeoutMs }, (response) => {
+          if (response.result !== "leases") return refusedRead(response);
+          const { leases, revision, node } = response;
+          return { kind: "final", value: { outcome: "value", leases, revision, node } };
+        });
+      }),
+  };
+}
+
+/** Returns `null` if the cluster supports the store's operations, and the cause `busy` if it may soon. */
+function judgeSupport(response: ClientResponse): Verdict<Failure | null> {
+  if (response.result !== "status") return refusedRead(response);
+  const { node, votes, usage, rules: { version, lacking } = { version: 1, lacking: [] } } = response;
+  if (version >= MIN_VERSION) return { kind: "final", value: null };
+  // Only programs that support the version report their usage.
+  const isOld = usage === undefined;
+  const behind = isOld ? [node] : lacking;
+  const reason = `this needs protocol version ${MIN_VERSION}, and node ${node} uses version ${version}: ` +
+    (behind.length === 0 ? "try again" : `start ${behind.join(" and ")} with this release, or use propose and get`);
+  const cause = isOld || (votes && behind.length > 0)
+    ? { cause: "refused", unsupported: true } as const
+    : { cause: "busy" } as const;
+  return { kind: "refusal", value: { outcome: "refused", reason, ...cause }, isClusterWide: votes };
+}
+
+/** Compares values too, because a re-created cluster can reuse a revision. */
+function difference(
+  before: readonly Kv.KvEntry[],
+  after: readonly Kv.KvEntry[],
+): Pick<Kv.KvChange, "written" | "deleted"> {
+  const old = new Map(before.map((entry) => [entry.key, entry]));
+  const written = after.filter(({ key, revision, bytes }) => {
+    const earlier = old.get(key);
+    old.delete(key);
+    return earlier?.revision !== revision || earlier.bytes.length !== bytes.length ||
+      earlier.bytes.some((byte, index) => byte !== bytes[index]);
+  });
+  return { written, deleted: [...old.keys()] };
+}
+
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => platform.startTimer(ms, resolve));
+}

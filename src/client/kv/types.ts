@@ -1,0 +1,81 @@
+// The arguments and results of `client.kv`.
+import type { KeyConditions, KeyLease, KeyValue, SetStep, Step } from "../../node/state/steps.ts";
+import type { CallOptions } from "../options.ts";
+import type { GetOutcome, ProposeOutcome } from "../outcomes.ts";
+
+/** A key with its value and metadata. */
+export interface KvEntry extends Omit<KeyValue, "value" | "binary"> {
+  /** The value as text; `null` if it is not UTF-8. */
+  readonly text: string | null;
+  /** The value as bytes. */
+  readonly bytes: Uint8Array<ArrayBuffer>;
+}
+
+/** A step of a transaction. A `set` also takes bytes. */
+export type KvStep = Exclude<Step, SetStep> | Omit<SetStep, "value"> & { readonly value: string | Uint8Array };
+
+/** The outcome of a write. All keys that it wrote have its `revision`. */
+export type KvWriteOutcome =
+  | Extract<ProposeOutcome, { outcome: "chosen" }> & { readonly revision: number; readonly lease?: string }
+  | Exclude<ProposeOutcome, { outcome: "chosen" }>;
+
+/** The outcome of a read. `revision` grows whenever the answer changes, also by a deletion. */
+export type KvReadOutcome<Found> =
+  | Found & { readonly outcome: "value"; readonly revision: number; readonly node: string }
+  | Exclude<GetOutcome, { outcome: "value" }>;
+
+/** The result of `list`. */
+export interface KvListing {
+  /** The keys, in the order of their UTF-8 bytes. */
+  readonly entries: readonly KvEntry[];
+  /** The listing reflects all instances before this one. */
+  readonly nodeInstanceNumber: number;
+}
+
+/** The result of `leases`. */
+export interface KvLeases {
+  /** The leases that have not ended, oldest first. */
+  readonly leases: readonly KeyLease[];
+}
+
+/** The state of the watched keys, and how it differs from the previous one. */
+export interface KvChange extends KvListing {
+  /** The revision of the listing. It is lower than the previous one only in a re-created cluster. */
+  readonly revision: number;
+  /** The keys that are new or were written again; at first, all of them. */
+  readonly written: readonly KvEntry[];
+  /** The keys that no longer exist. */
+  readonly deleted: readonly string[];
+}
+
+/** Options for reading keys. */
+export interface KvReadOptions extends CallOptions {
+  /** Read the node's local copy, which may be stale. By default reads are linearizable. */
+  readonly local?: boolean;
+  /** Return empty values. */
+  readonly keysOnly?: boolean;
+}
+
+/** Options for writing a key. */
+export interface KvPutOptions extends CallOptions, KeyConditions {
+  /** Delete the key after this time, unless its lease is renewed. The outcome names the new lease. */
+  readonly ttlMs?: number;
+  /** Attach the key to an existing lease instead. */
+  readonly lease?: string;
+}
+
+/** Options for deleting keys. */
+export interface KvDeleteOptions extends CallOptions, KeyConditions {
+  /** Delete all keys that begin with the given one. Conditions are not allowed then. */
+  readonly prefix?: boolean;
+}
+
+/** Options for watching keys. */
+export interface KvWatchOptions {
+  /** Watch on this node only. By default any node may answer. */
+  readonly node?: string;
+  /** Watch all keys that begin with the given one. */
+  readonly prefix?: boolean;
+  /** Ends the watch. */
+  readonly signal?: AbortSignal;
+}
