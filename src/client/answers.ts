@@ -74,10 +74,10 @@ export function isRefusedByMachine(found: GetOutcome): boolean {
   return found.outcome === "refused" && found.cause === "refused";
 }
 
-/** Returns the session, or the reason why none was opened. */
+/** Returns the session, or the reason why none was opened. A stale node's session is the last resort, because it may have expired. */
 export function judgeOpened(response: ClientResponse): Verdict<OpenedResult["session"] | NotChosen> {
   return response.result === "opened"
-    ? { kind: "final", value: response.session }
+    ? { kind: response.stale ? "inconclusive" : "final", value: response.session }
     : { kind: "refusal", value: notChosen(response) };
 }
 

@@ -8,7 +8,7 @@ import { jsonBytes, MAX_COMMAND_BYTES, MAX_TRANSACTION_BYTES, tooLarge } from ".
 import type { Step } from "../node/state/steps.ts";
 import type { ClientResponse, ExplainedResult, StatusResult } from "../node/requests.ts";
 import { type NodeAddress, resolveAddress } from "../net/addresses.ts";
-import { loadConfiguration } from "../config/configuration.ts";
+import { currentNodes, loadConfiguration } from "../config/configuration.ts";
 import { openSocket } from "../net/datagram_socket.ts";
 import { ConfigurationError, type ReportedError } from "../platform/errors.ts";
 import type { AuthFailure } from "../security/auth_failures.ts";
@@ -20,7 +20,6 @@ import {
   judgeExplained,
   judgeOpened,
   judgeProposed,
-  judgeUpdates,
   judgeValue,
   localAddress,
   noAnswer,
@@ -28,17 +27,20 @@ import {
   outcomeOf,
   timeoutOutcome,
 } from "./answers.ts";
+import { ClusterTracker, SURVEY_MS } from "./cluster_tracker.ts";
 import { ComposedCalls } from "./composed.ts";
 import { type ConditionOptions, type FormerOptions, optionsOf, proposeArguments } from "./deprecated.ts";
-import { Exchange, type Question } from "./exchange.ts";
+import { Exchange, type ExchangeOptions, type Question } from "./exchange.ts";
 import { createKvClient, type KvClient } from "./kv/kv.ts";
 import { NodeList } from "./node_list.ts";
 import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
 import { DEFAULT_TIMEOUT_MS } from "./options.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
 import { WatchRefusedError } from "./outcomes.ts";
+import { OTHER_CLUSTER } from "./same_cluster.ts";
 import { MAX_OUTSTANDING, SessionPool } from "./sessions.ts";
 import { askWithFailover, type BestResponse, type Verdict } from "./failover.ts";
+import { watchEvents } from "./watching.ts";
 
 export type { CommandOutcome, ComposedCalls, MachineClient, MachineType, QueryOutcome } from "./composed.ts";
 export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from "./deprecated.ts";
@@ -75,11 +77,11 @@ export type { Diagnostic, DiagnosticKind } from "../node/diagnostic.ts";
 export type { ProposalId } from "../paxos/proposal_id.ts";
 export { ConfigurationError, type ReportedError, WatchRefusedError };
 
-/** Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has silently died. */
-const WATCH_MS = 30_000;
 /** How long to look for a node that is not in the configuration, in milliseconds. */
 const DISCOVERY_MS = 1000;
 const STATUS: Question = { operation: "status", reach: false };
+const SURVEY: Question = { operation: "status", reach: true };
+const KEY_HINT = " To use a key, pass { key }.";
 const MAY_BE_CHOSEN = "the value may still be chosen";
 const MAY_BE_REMOVED = "the member may still be removed";
 
@@ -130,6 +132,7 @@ const MAY_BE_REMOVED = "the member may still be removed";
 export class PaxosClient extends ComposedCalls {
   readonly #nodes: NodeList;
   readonly #exchange: Exchange;
+  readonly #tracker: ClusterTracker;
   readonly #sessions: SessionPool = new SessionPool();
   /** Prefixes, transactions, expiring keys and binary values of the built-in store. */
   readonly kv: KvClient = createKvClient({
@@ -148,7 +151,7 @@ export class PaxosClient extends ComposedCalls {
   static open(options: FormerOptions): Promise<PaxosClient>;
   /** Opens a client. Rejects with a `ConfigurationError` if no host can be found or the secret cannot be used. */
   static open(options: ClientOptions): Promise<PaxosClient>;
-  static async open({ cluster = ANY_CLUSTER, nodes, secretFile }: FormerOptions): Promise<PaxosClient> {
+  static async open({ cluster = ANY_CLUSTER, nodes, secretFile, locate }: FormerOptions): Promise<PaxosClient> {
     const list = new NodeList(nodes);
     const { book, names } = list;
     for (const name of names) book.addressesOf(name);
@@ -162,22 +165,40 @@ export class PaxosClient extends ComposedCalls {
       : await MessageSecurity.create(randomClientName(), await SecretFile.open(secretFile));
     book.from = localAddress(addresses);
     const socket = openSocket({ hostname: book.from, port: 0 });
-    return new PaxosClient(list, new Exchange({ socket, cluster, book, security }));
+    return new PaxosClient(list, locate, { socket, cluster, book, security });
   }
 
   /**
    * Opens a client for the cluster in a configuration file. It finds the file like the command `paxos`: the given path, `$PAXOS_CONFIG`,
-   * `paxos.json` in the current directory, or the built-in configuration.
+   * `paxos.json` in the current directory, or the built-in configuration. It reads the addresses again while the cluster cannot be reached.
    */
   static fromConfig(path?: string): Promise<PaxosClient> {
-    const { cluster, nodes, secretFile } = loadConfiguration({ configFile: path });
-    return PaxosClient.open({ cluster, nodes: Object.fromEntries(nodes), secretFile });
+    const configuration = loadConfiguration({ configFile: path });
+    const { cluster, nodes, secretFile } = configuration;
+    const locate = () => currentNodes(configuration);
+    return PaxosClient.open({ cluster, nodes: Object.fromEntries(nodes), secretFile, locate });
   }
 
-  private constructor(nodes: NodeList, exchange: Exchange) {
+  private constructor(nodes: NodeList, locate: ClientOptions["locate"], options: Omit<ExchangeOptions, "tracker">) {
     super();
     this.#nodes = nodes;
-    this.#exchange = exchange;
+    this.#tracker = new ClusterTracker({
+      nodes,
+      locate,
+      ask: (nodes, judge) =>
+        askWithFailover(this.#exchange, SURVEY, { nodes, timeoutMs: SURVEY_MS, redirected: () => {} }, judge),
+      isWaiting: () => this.#exchange.isWaiting,
+      replaced: () => {
+        this.#sessions.clear();
+        this.#exchange.endClusterRequests();
+      },
+    });
+    this.#exchange = new Exchange({ ...options, tracker: this.#tracker });
+  }
+
+  /** The ID of the cluster that answers, if it is known. It changes when the cluster is recovered or re-created. */
+  get clusterId(): string | undefined {
+    return this.#tracker.id;
   }
 
   /** The nodes known so far. */
@@ -204,6 +225,7 @@ export class PaxosClient extends ComposedCalls {
   async #propose(value: string | null, options: ProposeOptions, steps?: readonly Step[]): Promise<ProposeOutcome> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, expect, expectInstance } = options;
     const untilMs = performance.now() + timeoutMs;
+    const { epoch } = this.#tracker;
     const nodes = await this.#candidates(node);
     const command = {
       value,
@@ -230,6 +252,7 @@ export class PaxosClient extends ComposedCalls {
         if ("outcome" in tag) return allRefused ? tag : { ...tag, cause: "busy" };
         session = [...tag, 1];
       }
+      if (expectInstance !== undefined && epoch !== this.#tracker.epoch) return OTHER_CLUSTER;
       const update: Update = { ...command, session };
       const request = { operation: "propose", update, timeoutMs: nodeTimeoutMs(untilMs - performance.now()) } as const;
       const result = await this.#ask(nodes, request, untilMs, judgeProposed);
@@ -249,7 +272,7 @@ export class PaxosClient extends ComposedCalls {
   override async get(first?: string | null | GetOptions, second?: GetOptions): Promise<GetOutcome> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false } = optionsOf(first, second);
     const untilMs = performance.now() + timeoutMs;
-    const nodes = await this.#candidates(node);
+    const nodes = await this.#candidates(node, typeof first === "string" ? KEY_HINT : "");
     const named = key !== undefined && { key };
     const request: Question = { operation: "get", local, timeoutMs: nodeTimeoutMs(timeoutMs), ...named };
     const found = await this.#ask(nodes, request, untilMs, judgeValue);
@@ -260,28 +283,21 @@ export class PaxosClient extends ComposedCalls {
   watch(node: string | null, options?: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   /**
    * Returns each update once and in order, as soon as the node has applied it. Missed updates are reported as a gap. Nodes remember the
-   * last 1,024 instances since they started.
+   * last 1,024 instances since they started. If the cluster is recovered or re-created, a gap from instance 0 follows.
    *
-   * It ends with `signal`, with `close`, or when you leave the loop. Throws a `WatchRefusedError` if no node allows it.
+   * It ends with `signal`, with `close`, or when you leave the loop. Throws a `WatchRefusedError` if no node allows it, or if no node with
+   * a quorum has answered for five minutes.
    */
   watch(options?: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
-  async *watch(first?: string | null | WatchOptions, second?: WatchOptions): AsyncGenerator<WatchEvent, void, void> {
-    const { node, key, prefix, signal, from: start = null } = optionsOf(first, second);
-    let from = start;
-    await this.#candidates(node);
-    while (!signal?.aborted && !this.#exchange.closed) {
-      const keys = { ...(key !== undefined && { key }), ...(prefix && { prefix }) };
-      const request = { operation: "watch", from, timeoutMs: WATCH_MS, ...keys } as const;
-      const judge = (response: ClientResponse) => judgeUpdates(response, from);
-      const untilMs = performance.now() + WATCH_MS;
-      const found = await this.#ask(this.#nodes.candidates(node), request, untilMs, judge, signal);
-      if (found === null) continue;
-      const batch = found.value;
-      if (typeof batch === "string") throw new WatchRefusedError(`The value cannot be watched: ${batch}.`);
-      if (from !== null && batch.from > from) yield { kind: "gap", from, to: batch.from - 1 };
-      for (const [instanceNumber, value] of batch.updates) yield { kind: "update", instanceNumber, value };
-      from = batch.next;
-    }
+  watch(first?: string | null | WatchOptions, second?: WatchOptions): AsyncGenerator<WatchEvent, void, void> {
+    const options = optionsOf(first, second);
+    const { node, signal } = options;
+    return watchEvents({
+      tracker: this.#tracker,
+      ready: () => this.#candidates(node, typeof first === "string" ? KEY_HINT : ""),
+      isClosed: () => this.#exchange.closed,
+      ask: (request, untilMs, judge) => this.#ask(this.#nodes.candidates(node), request, untilMs, judge, signal),
+    }, options);
   }
 
   /** Returns the status of a node; `null` if it does not answer in time. */
@@ -330,11 +346,12 @@ export class PaxosClient extends ComposedCalls {
   /** Closes the socket. Waiting calls end with an unknown outcome. Leases end too, but others get them only after their ttl. */
   override close(): void {
     super.close();
+    this.#tracker.close();
     this.#exchange.close();
   }
 
   /** Returns the nodes to ask. If the name is unknown, looks for it in the list of members. */
-  async #candidates(node?: string): Promise<readonly string[]> {
+  async #candidates(node?: string, hint?: string): Promise<readonly string[]> {
     if (node !== undefined && !this.#nodes.has(node)) {
       const judge = (response: ClientResponse): Verdict<null> => {
         this.#learnMembers(response);
@@ -342,7 +359,7 @@ export class PaxosClient extends ComposedCalls {
       };
       await this.#ask(this.#nodes.candidates(), STATUS, performance.now() + DISCOVERY_MS, judge);
     }
-    return this.#nodes.candidates(node);
+    return this.#nodes.candidates(node, hint);
   }
 
   /** Appends a recent authentication failure to the reason of an unknown outcome. */
@@ -354,6 +371,7 @@ export class PaxosClient extends ComposedCalls {
 
   #learnMembers(response: ClientResponse): StatusResult | null {
     if (response.result !== "status") return null;
+    if (!this.#tracker.accepts(response)) return response;
     for (const { name, address } of response.members) this.#nodes.learn(name, address);
     return response;
   }
@@ -373,6 +391,8 @@ export class PaxosClient extends ComposedCalls {
     };
     const found = await askWithFailover(this.#exchange, request, failover, judge);
     if (found?.kind === "final" && this.#nodes.has(found.node)) this.#nodes.preferred = found.node;
+    if (request.operation !== "watch" && found?.node !== nodes[0]) this.#tracker.doubt();
+    else this.#tracker.refresh();
     return found;
   }
 }

@@ -48,6 +48,8 @@ export interface ExchangeOptions {
   readonly book: AddressBook;
   /** Protects messages, if there is a secret. */
   readonly security: MessageSecurity | null;
+  /** Tells the cluster that the client follows from others with the same name. */
+  readonly tracker: { readonly id: string | undefined; accepts(response: ClientResponse): boolean; doubt(): void };
 }
 
 interface Pending {
@@ -171,6 +173,17 @@ export class Exchange {
     return this.#closed;
   }
 
+  get isWaiting(): boolean {
+    return this.#pending.size > 0;
+  }
+
+  /** Ends the requests that name a session or an instance, because they must not reach another cluster. */
+  endClusterRequests(): void {
+    for (const { request, finish } of [...this.#pending.values()]) {
+      if (request.operation === "watch" || workOf(request) === "write") finish(null);
+    }
+  }
+
   /** Ends all waiting requests, and closes the socket. */
   close(): void {
     if (this.#closed) return;
@@ -218,7 +231,11 @@ export class Exchange {
 
   #resumeWatches(connection: Connection | null): void {
     if (this.#closed) return;
-    for (const pending of this.#pending.values()) if (pending.connection === connection) pending.resume?.();
+    for (const pending of this.#pending.values()) {
+      if (pending.connection !== connection) continue;
+      if (connection !== null) this.options.tracker.doubt();
+      pending.resume?.();
+    }
   }
 
   #sendAll(): void {
@@ -273,7 +290,11 @@ export class Exchange {
   }
 
   #encode(node: string, requests: readonly ClientRequest[], maxUnits: number): OutgoingMessage[] {
-    return encodeRequests(requests, this.options.cluster, maxUnits).map((text) => {
+    const { cluster, tracker: { id: clusterId } } = this.options;
+    const named = clusterId === undefined
+      ? requests
+      : requests.map((request) => request.operation === "status" ? request : { ...request, clusterId });
+    return encodeRequests(named, cluster, maxUnits).map((text) => {
       const bytes = encodeText(text);
       return this.#negotiation?.write(node, bytes) ?? { bytes, question: null };
     });
@@ -316,6 +337,13 @@ export class Exchange {
       );
       if (pending === undefined || (sender !== null && sender !== pending.node)) continue;
       this.#authFailures.delete(pending.node);
+      if (!this.options.tracker.accepts(response)) {
+        // Ignore the route too: the node of the right cluster may be at another address.
+        pending.connection = null;
+        if (response.result === "status") pending.finish(response);
+        else if (isConnected) pending.resume?.();
+        continue;
+      }
       if (response.result === "refused" && (response.cause ?? legacyCauseOf(response)) === "use_tcp") {
         if (!isRead(pending.request)) pending.connection = null;
         this.#connections.clearReconnectDelay(pending.node);

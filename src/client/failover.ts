@@ -102,7 +102,9 @@ export function askWithFailover<T>(
       if (found.kind === "final" || nodes.every((name) => answered.has(name))) return finish();
       // Asking a node that is down would turn this definite refusal into an unknown outcome.
       if (found.isClusterWide && refused.size === asked.size) return finish();
-      if (found.kind === "inconclusive") stopGraceTimer ??= platform.startTimer(GRACE_MS, finish);
+      // Opening a session must leave time for its update.
+      const graceMs = request.operation === "open" ? Math.min(GRACE_MS, timeoutMs / 4) : GRACE_MS;
+      if (found.kind === "inconclusive") stopGraceTimer ??= platform.startTimer(graceMs, finish);
       askNext();
     };
     /** Tries a new node, or else retries one that redirected, because the master may have changed. */

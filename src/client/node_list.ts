@@ -22,6 +22,13 @@ export class NodeList {
     return this.#addresses.has(name);
   }
 
+  /** Replaces the configured addresses. */
+  configure(configured: Readonly<Record<string, NodeAddress>>): void {
+    for (const [name, address] of Object.entries(configured)) {
+      this.#addresses.set(name, [writeAddress(address), ...this.#addresses.get(name)?.slice(1) ?? []]);
+    }
+  }
+
   /** Adds an address that another node has reported. */
   learn(name: string, address: string): void {
     const [first = address] = this.#addresses.get(name) ?? [];
@@ -29,13 +36,13 @@ export class NodeList {
   }
 
   /** Returns the nodes to ask, in order: only the given one, or all. Throws a `ConfigurationError` if it is unknown. */
-  candidates(name?: string): readonly string[] {
+  candidates(name?: string, hint = ""): readonly string[] {
     const { names } = this;
     if (name === undefined) {
       const first = Math.max(names.indexOf(this.preferred), 0);
       return [...names.slice(first), ...names.slice(0, first)];
     }
     if (this.has(name)) return [name];
-    throw new ConfigurationError(`There is no node ${JSON.stringify(name)}: the nodes are ${names.join(", ")}.`);
+    throw new ConfigurationError(`There is no node ${JSON.stringify(name)}: the nodes are ${names.join(", ")}.${hint}`);
   }
 }

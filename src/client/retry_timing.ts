@@ -74,6 +74,7 @@ export class RetryTiming {
     this.#timedOut.delete(node);
     // Long polls and timeouts do not measure latency.
     if (response.result === "updates" || (response.result === "proposed" && response.outcome === "unknown")) return;
+    if (response.result === "status" && response.peers.some(({ answers }) => answers === false)) return;
     const done = response.result === "redirected" || response.result === "refused" ? "nothing" : work;
     const estimates = this.#latest = this.#byNode.get(node) ?? {};
     this.#byNode.set(node, estimates);

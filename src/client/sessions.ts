@@ -46,6 +46,11 @@ export class SessionPool {
     return null;
   }
 
+  /** Discards the idle sessions. */
+  clear(): void {
+    this.#idle = [];
+  }
+
   /** Frees a slot, and returns the session to the pool unless `tag` is `null`. */
   release(tag: SessionTag | null, tookMs: number): void {
     if (tag !== null) this.#idle.push({ tag, usedAtMs: performance.now() });

@@ -1,7 +1,8 @@
 // Read-modify-write with compare-and-set retries.
 import { isRefusedByMachine } from "./answers.ts";
-import { DEFAULT_TIMEOUT_MS, type GetOptions, type ProposeOptions, type UpdateOptions } from "./options.ts";
-import type { GetOutcome, ProposeOutcome, UpdateOutcome } from "./outcomes.ts";
+import { DEFAULT_TIMEOUT_MS, type UpdateOptions } from "./options.ts";
+import type { UpdateOutcome } from "./outcomes.ts";
+import { type ValueCalls, withinOneCluster } from "./same_cluster.ts";
 import { within } from "./within.ts";
 
 /** Fraction of the timeout after which retries stop. A later one could turn a definite `not_chosen` into `unknown`. */
@@ -10,21 +11,16 @@ const LAST_ATTEMPT = 0.75;
 /** Returns the new value for the old one. `null` stands for no value. */
 export type ValueChange = (old: string | null) => string | null | Promise<string | null>;
 
-interface Calls {
-  get(options: GetOptions): Promise<GetOutcome>;
-  propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome>;
-}
-
 /** Serializes one client's updates per key. Run concurrently, all but one would conflict in every round. */
 export class UpdateQueues {
   /** Completion of the last queued update, by key. */
   readonly #last = new Map<string, Promise<unknown>>();
 
-  constructor(readonly client: Calls) {}
+  constructor(readonly client: ValueCalls) {}
 
   add(change: ValueChange, options: UpdateOptions): Promise<UpdateOutcome> {
     const { key = "" } = options;
-    const outcome = update(this.client, change, options, this.#last.get(key));
+    const outcome = update(withinOneCluster(this.client), change, options, this.#last.get(key));
     const ended: Promise<unknown> = outcome.catch(() => {}).then(() =>
       this.#last.get(key) === ended && this.#last.delete(key)
     );
@@ -34,7 +30,7 @@ export class UpdateQueues {
 }
 
 async function update(
-  client: Calls,
+  client: ValueCalls,
   change: ValueChange,
   options: UpdateOptions,
   earlier?: Promise<unknown>,

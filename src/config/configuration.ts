@@ -74,6 +74,12 @@ export function loadConfiguration(options: LoadOptions = {}): ClusterConfigurati
   return parseConfiguration(decodeText(bytes, path), path);
 }
 
+/** Reads the addresses again from the same file. Returns none if the file now describes another cluster. */
+export function currentNodes({ source, cluster }: ClusterConfiguration): Record<string, NodeAddress> {
+  const current = source === builtInConfiguration.source ? null : loadConfiguration({ configFile: source });
+  return current?.cluster === cluster ? Object.fromEntries(current.nodes) : {};
+}
+
 /** Parses a configuration, allowing comments and trailing commas. Relative paths are resolved against the directory of `source`. */
 export function parseConfiguration(text: string, source: string): ClusterConfiguration {
   const document = parseJson(text, source);

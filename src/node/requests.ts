@@ -121,6 +121,8 @@ export interface Result<Name extends string> {
 export interface OpenedResult extends Result<"opened"> {
   /** The instance in which the session was opened, and its random ID. */
   readonly session: readonly [openedAt: number, id: string];
+  /** Whether the node is out of touch with a quorum. It may be so far behind that the session has already expired. */
+  readonly stale?: boolean;
 }
 
 /** Answers `propose`. "Not chosen" is final. "Unknown" means that the update may still be chosen. */

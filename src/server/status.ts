@@ -1,11 +1,9 @@
 import type { ClientResponse, PeerReport, StatusResult } from "../node/requests.ts";
 import { formatAddress } from "../net/addresses.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../security/secret_file.ts";
+import { SILENT_INTERVALS } from "../service/health.ts";
 import type { ServerParts } from "./assembly.ts";
 import type { SilentPeer } from "./health_monitor.ts";
-
-/** Sync intervals without a message after which a peer counts as silent. Heartbeats are more frequent. */
-const SILENT_INTERVALS = 4;
 
 /** Adds what a node without I/O cannot know to its status: host diagnostics and the secrets in use. */
 export function withHostStatus(parts: ServerParts, status: ClientResponse & StatusResult): ClientResponse {

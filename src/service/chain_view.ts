@@ -5,6 +5,7 @@ export type ChainView = Pick<
   Chain,
   | "name"
   | "options"
+  | "settings"
   | "env"
   | "out"
   | "instanceNumber"

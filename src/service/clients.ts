@@ -31,7 +31,7 @@ export class Clients implements Service {
     const asker = { address, requestId: request.requestId };
     switch (request.operation) {
       case "open":
-        return this.writes.open(asker);
+        return this.writes.open(asker, !node.health.isInTouch);
       case "propose":
         return this.writes.propose(asker, request);
       case "get":

@@ -9,6 +9,9 @@ import { defaultKeyValue, respond } from "./replies.ts";
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
 
+/** Sync intervals without a message after which a peer counts as silent. Heartbeats are more frequent. */
+export const SILENT_INTERVALS = 4;
+
 /** Maximum number of status requests waiting on a poll. Further ones are answered without polling. */
 const MAX_PENDING = 64;
 
@@ -33,6 +36,18 @@ export class Health {
   /** Call this when a message from the peer arrives. */
   heard(name: string): void {
     this.#heardAtMs.set(name, this.node.env.now());
+  }
+
+  /**
+   * Whether the node votes and has recently heard from a quorum.
+   *
+   * @internal
+   */
+  get isInTouch(): boolean {
+    const { name: self, env, seat, reach, settings, state: { members } } = this.node;
+    const sinceMs = env.now() - SILENT_INTERVALS * settings.syncIntervalMs;
+    return seat.hasVote && reach.hasQuorum &&
+      members.hasQuorum((name) => name === self || (this.#heardAtMs.get(name) ?? -Infinity) > sinceMs);
   }
 
   /** Handles a status request. With `reach`, polls the peers first. */

@@ -40,12 +40,12 @@ export class Writes {
   constructor(readonly node: ChainView) {}
 
   /** Opens a session unless the node is overloaded. Shedding load here is cheap, and leaves no outcome unknown. */
-  open(asker: Asker): void {
+  open(asker: Asker, isStale = false): void {
     const { node } = this;
     if (!node.idleSessions.hasRoom) return refuse(node, asker, "busy", SESSIONS_FULL);
     if (node.proposals.isCrowded) return refuse(node, asker, "busy", this.#queueFullReason);
     const id = Math.floor(node.env.random() * 2 ** 52).toString(36);
-    respond(node, asker, { result: "opened", session: [node.instanceNumber, id] });
+    respond(node, asker, { result: "opened", session: [node.instanceNumber, id], ...(isStale && { stale: true }) });
   }
 
   get #queueFullReason(): string {

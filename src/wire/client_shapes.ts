@@ -68,7 +68,7 @@ const maybeText = orNull(text());
 const maybeWhole = orNull(whole());
 
 export const clientResponse: Shape = variant("result", {
-  opened: response({ session: tuple([whole(), text(16)]) }),
+  opened: response({ session: tuple([whole(), text(16)]) }, { stale: typed("boolean") }),
   proposed: response({
     outcome: oneOf("chosen", "not_chosen", "unknown"),
     instanceNumber: maybeWhole,

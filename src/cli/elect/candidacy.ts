@@ -1,5 +1,5 @@
 import { constants } from "node:os";
-import type { PaxosClient } from "../../client/client.ts";
+import type { ValueCalls } from "../../client/same_cluster.ts";
 import { type Contender, ELECT_EXIT, type Log } from "./contender.ts";
 import type { Lease } from "../../client/leases/election.ts";
 import type { GuardedCommand } from "./guarded.ts";
@@ -8,7 +8,7 @@ import type { GuardedCommand } from "./guarded.ts";
 const LAST_WRITE_MS = 1000;
 
 export interface CandidacyOptions {
-  readonly client: Pick<PaxosClient, "get" | "propose">;
+  readonly client: ValueCalls;
   readonly key: string | undefined;
   readonly contender: Contender;
   readonly log: Log;

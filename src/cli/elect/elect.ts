@@ -1,5 +1,6 @@
 import { TTL_MS } from "../../client/leases/election.ts";
-import { jsonBytes, keyError, tooLarge } from "../../node/state/limits.ts";
+import { type ValueCalls, withinOneCluster } from "../../client/same_cluster.ts";
+import { excerptOf, jsonBytes, keyError, tooLarge } from "../../node/state/limits.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { duration } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
@@ -12,6 +13,7 @@ import { Candidacy } from "./candidacy.ts";
 import type { Contender, Log } from "./contender.ts";
 import { GuardedCommand } from "./guarded.ts";
 import { Job } from "./job.ts";
+import { parseRecord } from "./record.ts";
 import { Service } from "./service.ts";
 import { warnIfInit } from "../shared/child.ts";
 
@@ -95,8 +97,9 @@ export const elect: Command = command({
         deleteCommand: `${commandLine(`propose ${client.nodes[0]} --delete`, { key, config })}`,
       })
       : new Service({ ...options, value });
+    const calls = withinOneCluster(client);
     const candidacy = new Candidacy({
-      client,
+      client: key === undefined ? warningOfValue(calls, value, log) : calls,
       key,
       contender,
       log,
@@ -112,6 +115,26 @@ export const elect: Command = command({
     return await candidacy.run();
   });
 });
+
+/** Without `--key` the lease shares the unnamed value with `paxos propose`, so what is stored there may be somebody's data. */
+function warningOfValue(calls: ValueCalls, own: string, log: Log): ValueCalls {
+  let hasWarned = false;
+  return {
+    propose: calls.propose,
+    async get(options) {
+      const found = await calls.get(options);
+      const value = found.outcome === "value" ? found.value : null;
+      if (hasWarned || value === null || value === own || parseRecord(value) !== null) return found;
+      hasWarned = true;
+      const shown = JSON.stringify(value.length > 100 ? excerptOf(value) : value);
+      log(
+        `warning: without --key, elect replaces the unnamed value ${shown} unless another elect renews it; add --key NAME to keep it`,
+        true,
+      );
+      return found;
+    },
+  };
+}
 
 /** Short enough that invocations of a frequent job do not pile up, long enough to take over from a dead host. */
 export function defaultWaitMs(onceMs: number, ttlMs: number): number {

@@ -1,6 +1,6 @@
 // Functions for commands that talk to a cluster.
 import { PaxosClient } from "../../client/client.ts";
-import { type ClusterConfiguration, loadConfiguration } from "../../config/configuration.ts";
+import { type ClusterConfiguration, currentNodes, loadConfiguration } from "../../config/configuration.ts";
 import { duration } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
 import { secretWarnings } from "../../security/secret.ts";
@@ -22,6 +22,7 @@ export async function withClient<T>(
     cluster,
     nodes: Object.fromEntries(nodes),
     ...(secretFile !== undefined && { secretFile }),
+    locate: () => currentNodes(configuration),
   });
   try {
     return await use(client, configuration);

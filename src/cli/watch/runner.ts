@@ -1,4 +1,5 @@
 import type { GetOutcome, PaxosClient } from "../../client/client.ts";
+import { CLUSTER_LOST, CLUSTER_LOST_MS } from "../../client/options.ts";
 import { startCommand } from "../shared/child.ts";
 import { EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
@@ -40,7 +41,7 @@ export class Runner {
     // The command also runs for a key that was never set.
     if (found.instanceNumber === null || found.instanceNumber >= from) this.#newest = found;
     const stop = new AbortController();
-    const watching = this.#watch(found.nodeInstanceNumber, AbortSignal.any([signal, stop.signal]));
+    const watching = this.#watch(found, AbortSignal.any([signal, stop.signal]));
     // A refusal may arrive while the command runs. It is thrown afterwards.
     watching.catch(() => {});
     try {
@@ -59,12 +60,17 @@ export class Runner {
     }
   }
 
-  async #watch(from: number, signal: AbortSignal): Promise<void> {
+  async #watch(first: Version & { readonly nodeInstanceNumber: number }, signal: AbortSignal): Promise<void> {
     const { client, node, key } = this.options;
+    const from = first.nodeInstanceNumber;
+    let last: Version = first;
     const options = { from, signal, ...(node !== undefined && { node }), ...(key !== undefined && { key }) };
     for await (const event of client.watch(options)) {
       const newest = event.kind === "update" ? event : await this.#read();
-      if (newest !== null) this.#newest = newest;
+      // A gap need not hide a change.
+      const isSame = event.kind === "gap" && newest?.value === last.value &&
+        newest.instanceNumber === last.instanceNumber;
+      if (newest !== null && !isSame) this.#newest = last = newest;
       this.#changed.resolve();
     }
   }
@@ -75,7 +81,9 @@ export class Runner {
     const options = { timeoutMs: TIMEOUT_MS, ...(node !== undefined && { node }), ...(key !== undefined && { key }) };
     const { promise: interrupted, resolve } = Promise.withResolvers<null>();
     signal.addEventListener("abort", () => resolve(null));
+    const untilMs = performance.now() + CLUSTER_LOST_MS;
     while (!signal.aborted) {
+      if (performance.now() > untilMs) throw new ReportedError(`The value cannot be read: ${CLUSTER_LOST}.`);
       const found = await Promise.race([client.get(options), interrupted]);
       if (found?.outcome === "value") return found;
       if (found === null) break;

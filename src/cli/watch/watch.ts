@@ -5,6 +5,7 @@ import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
+import { hintKey, hintPrefix } from "../shared/hints.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { onStdoutClosed } from "./reader.ts";
@@ -41,6 +42,7 @@ export const watch: Command = command({
     throw new UsageError("use only one of --json and COMMAND");
   }
   if (program.length > 0) warnIfInit(terminal);
+  hintPrefix("watch", key, terminal);
   const end = new AbortController();
   const { signal } = end;
   const removeListeners = onStopSignal(() => end.abort());
@@ -59,7 +61,7 @@ export const watch: Command = command({
         stop();
       }
       return EXIT.done;
-    });
+    }).catch(hintKey("watch", node));
   } finally {
     removeListeners();
   }

@@ -4,7 +4,7 @@ import { platform } from "../../platform/platform.ts";
 import { nodeTimeoutMs, refusedRead } from "../answers.ts";
 import type { Question } from "../exchange.ts";
 import type { Verdict } from "../failover.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS, type WatchOptions } from "../options.ts";
+import { type CallOptions, CLUSTER_LOST, CLUSTER_LOST_MS, DEFAULT_TIMEOUT_MS, type WatchOptions } from "../options.ts";
 import { type GetOutcome, type ProposeOutcome, type WatchEvent, WatchRefusedError } from "../outcomes.ts";
 import { encodeValue, entryOf } from "./encoding.ts";
 import type * as Kv from "./types.ts";
@@ -135,25 +135,31 @@ export function createKvClient(transport: Transport): KvClient {
     },
     async *watch(key, options = {}) {
       let last: Kv.KvListing | null = null;
+      let readAtMs = performance.now();
       while (true) {
         const found = await read(key, options.prefix ?? false, options);
         if (options.signal?.aborted || transport.isClosed()) return;
         if (found.outcome !== "value") {
           const isFinal = found.outcome === "refused" && found.cause !== undefined && found.cause !== "busy";
           if (isFinal) throw new WatchRefusedError(`The keys cannot be watched: ${found.reason}.`);
+          if (performance.now() - readAtMs > CLUSTER_LOST_MS) {
+            throw new WatchRefusedError(`The watch has ended: ${CLUSTER_LOST}.`);
+          }
           await pause(RETRY_MS);
           continue;
         }
         const { entries, revision, nodeInstanceNumber } = found;
+        // Created before the yield, so that it notices if the cluster is replaced while the caller is busy.
+        const events = transport.watch({ ...options, key, from: nodeInstanceNumber });
         const { written, deleted } = difference(last?.entries ?? [], entries);
         if (last === null || written.length + deleted.length > 0) {
           yield { entries, revision, nodeInstanceNumber, written, deleted };
         }
         last = found;
         // An update and a gap both mean that the listing may be out of date.
-        const events = transport.watch({ ...options, key, from: nodeInstanceNumber });
         await events.next();
         await events.return();
+        readAtMs = performance.now();
       }
     },
     grant: (settings, options) => withNewLease(settings, () => [], options),

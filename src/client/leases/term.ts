@@ -2,8 +2,9 @@
 import { platform } from "../../platform/platform.ts";
 import { MAX_KEY_UNITS } from "../../wire/peer_shapes.ts";
 import { isRefusedByMachine } from "../answers.ts";
-import type { GetOptions, ProposeOptions, WatchOptions } from "../options.ts";
-import type { GetOutcome, ProposeOutcome, WatchEvent } from "../outcomes.ts";
+import { CLUSTER_LOST, type WatchOptions } from "../options.ts";
+import type { WatchEvent } from "../outcomes.ts";
+import { type ValueCalls, withinOneCluster } from "../same_cluster.ts";
 import { within } from "../within.ts";
 import { Deadline, SleepClock } from "./clock.ts";
 import { type Condition, Election, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
@@ -13,15 +14,14 @@ import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
 const CHECK_MS = 100;
 const NEEDS_VALUES = "a lease needs a named value, in a cluster that runs without --node";
 
-interface Calls {
-  get(options: GetOptions): Promise<GetOutcome>;
-  propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome>;
+interface Calls extends ValueCalls {
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
 }
 
 /** One lease from contention to release. */
 export class Term {
   readonly #value: string;
+  readonly #calls: ValueCalls;
   readonly #election: Election;
   readonly #deadline: Deadline;
   /** Tells the program to stop waiting or working. */
@@ -47,6 +47,7 @@ export class Term {
       throw new RangeError(`the key is ${JSON.stringify(key)}: use a string of at most ${MAX_KEY_UNITS} characters`);
     }
     this.#value = String(value);
+    this.#calls = withinOneCluster(client);
     this.#election = new Election(ttlMs);
     // Reading the uptime needs a permission. A forward jump of the wall clock only ends the lease early, which is safe.
     this.#deadline = new Deadline(leaseMs(ttlMs).stopMs, new SleepClock(undefined, () => Date.now() / 1000));
@@ -103,6 +104,7 @@ export class Term {
       const step = election.next(nowMs);
       const lease = this.#deadline.leftMs() > 0 ? election.lease : null;
       if (this.#isHeld && lease === null) return this.#expire();
+      if (!this.#isHeld && election.isClusterLost(nowMs)) return this.abandon(CLUSTER_LOST);
       if (!this.#isHeld && lease !== null && election.isFresh(nowMs)) grant(this.#hold(lease.fence));
       if (step.kind === "look") await this.#poll();
       else if (step.kind === "try") await (this.#writing = this.#write(step.condition, step.timeoutMs));
@@ -111,7 +113,7 @@ export class Term {
   }
 
   async #poll(): Promise<void> {
-    const found = await this.client.get({ key: this.key, timeoutMs: this.#election.ttlMs });
+    const found = await this.#calls.get({ key: this.key, timeoutMs: this.#election.ttlMs });
     if (this.#isOver) return;
     if (isRefusedByMachine(found)) return this.abandon(NEEDS_VALUES);
     if (found.outcome !== "value") return this.#election.notObserved(performance.now());
@@ -132,7 +134,7 @@ export class Term {
 
   async #write(condition: Condition, timeoutMs: number): Promise<void> {
     const sentAtMs = performance.now();
-    const outcome = await this.client.propose(this.#value, { key: this.key, ...condition, timeoutMs });
+    const outcome = await this.#calls.propose(this.#value, { key: this.key, ...condition, timeoutMs });
     this.#election.tried(outcome, sentAtMs, performance.now());
     if (outcome.outcome === "chosen") {
       this.#instanceNumber = outcome.instanceNumber;
@@ -185,6 +187,6 @@ export class Term {
     // An in-flight write changes the instance that the deletion must expect. `#run` reports its error.
     await within(timeoutMs, this.#writing.catch(() => {}));
     if (this.#instanceNumber === null) return;
-    await this.client.propose(null, { key: this.key, expectInstance: this.#instanceNumber, timeoutMs });
+    await this.#calls.propose(null, { key: this.key, expectInstance: this.#instanceNumber, timeoutMs });
   }
 }
