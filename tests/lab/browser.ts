@@ -1,6 +1,6 @@
 // Serves the lab and opens it in headless Chromium.
 import type { Browser, Page } from "playwright-core";
-import { loadPage } from "../../src/cli/lab/page.ts";
+import { loadPage, type PageFiles } from "../../src/cli/lab/page.ts";
 import { answer } from "../../src/cli/lab/server.ts";
 import { assertEquals } from "../assert.ts";
 import { hasPermissions, systemTest } from "../permissions.ts";
@@ -41,9 +41,16 @@ export function browserTest(name: string, run: (lab: LabPage) => Promise<void>):
 /** Shared by the tests of a file, because launching takes half a second. */
 let browser: Promise<Browser> | null = null;
 
+/** Only a hang should time out. A page loads some 200 modules, which is slow while other tests use the processors. */
+const TIMEOUT_MS = 180_000;
+
+/** The files served so far, so that each module is transpiled only once. */
+const served = new Map<string, ReturnType<PageFiles["get"]>>();
+
 /** Serves the lab as `paxos lab` does while `run` executes. */
 export async function withLab(run: (lab: LabPage) => Promise<void>): Promise<void> {
-  const files = await loadPage();
+  const source = await loadPage();
+  const files = { get: (name: string) => served.get(name) ?? served.set(name, source.get(name)).get(name) };
   const attached: string[] = [];
   const server = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen: () => {} },
@@ -55,6 +62,7 @@ export async function withLab(run: (lab: LabPage) => Promise<void>): Promise<voi
   browser ??= chromium.launch({ executablePath: executablePath!, args: ARGUMENTS });
   const [errors, requests]: [string[], string[]] = [[], []];
   const context = await (await browser).newContext({ viewport: { width: 1440, height: 900 }, hasTouch: true });
+  context.setDefaultTimeout(TIMEOUT_MS);
   const open = async (fragment = "", [width, height] = [1440, 900]) => {
     const page = await context.newPage();
     await page.setViewportSize({ width, height });

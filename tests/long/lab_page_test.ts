@@ -17,8 +17,8 @@ const DEVICES = [
   ["on a projector", [1920, 1080], key],
 ] as const;
 
-/** Waiting leaves the processor idle, so several pages can play at once. */
-const CONCURRENCY = 4;
+/** Waiting leaves the processor idle, so two pages can play at once. More would starve each other while they load. */
+const CONCURRENCY = 2;
 
 async function each(lab: LabPage, size: readonly [number, number], tasks: readonly Task[]): Promise<void> {
   const waiting = [...tasks];
