@@ -140,6 +140,8 @@ export type {
   /** @deprecated */ MAX_DECISIONS,
   PromiseRecord,
 } from "./node/decisions.ts";
+export type { LeaseExpiry } from "./service/lease_expiry.ts";
+export type { StoredLease, StoreState } from "./node/state/store.ts";
 export type { Steppable } from "./node/effect_loop.ts";
 export type { Entry, Holder, SessionTag, Update } from "./node/entry.ts";
 export type { Bootstrap, BootstrapNode } from "./node/membership/bootstrap.ts";

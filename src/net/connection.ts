@@ -3,7 +3,7 @@ import { formatAddress } from "./addresses.ts";
 import type { ByteStream } from "../platform/platform.ts";
 
 /** Large enough for the largest snapshot, encrypted and base64-encoded. */
-export const MAX_LINE_BYTES: number = 2 * 1024 * 1024;
+export const MAX_LINE_BYTES: number = 4 * 1024 * 1024;
 /** Send buffer limit for a slow node. Further messages are dropped, as datagrams would be. */
 const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
 /** A client with this much unsent data is not read until it has caught up. */

@@ -1,6 +1,7 @@
 // The content of an instance.
 import type { MemberChange } from "./membership/members.ts";
 import type { Command } from "./state/state_machine.ts";
+import type { Step } from "./state/steps.ts";
 
 /** Identifies an update, so that it is applied only once. The sequence number grows within a session. */
 export type SessionTag = readonly [openedAt: number, id: string, sequence: number];
@@ -9,6 +10,8 @@ export type SessionTag = readonly [openedAt: number, id: string, sequence: numbe
 export interface Update extends Command {
   /** The session of the update. */
   readonly session: SessionTag;
+  /** Makes the update a transaction on the built-in store. `value` is then `null`, and the other command fields are absent. */
+  readonly steps?: readonly Step[];
 }
 
 /** A lease holder. It includes the storage ID, because a replacement under the same name knows nothing of the lease. */
@@ -29,6 +32,8 @@ export interface Entry {
   readonly idleUpTo?: number;
   /** The updates of clients. */
   readonly updates?: readonly Update[];
+  /** Key leases whose time is up. Each ends only if it still has this revision, so a renewal that was chosen first wins. */
+  readonly expired?: readonly (readonly [lease: string, revision: number])[];
   /** The protocol version from the next instance on. */
   readonly version?: number;
   /** The version of the state machine that runs the next commands. */
@@ -40,12 +45,22 @@ export interface Entry {
 }
 
 /** Describes the entry in words. */
-export function describeEntry({ members = [], lease, updates = [], version, machineVersion }: Entry): string {
+export function describeEntry(
+  { members = [], lease, updates = [], expired = [], version, machineVersion }: Entry,
+): string {
   const parts: string[] = [];
   for (const { kind, name } of members) parts.push(`${kind} ${name}`);
   if (lease) parts.push(`lease for ${lease.node}`);
-  for (const { key, value } of updates) parts.push(`${key ? `${key} = ` : ""}${value ?? "(deleted)"}`);
+  for (const { key, value, steps } of updates) {
+    parts.push(steps ? describeSteps(steps) : `${key ? `${key} = ` : ""}${value ?? "(deleted)"}`);
+  }
+  for (const [id] of expired) parts.push(`expiry of lease ${id}`);
   if (version) parts.push(`version ${version}`);
   if (machineVersion) parts.push(`version ${machineVersion} of the state machine`);
   return parts.length === 1 ? parts[0]! : parts.join(", ");
+}
+
+function describeSteps(steps: readonly Step[]): string {
+  const shown = steps.slice(0, 4).map((step) => `${step.op} ${"key" in step ? step.key : step.lease}`);
+  return `transaction (${shown.join("; ")}${steps.length > shown.length ? "; ..." : ""})`;
 }

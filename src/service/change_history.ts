@@ -1,4 +1,5 @@
 import type { UpdatesResult } from "../node/requests.ts";
+import type { Changes } from "../node/state/store.ts";
 
 /** Maximum number of instances in the watch history. */
 export const MAX_RECENT = 1024;
@@ -11,9 +12,6 @@ export const MAX_TRACKED_KEYS = 10_000;
 
 /** Soft limit on the total length of the values in one response, in UTF-16 units. */
 const MAX_RESPONSE_UNITS = 8_000;
-
-/** One instance's changes as alternating keys and values. A flat array costs the garbage collector less than pairs. */
-export type Changes = readonly (string | null)[];
 
 const NO_CHANGES: Changes = [];
 
@@ -114,6 +112,7 @@ function valuesOf(changes: Changes, { key, prefix }: Target): (string | null)[] 
 
 function unitsOf(changes: Changes): number {
   let units = 0;
-  for (let at = 1; at < changes.length; at += 2) units += changes[at]?.length ?? 0;
+  // Deletions count too, because one transaction can make thousands.
+  for (let at = 1; at < changes.length; at += 2) units += changes[at]?.length || 1;
   return units;
 }

@@ -5,8 +5,10 @@ import type { Service } from "../node/service.ts";
 import type { UpdateResult } from "../node/state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";
 import type { Health } from "./health.ts";
+import type { LeaseExpiry } from "./lease_expiry.ts";
 import type { Reads } from "./reads.ts";
 import { respond, respondValue } from "./replies.ts";
+import { respondList } from "./store_replies.ts";
 import type { Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
 
@@ -18,6 +20,8 @@ export interface ServingNode extends ChainView {
   readonly watchers: Watchers;
   /** Reports the status of the node. */
   readonly health: Health;
+  /** Ends overdue key leases. */
+  readonly leaseExpiry?: LeaseExpiry;
 }
 
 /** Routes client requests and chain events to the request handlers. */
@@ -37,6 +41,10 @@ export class Clients implements Service {
       case "get":
         if (request.local) return respondValue(node, asker, request.key ?? "", "local");
         return node.reads.begin(asker, request.key ?? "", node.env.now() + request.timeoutMs);
+      case "list":
+      case "leases":
+        if (request.operation === "list" && request.local) return respondList(node, asker, request, "local");
+        return node.reads.begin(asker, request, node.env.now() + request.timeoutMs);
       case "watch":
         return node.watchers.add(asker, request);
       case "status":
@@ -70,6 +78,7 @@ export class Clients implements Service {
   applied(results: readonly UpdateResult[]): void {
     this.node.watchers.applied(results);
     this.writes.applied(results);
+    this.node.leaseExpiry?.review();
     this.node.reads.review();
   }
 
@@ -77,6 +86,7 @@ export class Clients implements Service {
   skipped(): void {
     this.node.watchers.skipped();
     this.writes.skipped();
+    this.node.leaseExpiry?.review();
     this.node.reads.review();
   }
 
@@ -90,6 +100,7 @@ export class Clients implements Service {
   timerFired(name: string): void {
     if (name === "deadline") this.writes.expire();
     if (name === "poll") this.node.reads.timePasses();
+    if (name === "expiry") this.node.leaseExpiry?.schedule();
     if (name === "status") this.node.health.review();
   }
 

@@ -1,8 +1,9 @@
-import { excerptOf, MAX_DATAGRAM_BYTES } from "../node/state/limits.ts";
+import { excerptOf, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES } from "../node/state/limits.ts";
 import type { Poll } from "../node/peers/polls.ts";
 import type { Asker } from "../node/pending_updates.ts";
-import type { PeerReport, StatusResult } from "../node/requests.ts";
+import type { PeerReport, StatusResult, StoreUsage } from "../node/requests.ts";
 import type { Diagnostic } from "../node/diagnostic.ts";
+import { storeOf } from "../node/state/values.ts";
 import type { ChainView } from "./chain_view.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
 
@@ -95,6 +96,20 @@ export class Health {
       troubles: this.#diagnostics(),
       rules: node.upgrade.report,
       ...node.machines.report,
+      usage: this.#usage(),
+    };
+  }
+
+  #usage(): StoreUsage {
+    const { machine, stateBytes, rules } = this.node.state.sessions;
+    const store = storeOf(machine);
+    return {
+      bytes: stateBytes,
+      maxBytes: rules.maxStateBytes,
+      keys: store?.rows.size ?? 0,
+      leases: store?.leases.list.filter(({ delayedKeys }) => delayedKeys === undefined).length ?? 0,
+      leaseBytes: store?.leases.bytes ?? 0,
+      maxLeaseBytes: MAX_LEASE_BYTES,
     };
   }
 

@@ -1,11 +1,13 @@
 import type { Poll } from "../node/peers/polls.ts";
 import type { Asker } from "../node/pending_updates.ts";
+import type { LeasesRequest, ListRequest } from "../node/requests.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond, respondValue } from "./replies.ts";
+import { respondList } from "./store_replies.ts";
 
 interface Read {
   readonly asker: Asker;
-  readonly key: string;
+  readonly query: string | ListRequest | LeasesRequest;
   readonly deadlineMs: number;
   /** `null` on a master, which needs no poll, and while `MAX_POLLS` are open. */
   poll: Poll | null;
@@ -40,10 +42,10 @@ export class Reads {
     return this.#waiting.size;
   }
 
-  /** Answers the client as soon as the value is known to be current. After the deadline it does not answer. */
-  begin(asker: Asker, key: string, deadlineMs: number): void {
+  /** Answers a key or a request as soon as the state is known to be current. After the deadline it does not answer. */
+  begin(asker: Asker, query: string | ListRequest | LeasesRequest, deadlineMs: number): void {
     if (this.#waiting.size === 0 && this.node.isMaster && this.isCurrent(null)) {
-      return respondValue(this.node, asker, key, "linearizable");
+      return this.#respond(asker, query);
     }
     const { requestId } = asker;
     if (this.#waiting.has(requestId)) return;
@@ -51,7 +53,7 @@ export class Reads {
       const reason = `node ${this.node.name} has too many reads waiting: try again later, or ask another node`;
       return refuse(this.node, asker, "busy", reason);
     }
-    const read = { asker, key, deadlineMs, poll: null };
+    const read = { asker, query, deadlineMs, poll: null };
     this.#waiting.set(requestId, read);
     this.#withoutPoll.add(read);
     this.review();
@@ -76,8 +78,13 @@ export class Reads {
     if (!this.isCurrent(poll)) return;
     for (const read of reads) {
       this.#end(read);
-      respondValue(this.node, read.asker, read.key, "linearizable");
+      this.#respond(read.asker, read.query);
     }
+  }
+
+  #respond(asker: Asker, query: Read["query"]): void {
+    if (typeof query === "string") respondValue(this.node, asker, query, "linearizable");
+    else respondList(this.node, asker, query, "linearizable");
   }
 
   /** If this node cannot reach a quorum, redirects its readers to a peer that can, master or not. */

@@ -1,6 +1,8 @@
 import { Chain } from "../node/chain.ts";
+import type { Entry } from "../node/entry.ts";
 import { Clients } from "./clients.ts";
 import { Health } from "./health.ts";
+import { LeaseExpiry } from "./lease_expiry.ts";
 import { Reads } from "./reads.ts";
 import { Watchers } from "./watchers.ts";
 
@@ -12,6 +14,19 @@ export class ReplicatedValue extends Chain {
   readonly watchers: Watchers = new Watchers(this);
   /** Reports the status of this node. */
   readonly health: Health = new Health(this);
+  /** Ends overdue key leases. */
+  readonly leaseExpiry: LeaseExpiry = new LeaseExpiry(this);
   /** Routes client requests to their handlers. */
   override readonly clients: Clients = new Clients(this);
+
+  /** Adds overdue key leases to the next entry. */
+  override nextEntry(): Entry | null {
+    return this.leaseExpiry.addTo(super.nextEntry());
+  }
+
+  /** Extends key leases after an outage. */
+  override quorumAnswers(): void {
+    super.quorumAnswers();
+    this.leaseExpiry.grantGrace();
+  }
 }

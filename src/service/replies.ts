@@ -6,7 +6,7 @@ import { valueBytes } from "../node/state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
 import { budgetOf } from "./answer_budget.ts";
 
-const OVER_BUDGET = "the node is sending too many large answers: try again later, or ask another node";
+export const OVER_BUDGET = "the node is sending too many large answers: try again later, or ask another node";
 
 export function respond(node: ChainView, { address, requestId }: Asker, result: ClientResult): void {
   node.out.respond(address, { ...withinBudget(node, result), requestId, node: node.name });
@@ -25,7 +25,12 @@ function withinBudget(node: ChainView, result: ClientResult): ClientResult {
 }
 
 /** Refuses a request with an error code. Older clients match the wording of `reason` instead, so keep it stable. */
-export function refuse(node: ChainView, asker: Asker, cause: "busy" | "too_large" | "refused", reason: string): void {
+export function refuse(
+  node: ChainView,
+  asker: Asker,
+  cause: "busy" | "too_large" | "refused" | "unsupported",
+  reason: string,
+): void {
   respond(node, asker, { result: "refused", reason, cause });
 }
 

@@ -1,3 +1,4 @@
+import { Groups } from "../node/groups.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientAddress } from "../node/ports.ts";
 import type { UpdatesResult, WatchRequest } from "../node/requests.ts";
@@ -48,7 +49,7 @@ export class Watchers {
   }
 
   /** Responds immediately if the history has matching updates, and otherwise when one is applied. */
-  add(asker: Asker, request: WatchRequest & { readonly prefix?: boolean }): void {
+  add(asker: Asker, request: WatchRequest): void {
     const { node, node: { instanceNumber, env } } = this;
     const { requestId, key = "", prefix = false, from, timeoutMs } = request;
     this.#end(requestId);
@@ -107,12 +108,8 @@ export class Watchers {
 
   /** Call this when an instance was applied with these results. */
   applied(results: readonly UpdateResult[]): void {
-    const fresh = results.filter(({ applied, isNew }) => applied && isNew);
-    const changes = new Array<string | null>(2 * fresh.length);
-    fresh.forEach(({ update: { key = "", value } }, index) => {
-      changes[2 * index] = key;
-      changes[2 * index + 1] = value;
-    });
+    const changes = this.node.state.sessions.changes ??
+      results.flatMap(({ applied, isNew, update: { key = "", value } }) => applied && isNew ? [key, value] : []);
     const unseen = this.#history.next;
     if (!this.#history.add(changes)) return this.#wakeAll(unseen, true);
     for (let at = 0; at < changes.length; at += 2) {
@@ -161,17 +158,5 @@ export class Watchers {
     watch.cancel();
     this.#watches.delete(requestId);
     this.#byClient.remove(watch.asker.address, requestId);
-  }
-}
-
-/** A multimap that drops empty groups. */
-class Groups<T> extends Map<string, Set<T>> {
-  add(key: string, item: T): void {
-    this.set(key, (this.get(key) ?? new Set<T>()).add(item));
-  }
-
-  remove(key: string, item: T): void {
-    const group = this.get(key);
-    if (group?.delete(item) && group.size === 0) this.delete(key);
   }
 }

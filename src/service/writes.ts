@@ -4,16 +4,20 @@ import {
   MAX_ACTIVE_SESSIONS,
   MAX_ANSWER_BYTES,
   tooLarge,
+  transactionTooLarge,
 } from "../node/state/limits.ts";
 import { OPEN_SEAT } from "../node/membership/members.ts";
 import { type Asker, SHORT_QUEUE } from "../node/pending_updates.ts";
-import type { ProposedResult, ProposeRequest, RemoveRequest } from "../node/requests.ts";
-import { causeOfResult } from "../node/state/result_causes.ts";
+import type { Draft } from "../node/draft.ts";
+import type { ClientResponse, ProposedResult, ProposeRequest, RemoveRequest } from "../node/requests.ts";
+import { causeOfResult, failedStepOf } from "../node/state/result_causes.ts";
 import { truncatedResult } from "../node/state/results.ts";
 import { NO_ROOM, type UpdateResult } from "../node/state/sessions.ts";
 import { updateBytes } from "../node/state/sizes.ts";
+import { revisionOf } from "../node/state/steps.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond } from "./replies.ts";
+import { refuseWithoutStore } from "./store_replies.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 const SESSIONS_FULL =
@@ -57,12 +61,15 @@ export class Writes {
   propose(asker: Asker, { update, timeoutMs }: ProposeRequest): void {
     const { node } = this;
     const bytes = updateBytes(update);
-    const reason = tooLarge(bytes, node.state.sessions.rules.maxCommandBytes);
+    const { steps } = update;
+    const reason = steps ? transactionTooLarge(bytes) : tooLarge(bytes, node.state.sessions.rules.maxCommandBytes);
     if (reason !== null) return refuse(node, asker, "too_large", reason);
     const known = node.state.sessions.resultOf(update, node.instanceNumber);
     if (known !== null) return respond(this.node, asker, this.outcomeOf(known));
     const redirect = redirection(node, node.delegate);
     if (redirect !== null) return respond(this.node, asker, redirect);
+    // Older members would ignore the steps, and apply the update as a plain deletion.
+    if (steps && node.state.sessions.store === null) return refuseWithoutStore(node, asker);
     const deadlineMs = node.env.now() + timeoutMs;
     if (!node.proposals.add({ update, bytes, asker, deadlineMs })) {
       // The outcome is unknown, because another node may already have proposed the update.
@@ -79,10 +86,11 @@ export class Writes {
       const proposal = this.node.proposals.settle(result);
       if (proposal === undefined) continue;
       const { address, requestId } = proposal.asker;
-      const { outcome, instanceNumber, text, cause } = this.outcomeOf(result);
-      // Hot path: an object literal is faster than the polymorphic spread in `respond`.
-      const response = { result: "proposed", outcome, instanceNumber, text, requestId, node: this.node.name } as const;
-      this.node.out.respond(address, cause === undefined ? response : { ...response, cause });
+      // Hot path: extending the new object is faster than the polymorphic spread in `respond`.
+      const response = this.outcomeOf(result) as Draft<ClientResponse>;
+      response.requestId = requestId;
+      response.node = this.node.name;
+      this.node.out.respond(address, response);
     }
     if (this.#removals.size > 0) this.#completeRemovals();
   }
@@ -114,13 +122,19 @@ export class Writes {
   }
 
   /** Builds the response for an update's result. */
-  protected outcomeOf({ applied, expired, result, instanceNumber }: UpdateResult): ProposedResult {
+  protected outcomeOf({ update, applied, expired, result, instanceNumber, revision }: UpdateResult): ProposedResult {
     if (expired) return { result: "proposed", outcome: "unknown", instanceNumber: null, text: EXPIRED };
     const text = fitToDatagram(result ?? null);
+    if (revision !== undefined) {
+      const row = update.steps ? undefined : this.node.state.sessions.store?.rows.get(update.key ?? "");
+      return row?.[2] === instanceNumber && revisionOf(row) !== revision
+        ? { result: "proposed", outcome: "chosen", instanceNumber, text, revision, replaced: true }
+        : { result: "proposed", outcome: "chosen", instanceNumber, text, revision };
+    }
     if (applied) return { result: "proposed", outcome: "chosen", instanceNumber, text };
     const why = result === NO_ROOM
       ? { text: SESSIONS_FULL, cause: "busy" }
-      : { text, cause: causeOfResult(text ?? "") };
+      : { text, cause: causeOfResult(text ?? ""), ...(update.steps && failedStepOf(text ?? "")) };
     return { result: "proposed", outcome: "not_chosen", instanceNumber, ...why };
   }
 

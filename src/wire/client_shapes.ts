@@ -1,6 +1,6 @@
 // Schemas of client requests and responses. Unknown keys are rejected in requests, to expose typos, and ignored in
 // responses, for forward compatibility.
-import { listOf, oneOf, orNull, record, type Shape, text, tuple, typed, variant, whole } from "./shapes.ts";
+import { anything, listOf, oneOf, orNull, record, type Shape, text, tuple, typed, variant, whole } from "./shapes.ts";
 import { member, name, proposalId, update } from "./peer_shapes.ts";
 import { keyLease, leaseId, revision, row } from "./store_shapes.ts";
 
@@ -14,9 +14,17 @@ type Keys = Readonly<Record<string, Shape>>;
 const request = (fields: Keys, optional?: Keys) => (operation: Keys): Shape =>
   record({ ...operation, requestId, ...fields }, { ...optional, clusterId: name });
 
+const plain = update("refuse");
+const transaction = record({
+  value: (json) => json === null ? null : " must be null",
+  session: anything,
+  steps: anything,
+});
+const plainOrTransaction: Shape = (json) => plain(json) ?? ("steps" in (json as object) ? transaction(json) : null);
+
 export const clientRequest: Shape = variant("operation", {
   open: request({}),
-  propose: request({ update: update("refuse"), timeoutMs }),
+  propose: request({ update: plainOrTransaction, timeoutMs }),
   // The key limit is higher here, because a state machine query encodes its argument in the key.
   get: request({ local: typed("boolean"), timeoutMs }, { key: text(4000) }),
   list: request({ key: text(200), prefix: flag, local: flag, timeoutMs }, { keysOnly: flag }),

@@ -13,6 +13,7 @@ import {
   variant,
   whole,
 } from "./shapes.ts";
+import { leaseId, revision, steps, storeState } from "./store_shapes.ts";
 
 /** Maximum key length, in UTF-16 units. */
 export const MAX_KEY_UNITS = 200;
@@ -32,7 +33,7 @@ export const proposalId: Shape = openRecord({ number: whole(), node: name });
 export function update(unknownKeys: UnknownKeys): Shape {
   return record(
     { value: orNull(text()), session: tuple([whole(), text(16), whole()]) },
-    { key: text(MAX_KEY_UNITS), expect: orNull(text()), expectInstance: whole() },
+    { key: text(MAX_KEY_UNITS), expect: orNull(text()), expectInstance: whole(), steps },
     unknownKeys,
   );
 }
@@ -47,6 +48,7 @@ const entry = replicatedRecord({}, {
   lease: holder,
   idleUpTo: whole(),
   updates: listOf(update("keep")),
+  expired: listOf(tuple([leaseId, revision])),
   version: whole(1),
   now: whole(),
   clusterId: name,
@@ -56,10 +58,12 @@ export function member(unknownKeys: UnknownKeys): Shape {
   return record({ name, address: text(300), memory: orNull(name), since: whole() }, {}, unknownKeys);
 }
 
+const [result, position] = [text(), whole()];
+const resultOrPosition: Shape = (json) => typeof json === "number" ? position(json) : result(json);
 const snapshot = replicatedRecord(
   {
     members: replicatedRecord({ members: listOf(member("keep"), 64), removed: listOf(member("keep"), 64) }),
-    sessions: listOf(tuple([whole(), text(16), whole(), whole(), typed("boolean"), text()], 5)),
+    sessions: listOf(tuple([whole(), text(16), whole(), whole(), typed("boolean"), resultOrPosition], 5)),
     watermark: whole(-1),
     machine: anything,
   },
@@ -67,6 +71,7 @@ const snapshot = replicatedRecord(
     version: whole(1),
     now: whole(),
     closedUpTo: whole(),
+    store: storeState,
     clusterId: name,
     runs: replicatedRecord({ name: text(100), version: whole(1) }),
   },

@@ -1,5 +1,5 @@
 // Schemas of transactions and of the records of the built-in store.
-import { keyError, MAX_LEASE_MS } from "../node/state/limits.ts";
+import { keyError, MAX_LEASE_MS, MAX_PREFIX_DELETIONS } from "../node/state/limits.ts";
 import type { Step } from "../node/state/steps.ts";
 import { listOf, oneOf, record, type Shape, text, tuple, typed, type UnknownKeys, variant, whole } from "./shapes.ts";
 
@@ -53,8 +53,14 @@ function conflictIn(step: Step): string | null {
   return isValid ? null : ".value must be padded base64";
 }
 
+const stepList = listOf((json) => stepFields(json) ?? conflictIn(json as Step));
+
 /** The steps of a transaction. Unknown fields are refused everywhere, because ignoring one could drop a condition. */
-export const steps: Shape = listOf((json) => stepFields(json) ?? conflictIn(json as Step));
+export const steps: Shape = (json) =>
+  stepList(json) ??
+    ((json as Step[]).filter((step) => step.op === "delete" && step.prefix).length > MAX_PREFIX_DELETIONS
+      ? ` may delete at most ${MAX_PREFIX_DELETIONS} prefixes`
+      : null);
 
 const attributes = record({}, { binary: flag, flags, lease: leaseId, lockIndex: whole() }, "remove");
 export const row: Shape = tuple([text(), text(), whole(), whole(), revision, attributes], 3);
@@ -62,3 +68,14 @@ export const row: Shape = tuple([text(), text(), whole(), whole(), revision, att
 export function keyLease(unknownKeys: UnknownKeys): Shape {
   return record({ id: leaseId, createRevision: revision, revision }, leaseOptions, unknownKeys);
 }
+
+export const storeState: Shape = record(
+  {
+    leases: listOf(keyLease("keep")),
+    leasesRevision: revision,
+    deletions: listOf(tuple([key, revision])),
+    floor: revision,
+  },
+  {},
+  "keep",
+);

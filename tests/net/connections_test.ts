@@ -23,7 +23,11 @@ async function exchange(port: number, chunks: readonly string[], lines = Infinit
     }
   };
   const end = listen();
-  for (const chunk of chunks) await connection.write(new TextEncoder().encode(chunk)).catch(() => {});
+  for (const chunk of chunks) {
+    // One write may take only a part.
+    let bytes = new TextEncoder().encode(chunk);
+    while (bytes.length > 0) bytes = bytes.subarray(await connection.write(bytes).catch(() => bytes.length));
+  }
   await end;
   return received.split("\n").slice(0, -1);
 }

@@ -4,6 +4,7 @@ import type { MemberList, Members } from "../membership/members.ts";
 import { rulesOf } from "../versions/rules.ts";
 import type { RunningMachine } from "./state_machine.ts";
 import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
+import { applyExpiry } from "./transactions.ts";
 
 /** The replicated state at the start of an instance, as plain data. It fits in one message. */
 export interface Snapshot extends SessionsState {
@@ -40,19 +41,22 @@ export class ChainState {
 
   /** Applies the entry that the instance chose. */
   apply(
-    { members = [], updates = [], version = 1, now = 0, machineVersion, idleUpTo, clusterId }: Entry,
+    { members = [], updates = [], version = 1, now = 0, machineVersion, idleUpTo, clusterId, expired }: Entry,
     instanceNumber: number,
   ): UpdateResult[] {
     if (idleUpTo !== undefined) {
       this.sessions.forget(idleUpTo);
       this.#saved = null;
     }
-    const before = this.save();
+    const before = this.#saved ?? undefined;
     this.#saved = null;
     for (const change of members) this.members.apply(change, instanceNumber);
     // Proposers estimate the time independently, and cluster time must not go backwards.
     this.sessions.now = Math.max(now, this.sessions.now);
     const results = this.sessions.apply(updates, instanceNumber, before);
+    const { store } = this.sessions;
+    // Expiry comes last, so that a renewal in the same entry defeats it.
+    if (expired !== undefined && store !== null) applyExpiry(store, expired, instanceNumber);
     this.#setVersion(Math.max(version, this.#version));
     this.#clusterId ??= clusterId;
     if (machineVersion === this.sessions.machineVersion + 1) this.sessions.upgradeMachine();
@@ -63,11 +67,12 @@ export class ChainState {
   save(): Snapshot {
     if (this.#saved !== null) return this.#saved;
     const { now, runs: { runs } } = this.sessions;
-    const { sessions, watermark, machine, closedUpTo } = this.sessions.save();
+    const { sessions, watermark, machine, closedUpTo, store } = this.sessions.save();
     const saved: Draft<Snapshot> = { members: this.members.save(), sessions, watermark, machine };
     // Omit default values, so that protocol version 1 nodes can read the snapshot until the cluster upgrades.
     if (closedUpTo !== undefined) saved.closedUpTo = closedUpTo;
     if (this.#version > 1) saved.version = this.#version;
+    if (store !== undefined) saved.store = store;
     if (now > 0) saved.now = now;
     if (runs !== undefined) saved.runs = runs;
     if (this.#clusterId !== undefined) saved.clusterId = this.#clusterId;

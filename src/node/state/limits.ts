@@ -18,7 +18,7 @@ export const MAX_ACTIVE_SESSIONS = 10_000;
 /** Size of the session table, including cached results, at which updates are refused. */
 export const MAX_ACTIVE_SESSION_BYTES = 750_000;
 
-/** Maximum size of the state machine's state as JSON. Every commit writes all of it. */
+/** Maximum size of the state machine's state as JSON. */
 export const MAX_STATE_BYTES = 300_000;
 
 /** The largest command as JSON, in bytes. */
@@ -26,6 +26,9 @@ export const MAX_COMMAND_BYTES = 300_000;
 
 /** The largest transaction as JSON. It can write a full store of the shortest keys, with a condition on each. */
 export const MAX_TRANSACTION_BYTES = 1_300_000;
+
+/** Maximum number of prefix deletions in a transaction. Each scans all keys. */
+export const MAX_PREFIX_DELETIONS = 128;
 
 /** Room beyond `MAX_STATE_BYTES` for keys with a lease, so that a full store does not block locks. */
 export const LEASED_RESERVE_BYTES = 20_000;
@@ -80,6 +83,17 @@ export function tooLarge(bytes: number, maxBytes: number = MAX_COMMAND_BYTES): s
     : `. The limit becomes ${MAX_COMMAND_BYTES} when all members run this version: see paxos status`;
   return `the value takes ${bytes} bytes as JSON, and ${maxBytes} is the limit: ` +
     `propose a shorter one, or a pointer to it${upgradeHint}`;
+}
+
+/** Explains why a transaction of this size is too large; `null` if it is not. */
+export function transactionTooLarge(bytes: number): string | null {
+  if (bytes <= MAX_TRANSACTION_BYTES) return null;
+  return `the transaction takes ${bytes} bytes as JSON, and ${MAX_TRANSACTION_BYTES} is the limit: split it`;
+}
+
+/** Explains why an update does not fit. Sessions replicate this text, so it must not change. */
+export function stateTooLarge(bytes: number, maxBytes: number, what: "values" | "leases" = "values"): string {
+  return `all ${what} together would take ${bytes} bytes, and ${maxBytes} is the limit`;
 }
 
 /** Maximum length of a key in UTF-16 units. Released nodes drop entries with longer keys. */

@@ -1,13 +1,16 @@
+import type { Update } from "../entry.ts";
 import type { Rules } from "../versions/rules.ts";
 import type { MachineRunner } from "./machine_runner.ts";
-import { type Applied, type Command, type RunningMachine, USUAL_MACHINE } from "./state_machine.ts";
+import { type Applied, type RunningMachine, USUAL_MACHINE } from "./state_machine.ts";
 
 /** Runs a state machine at the chain's current cluster time and protocol version. */
 export class MachineContext {
   constructor(readonly runner: MachineRunner, readonly chain: { readonly rules: Rules; readonly now: number }) {}
 
   /** With `commits`, takes a checkpoint after the command, and rolls the command back if that fails. */
-  apply(command: Command, instanceNumber: number, position: number, commits: boolean): Applied {
+  apply(command: Update, instanceNumber: number, position: number, commits: boolean): Applied {
+    // Only a member that runs another state machine can have proposed it. As a command, it would delete the default key.
+    if (command.steps !== undefined) return { applied: false, result: "this state machine has no transactions" };
     const { rules, now } = this.chain;
     const outcome = this.runner.apply(command, { instanceNumber, position, now }, rules);
     const reason = commits ? this.runner.keep(rules) : null;

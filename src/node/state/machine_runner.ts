@@ -1,4 +1,4 @@
-import { utf8Bytes } from "./limits.ts";
+import { stateTooLarge, utf8Bytes } from "./limits.ts";
 import { checkedResult } from "./results.ts";
 import type { Rules } from "../versions/rules.ts";
 import { type MeasuredList, measureList } from "./sizes.ts";
@@ -138,6 +138,11 @@ export class MachineRunner {
     return restoresState && !this.#isBuiltIn ? JSON.parse(this.#checkpoint) : this.machine.save();
   }
 
+  /** The size of the last checkpoint, in bytes. */
+  get bytes(): number {
+    return this.#values?.bytes ?? utf8Bytes(this.#checkpoint);
+  }
+
   /** The machine's name and the versions that this node supports. */
   get identity(): MachineIdentity {
     if (this.#versions === null) return this.machine instanceof Values ? USUAL_MACHINE : NAMELESS_MACHINE;
@@ -219,8 +224,4 @@ export class MachineRunner {
     this.#isAsync = true;
     result.catch(() => {});
   }
-}
-
-function stateTooLarge(bytes: number, maxBytes: number): string {
-  return `all values together would take ${bytes} bytes, and ${maxBytes} is the limit`;
 }

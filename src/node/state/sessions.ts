@@ -1,4 +1,5 @@
 // Applies updates exactly once, for any state machine.
+import type { Draft } from "../draft.ts";
 import type { Update } from "../entry.ts";
 import { MachineContext } from "./machine_context.ts";
 import { MachineRunner } from "./machine_runner.ts";
@@ -6,20 +7,24 @@ import { truncatedResult } from "./results.ts";
 import { type Rules, rulesOf } from "../versions/rules.ts";
 import { valueBytes } from "./sizes.ts";
 import type { Applied, MachineIdentity, RunningMachine, StateMachine } from "./state_machine.ts";
+import { POSITIONS, revisionAt } from "./steps.ts";
+import type { Changes, Store, StoreState } from "./store.ts";
+import { applyUpdate } from "./transactions.ts";
+import { storeOf } from "./values.ts";
 
 export { MAX_SESSIONS } from "./limits.ts";
 
 /** The result of an update refused by a full session table. It is short because sessions may cache it. */
 export const NO_ROOM = "too many clients";
 
-/** The last update of a session, with its result and its instance. */
+/** The last update of a session, with its instance and its result. A write to the store has its position as the result. */
 export type SessionState = readonly [
   openedAt: number,
   id: string,
   sequence: number,
   instanceNumber: number,
   applied: boolean,
-  result?: string,
+  result?: string | number,
 ];
 
 /** The sessions and the state machine, as plain data. */
@@ -32,6 +37,8 @@ export interface SessionsState {
   readonly closedUpTo?: number;
   /** The state of the state machine. */
   readonly machine: unknown;
+  /** The leases and recent deletions of the built-in store. Absent until there are any. */
+  readonly store?: StoreState;
 }
 
 /** The result of an update. */
@@ -44,6 +51,8 @@ export interface UpdateResult extends Applied {
   readonly expired: boolean;
   /** False for a duplicate of an update that was already processed. */
   readonly isNew: boolean;
+  /** The revision of a write to the built-in store, from protocol version 3 on. */
+  readonly revision?: number;
 }
 
 /** Applies each update once, even if several instances contain it. */
@@ -62,12 +71,38 @@ export class Sessions {
   now = 0;
   readonly #runner: MachineRunner;
   readonly #context: MachineContext;
+  readonly #store: Store | null;
+  #changes: Changes | null = null;
 
   /** `machine` applies the commands. `maxSessions` must be the same on all nodes, and is only changed in simulations. */
   constructor(readonly machine: StateMachine, maxSessions?: number) {
     this.#maxSessions = maxSessions;
     this.#runner = new MachineRunner(machine);
     this.#context = new MachineContext(this.#runner, this);
+    this.#store = storeOf(machine);
+  }
+
+  /**
+   * The built-in store; `null` for a custom state machine, and before protocol version 3.
+   *
+   * @internal
+   */
+  get store(): Store | null {
+    return this.rules.hasTransactions ? this.#store : null;
+  }
+
+  /**
+   * What the last entry changed; `null` if it was applied without `store`.
+   *
+   * @internal
+   */
+  get changes(): Changes | null {
+    return this.#changes;
+  }
+
+  /** The size of the state machine's state that counts towards its limit. */
+  get stateBytes(): number {
+    return this.store?.bytes ?? this.#runner.bytes;
   }
 
   /** The base size of the table: up to this many sessions are kept even when idle. */
@@ -121,16 +156,25 @@ export class Sessions {
     if (sequence > known[2]) return null;
     const [, , , appliedAt, applied, result] = known;
     const cached = { update, instanceNumber: appliedAt, applied, expired: false, isNew: false };
+    if (typeof result === "number") return { ...cached, revision: revisionAt(appliedAt, result) };
     return result === undefined ? cached : { ...cached, result };
   }
 
   /**
    * Applies the updates of an entry, unless they were applied before. `before` is the result of `save`.
    *
-   * The state size is checked once per batch. If that fails, the batch is rolled back and replayed with a check per update.
+   * Without `store`, the state size is checked once per batch. If that fails, the batch is rolled back and replayed with a check per update.
    */
-  apply(updates: readonly Update[], instanceNumber: number, before: SessionsState = this.save()): UpdateResult[] {
+  apply(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[] {
+    this.#changes = this.store?.beginEntry() ?? null;
     if (updates.length === 0) return [];
+    if (this.store !== null) {
+      // Further updates would have no revision of their own. They stay pending, for a later entry.
+      return updates.slice(0, POSITIONS - 1).map((update, position) =>
+        this.#apply(update, instanceNumber, position, false)
+      );
+    }
+    before ??= this.save();
     this.#runner.begin(this.rules);
     const results = updates.map((update, position) => this.#apply(update, instanceNumber, position, false));
     if (this.#runner.keep(this.rules) === null) return results;
@@ -150,9 +194,17 @@ export class Sessions {
       this.#closedUpTo = openedAt;
       return refused(update, instanceNumber);
     }
+    const { store } = this;
+    const revision = this.revisionAt(instanceNumber, position);
     const { applied, result } = this.grows && this.#sessionBytes >= this.rules.maxBytesAtWork
       ? refused(update, instanceNumber)
-      : this.#context.apply(update, instanceNumber, position, commits);
+      : store === null
+      ? this.#context.apply(update, instanceNumber, position, commits)
+      : applyUpdate(store, update, revision, this.rules.maxStateBytes);
+    if (applied && store !== null) {
+      this.#record([openedAt, id, sequence, instanceNumber, applied, revision % POSITIONS]);
+      return { applied, update, instanceNumber, expired: false, isNew: true, revision };
+    }
     if (result === undefined) {
       this.#record([openedAt, id, sequence, instanceNumber, applied]);
       return { applied, update, instanceNumber, expired: false, isNew: true };
@@ -201,6 +253,11 @@ export class Sessions {
     return this.#runner.takeMistakes();
   }
 
+  /** Returns the revision of the update at this position of an instance. */
+  protected revisionAt(instanceNumber: number, position: number): number {
+    return revisionAt(instanceNumber, position);
+  }
+
   /** Returns the new watermark after a session is evicted. */
   protected raise(watermark: number, dropped: SessionState): number {
     return Math.max(watermark, dropped[3]);
@@ -242,14 +299,19 @@ export class Sessions {
 
   /** Returns the sessions and the state machine's state as plain data. */
   save(): SessionsState {
-    const state = { sessions: this.#states(), watermark: this.#watermark, machine: this.#runner.save(this.rules) };
-    return this.#closedUpTo < 0 ? state : { ...state, closedUpTo: this.#closedUpTo };
+    const machine = this.#runner.save(this.rules);
+    const state: Draft<SessionsState> = { sessions: this.#states(), watermark: this.#watermark, machine };
+    const store = this.#store?.save();
+    if (this.#closedUpTo >= 0) state.closedUpTo = this.#closedUpTo;
+    if (store !== undefined) state.store = store;
+    return state;
   }
 
   /** Restores what `save` returned, for this version of the state machine. */
   restore(state: SessionsState, machineVersion?: number): void {
     this.#restoreSessions(state);
     this.#runner.restore(state.machine, machineVersion);
+    this.#store?.restore(state.store);
   }
 
   #restoreSessions({ sessions, watermark, closedUpTo = -1 }: SessionsState): void {

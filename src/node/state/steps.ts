@@ -167,6 +167,11 @@ export function instanceOf(revision: number): number {
   return Math.floor(revision / POSITIONS) - 1;
 }
 
+/** Returns the revision of a row's last write. */
+export function revisionOf(row: Row): number {
+  return revisionAt(row[2], row[3]);
+}
+
 /** Decodes a row. */
 export function keyValueOf([key, value, instanceNumber, position, created, attributes]: Row): KeyValue {
   const revision = revisionAt(instanceNumber, position);

@@ -1,4 +1,6 @@
 import type { Applied, Command, StateMachine } from "./state_machine.ts";
+import type { Row } from "./steps.ts";
+import { Store } from "./store.ts";
 
 /** A value with its key and the instance that set it. */
 export type NamedValue = readonly [key: string, value: string, instanceNumber: number];
@@ -9,55 +11,83 @@ export const ALL_VALUES = "*";
 /** Maximum characters of a value quoted in a refusal, which must fit in a datagram. */
 const MAX_QUOTED = 60;
 
+const stores = new WeakMap<StateMachine, Store>();
+
+/** Returns the store behind a plain `Values`. A subclass has none, because transactions would bypass its overrides. */
+export function storeOf(machine: StateMachine): Store | null {
+  return machine.constructor === Values && machine.apply === Values.prototype.apply ? stores.get(machine)! : null;
+}
+
 /** The default state machine: a small key-value store with conditional writes. */
 export class Values implements StateMachine {
-  #values = new Map<string, NamedValue>();
+  readonly #store = new Store();
+
+  /** Creates an empty store. */
+  constructor() {
+    stores.set(this, this.#store);
+  }
 
   /** Sets or deletes a value if the condition holds. */
   apply(command: Command, instanceNumber: number): Applied {
     const { value, key = "" } = command;
     const reason = this.refusal(command);
     if (reason !== null) return { applied: false, result: reason };
-    if (value === null) this.#values.delete(key);
-    else this.#values.set(key, [key, value, instanceNumber]);
+    this.#store.rows.set(key, value === null ? undefined : [key, value, instanceNumber]);
+    this.#store.rows.commit();
     return { applied: true };
   }
 
-  /** The value under the key. */
+  /** The value under the key. Throws if it is binary. */
   read(key: string): string | null {
+    const { rows } = this.#store;
     if (key === ALL_VALUES) {
-      return JSON.stringify(Object.fromEntries([...this.#values.values()].filter(([name]) => name !== "")));
+      return JSON.stringify(Object.fromEntries(rows.list.filter((row) => row[0] !== "" && !row[5]?.binary)));
     }
-    return this.#values.get(key)?.[1] ?? null;
+    const row = rows.get(key);
+    if (row?.[5]?.binary) throw new Error("the value is binary: read it with paxos kv get");
+    return row?.[1] ?? null;
   }
 
   /** The instance that set the value. */
   decidedBy(key: string): number | null {
-    return this.#values.get(key)?.[2] ?? null;
+    return this.#store.rows.get(key)?.[2] ?? null;
   }
 
   /** Returns why the condition does not hold; `null` if it does. */
-  protected refusal({ key = "", expect, expectInstance }: Command): string | null {
-    if (key === ALL_VALUES) return `no value can be called ${quote(key)}`;
-    const value = this.read(key);
-    if (expect !== undefined && expect !== value) return `the value is ${quote(value)}, not ${quote(expect)}`;
-    const decidedBy = this.decidedBy(key);
-    if (expectInstance === undefined || expectInstance === decidedBy) return null;
-    const actual = decidedBy === null ? "there is no value" : `instance ${decidedBy} decided the value`;
-    return `${actual}, not instance ${expectInstance}`;
+  protected refusal(command: Command): string | null {
+    const { key = "" } = command;
+    return conditionError(command, key === ALL_VALUES ? null : this.read(key), this.decidedBy(key));
   }
 
+  /** Returns all values. Unchanged ones keep their identity, so that saving can skip them. */
   save(): readonly NamedValue[] {
-    return [...this.#values.values()];
+    const { list } = this.#store.rows;
+    // A subclass may modify the array.
+    return (this.constructor === Values ? list : [...list]) as readonly NamedValue[];
   }
 
   /** Restores what `save` returned. */
   restore(state: unknown): void {
-    this.#values = new Map((state as readonly NamedValue[]).map((value) => [value[0], value]));
+    this.#store.rows.load(state as readonly Row[], ([key]) => key);
   }
 }
 
-function quote(value: string | null): string {
+/** Returns why a command cannot replace `value`, which is `undefined` if it is binary; `null` if it can. */
+export function conditionError(
+  { key, expect, expectInstance }: Command,
+  value: string | null | undefined,
+  decidedBy: number | null,
+): string | null {
+  if (key === ALL_VALUES) return `no value can be called ${quote(key)}`;
+  if (expect !== undefined && expect !== value) {
+    return `the value is ${value === undefined ? "binary" : quote(value)}, not ${quote(expect)}`;
+  }
+  if (expectInstance === undefined || expectInstance === decidedBy) return null;
+  const actual = decidedBy === null ? "there is no value" : `instance ${decidedBy} decided the value`;
+  return `${actual}, not instance ${expectInstance}`;
+}
+
+export function quote(value: string | null): string {
   if (value === null) return "none";
   return value.length > MAX_QUOTED ? `${JSON.stringify(value.slice(0, MAX_QUOTED))}...` : JSON.stringify(value);
 }

@@ -35,6 +35,8 @@ export interface Rules {
   readonly namesMachine: boolean;
   /** Whether all members encrypt their messages, if they have a secret. */
   readonly sealsMessages: boolean;
+  /** Whether the built-in store has revisions, transactions and leases. */
+  readonly hasTransactions: boolean;
   /** Whether the chain chooses a cluster ID, which every message carries. */
   readonly hasClusterId: boolean;
 }
@@ -53,6 +55,7 @@ const VERSION_1: Rules = {
   tellsTime: false,
   namesMachine: false,
   sealsMessages: false,
+  hasTransactions: false,
   hasClusterId: false,
 };
 
@@ -75,6 +78,7 @@ const VERSION_2: Rules = {
 const VERSION_3: Rules = {
   ...VERSION_2,
   hasClusterId: true,
+  hasTransactions: true,
 };
 
 /** The rules in version order. Never change a released version; append a new one. */

@@ -1,0 +1,60 @@
+// Answers that need the built-in store and protocol version 3.
+import type { Asker } from "../node/pending_updates.ts";
+import type { LeasesRequest, ListedResult, ListRequest } from "../node/requests.ts";
+import type { Row } from "../node/state/steps.ts";
+import { storeOf } from "../node/state/values.ts";
+import { budgetOf } from "./answer_budget.ts";
+import type { ChainView } from "./chain_view.ts";
+import { OVER_BUDGET, refuse, respond } from "./replies.ts";
+
+/** Refuses a request that needs `sessions.store`, and says why there is none. */
+export function refuseWithoutStore(node: ChainView, asker: Asker): void {
+  const subject = "transactions, leases and lists of keys need";
+  if (storeOf(node.state.sessions.machine) === null) {
+    return refuse(
+      node,
+      asker,
+      "unsupported",
+      `${subject} the built-in store, and this cluster runs a custom state machine`,
+    );
+  }
+  const { version, next } = node.upgrade.report;
+  const lacking = next === null ? [node.name] : node.upgrade.lacking(3);
+  const reason = `${subject} protocol version 3, and the cluster is at version ${version}`;
+  if (lacking.length === 0) return refuse(node, asker, "busy", `${reason}: it is about to upgrade, so try again`);
+  refuse(node, asker, "unsupported", `${reason}: start or upgrade ${lacking.join(", ")}, and see paxos status`);
+}
+
+/** Answers a read of keys or leases from the local state. */
+export function respondList(
+  node: ChainView,
+  asker: Asker,
+  request: ListRequest | LeasesRequest,
+  read: ListedResult["read"],
+): void {
+  const { store } = node.state.sessions;
+  if (store === null) return refuseWithoutStore(node, asker);
+  const budget = budgetOf(node);
+  if (request.operation === "leases") {
+    const all = request.lease === undefined ? store.leases.list : [store.leases.get(request.lease)];
+    const leases = all.flatMap((lease) => lease === undefined || lease.delayedKeys ? [] : [lease]);
+    if (!budget.spend(leases.length > 1 ? store.leases.bytes : 0)) return refuse(node, asker, "busy", OVER_BUDGET);
+    return respond(node, asker, { result: "leases", leases, revision: store.leasesRevision });
+  }
+  const { rows: found, revision } = store.list(request.key, request.prefix);
+  const rows = request.keysOnly ? found.map((row) => row.with(1, "") as unknown as Row) : found;
+  const units = rows.reduce(
+    (sum, [key, value]) => sum + key.length + value.length + '["","",1000,1,2048000],'.length,
+    0,
+  );
+  if (!budget.spend(units)) return refuse(node, asker, "busy", OVER_BUDGET);
+  rows.sort(([a], [b]) => compareCodePoints(a, b));
+  respond(node, asker, { result: "listed", rows, revision, nodeInstanceNumber: node.instanceNumber, read });
+}
+
+/** Orders texts like their UTF-8 bytes. The `<` operator would put emoji before U+E000 to U+FFFF. */
+function compareCodePoints(a: string, b: string): number {
+  let at = 0;
+  while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
+  return (a.codePointAt(at) ?? -1) - (b.codePointAt(at) ?? -1);
+}
