@@ -15,7 +15,7 @@ const stores = new WeakMap<StateMachine, Store>();
 
 /** Returns the store behind a plain `Values`. A subclass has none, because transactions would bypass its overrides. */
 export function storeOf(machine: StateMachine): Store | null {
-  return machine.constructor === Values && machine.apply === Values.prototype.apply ? stores.get(machine)! : null;
+  return machine.apply === Values.prototype.apply && machine.constructor === Values ? stores.get(machine)! : null;
 }
 
 /** The default state machine: a small key-value store with conditional writes. */
