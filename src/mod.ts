@@ -207,6 +207,8 @@ export type {
   Proposal,
   /** @deprecated */ SHORT_QUEUE,
 } from "./node/pending_updates.ts";
+export type { InstanceSkip } from "./node/instance_skip.ts";
+export type { ChangingNode, MemberChanges } from "./node/membership/member_changes.ts";
 export type { QuorumCheck, QuorumCheckNode } from "./node/peers/quorum_check.ts";
 export type { RoundTrips } from "./node/peers/round_trips.ts";
 
@@ -216,6 +218,7 @@ export type {
   RollbackDetectorNode,
 } from "./node/membership/rollback_detector.ts";
 export type {
+  AdvanceRequest,
   ClientRequest,
   ClientResponse,
   ClientResult,

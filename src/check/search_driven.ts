@@ -2,6 +2,7 @@ import type { Entry } from "../node/entry.ts";
 import type { Bootstrap } from "../node/membership/bootstrap.ts";
 import { Heartbeats } from "../node/peers/heartbeats.ts";
 import type { MemberChange, Members } from "../node/membership/members.ts";
+import { MemberChanges } from "../node/membership/member_changes.ts";
 import { PendingUpdates } from "../node/pending_updates.ts";
 import { QuorumCheck } from "../node/peers/quorum_check.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
@@ -33,6 +34,17 @@ class GeneratedUpdates extends PendingUpdates {
   }
 }
 
+/** Agreement must not depend on the check for a live quorum, whose polls would multiply the states. */
+class UncheckedChanges extends MemberChanges {
+  constructor(override readonly node: ReplicatedValue) {
+    super(node);
+  }
+
+  override admit(change: MemberChange): void {
+    this.node.proposals.addChange(change);
+  }
+}
+
 /** Heartbeats do not affect the chain and would multiply the states. */
 class NoHeartbeats extends Heartbeats {
   override greet(): void {}
@@ -54,6 +66,7 @@ export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>
   return class SearchDriven extends Base {
     override readonly proposals: PendingUpdates = new GeneratedUpdates(this, plan);
     override readonly introductions: Heartbeats = new NoHeartbeats(this);
+    override readonly memberChanges: MemberChanges = new UncheckedChanges(this);
     override readonly reach: QuorumCheck = new AssumedQuorum(this);
     override readonly foundings: Bootstrap = new SingleClusterBootstrap(this);
 

@@ -25,7 +25,7 @@ const KEYS: Readonly<Record<Key, string>> = {
 
 /** All in milliseconds. */
 const TIMES: Readonly<Record<keyof Settings, string>> = {
-  leaseWindowMs: "duration of the master lease, the same on all nodes",
+  leaseWindowMs: "duration of the master lease",
   retransmitMinMs: "initial retransmission interval; doubles with each attempt",
   retransmitMaxMs: "maximum retransmission interval",
   backoffMinMs: "initial limit of a rejected proposer's random backoff; doubles with each attempt",

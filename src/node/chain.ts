@@ -5,6 +5,7 @@ import { compareProposalIds, type ProposalId, sameProposalId } from "../paxos/pr
 import { Components } from "./components.ts";
 import type { Entry } from "./entry.ts";
 import { deliver, reasonToDrop, route, serve } from "./inbound.ts";
+import { instanceAfter } from "./instance_skip.ts";
 import { invariant } from "./invariant.ts";
 import * as lifecycle from "./lifecycle.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "./messages.ts";
@@ -157,8 +158,9 @@ export class Chain extends Components {
     lifecycle.auditStateMachine(this, instanceNumber);
     // In a cluster of one, no other node knows the decision.
     this.out.put({ kind: "chosen", instanceNumber, entry, results, ...(!this.out.hasVoted && { beforeSave: true }) });
-    this.advance(instanceNumber + 1);
-    this.clients.applied(results);
+    this.advance(instanceAfter(entry, instanceNumber));
+    if (this.instanceNumber === instanceNumber + 1) this.clients.applied(results);
+    else this.clients.skipped();
     lifecycle.resumeWaitingWork(this);
   }
 

@@ -7,8 +7,10 @@ import { Bootstrap } from "./membership/bootstrap.ts";
 import { Identity } from "./membership/identity.ts";
 import { IdleSessions } from "./state/idle_sessions.ts";
 import { Heartbeats } from "./peers/heartbeats.ts";
+import { InstanceSkip } from "./instance_skip.ts";
 import { LeaseGuard } from "./lease_guard.ts";
 import { MachineVersions } from "./versions/machine_versions.ts";
+import { MemberChanges } from "./membership/member_changes.ts";
 import { Members } from "./membership/members.ts";
 import type { LeaseView, PeerMessage } from "./messages.ts";
 import { Hooks } from "./hooks.ts";
@@ -44,6 +46,10 @@ export abstract class Components extends Hooks {
   readonly seat: Voter = new Voter(this);
   /** Updates and membership changes waiting to be chosen. */
   readonly proposals: PendingUpdates = new PendingUpdates();
+  /** Admissions and removals that wait for a live quorum. */
+  readonly memberChanges: MemberChanges = new MemberChanges(this);
+  /** Moves the instance number forward on request. */
+  readonly instanceSkip: InstanceSkip = new InstanceSkip(this);
   /** Answers clients. */
   readonly clients: Service = NO_SERVICE;
   /** Records recent decisions for `paxos explain`. */
@@ -113,7 +119,8 @@ export abstract class Components extends Hooks {
 
   /** Returns the next entry to propose; `null` if nothing is pending. */
   nextEntry(): Entry | null {
-    const entry = this.idleSessions.addTo(this.proposals.nextEntry(this.state.members));
+    const pending = this.memberChanges.addTo(this.proposals.nextEntry(this.state.members));
+    const entry = this.idleSessions.addTo(this.instanceSkip.replace(pending));
     return this.time.addTo(this.machines.addTo(this.identity.addTo(this.upgrade.addTo(entry))));
   }
 

@@ -20,6 +20,8 @@ export interface Holder {
   readonly node: string;
   /** The node's storage ID. */
   readonly memory: string;
+  /** The duration of the lease in milliseconds, from protocol version 3. */
+  readonly windowMs?: number;
 }
 
 /** What an instance chooses. All parts are optional, and are applied in this order. */
@@ -42,11 +44,13 @@ export interface Entry {
   readonly now?: number;
   /** A random ID for the cluster. The first one that is chosen stays forever. */
   readonly clusterId?: string;
+  /** The next instance, if it is not the one that follows. */
+  readonly skipTo?: number;
 }
 
 /** Describes the entry in words. */
 export function describeEntry(
-  { members = [], lease, updates = [], expired = [], version, machineVersion }: Entry,
+  { members = [], lease, updates = [], expired = [], version, machineVersion, skipTo }: Entry,
 ): string {
   const parts: string[] = [];
   for (const { kind, name } of members) parts.push(`${kind} ${name}`);
@@ -57,6 +61,7 @@ export function describeEntry(
   for (const [id] of expired) parts.push(`expiry of lease ${id}`);
   if (version) parts.push(`version ${version}`);
   if (machineVersion) parts.push(`version ${machineVersion} of the state machine`);
+  if (skipTo) parts.push(`skip to instance ${skipTo}`);
   return parts.length === 1 ? parts[0]! : parts.join(", ");
 }
 

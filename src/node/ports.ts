@@ -36,7 +36,7 @@ export interface Settings {
   readonly joinIntervalMs: number;
   /** How long bootstrap waits for all initial members before it proceeds with a majority. */
   readonly foundingMs: number;
-  /** How long a lease lasts. It must be the same on all nodes. */
+  /** How long a lease that this node proposes lasts. Before protocol version 3, it must be the same on all nodes. */
   readonly leaseWindowMs: number;
 }
 

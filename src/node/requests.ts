@@ -95,6 +95,16 @@ export interface RemoveRequest extends Request<"remove"> {
   readonly member: string;
   /** The storage ID to remove, so that a delayed request cannot remove a replacement; `null` for an initial member that never ran. */
   readonly memory: string | null;
+  /** Whether to propose the removal even if the remaining members would have no live quorum. */
+  readonly force?: boolean;
+  /** How long the node may try, in milliseconds. */
+  readonly timeoutMs: number;
+}
+
+/** Moves the instance number forward, from protocol version 3. The answer comes when the node has reached it. */
+export interface AdvanceRequest extends Request<"advance"> {
+  /** The instance to reach. */
+  readonly instanceNumber: number;
   /** How long the node may try, in milliseconds. */
   readonly timeoutMs: number;
 }
@@ -109,6 +119,7 @@ export type ClientRequest =
   | WatchRequest
   | StatusRequest
   | ExplainRequest
+  | AdvanceRequest
   | RemoveRequest;
 
 /** What every answer contains. */

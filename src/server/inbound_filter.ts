@@ -23,7 +23,7 @@ export interface InboundOptions extends TransportOptions {
   /** This node's identity, which heads every message it sends. */
   readonly sender: Sender;
   readonly monitor: Pick<HealthMonitor, "onAuthFailure" | "onMismatch" | "onMatch">;
-  /** Returns whether to accept a peer's message when only one of the two nodes runs with `--master`. */
+  /** Returns whether to accept a peer's message although its `--master` or `leaseWindowMs` differs. */
   readonly allowsMixedMode?: (peer: string, message: PeerMessage) => boolean;
   readonly log: NodeLog;
 }
@@ -109,7 +109,10 @@ export class InboundFilter {
     switch (decoded.kind) {
       case "peer":
         if (decoded.from === sender.from || (verifiedName !== null && verifiedName !== decoded.from)) break;
-        if (decoded.leaseWindowMs !== sender.leaseWindowMs && !this.#allowsMixedMode(decoded)) {
+        if (
+          decoded.leaseWindowMs !== sender.leaseWindowMs &&
+          !this.options.allowsMixedMode?.(decoded.from, decoded.message)
+        ) {
           const { leaseWindowMs } = decoded;
           const mismatch = leaseWindowMs === 0 ? "runs without --master" : `has leases of ${leaseWindowMs} ms`;
           if (this.#isInGracePeriod(decoded)) {
@@ -162,21 +165,12 @@ export class InboundFilter {
   }
 
   /** Returns whether a peer in the other mode may just have restarted and not yet sent a heartbeat. */
-  #isInGracePeriod({ from: peer, leaseWindowMs }: Extract<Decoded, { kind: "peer" }>): boolean {
-    if (this.options.allowsMixedMode === undefined || !this.#hasOtherMode(leaseWindowMs)) return false;
+  #isInGracePeriod({ from: peer }: Extract<Decoded, { kind: "peer" }>): boolean {
+    if (this.options.allowsMixedMode === undefined) return false;
     const nowMs = performance.now();
     const sinceMs = this.#unknownSinceMs.get(peer) ?? nowMs;
     this.#unknownSinceMs.set(peer, sinceMs);
     return nowMs - sinceMs < HEARTBEAT_GRACE_MS;
-  }
-
-  #allowsMixedMode({ from, leaseWindowMs, message }: Extract<Decoded, { kind: "peer" }>): boolean {
-    return this.#hasOtherMode(leaseWindowMs) && (this.options.allowsMixedMode?.(from, message) ?? false);
-  }
-
-  /** Returns whether exactly one of the two nodes runs with `--master`. */
-  #hasOtherMode(leaseWindowMs: number): boolean {
-    return (leaseWindowMs === 0) !== (this.options.sender.leaseWindowMs === 0);
   }
 
   /** Reports a peer with a different cluster or mode. A joining peer gets a reply, so that it detects the mismatch too. */

@@ -59,6 +59,8 @@ export class Clients implements Service {
       }
       case "remove":
         return this.writes.remove(asker, request);
+      case "advance":
+        return this.writes.advance(asker, request);
     }
   }
 

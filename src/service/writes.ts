@@ -6,15 +6,21 @@ import {
   tooLarge,
   transactionTooLarge,
 } from "../node/state/limits.ts";
-import { OPEN_SEAT } from "../node/membership/members.ts";
 import { type Asker, SHORT_QUEUE } from "../node/pending_updates.ts";
 import type { Draft } from "../node/draft.ts";
-import type { ClientResponse, ProposedResult, ProposeRequest, RemoveRequest } from "../node/requests.ts";
+import type {
+  AdvanceRequest,
+  ClientResponse,
+  ProposedResult,
+  ProposeRequest,
+  RemoveRequest,
+} from "../node/requests.ts";
 import { causeOfResult, failedStepOf } from "../node/state/result_causes.ts";
 import { truncatedResult } from "../node/state/results.ts";
 import { NO_ROOM, type UpdateResult } from "../node/state/sessions.ts";
 import { updateBytes } from "../node/state/sizes.ts";
 import { revisionOf } from "../node/state/steps.ts";
+import { Administration } from "./administration.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond } from "./replies.ts";
 import { refuseWithoutStore } from "./store_replies.ts";
@@ -28,20 +34,18 @@ const TIMED_OUT = "no quorum has answered in time; the value may still be chosen
 /** Minimum interval between scans of a long queue for expired updates. */
 const SWEEP_MS = 50;
 
-/** Maximum number of clients waiting for a removal. */
-const MAX_REMOVALS = 64;
-
 /** Truncation limit for a result that exceeds a datagram. JSON escaping can expand it sixfold. */
 const EXCERPT = { maxResultBytes: 9_000 };
 
 /** Proposes updates and member removals, and reports their outcomes to clients. */
 export class Writes {
-  /** Clients waiting until a member is removed, by request ID. */
-  #removals = new Map<string, { readonly asker: Asker; readonly member: string; readonly deadlineMs: number }>();
+  readonly #administration: Administration;
   #deadlineTimerMs = Infinity;
 
   /** `node` is the node that proposes the writes. */
-  constructor(readonly node: ChainView) {}
+  constructor(readonly node: ChainView) {
+    this.#administration = new Administration(node);
+  }
 
   /** Opens a session unless the node is overloaded. Shedding load here is cheap, and leaves no outcome unknown. */
   open(asker: Asker, isStale = false): void {
@@ -92,7 +96,7 @@ export class Writes {
       response.node = this.node.name;
       this.node.out.respond(address, response);
     }
-    if (this.#removals.size > 0) this.#completeRemovals();
+    this.#administration.review();
   }
 
   /** Responds to the clients whose updates are included in a newly installed snapshot. */
@@ -104,6 +108,7 @@ export class Writes {
 
   /** Redirects waiting clients to a node that can serve them. Sessions deduplicate the resent updates. */
   redirectAll(): void {
+    this.#administration.review();
     if (this.node.proposals.size === 0) return;
     const redirect = redirection(this.node, this.node.delegate);
     if (redirect === null) return;
@@ -115,7 +120,6 @@ export class Writes {
     const nowMs = this.node.env.now();
     this.#deadlineTimerMs = Infinity;
     for (const { asker } of this.node.proposals.expire(nowMs)) respond(this.node, asker, this.outcomeOfLate());
-    for (const [requestId, { deadlineMs }] of this.#removals) if (deadlineMs <= nowMs) this.#removals.delete(requestId);
     const { nextDeadlineMs, size } = this.node.proposals;
     if (nextDeadlineMs === null) return;
     this.#scheduleDeadline(size > SHORT_QUEUE ? Math.max(nextDeadlineMs, nowMs + SWEEP_MS) : nextDeadlineMs);
@@ -143,33 +147,14 @@ export class Writes {
     return { result: "proposed", outcome: "unknown", instanceNumber: null, text: TIMED_OUT };
   }
 
-  /** Proposes a member's removal, and responds once it is applied. */
-  remove(asker: Asker, { requestId, member, memory, timeoutMs }: RemoveRequest): void {
-    const { node, node: { state: { members } } } = this;
-    const redirect = redirection(node, node.delegate);
-    const change = { kind: "remove", name: member, instead: memory ?? OPEN_SEAT } as const;
-    if (members.allows(change)) {
-      if (redirect !== null) return respond(this.node, asker, redirect);
-      node.proposals.addChange(change);
-      node.offerSoon();
-    } else if (members.find(member) !== undefined) {
-      const reason = members.names.length === 1 ? "it is the only member" : "another memory has its seat by now";
-      return respond(this.node, asker, { result: "refused", reason: `node ${member} cannot be removed: ${reason}` });
-    }
-    // A client whose request is evicted still gets its answer by retransmitting.
-    if (this.#removals.size >= MAX_REMOVALS) this.#removals.delete(this.#removals.keys().next().value!);
-    this.#removals.set(requestId, { asker, member, deadlineMs: node.env.now() + timeoutMs });
-    this.#completeRemovals();
+  /** Proposes a member's removal if it is safe, and responds once it is applied. */
+  remove(asker: Asker, request: RemoveRequest): void {
+    this.#administration.receive(asker, request);
   }
 
-  #completeRemovals(): void {
-    const { state: { members } } = this.node;
-    for (const [requestId, { asker, member }] of this.#removals) {
-      if (members.find(member) !== undefined) continue;
-      this.#removals.delete(requestId);
-      const instanceNumber = members.changedAt(member);
-      respond(this.node, asker, { result: "proposed", outcome: "chosen", instanceNumber, text: null });
-    }
+  /** Moves the instance number forward, and responds once it is reached. */
+  advance(asker: Asker, request: AdvanceRequest): void {
+    this.#administration.receive(asker, request);
   }
 
   /** One timer serves all deadlines. It is set to the earliest one. */

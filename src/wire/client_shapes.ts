@@ -1,5 +1,6 @@
 // Schemas of client requests and responses. Unknown keys are rejected in requests, to expose typos, and ignored in
 // responses, for forward compatibility.
+import { MAX_SKIP_TO } from "../node/instance_skip.ts";
 import { anything, listOf, oneOf, orNull, record, type Shape, text, tuple, typed, variant, whole } from "./shapes.ts";
 import { member, name, proposalId, update } from "./peer_shapes.ts";
 import { keyLease, leaseId, revision, row } from "./store_shapes.ts";
@@ -32,7 +33,8 @@ export const clientRequest: Shape = variant("operation", {
   watch: request({ from: orNull(whole()), timeoutMs }, { key: text(200), prefix: flag }),
   status: request({ reach: typed("boolean") }),
   explain: request({ instanceNumber: whole() }),
-  remove: request({ member: name, memory: orNull(name), timeoutMs }),
+  remove: request({ member: name, memory: orNull(name), timeoutMs }, { force: flag }),
+  advance: request({ instanceNumber: whole(0, MAX_SKIP_TO), timeoutMs }),
 });
 
 const openRecord = (keys: Keys, optional?: Keys): Shape => record(keys, optional, "remove");

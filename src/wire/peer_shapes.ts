@@ -1,4 +1,5 @@
 // Schemas of peer messages. Unknown keys are tolerated for forward compatibility.
+import { MAX_SKIP_TO } from "../node/instance_skip.ts";
 import {
   anything,
   listOf,
@@ -42,11 +43,12 @@ const change = variant("kind", {
   admit: (kind) => replicatedRecord({ ...kind, name, address: text(300), memory: name, instead: text(100) }),
   remove: (kind) => replicatedRecord({ ...kind, name, instead: text(100) }),
 });
-const holder = replicatedRecord({ node: name, memory: name });
+const holder = replicatedRecord({ node: name, memory: name }, { windowMs: whole(1) });
 const entry = replicatedRecord({}, {
   members: listOf(change),
   lease: holder,
   idleUpTo: whole(),
+  skipTo: whole(0, MAX_SKIP_TO),
   updates: listOf(update("keep")),
   expired: listOf(tuple([leaseId, revision])),
   version: whole(1),
@@ -71,6 +73,7 @@ const snapshot = replicatedRecord(
     version: whole(1),
     now: whole(),
     closedUpTo: whole(),
+    leaseWindowMs: whole(1),
     store: storeState,
     clusterId: name,
     runs: replicatedRecord({ name: text(100), version: whole(1) }),

@@ -28,7 +28,10 @@ export function screenApplicant(node: VoterNode, from: string, message: JoinMess
 export function proposeAdmission(node: VoterNode, { name, version }: Applicant, message: JoinMessage): void {
   const { memory, address, instead } = message;
   if (instead === null || version < node.state.version) return;
-  node.proposals.addChange({ kind: "admit", name, address, memory, instead });
+  const change = { kind: "admit", name, address, memory, instead } as const;
+  // Until the first entry, no storage ID has a seat that it could lose.
+  if (!node.state.members.isFounding) return node.memberChanges.admit(change);
+  node.proposals.addChange(change);
   node.offerSoon();
 }
 

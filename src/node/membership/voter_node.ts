@@ -2,6 +2,7 @@ import type { Bootstrap } from "./bootstrap.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { LeaseGuard } from "../lease_guard.ts";
 import type { MachineVersions } from "../versions/machine_versions.ts";
+import type { MemberChanges } from "./member_changes.ts";
 import type { NodeView } from "../node_view.ts";
 import type { Polls } from "../peers/polls.ts";
 import type { PendingUpdates } from "../pending_updates.ts";
@@ -11,6 +12,8 @@ import type { Upgrade } from "../versions/upgrade.ts";
 export interface VoterNode extends NodeView {
   /** Queues membership changes. */
   readonly proposals: PendingUpdates;
+  /** Proposes admissions once they are safe. */
+  readonly memberChanges: MemberChanges;
   /** Asks peers for their position. */
   readonly polls: Polls;
   /** Knows whether a lease may be valid. */

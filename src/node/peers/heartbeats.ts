@@ -2,7 +2,7 @@ import type { Hello, StateChecksum } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
 import { RoundTrips } from "./round_trips.ts";
 import { MAX_PAUSE_INTERVALS } from "../versions/protocol_v1.ts";
-import { NEWEST_VERSION } from "../versions/rules.ts";
+import { NEWEST_VERSION, rulesOf } from "../versions/rules.ts";
 import { USUAL_MACHINE } from "../state/state_machine.ts";
 
 /** Heartbeat interval for a responsive peer, in units of `syncIntervalMs`. */
@@ -63,14 +63,15 @@ export class Heartbeats {
   }
 
   /**
-   * Returns whether this node can work with a peer whose `--master` setting differs. That requires all nodes to respect leases, which is
-   * guaranteed only from protocol version 2.
+   * Returns whether this node can work with a peer whose lease settings differ. `--master` may differ from protocol version 2, in which all
+   * nodes respect leases, and `leaseWindowMs` once a lease states its duration.
    */
   mixesWith(name: string): boolean {
     const { state: { version }, leaseGuard, settings } = this.node;
     const hello = this.of(name);
     if (leaseGuard.windowMs === 0 || hello?.follows === undefined) return false;
-    return hello.leaseWindowMs === settings.leaseWindowMs && Math.max(version, hello.follows) > 1;
+    const newest = Math.min(Math.max(version, hello.follows), NEWEST_VERSION);
+    return rulesOf(newest).leaseHasDuration || (hello.leaseWindowMs === settings.leaseWindowMs && newest > 1);
   }
 
   /** Builds the heartbeat for a peer. */

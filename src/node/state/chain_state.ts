@@ -18,6 +18,8 @@ export interface Snapshot extends SessionsState {
   readonly runs?: RunningMachine;
   /** The random ID that distinguishes this cluster from others of the same name. Absent before protocol version 3. */
   readonly clusterId?: string;
+  /** The duration of the last master lease, which a node must wait out if it has missed the grant. */
+  readonly leaseWindowMs?: number;
 }
 
 /** The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it. */
@@ -25,6 +27,7 @@ export class ChainState {
   #saved: Snapshot | null = null;
   #version = 1;
   #clusterId: string | undefined;
+  #leaseWindowMs: number | undefined;
 
   /** Takes the members and sessions in their initial state. */
   constructor(readonly members: Members, readonly sessions: Sessions) {}
@@ -41,7 +44,7 @@ export class ChainState {
 
   /** Applies the entry that the instance chose. */
   apply(
-    { members = [], updates = [], version = 1, now = 0, machineVersion, idleUpTo, clusterId, expired }: Entry,
+    { members = [], updates = [], version = 1, now = 0, machineVersion, idleUpTo, clusterId, lease, expired }: Entry,
     instanceNumber: number,
   ): UpdateResult[] {
     if (idleUpTo !== undefined) {
@@ -59,6 +62,7 @@ export class ChainState {
     if (expired !== undefined && store !== null) applyExpiry(store, expired, instanceNumber);
     this.#setVersion(Math.max(version, this.#version));
     this.#clusterId ??= clusterId;
+    this.#leaseWindowMs = lease?.windowMs ?? this.#leaseWindowMs;
     if (machineVersion === this.sessions.machineVersion + 1) this.sessions.upgradeMachine();
     return results;
   }
@@ -76,6 +80,7 @@ export class ChainState {
     if (now > 0) saved.now = now;
     if (runs !== undefined) saved.runs = runs;
     if (this.#clusterId !== undefined) saved.clusterId = this.#clusterId;
+    if (this.#leaseWindowMs !== undefined) saved.leaseWindowMs = this.#leaseWindowMs;
     return this.#saved = saved;
   }
 
@@ -86,6 +91,7 @@ export class ChainState {
     this.sessions.restore(snapshot, snapshot.runs?.version);
     this.#setVersion(snapshot.version ?? 1);
     this.#clusterId = snapshot.clusterId;
+    this.#leaseWindowMs = snapshot.leaseWindowMs;
     this.#saved = snapshot;
   }
 

@@ -39,6 +39,10 @@ export interface Rules {
   readonly hasTransactions: boolean;
   /** Whether the chain chooses a cluster ID, which every message carries. */
   readonly hasClusterId: boolean;
+  /** Whether a master lease states its duration, so that `leaseWindowMs` may differ between nodes. */
+  readonly leaseHasDuration: boolean;
+  /** Whether an entry may move the instance number forward. */
+  readonly skipsInstances: boolean;
 }
 
 /** Protocol version 1. */
@@ -57,6 +61,8 @@ const VERSION_1: Rules = {
   sealsMessages: false,
   hasTransactions: false,
   hasClusterId: false,
+  leaseHasDuration: false,
+  skipsInstances: false,
 };
 
 /** Protocol version 2. */
@@ -78,6 +84,8 @@ const VERSION_2: Rules = {
 const VERSION_3: Rules = {
   ...VERSION_2,
   hasClusterId: true,
+  leaseHasDuration: true,
+  skipsInstances: true,
   hasTransactions: true,
 };
 

@@ -1,5 +1,6 @@
 import type { ChainState, Snapshot } from "../../node/state/chain_state.ts";
 import type { Entry } from "../../node/entry.ts";
+import { instanceAfter } from "../../node/instance_skip.ts";
 
 /** A decision, as seen by an observer of all acceptors. */
 export interface Decision {
@@ -26,20 +27,20 @@ export class TrueChain {
 
   /** Returns the state before the instance; `undefined` if it is unknown. */
   before(instanceNumber: number): Snapshot | undefined {
-    for (let next = this.#last; next < instanceNumber; next++) {
+    for (let next = this.#last; next < instanceNumber; next = this.#last) {
       const decision = this.decisions.get(next);
       if (decision === undefined) break;
       this.state.restore(this.#states.get(next)!);
       this.state.apply(decision.entry, next);
-      this.#states.set(next + 1, this.state.save());
-      this.#last = next + 1;
+      this.#last = instanceAfter(decision.entry, next);
+      this.#states.set(this.#last, this.state.save());
     }
     return this.#states.get(instanceNumber);
   }
 
   /** Returns the state after all decisions, and the next instance. */
   get latest(): { readonly instanceNumber: number; readonly snapshot: Snapshot } {
-    while (this.before(this.#last + 1) !== undefined);
+    this.before(Infinity);
     return { instanceNumber: this.#last, snapshot: this.#states.get(this.#last)! };
   }
 

@@ -144,7 +144,13 @@ export class World {
         const { member } = event;
         const memory = host.node?.state.members.find(member)?.memory;
         if (memory === undefined) return false;
-        const request = { operation: "remove", requestId: member, member, memory, timeoutMs: 0 } as const;
+        const request = {
+          operation: "remove",
+          requestId: `${this.events}`,
+          member,
+          memory,
+          timeoutMs: 10_000,
+        } as const;
         this.#transmit("operator", host.name, "requests", requests(request));
         return true;
       }

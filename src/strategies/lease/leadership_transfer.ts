@@ -2,6 +2,7 @@ import type { AcceptMessage } from "../../paxos/messages.ts";
 import type { Chain } from "../../node/chain.ts";
 import type { Entry, Holder } from "../../node/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
+import { rulesOf } from "../../node/versions/rules.ts";
 import type { Constructor } from "../constructor.ts";
 import type { Leasing } from "./master_lease.ts";
 
@@ -59,7 +60,8 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       const entry = super.nextEntry();
       if (this.#successor === null || !this.isMaster) return entry;
       const { node, memory } = this.#successor;
-      return { ...entry, lease: { node, memory } };
+      const { leaseHasDuration } = rulesOf(this.state.version);
+      return { ...entry, lease: { node, memory, ...(leaseHasDuration && { windowMs: this.lease.windowMs }) } };
     }
 
     override acceptLeaves(message: AcceptMessage<Entry>): void {

@@ -45,7 +45,12 @@ export class Lease extends LeaseGuard {
 
   /** How long a node remains master after it first proposed the lease, in milliseconds. */
   get masterWindowMs(): number {
-    return this.windowMs * (1 - LEASE_MARGIN);
+    return this.#durationOf(this.#state.known?.holder) * (1 - LEASE_MARGIN);
+  }
+
+  /** Before protocol version 3, a lease does not state its duration, and all nodes need the same setting. */
+  #durationOf(holder: Holder | undefined): number {
+    return holder?.windowMs ?? this.windowMs;
   }
 
   /** Returns the holder of the lease, as far as this node knows. The master itself stops a little earlier. */
@@ -123,31 +128,38 @@ export class Lease extends LeaseGuard {
   /** Call this when an instance grants the lease. It replaces any earlier one. */
   learn(holder: Holder, instanceNumber: number, nowMs: number): void {
     const { origin } = this.#state;
-    const known = { holder, untilMs: nowMs + this.windowMs };
+    const durationMs = this.#durationOf(holder);
+    const known = { holder, untilMs: nowMs + durationMs };
+    this.savedWindowMs = holder.windowMs ?? this.savedWindowMs;
     this.#state = { ...NOTHING, known, origin };
     if (holder.memory !== this.#memory || !this.makesMaster(instanceNumber)) return;
     const sinceMs = this.masterSinceMs(nowMs);
     this.#state = {
       ...this.#state,
       masterUntilMs: sinceMs + this.masterWindowMs,
-      renewFromMs: sinceMs + this.windowMs * RENEW_AFTER,
+      renewFromMs: sinceMs + durationMs * RENEW_AFTER,
     };
   }
 
-  /** Call this after catching up from a snapshot. Any skipped instance may have granted the lease. `view` is what the peer knows. */
-  skipped(view: LeaseView, nowMs: number): void {
-    const { origin, masterUntilMs, renewFromMs } = this.#state;
+  /**
+   * Call this after catching up from a snapshot. Any skipped instance may have granted the lease. `view` is what the peer knows, and
+   * `lastWindowMs` the duration of the last lease in the chain.
+   */
+  skipped(view: LeaseView, nowMs: number, lastWindowMs?: number): void {
+    const { known, origin, masterUntilMs, renewFromMs } = this.#state;
     // No other lease can begin before this one ends. So a master that has only missed some instances remains master.
-    const isStill = typeof view === "object" && view.memory === this.#memory && this.isMaster(nowMs);
+    const isStill = typeof view === "object" && view.memory === this.#memory && this.isMaster(nowMs) &&
+      this.#durationOf(view) >= this.#durationOf(known?.holder);
+    this.savedWindowMs = lastWindowMs ?? this.savedWindowMs;
     this.#state = { ...NOTHING, origin, ...(isStill && { masterUntilMs, renewFromMs }) };
-    this.wait(nowMs, this.windowMs);
+    this.wait(nowMs, lastWindowMs ?? this.windowMs);
     this.hear(view, nowMs);
   }
 
   /** Adopts the lease view of a peer at the same instance, but only while this node's own view is unknown. */
   hear(view: LeaseView, nowMs: number): void {
     if (view === "unknown" || this.waitMs(nowMs) === 0) return;
-    const known = view === "none" ? null : { holder: view, untilMs: nowMs + this.windowMs };
+    const known = view === "none" ? null : { holder: view, untilMs: nowMs + this.#durationOf(view) };
     this.#state = { ...this.#state, known, waitUntilMs: -Infinity };
   }
 

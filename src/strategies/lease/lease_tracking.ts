@@ -19,8 +19,9 @@ export function LeaseTracking<B extends Constructor<Chain>>(Base: B): B & Constr
 
     override catchUp(from: string, message: SnapshotMessage): void {
       const nowMs = this.env.now();
-      if (message.instanceNumber > this.instanceNumber) this.lease.skipped(message.lease, nowMs);
-      else if (message.instanceNumber === this.instanceNumber) this.lease.hear(message.lease, nowMs);
+      const { instanceNumber, lease, snapshot } = message;
+      if (instanceNumber > this.instanceNumber) this.lease.skipped(lease, nowMs, snapshot.leaseWindowMs);
+      else if (instanceNumber === this.instanceNumber) this.lease.hear(lease, nowMs);
       super.catchUp(from, message);
     }
   };

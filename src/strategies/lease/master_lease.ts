@@ -4,6 +4,7 @@ import type { Entry, Holder } from "../../node/entry.ts";
 import type { SnapshotMessage } from "../../node/messages.ts";
 import type { LeaseEvent } from "../../node/ports.ts";
 import type { Chain } from "../../node/chain.ts";
+import { rulesOf } from "../../node/versions/rules.ts";
 import type { Constructor } from "../constructor.ts";
 import { DistinguishedLearner } from "../distinguished_learner.ts";
 import type { Lease } from "./lease.ts";
@@ -41,10 +42,6 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     /** The last observed `nowAtLatest() - now()`. An increase indicates a suspend. */
     #aheadMs = 0;
 
-    get #self(): Holder {
-      return { node: this.name, memory: this.seat.memory };
-    }
-
     /** A master that admits its own replacement learns of it first, and steps down immediately. */
     override get isMaster(): boolean {
       this.#detectSuspend();
@@ -76,7 +73,10 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       const earlyMs = entry === null ? 0 : 3 * this.introductions.roundTrips.quorumMs;
       if (this.isMaster && !this.lease.isRenewalDue(this.env.now() + earlyMs)) return entry;
       const { updates = [], ...rest } = entry ?? {};
-      return { ...rest, lease: this.#self, ...(this.isMaster && updates.length > 0 && { updates }) };
+      const self = { node: this.name, memory: this.seat.memory };
+      const { leaseHasDuration } = rulesOf(entry?.version ?? this.state.version);
+      const lease = leaseHasDuration ? { ...self, windowMs: this.lease.windowMs } : self;
+      return { ...rest, lease, ...(this.isMaster && updates.length > 0 && { updates }) };
     }
 
     override acceptLeaves(message: AcceptMessage<Entry>): void {

@@ -1,0 +1,39 @@
+// Moves the instance number forward, so that a rebuilt cluster repeats no fencing token, ETag or revision.
+import type { Entry } from "./entry.ts";
+import type { NodeView } from "./node_view.ts";
+import { rulesOf } from "./versions/rules.ts";
+
+/** The furthest skip. It leaves as many instances again before revisions stop being safe integers. */
+export const MAX_SKIP_TO: number = 2 ** 41;
+
+/** The minimum distance between a rebuilt cluster and the last known instance of the old one. */
+const MIN_GAP = 10_000_000;
+const EPOCH_MS = Date.UTC(2026, 0);
+
+/**
+ * Returns where a cluster that is rebuilt from a copy at `instanceNumber` continues. The old one went on for an unknown time, and one copy
+ * may be used twice. So the clock sets a floor, which no cluster reaches that averages less than one instance per millisecond.
+ */
+export function instanceAfterRecovery(instanceNumber: number, wallMs: number): number {
+  return Math.max(instanceNumber + MIN_GAP, Math.floor(wallMs) - EPOCH_MS);
+}
+
+/** Returns the instance that follows the one that chose this entry. Those in between never exist. */
+export function instanceAfter({ skipTo = 0 }: Entry, instanceNumber: number): number {
+  return Math.max(instanceNumber + 1, skipTo);
+}
+
+/** Proposes the skip that a client has asked for. */
+export class InstanceSkip {
+  /** The instance to reach. */
+  target = 0;
+
+  /** `node` is the node that proposes the skip. */
+  constructor(readonly node: NodeView) {}
+
+  /** Returns the skip instead of the entry, if one is due. It travels alone, because clients see it as a gap in the history. */
+  replace(entry: Entry | null): Entry | null {
+    const { instanceNumber, state: { version } } = this.node;
+    return this.target > instanceNumber && rulesOf(version).skipsInstances ? { skipTo: this.target } : entry;
+  }
+}

@@ -1,0 +1,113 @@
+import type { Entry } from "../entry.ts";
+import type { NodeView } from "../node_view.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
+import type { Poll, Polls } from "../peers/polls.ts";
+import type { MemberChange } from "./members.ts";
+
+/** The parts of a node that `MemberChanges` uses. */
+export interface ChangingNode extends NodeView {
+  /** Asks peers for their position. */
+  readonly polls: Polls;
+  /** Provides round-trip times. */
+  readonly introductions: Heartbeats;
+  /** Schedules a proposal for the end of the current batch of inputs. */
+  offerSoon(): void;
+}
+
+/** How long a join request counts, in units of `syncIntervalMs`. An applicant repeats it at least once per unit. */
+const JOIN_INTERVALS = 2;
+/** Maximum number of waiting changes. Without a secret, senders can invent names. */
+const MAX_WAITING = 64;
+
+interface Waiting {
+  readonly change: MemberChange;
+  readonly untilMs: number;
+  /** The versions for which an applicant was screened. */
+  readonly versions: string;
+  /** Finds the members that vote; `null` for a forced change. */
+  readonly poll: Poll | null;
+  /** Whether the applicant asked again after a quorum had answered, so that both were there at one time. */
+  isRepeated: boolean;
+}
+
+/** Proposes a membership change only while it is recent and leaves a quorum of live members, like etcd's strict reconfiguration check. */
+export class MemberChanges {
+  readonly #waiting = new Map<string, Waiting>();
+
+  /** `node` is the node that proposes the changes. */
+  constructor(readonly node: ChangingNode) {}
+
+  /** Handles an applicant's request for a seat, or its repetition. */
+  admit(change: MemberChange & { kind: "admit" }): void {
+    const { env, settings, introductions, state: { members } } = this.node;
+    this.#prune();
+    const known = this.#waiting.get(`admit ${change.name}`);
+    if (known !== undefined && JSON.stringify(known.change) === JSON.stringify(change)) {
+      known.isRepeated ||= members.hasQuorum((name) => this.#votes(known, name));
+      return this.node.offerSoon();
+    }
+    const validMs = JOIN_INTERVALS * Math.max(settings.syncIntervalMs, 2 * introductions.roundTrips.resendMs);
+    this.add(change, env.now() + validMs, false);
+  }
+
+  /** Proposes the change until `untilMs`. Unless it is forced, a poll must first show that it is safe. */
+  add(change: MemberChange, untilMs: number, isForced: boolean): void {
+    const key = `${change.kind} ${change.name}`;
+    this.#drop(key);
+    if (!this.node.state.members.allows(change)) return;
+    if (this.#waiting.size >= MAX_WAITING) this.#drop(this.#waiting.keys().next().value!);
+    const poll = isForced ? null : this.node.polls.begin(() => this.#review());
+    this.#waiting.set(key, { change, untilMs, versions: this.#versions, poll, isRepeated: false });
+    this.#review();
+  }
+
+  /** Adds one safe change to the entry. Two might be safe each, but not together. */
+  addTo(entry: Entry | null): Entry | null {
+    if (this.#waiting.size === 0) return entry;
+    const change = this.#nextChange();
+    return change === undefined ? entry : { ...entry, members: [...entry?.members ?? [], change] };
+  }
+
+  /** Returns whether a quorum is live both before and after the change. `isLive` tells that of the present members. */
+  keepsQuorum(change: MemberChange, isLive: (name: string) => boolean, isApplicantLive = false): boolean {
+    const { members } = this.node.state;
+    const others = members.names.filter((name) => name !== change.name);
+    const size = others.length + Number(change.kind === "admit");
+    return members.hasQuorum(isLive) && 2 * (others.filter(isLive).length + Number(isApplicantLive)) > size;
+  }
+
+  #review(): void {
+    if (this.#nextChange() !== undefined) this.node.offerSoon();
+  }
+
+  #nextChange(): MemberChange | undefined {
+    this.#prune();
+    return [...this.#waiting.values()].find((waiting) =>
+      waiting.poll === null ||
+      this.keepsQuorum(waiting.change, (name) => this.#votes(waiting, name), waiting.isRepeated)
+    )?.change;
+  }
+
+  #votes({ poll }: Waiting, name: string): boolean {
+    return this.node.state.members.isVoter(name, poll?.answers.get(name)?.voter ?? null);
+  }
+
+  get #versions(): string {
+    const { version, sessions } = this.node.state;
+    return `${version} ${sessions.machineVersion}`;
+  }
+
+  #prune(): void {
+    const { env, state: { members } } = this.node;
+    for (const [key, { change, untilMs, versions }] of this.#waiting) {
+      const isOutdated = change.kind === "admit" && versions !== this.#versions;
+      if (isOutdated || env.now() >= untilMs || !members.allows(change)) this.#drop(key);
+    }
+  }
+
+  #drop(key: string): void {
+    const poll = this.#waiting.get(key)?.poll;
+    if (poll) this.node.polls.end(poll);
+    this.#waiting.delete(key);
+  }
+}

@@ -1,0 +1,89 @@
+// Prepares a new cluster from what is left of one that has lost its majority.
+import { instanceAfter, instanceAfterRecovery, MAX_SKIP_TO } from "../node/instance_skip.ts";
+import { randomId } from "../node/membership/identity.ts";
+import type { NodeState } from "../node/node_state.ts";
+import { rulesOf } from "../node/versions/rules.ts";
+import { ConfigurationError } from "../platform/errors.ts";
+import { exists, type Machine, step, syncDirectory, writeAtomically } from "./atomic_file.ts";
+import { dirname } from "../platform/paths.ts";
+import { REAL_HOST, statePath, StateStore } from "./state_store.ts";
+
+/** A surviving state file, or a backup in the same form. */
+export type Survivor = Pick<NodeState, "instanceNumber" | "snapshot"> & Partial<Pick<NodeState, "acceptor">>;
+
+/** The only member of the new cluster. The others join it with empty disks. */
+export interface FirstMember {
+  readonly name: string;
+  /** Its address as `HOST:PORT`, exactly as configured. */
+  readonly address: string;
+  /** The wall clock in Unix milliseconds. */
+  readonly nowMs: number;
+  /** The highest instance that the old cluster is known to have reached, if that is beyond the survivor's. */
+  readonly above?: number;
+  readonly random?: () => number;
+}
+
+/** Returns the first state of a new cluster. It shares no ID with the old one, so no old node can vote in it or overwrite it. */
+export function recoveredState(survivor: Survivor, member: FirstMember): NodeState {
+  const { name, address, nowMs, above = 0, random = Math.random } = member;
+  const { snapshot, acceptor } = survivor;
+  const accepted = acceptor?.acceptedValue;
+  const reached = Math.max(instanceAfter(accepted ?? {}, survivor.instanceNumber), above);
+  const instanceNumber = instanceAfterRecovery(reached, nowMs);
+  if (!(instanceNumber <= MAX_SKIP_TO)) {
+    throw new ConfigurationError(
+      `Cannot continue at instance ${instanceNumber}: the limit is ${MAX_SKIP_TO}. Check this host's clock and the instance to exceed.`,
+    );
+  }
+  const memory = randomId({ random });
+  const members = { members: [{ name, address, memory, since: instanceNumber - 1 }], removed: [] };
+  const identity = rulesOf(snapshot.version ?? 1).hasClusterId && { clusterId: randomId({ random }) };
+  // The survivor's last vote may have completed a write that a client saw succeed. Paxos finishes it in the new cluster.
+  const { updates, now } = accepted ?? {};
+  return {
+    ...{ memory, wasMember: true, leaseWindowMs: 0, instanceNumber },
+    snapshot: { ...snapshot, members, ...identity },
+    acceptor: acceptor === undefined || updates === undefined
+      ? { promisedId: null, acceptedId: null, acceptedValue: null }
+      : { ...acceptor, acceptedValue: { updates, ...(now !== undefined && { now }) } },
+  };
+}
+
+/** Where the state files of a cluster are on this host. */
+export interface StateFiles {
+  readonly stateDir: string;
+  readonly cluster: string;
+  /** The node that gets the new state. */
+  readonly name: string;
+  /** Other nodes that may have a state file here. */
+  readonly others?: readonly string[];
+  readonly machine?: Machine;
+}
+
+/**
+ * Saves the new state, and sets the old files of all nodes aside so that they cannot revive the old cluster. Returns their new paths.
+ * Throws a `StateError` before any change if one of the nodes is running. After a crash it can be repeated.
+ */
+export function installState(state: NodeState, files: StateFiles): string[] {
+  const { stateDir, cluster, name, others = [], machine = REAL_HOST } = files;
+  using locks = new DisposableStack();
+  const lock = (path: string) => locks.adopt(StateStore.open(path, machine), (store) => store.close());
+  const own = lock(statePath(stateDir, cluster, name));
+  const otherPaths = others.map((other) => statePath(stateDir, cluster, other)).filter((path) => exists(machine, path));
+  otherPaths.forEach(lock);
+  const kept: string[] = [];
+  const keep = (path: string): string => {
+    let count = 1;
+    while (exists(machine, `${path}.before-recovery-${count}`)) count++;
+    kept.push(`${path}.before-recovery-${count}`);
+    return kept.at(-1)!;
+  };
+  // Copy instead of renaming, so that the node never lacks a state file.
+  if (exists(machine, own.path)) {
+    writeAtomically(machine, keep(own.path), step("read", own.path, () => machine.files.readFileSync(own.path)));
+  }
+  own.saveState(state, { name, cluster });
+  for (const path of otherPaths) step("move", path, () => machine.files.renameSync(path, keep(path)));
+  syncDirectory(machine, dirname(own.path));
+  return kept;
+}

@@ -1,0 +1,41 @@
+import { FollowingNode, MasterNode } from "../../src/mod.ts";
+import { instanceAfterRecovery, MAX_SKIP_TO } from "../../src/node/instance_skip.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { formatResult } from "../support/story.ts";
+import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
+
+function advance(cluster: VirtualCluster, via: string, instanceNumber: number): Answers {
+  const requestId = `to ${instanceNumber}`;
+  return cluster.request(via, { operation: "advance", requestId, instanceNumber, timeoutMs: 5000 });
+}
+
+for (const nodeClass of [FollowingNode, MasterNode]) {
+  Deno.test(`${nodeClass.name}: a skip moves all nodes forward, never back, and loses no waiting update (M15)`, () => {
+    const cluster = new VirtualCluster({ nodeClass });
+    cluster.run(1000);
+    const via = cluster.masters[0] ?? "A";
+    const [skipped, written] = [advance(cluster, via, 1e10), cluster.propose(via, "x")];
+    cluster.run(100);
+    assertEquals([...skipped, ...written].map(formatResult), ["chosen 10000000000", "chosen 10000000000"]);
+    assertEquals(advance(cluster, via, 5).map(formatResult), ["chosen 10000000001"]);
+    assert(cluster.runUntil(() => cluster.nodes.every((node) => node.state.sessions.read("") === "x"), 3000));
+  });
+}
+
+Deno.test("a skip is refused while a member lacks protocol version 3, and beyond the limit", () => {
+  const cluster = new VirtualCluster({ version: 2 });
+  cluster.crash("C");
+  cluster.start("C", { newestVersion: 2 });
+  cluster.run(3000);
+  assertEquals(advance(cluster, "A", 1000).map(formatResult), ["refused"]);
+  assertThrows(() => advance(cluster, "A", MAX_SKIP_TO + 1), Error, "the codec refuses");
+});
+
+Deno.test("recoveries rise with the clock, and revisions stay safe integers after 100,000 of them", () => {
+  const nowMs = Date.UTC(2027, 0);
+  assert(instanceAfterRecovery(52, nowMs + 1000) >= instanceAfterRecovery(52, nowMs) + 1000, "one backup, used twice");
+  assert(instanceAfterRecovery(52, 0) > 1_000_000, "a clock that was never set");
+  let instance = 0;
+  for (let count = 0; count < 100_000; count++) instance = instanceAfterRecovery(instance, Date.UTC(2060, 0));
+  assert(instance <= MAX_SKIP_TO && Number.isSafeInteger((2 * MAX_SKIP_TO - 2) * 2048));
+});
