@@ -95,6 +95,7 @@ import { type Followed, Following } from "./strategies/lease/following.ts";
 import { type Leasing, MasterLease } from "./strategies/lease/master_lease.ts";
 import { Resolution, type Resolving } from "./strategies/resolution.ts";
 import { LeadershipTransfer } from "./strategies/lease/leadership_transfer.ts";
+import { type Leading, StableLeader } from "./strategies/stable_leader.ts";
 import { Synchronization } from "./strategies/synchronization.ts";
 
 /** The base class of `PlainNode`. It is exported so that the type has a name. */
@@ -102,13 +103,15 @@ export const PlainNodeBase: typeof ReplicatedValue & Constructor<Resolving> = Re
   Synchronization(ReplicatedValue),
 );
 
-/** A node without leases. Any node can propose, and a read asks a majority. */
+/** Textbook Paxos: any node can propose, always in two phases, and a read asks a majority. */
 export class PlainNode extends PlainNodeBase {}
 
 /** The base class of `FollowingNode`. It is exported so that the type has a name. */
-export const FollowingNodeBase: typeof PlainNode & Constructor<Followed> = Following(PlainNode);
+export const FollowingNodeBase: typeof PlainNode & Constructor<Followed> & Constructor<Leading> = Following(
+  StableLeader(PlainNode),
+);
 
-/** A node that never becomes master, and works beside nodes that do. */
+/** The default node: Multi-Paxos without a lease. It never becomes master, and works beside nodes that do. */
 export class FollowingNode extends FollowingNodeBase {}
 
 /** The base class of `MasterNode`. It is exported so that the type has a name. */
@@ -117,7 +120,8 @@ export const MasterNodeBase: typeof PlainNode & Constructor<Leasing> = Leadershi
 /** A node with leases. Only the master proposes updates, in one round trip. It also answers reads alone. */
 export class MasterNode extends MasterNodeBase {}
 
-export { Following, LeadershipTransfer, MasterLease, ReplicatedValue, Resolution, Synchronization };
+export { Following, LeadershipTransfer, MasterLease, ReplicatedValue, Resolution, StableLeader, Synchronization };
+export type { Leading };
 export { DistinguishedLearner } from "./strategies/distinguished_learner.ts";
 export { SingleRoundTrip } from "./strategies/single_round_trip.ts";
 export { EffectLoop } from "./node/effect_loop.ts";

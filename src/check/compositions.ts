@@ -2,10 +2,9 @@
 import type { Entry } from "../node/entry.ts";
 import type { NodeOptions } from "../node/ports.ts";
 import { ReplicatedValue } from "../service/replicated_value.ts";
-import { MasterNode, PlainNode } from "../mod.ts";
+import { FollowingNode, MasterNode, PlainNode } from "../mod.ts";
 import type { Constructor } from "../strategies/constructor.ts";
 import { Resolution, type Resolving } from "../strategies/resolution.ts";
-import { SingleRoundTrip } from "../strategies/single_round_trip.ts";
 import type { Plan } from "./model.ts";
 import { WINDOW_MS } from "./names.ts";
 import { SearchDriven } from "./search_driven.ts";
@@ -26,6 +25,24 @@ class LongLeaseMaster extends MasterNode {
   }
 }
 
+/** The default node in an idle cluster, where it never sets the timer that announces a decision. */
+class IdleNode extends FollowingNode {
+  override timerFired(name: string): void {
+    if (name !== "tell") super.timerFired(name);
+  }
+}
+
+/** The default node under load. Forwarding only decides who proposes what, and the search tries every choice anyway. */
+class LoadedNode extends FollowingNode {
+  override isUnderLoad(): boolean {
+    return true;
+  }
+
+  override forwardsTo(): null {
+    return null;
+  }
+}
+
 type NodeBase = Constructor<ReplicatedValue & Resolving>;
 
 /** Applies a planted bug, which is either a mixin over `Base` or a complete replacement class. */
@@ -35,11 +52,14 @@ const compose = (Base: NodeBase): Plan["compose"] => (plan, bug) =>
 /** A single Paxos instance. */
 export const oneDecision: Plan["compose"] = compose(OneDecision);
 
-/** The chain, with nodes that catch up from each other. */
-export const chain: Plan["compose"] = compose(PlainNode);
+/** The chain of textbook nodes, which catch up from each other. They have a seventh of the default node's states. */
+export const textbook: Plan["compose"] = compose(PlainNode);
 
-/** The chain, with proposers that skip phase 1 after their first instance. */
-export const roundTrip: Plan["compose"] = compose(SingleRoundTrip(PlainNode));
+/** The chain of default nodes in an idle cluster. */
+export const chain: Plan["compose"] = compose(IdleNode);
+
+/** The chain of default nodes under load, which may skip phase 1 after their first instance. */
+export const roundTrip: Plan["compose"] = compose(LoadedNode);
 
 /** The chain with leases. */
 export const leasing: Plan["compose"] = compose(LongLeaseMaster);

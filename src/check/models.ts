@@ -1,5 +1,5 @@
 // The models of `paxos check`. Each one in the standard set is small enough to be searched completely.
-import { chain, leasing, oneDecision, roundTrip } from "./compositions.ts";
+import { chain, leasing, oneDecision, roundTrip, textbook } from "./compositions.ts";
 import type { Bounds, Plan } from "./model.ts";
 import * as sometimes from "./sometimes.ts";
 
@@ -45,7 +45,7 @@ export const STANDARD: readonly Plan[] = [
     name: "chain",
     summary: "two instances; nodes learn them or catch up from a snapshot",
     bounds: TWO_INSTANCES,
-    compose: chain,
+    compose: textbook,
     sometimes: sometimes.CHAIN,
   },
   {
@@ -158,14 +158,14 @@ export const LARGE: readonly Plan[] = [
     name: "chain-retry",
     summary: "two instances; one proposer retries",
     bounds: { ...RETRY, instances: 2 },
-    compose: chain,
+    compose: textbook,
     sometimes: sometimes.CHAIN,
   },
   {
     name: "chain-three",
     summary: "three instances",
     bounds: { ...MINIMAL, instances: 3 },
-    compose: chain,
+    compose: textbook,
     sometimes: sometimes.CHAIN.slice(0, 2),
   },
   {

@@ -45,7 +45,7 @@ export abstract class Components extends Hooks {
   /** Decides whether this node has a vote. */
   readonly seat: Voter = new Voter(this);
   /** Updates and membership changes waiting to be chosen. */
-  readonly proposals: PendingUpdates = new PendingUpdates();
+  readonly proposals: PendingUpdates = new PendingUpdates(this.options.createMachine === undefined);
   /** Admissions and removals that wait for a live quorum. */
   readonly memberChanges: MemberChanges = new MemberChanges(this);
   /** Moves the instance number forward on request. */

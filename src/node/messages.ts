@@ -3,7 +3,7 @@ import type { MachineIdentity } from "./state/state_machine.ts";
 import type { PaxosMessage } from "../paxos/messages.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { Snapshot } from "./state/chain_state.ts";
-import type { Entry, Holder } from "./entry.ts";
+import type { Entry, Holder, Update } from "./entry.ts";
 
 /** The sender's position in the chain. */
 export interface Place {
@@ -28,6 +28,8 @@ export interface Typed<Type extends string> {
 export interface SyncMessage extends Typed<"sync">, Place {
   /** Makes the message a heartbeat. Protocol version 1 nodes drop such messages. */
   readonly hello?: Hello;
+  /** Updates that the sender asks the receiver to propose. Since protocol version 3. */
+  readonly updates?: readonly Update[];
 }
 
 /** A heartbeat: the sender's versions and configuration. Receivers ignore unknown keys. */

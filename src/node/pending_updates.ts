@@ -3,6 +3,8 @@ import { MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "./state/limits.ts";
 import type { MemberChange, Members } from "./membership/members.ts";
 import type { ClientAddress } from "./ports.ts";
 import type { UpdateResult } from "./state/sessions.ts";
+import { footprintOf } from "./state/footprint.ts";
+import { updateBytes } from "./state/sizes.ts";
 
 /** The client to answer. */
 export interface Asker {
@@ -23,6 +25,9 @@ export interface Proposal {
   /** When to give up, on the clock of the node, in milliseconds. */
   readonly deadlineMs: number;
 }
+
+/** Stands for the client of a forwarded update, whom another node answers. */
+const PEER: Asker = { address: "", requestId: "" };
 
 /** Maximum number of pending updates. */
 export const MAX_PROPOSALS: number = 2 * MAX_ACTIVE_SESSIONS;
@@ -60,6 +65,15 @@ export class PendingUpdates {
   #isInOrder = true;
   /** Number of timeouts in a long queue since it was last empty. */
   #timeouts = 0;
+  #forwarded = 0;
+
+  /** `hasIndependentKeys` is true if an update affects only the keys that it names, which a custom state machine need not ensure. */
+  constructor(private readonly hasIndependentKeys: boolean = false) {}
+
+  /** The number of pending updates that peers have forwarded. */
+  get forwarded(): number {
+    return this.#forwarded;
+  }
 
   /** The number of pending updates. */
   get size(): number {
@@ -99,9 +113,23 @@ export class PendingUpdates {
     if (!isNew) return true;
     this.#updates.set(id, proposal);
     this.#bytes = bytes;
+    this.#forwarded += Number(proposal.asker === PEER) - Number(waiting?.asker === PEER);
     if (proposal.deadlineMs < this.#latestMs - URGENT_MS) this.#isInOrder = false;
     this.#latestMs = Math.max(this.#latestMs, proposal.deadlineMs);
     return true;
+  }
+
+  /** Queues a peer's update at the back. The peer keeps it too, so it may be dropped at any time. */
+  addForwarded(update: Update, deadlineMs: number): void {
+    const waiting = this.#updates.get(update.session[1]);
+    if (waiting !== undefined && (waiting.asker !== PEER || waiting.update.session[2] >= update.session[2])) return;
+    if (waiting !== undefined) this.#remove(waiting);
+    this.add({ update, bytes: updateBytes(update), asker: PEER, deadlineMs: Math.max(deadlineMs, this.#latestMs) });
+  }
+
+  /** Drops the updates that peers have forwarded. */
+  dropForwarded(): void {
+    if (this.#forwarded > 0) { for (const proposal of this.all) if (proposal.asker === PEER) this.#remove(proposal); }
   }
 
   /** Adds a membership change. It replaces an earlier one for the same name. */
@@ -139,7 +167,8 @@ export class PendingUpdates {
     this.#removed = 0;
   }
 
-  #remove({ update, bytes }: Proposal): void {
+  #remove({ update, bytes, asker }: Proposal): void {
+    if (asker === PEER) this.#forwarded--;
     this.#updates.delete(update.session[1]);
     this.#bytes -= bytes;
     this.#removed++;
@@ -147,29 +176,35 @@ export class PendingUpdates {
   }
 
   /**
-   * A conditional update is always the last in its entry. So no two of them share an instance, and the instance can serve as a fencing
-   * token.
+   * A conditional update is the last in its entry that touches its key. So each key's fencing tokens, which are instance numbers, rise
+   * strictly. Updates that must wait stay at the front of the queue. They count towards the size, which bounds the scan.
    */
   #fillEntry(): Update[] {
     const updates: Update[] = [];
+    const closed = new Set<string>();
     let entryBytes = 0;
     for (const { update, bytes } of this.#updates.values()) {
       // One more for the comma.
       entryBytes += bytes + 1;
       if (updates.length > 0 && entryBytes > MAX_ENTRY_BYTES) break;
+      const { keys, prefixes, isConditional } = footprintOf(update);
+      if (keys.some((key) => closed.has(key))) continue;
+      if (prefixes.some((prefix) => [...closed].some((key) => key.startsWith(prefix)))) continue;
       updates.push(update);
-      if (update.expect !== undefined || update.expectInstance !== undefined) break;
+      if (!isConditional) continue;
+      if (!this.hasIndependentKeys || prefixes.length > 0) break;
+      for (const key of keys) closed.add(key);
     }
     return updates;
   }
 
-  /** Removes and returns the update with this result; `undefined` if it does not wait here. */
+  /** Removes and returns the update with this result; `undefined` if no client waits for it here. */
   settle({ update }: UpdateResult): Proposal | undefined {
     const [, id, sequence] = update.session;
     const proposal = this.#updates.get(id);
     if (proposal?.update.session[2] !== sequence) return undefined;
     this.#remove(proposal);
-    return proposal;
+    return proposal.asker === PEER ? undefined : proposal;
   }
 
   /** Removes and returns all updates whose deadline has passed. */
@@ -177,11 +212,12 @@ export class PendingUpdates {
     const late = this.all.filter(({ deadlineMs }) => deadlineMs <= nowMs);
     if (this.size > SHORT_QUEUE) this.#timeouts += late.length;
     for (const proposal of late) this.#remove(proposal);
-    return late;
+    return late.filter(({ asker }) => asker !== PEER);
   }
 
   /** Removes and returns all updates, so that another node can take over. */
   handOver(): Proposal[] {
+    this.dropForwarded();
     const all = [...this.all];
     for (const proposal of all) this.#remove(proposal);
     return all;

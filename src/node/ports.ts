@@ -38,6 +38,8 @@ export interface Settings {
   readonly foundingMs: number;
   /** How long a lease that this node proposes lasts. Before protocol version 3, it must be the same on all nodes. */
   readonly leaseWindowMs: number;
+  /** A cluster is under load if it chooses four entries within this time. The default is 400. */
+  readonly loadWindowMs?: number;
 }
 
 /** The default settings. Nodes extend their timeouts automatically on high-latency networks. */

@@ -1,6 +1,7 @@
 import type { PaxosMessage } from "../paxos/messages.ts";
 import type { Entry } from "../node/entry.ts";
 import type { Chain } from "../node/chain.ts";
+import type { ChainMessage, PeerMessage } from "../node/messages.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** How long the proposer waits to piggyback a decision on its next proposal before it sends a separate message. */
@@ -10,19 +11,41 @@ export const TELL_MS = 10;
  * Only the proposer counts the votes for its proposal. Its next proposal tells the others what was decided. So a decision among three nodes
  * takes four messages instead of eight.
  *
+ * With `onlyWithoutPrepare`, this applies only to proposals that have skipped phase 1.
+ *
  * Source: Lamport, *Paxos Made Simple*, section 2.3.
  */
-export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B): B {
+export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, onlyWithoutPrepare = false): B {
   return class DistinguishedLearner extends Base {
+    #repliesToProposer = !onlyWithoutPrepare;
+    /** The last instance in which votes may have come to this node only. */
+    #countsAt = -1;
+    #isUntold = false;
+
+    override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
+      // Only an accept that had no prepare carries the previous decision.
+      this.#repliesToProposer = !onlyWithoutPrepare || message.decidedId !== undefined;
+      super.vote(from, message);
+    }
+
     override broadcast(message: PaxosMessage<Entry>, beforeSave?: boolean): void {
-      if (message.type === "accepted") this.out.send(message.proposalId.node, this.addressed(message));
-      else super.broadcast(message, beforeSave);
+      if (message.type === "accept" && (!onlyWithoutPrepare || this.promisedEarlier)) {
+        this.#countsAt = this.instanceNumber;
+      }
+      if (message.type !== "accepted" || !this.#repliesToProposer) return super.broadcast(message, beforeSave);
+      this.out.send(message.proposalId.node, this.addressed(message));
     }
 
     override learn(entry: Entry): void {
-      const hasProposed = this.paxos.proposer.accept !== null;
+      this.#isUntold = this.#countsAt === this.instanceNumber;
       super.learn(entry);
-      if (hasProposed) this.out.setTimer("tell", TELL_MS);
+      if (this.#isUntold) this.out.setTimer("tell", TELL_MS);
+    }
+
+    override receive(from: string, message: PeerMessage): void {
+      // Otherwise a peer that serves a read would find itself behind, and fetch a snapshot.
+      if (message.type === "position_request" && this.#isUntold) this.timerFired("tell");
+      super.receive(from, message);
     }
 
     override timerFired(name: string): void {
@@ -31,6 +54,8 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B): B {
       if (name !== "tell" || decidedId === null) return;
       // An accept in flight already carries the decision.
       if (this.paxos.proposer.accept !== null) return;
+      this.#isUntold = false;
+      this.out.cancelTimer("tell");
       for (const peer of this.peers) this.out.send(peer, { type: "sync", instanceNumber, decidedId });
     }
   };

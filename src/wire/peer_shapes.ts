@@ -113,7 +113,7 @@ export const peerMessage: Shape = variant("type", {
   nack: (type) => openRecord({ ...type, ...proposal, promisedId: orNull(proposalId) }),
   accept: (type) => openRecord({ ...type, ...proposal, value: entry }, { ...decided, ticket: whole() }),
   accepted: (type) => openRecord({ ...type, ...proposal }),
-  sync: (type) => openRecord({ ...type, ...instance }, { ...decided, hello }),
+  sync: (type) => openRecord({ ...type, ...instance }, { ...decided, updates: listOf(update("keep")), hello }),
   snapshot: (type) =>
     openRecord({ ...type, ...instance, snapshot, lease: leaseView, answers: orNull(name) }, { memory: name }),
   join: (type) =>

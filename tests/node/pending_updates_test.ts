@@ -6,6 +6,7 @@ import { Members, NO_SEAT } from "../../src/node/membership/members.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
 import { MAX_PROPOSALS, PendingUpdates, type Proposal } from "../../src/node/pending_updates.ts";
 import { Sessions } from "../../src/node/state/sessions.ts";
+import { POSITIONS } from "../../src/node/state/steps.ts";
 import { Values } from "../../src/node/state/values.ts";
 import { encodePeerMessage } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
@@ -24,7 +25,7 @@ function waitingFor(update: Update, requestId: string): Proposal {
 }
 
 function waiting(...updates: Update[]): PendingUpdates {
-  const proposals = new PendingUpdates();
+  const proposals = new PendingUpdates(true);
   for (const update of updates) {
     assert(proposals.add(waitingFor(update, "r")));
   }
@@ -49,9 +50,50 @@ Deno.test("pending updates are batched into one entry and stay queued until they
   assertEquals(valuesOf(proposals), ["b"]);
 });
 
-Deno.test("a conditional update ends its entry, so that the instance number is a fencing token", () => {
-  const proposals = waiting(update("a"), update("b", { expect: null }), update("c", { expectInstance: 1 }));
-  assertEquals(valuesOf(proposals), ["a", "b"]);
+Deno.test("a conditional update closes its key for the entry, so that the instance number is a fencing token", () => {
+  const proposals = waiting(
+    ...[update("a"), update("b", { expect: null }), update("c", { expectInstance: 1 }), update("d", { key: "" })],
+    ...[
+      update("e", { key: "x", expect: null }),
+      update("f", { key: "y", expectInstance: 1 }),
+      update("g", { key: "y" }),
+    ],
+  );
+  assertEquals(valuesOf(proposals), ["a", "b", "e", "f"]);
+});
+
+Deno.test("a conditional transaction closes all its keys, also against prefix deletes and revocations", () => {
+  const set = (key: string) => ({ op: "set", key, value: "v" }) as const;
+  const proposals = waiting(
+    update("a", { steps: [{ ...set("app/x"), ifExists: false }, set("y")] }),
+    update("b", { key: "y" }),
+    update("c", { steps: [{ op: "delete", key: "app/", prefix: true }] }),
+    update("d", { steps: [{ op: "revoke", lease: "l" }] }),
+    update("e", { steps: [{ op: "delete", key: "other/", prefix: true }] }),
+    update("f", { steps: [{ ...set("z"), ifExists: false }] }),
+  );
+  assertEquals(valuesOf(proposals), ["a", "e", "f"]);
+});
+
+Deno.test("an entry of the smallest updates has a revision for each of them", () => {
+  const updates = Array.from({ length: POSITIONS }, (_, i) => update("", { session: [0, i.toString(36), 0] }));
+  assert(valuesOf(waiting(...updates)).length < POSITIONS - 1);
+});
+
+Deno.test("a conditional update ends the entry for a custom state machine, whose keys may depend on each other", () => {
+  const proposals = new PendingUpdates();
+  for (const key of ["x", "y"]) proposals.add(waitingFor(update(key, { key, expect: null }), "r"));
+  assertEquals(valuesOf(proposals), ["x"]);
+});
+
+Deno.test("a forwarded update has no client to answer, unless that client retries here", () => {
+  const proposals = waiting(update("own"));
+  for (const value of ["own", "settled", "retried", "late"]) proposals.addForwarded(update(value), 9);
+  proposals.add(waitingFor(update("retried"), "r"));
+  const known = { instanceNumber: 1, applied: true, expired: false, isNew: true };
+  assertEquals([proposals.forwarded, proposals.settle({ ...known, update: update("settled") })], [2, undefined]);
+  assertEquals(proposals.expire(9).map(({ update }) => update.value), ["own", "retried"]);
+  assertEquals([proposals.size, proposals.forwarded], [0, 0]);
 });
 
 Deno.test("a full queue rejects new updates but accepts retries", () => {

@@ -12,7 +12,8 @@ export class IdleFilter {
 
   hides(message: Message): boolean {
     if (!("type" in message)) return false;
-    if (message.type === "sync" || ("poll" in message && message.poll === 0)) return true;
+    if (message.type === "sync") return message.updates === undefined;
+    if ("poll" in message && message.poll === 0) return true;
     if (message.type === "accept") this.#renewal = this.#isRenewal(message.value) ? message.instanceNumber : -1;
     return (message.type === "accept" || message.type === "accepted") && message.instanceNumber === this.#renewal;
   }

@@ -3,7 +3,7 @@ import { planOf } from "../../check/gallery.ts";
 import { modelOf } from "../../check/model.ts";
 import { MAX_SESSIONS } from "../../node/state/limits.ts";
 import { QuorumCheck } from "../../node/peers/quorum_check.ts";
-import { MasterNode, PlainNode } from "../../mod.ts";
+import { FollowingNode, MasterNode } from "../../mod.ts";
 import type { Chain } from "../../node/chain.ts";
 import { findBug } from "../../sim/bugs/index.ts";
 import type { NodeClass } from "../../sim/world/host.ts";
@@ -63,7 +63,7 @@ export function subjectOf({ rule, master, model, nodes, byHand }: Classes): Subj
   const plan = model === undefined ? undefined : planOf(model);
   if (model !== undefined && plan === undefined) throw new RangeError(`there is no model ${JSON.stringify(model)}`);
   if (plan !== undefined) return modelOf(plan, nodes, bug).subject;
-  const { nodeClass = master ? MasterNode : PlainNode, ...subject } = bug?.subject ?? {};
+  const { nodeClass = master ? MasterNode : FollowingNode, ...subject } = bug?.subject ?? {};
   return { ...subject, nodeClass: byHand ? withoutQuorumCheck(nodeClass) : nodeClass };
 }
 

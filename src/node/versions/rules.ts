@@ -43,6 +43,8 @@ export interface Rules {
   readonly leaseHasDuration: boolean;
   /** Whether an entry may move the instance number forward. */
   readonly skipsInstances: boolean;
+  /** Whether nodes without a lease may forward updates to a peer. */
+  readonly forwardsUpdates: boolean;
 }
 
 /** Protocol version 1. */
@@ -63,6 +65,7 @@ const VERSION_1: Rules = {
   hasClusterId: false,
   leaseHasDuration: false,
   skipsInstances: false,
+  forwardsUpdates: false,
 };
 
 /** Protocol version 2. */
@@ -87,6 +90,7 @@ const VERSION_3: Rules = {
   leaseHasDuration: true,
   skipsInstances: true,
   hasTransactions: true,
+  forwardsUpdates: true,
 };
 
 /** The rules in version order. Never change a released version; append a new one. */

@@ -23,6 +23,8 @@ export const STORM_SETTINGS: Settings = {
   syncIntervalMs: 4000,
   leaseWindowMs: 400,
   foundingMs: 200,
+  // The few requests of a storm must count as load about half of the time.
+  loadWindowMs: 8000,
 };
 
 /** Storms that target leases use a long window, so that many faults fit into one lease. */

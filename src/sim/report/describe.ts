@@ -174,6 +174,7 @@ function describeMessage(message: PeerMessage): string {
         describeLease(message.lease);
     case "sync":
       if (message.hello !== undefined) return `hello, knows version ${message.hello.version}`;
+      if (message.updates !== undefined) return `forwards ${describeEntry({ updates: message.updates })}`;
       return `sync, is at @${message.instanceNumber}${describeDecided(message)}`;
     case "join":
       return message.instead === null ? "asks for a snapshot" : "asks for a snapshot and admission";

@@ -1,4 +1,4 @@
-import { PlainNode } from "../../mod.ts";
+import { FollowingNode } from "../../mod.ts";
 import { type Clocks, envOf } from "../../node/clock.ts";
 import { EffectLoop } from "../../node/effect_loop.ts";
 import {
@@ -271,4 +271,4 @@ export class Host {
 }
 
 /** The default class of nodes. */
-export const DEFAULT_NODE: NodeClass = PlainNode;
+export const DEFAULT_NODE: NodeClass = FollowingNode;
