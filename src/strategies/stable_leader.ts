@@ -145,8 +145,8 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (name === "sync" && !this.isUnderLoad()) this.proposals.dropForwarded();
       if (name !== "forward") return;
       this.#stopWaiting();
-      const { proposals, clients, paxos: { acceptor } } = this;
-      if (proposals.size === 0 && acceptor.acceptedId === null && !clients.wantDecision) return;
+      const { acceptor } = this.paxos;
+      if (this.nextEntry() === null && acceptor.acceptedId === null && !this.clients.wantDecision) return;
       this.#suspect = acceptor.promisedId;
       this.decisionWanted();
     }
