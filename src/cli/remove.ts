@@ -11,21 +11,27 @@ export const remove: Command = command({
   name: "remove",
   summary: "permanently remove a node from the cluster",
   parameters: ["NODE"],
-  options: { ...TIMEOUT, ...CONFIG },
+  options: { force: "remove it even if the remaining members would have no live quorum", ...TIMEOUT, ...CONFIG },
   help: [
     "Use it to retire a host. The other nodes keep working, and no longer count its vote. When the command returns, " +
     "the host may be switched off. If the node is still running, it exits.",
+    "It is refused, with exit code 1, if too few of the remaining members are running to form a quorum.",
     "To let a removed node return, start it with: `paxos serve NODE --join`",
   ],
   examples: { "paxos remove C": "continue without C" },
-}, async ({ NODE: name, timeout, config }, terminal) => {
+}, async ({ NODE: name, force, timeout, config }, terminal) => {
   const waitMs = timeoutMs(timeout);
   const untilMs = performance.now() + waitMs;
   terminal.note(
     escapeForTerminal(`note: disable the service of ${name} on its host first, or it will be started again`),
   );
   return await withClient(terminal, config, async (client, configuration) => {
-    const outcome = await explainWait(client, configuration, terminal, client.remove(name, { timeoutMs: waitMs }));
+    const outcome = await explainWait(
+      client,
+      configuration,
+      terminal,
+      client.remove(name, { timeoutMs: waitMs, force }),
+    );
     if (outcome.outcome !== "chosen") {
       terminal.print(escapeForTerminal(`${outcome.outcome.replace("_", " ")}: ${outcome.reason}`));
       return outcome.outcome === "unknown" ? EXIT.unknown : EXIT.no;

@@ -322,16 +322,18 @@ export class PaxosClient extends ComposedCalls {
     return found?.value ?? null;
   }
 
-  /** Removes a member from the cluster. The removed node then shuts down. */
-  async remove(member: string, options: CallOptions = {}): Promise<ProposeOutcome> {
+  /** Removes a member, which then shuts down. Without `force`, it is refused if the others would have no live quorum. */
+  async remove(member: string, options: CallOptions & { readonly force?: boolean } = {}): Promise<ProposeOutcome> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
     const untilMs = performance.now() + timeoutMs;
     const nodes = await this.#candidates(node);
     const judge = (response: ClientResponse): Verdict<StatusResult | null> => {
       const status = this.#learnMembers(response);
-      return { value: status, kind: status === null ? "refusal" : "final" };
+      if (status === null) return { value: null, kind: "refusal" };
+      const hasQuorum = status.votes && 2 * (status.voters ?? status.members).length > status.members.length;
+      return { value: status, kind: hasQuorum ? "final" : "inconclusive" };
     };
-    const asked = await this.#ask(nodes, STATUS, untilMs, judge);
+    const asked = await this.#ask(nodes, { operation: "status", reach: true }, untilMs, judge);
     if (!asked?.value) return timeoutOutcome(nodes, timeoutMs, MAY_BE_REMOVED);
     const found = asked.value.members.find(({ name }) => name === member);
     if (found === undefined) {
@@ -340,7 +342,27 @@ export class PaxosClient extends ComposedCalls {
     }
     const nodeMs = nodeTimeoutMs(untilMs - performance.now());
     const request = { operation: "remove", member, memory: found.memory, timeoutMs: nodeMs } as const;
-    return outcomeOf(await this.#ask(nodes, request, untilMs, judgeProposed), nodes, timeoutMs, MAY_BE_REMOVED);
+    // Only one node is asked, because a refusal is final only if no other node works on the request.
+    const answer = await this.#ask(
+      [asked.node],
+      { ...request, ...(options.force && { force: true }) },
+      untilMs,
+      judgeProposed,
+    );
+    return outcomeOf(answer, [asked.node], timeoutMs, MAY_BE_REMOVED);
+  }
+
+  /**
+   * Moves the cluster's instance number forward to at least this one. `paxos restore` uses it to keep fencing tokens rising.
+   *
+   * @internal
+   */
+  async advance(instanceNumber: number, options: CallOptions = {}): Promise<ProposeOutcome> {
+    const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+    const nodes = await this.#candidates(node);
+    const request = { operation: "advance", instanceNumber, timeoutMs: nodeTimeoutMs(timeoutMs) } as const;
+    const answer = await this.#ask(nodes, request, performance.now() + timeoutMs, judgeProposed);
+    return outcomeOf(answer, nodes, timeoutMs, "the instance number may still move");
   }
 
   /** Closes the socket. Waiting calls end with an unknown outcome. Leases end too, but others get them only after their ttl. */

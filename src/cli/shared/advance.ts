@@ -1,0 +1,27 @@
+import type { PaxosClient } from "../../client/client.ts";
+import { instanceAfterRecovery } from "../../node/instance_skip.ts";
+import { escapeForTerminal } from "./escape.ts";
+import { answersOf, askNodes } from "./reports.ts";
+import type { Terminal } from "./terminal.ts";
+
+/** Moves a cluster's instance number beyond that of the cluster that a backup came from, or warns that tokens may repeat. */
+export async function advancePastBackup(
+  client: PaxosClient,
+  { instance, clusterId }: { readonly instance?: number | undefined; readonly clusterId?: string | undefined },
+  terminal: Terminal,
+  timeoutMs: number,
+): Promise<void> {
+  // A plain JSON object is an import: it does not replace a cluster.
+  if (instance === undefined) return;
+  if (clusterId !== undefined) {
+    const reports = await askNodes(client, { timeoutMs: Math.min(timeoutMs, 1000), reach: false });
+    const ids = answersOf(reports).map((answer) => "clusterId" in answer ? answer.clusterId : null);
+    if (ids.length > 0 && ids.every((id) => id === clusterId)) return;
+  }
+  const outcome = await client.advance(instanceAfterRecovery(instance, Date.now()), { timeoutMs });
+  if (outcome.outcome === "chosen") return;
+  terminal.note(escapeForTerminal(
+    `warning: fencing tokens and ETags may repeat those of the old cluster, because the instance number was not moved forward: ` +
+      `${outcome.reason}. Repeat the restore when that is fixed, before clients return`,
+  ));
+}
