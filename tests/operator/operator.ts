@@ -1,0 +1,77 @@
+/**
+ * Runs an erratic operator against real servers and clients, in virtual time:
+ *
+ *   deno task operator [--seeds FIRST..LAST] [--only ACTION] [--trace]
+ *
+ * Odd seeds begin with a master. A seed always gives the same run.
+ *
+ * @module
+ */
+import { parseArgs } from "node:util";
+import { Load } from "./load.ts";
+import { type Action, ACTIONS, Operator } from "./mistakes.ts";
+import { Site, type SiteOptions, Violation } from "./site.ts";
+
+const ACTIONS_PER_RUN = 4;
+
+export interface RunOptions extends Pick<SiteOptions, "slip" | "trace"> {
+  readonly actions?: readonly Action[];
+}
+
+export interface RunReport {
+  readonly actions: readonly Action[];
+  readonly operations: number;
+  readonly violation: Violation | null;
+}
+
+export async function runOperator(
+  seed: number,
+  { actions = ACTIONS, ...options }: RunOptions = {},
+): Promise<RunReport> {
+  using site = new Site({ ...options, seed, master: seed % 2 === 1, size: seed % 5 === 0 ? 5 : 3 });
+  const load = new Load(site);
+  const operator = new Operator(site, load);
+  const done: Action[] = [];
+  const violation = await site.run(async () => {
+    await site.bootstrap();
+    await load.start();
+    await site.sleep(1000, 3000);
+    while (done.length < ACTIONS_PER_RUN) {
+      const action = site.random.pick(actions);
+      done.push(action);
+      site.network.loss = site.random.pick([0, 0, 0.05]);
+      site.note(`${action}, with ${100 * site.network.loss} % loss`);
+      await operator[action]();
+      site.partition([]);
+      site.network.loss = 0;
+      await site.healthy();
+      await load.checkProgress();
+    }
+    await load.finish();
+    return null;
+  }).catch((error) => error instanceof Violation ? error : new Violation("error", error.stack));
+  return { actions: done, operations: load.operations, violation };
+}
+
+if (import.meta.main) {
+  const { seeds, only, trace } = parseArgs({
+    args: Deno.args,
+    options: { seeds: { type: "string", default: "1..500" }, only: { type: "string" }, trace: { type: "boolean" } },
+  }).values;
+  const [, first, last = first] = /^(\d+)(?:\.\.(\d+))?$/.exec(seeds) ?? [];
+  const actions = ACTIONS.filter((action) => only === undefined || action === only);
+  if (!(Number(first) <= Number(last)) || actions.length === 0) {
+    console.error(`Use --seeds 7 or --seeds 1..500, and --only with one of ${ACTIONS.join(", ")}.`);
+    Deno.exit(2);
+  }
+  let [runs, operations, violations] = [0, 0, 0];
+  for (let seed = Number(first); seed <= Number(last); seed++, runs++) {
+    const report = await runOperator(seed, { actions, trace: trace ? console.log : undefined });
+    operations += report.operations;
+    if (report.violation === null) continue;
+    violations++;
+    console.log(`seed ${seed} (${report.actions.join(", ")}): ${report.violation.message}`);
+  }
+  console.log(`${runs} runs, ${operations} client operations, ${violations} violations`);
+  Deno.exitCode = violations === 0 ? 0 : 1;
+}

@@ -1,0 +1,102 @@
+// Virtual time and seeded randomness for real servers and clients in one process.
+import { Random } from "../../src/machine/random.ts";
+import { platform } from "../../src/platform/platform.ts";
+
+/** A simulated OS process. Killing it cancels everything that it has scheduled. */
+export interface Process {
+  readonly host: string;
+  isAlive: boolean;
+}
+
+interface Task {
+  readonly dueMs: number;
+  readonly process: Process;
+  run: (() => void) | null;
+}
+
+const realSetImmediate = globalThis.setImmediate;
+
+/** Replaces the clocks, timers and random numbers of the runtime until it is disposed. */
+export class Scheduler implements Disposable {
+  nowMs = 0;
+  /** The process of the test itself, and of its clients. */
+  readonly main: Process = { host: "10.0.1.1", isAlive: true };
+  /** The process whose task is running. Its continuations all run before the next task, so they inherit it. */
+  current: Process = this.main;
+  /** The next task is last. */
+  readonly #tasks: Task[] = [];
+  readonly #undo = new DisposableStack();
+
+  constructor(seed: number) {
+    const random = new Random(seed, 1);
+    const hex = () => random.below(2 ** 32).toString(16).padStart(8, "0");
+    const cancel = (task?: Task) => void (task && (task.run = null));
+    this.replace(Math, { random: () => random.unit() });
+    this.replace(crypto, { randomUUID: () => `${hex()}-0000-4000-8000-0000${hex()}` });
+    this.replace(performance, { now: () => this.nowMs });
+    this.replace(Date, { now: () => 1_800_000_000_000 + Math.floor(this.nowMs) });
+    this.replace(globalThis, {
+      setTimeout: (run: () => void, delayMs = 0) => this.schedule(Math.max(delayMs, 1), run),
+      setImmediate: (run: () => void) => this.schedule(0, run),
+      clearTimeout: cancel,
+    });
+    this.replace(platform, {
+      startTimer: (delayMs: number, run: () => void) => {
+        const task = this.schedule(Math.max(Math.ceil(delayMs), 1), run);
+        return () => cancel(task);
+      },
+    });
+  }
+
+  /** Overrides properties until the scheduler is disposed. */
+  replace(target: object, properties: Record<string, unknown>): void {
+    for (const [key, value] of Object.entries(properties)) {
+      const before = Object.getOwnPropertyDescriptor(target, key);
+      Object.defineProperty(target, key, { value, configurable: true, writable: true });
+      this.#undo.defer(() =>
+        void (before ? Object.defineProperty(target, key, before) : Reflect.deleteProperty(target, key))
+      );
+    }
+  }
+
+  schedule(delayMs: number, run: () => void, process: Process = this.current): Task {
+    const task = { dueMs: this.nowMs + delayMs, process, run };
+    this.#tasks.splice(this.#tasks.findLastIndex(({ dueMs }) => dueMs > task.dueMs) + 1, 0, task);
+    return task;
+  }
+
+  /** Continues in the main process after the delay. */
+  sleep(delayMs: number): Promise<void> {
+    return new Promise((resolve) => this.schedule(delayMs, resolve, this.main));
+  }
+
+  /** Runs a function in another process, and returns to the main one. */
+  async within<T>(process: Process, run: () => T | Promise<T>): Promise<T> {
+    await new Promise<void>((resolve) => this.schedule(0, resolve, process));
+    try {
+      return await run();
+    } finally {
+      await this.sleep(0);
+    }
+  }
+
+  /** Advances time until the promise settles. */
+  async run<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    promise.then(() => isSettled = true, () => isSettled = true);
+    while (true) {
+      await new Promise((resolve) => realSetImmediate(resolve));
+      if (isSettled) return await promise;
+      let task = this.#tasks.pop();
+      while (task !== undefined && (task.run === null || !task.process.isAlive)) task = this.#tasks.pop();
+      if (task === undefined) throw new Error("deadlock: the promise is pending and no timer is set");
+      this.nowMs = task.dueMs;
+      this.current = task.process;
+      task.run!();
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#undo.dispose();
+  }
+}

@@ -1,0 +1,64 @@
+import type { FileSystem, OpenedFile, OpenMode } from "../../src/storage/atomic_file.ts";
+
+/** An in-memory volume that can be copied. Unlike `FakeDisk` it keeps no history, which makes saves cheap. */
+export class Volume implements FileSystem {
+  readonly #files = new Map<string, { bytes: Uint8Array }>();
+
+  copy(): Volume {
+    const copy = new Volume();
+    for (const [path, { bytes }] of this.#files) copy.#files.set(path, { bytes: bytes.slice() });
+    return copy;
+  }
+
+  mkdirSync(path: string): void {
+    this.#files.set(path, { bytes: new Uint8Array() });
+  }
+
+  statSync(path: string): void {
+    this.#file(path);
+  }
+
+  readFileSync(path: string): Uint8Array {
+    return this.#file(path).bytes.slice();
+  }
+
+  removeSync(path: string): void {
+    this.#file(path);
+    this.#files.delete(path);
+  }
+
+  renameSync(from: string, to: string): void {
+    this.#files.set(to, this.#file(from));
+    this.#files.delete(from);
+  }
+
+  openSync(path: string, mode?: OpenMode): OpenedFile {
+    const file = this.#files.get(path) ?? { bytes: new Uint8Array() };
+    if (mode !== undefined) this.#files.set(path, file);
+    let at = 0;
+    return {
+      writeSync(bytes) {
+        if (at + bytes.length > file.bytes.length) {
+          const grown = new Uint8Array(at + bytes.length);
+          grown.set(file.bytes);
+          file.bytes = grown;
+        }
+        file.bytes.set(bytes, at);
+        at += bytes.length;
+        return bytes.length;
+      },
+      seekSync: (offset) => at = Number(offset),
+      syncSync() {},
+      syncDataSync() {},
+      tryLockSync: () => true,
+      unlockSync() {},
+      close() {},
+    };
+  }
+
+  #file(path: string): { bytes: Uint8Array } {
+    const file = this.#files.get(path);
+    if (file === undefined) throw new Deno.errors.NotFound(`No such file or directory (os error 2): open '${path}'`);
+    return file;
+  }
+}
