@@ -1,15 +1,18 @@
 /**
  * Starts a rolling upgrade from an earlier commit, rolls it back halfway, then completes it, while clients of both
- * versions write and read:
+ * versions write, read and watch:
  *
  *   deno task upgrade [--from COMMIT] [--master] [--secret]
  *
- * Fails if the client history is not linearizable, or if writes stall for longer than an election takes.
+ * COMMIT is ed101d4 (the default) or a later one, such as cc7f528.
+ *
+ * Fails if the client history is not linearizable, if a client or watcher is left behind, or if writes stall for longer than an election takes.
  *
  * @module
  */
 import { toFileUrl } from "@std/path";
 import { PaxosClient } from "../../src/client/client.ts";
+import { NEWEST_VERSION } from "../../src/node/versions/rules.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Cluster } from "../support/cluster.ts";
 import { SteadyLoad } from "./steady_load.ts";
@@ -56,6 +59,12 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
   const load = new SteadyLoad(clients);
   const gapsMs: Record<string, number> = {};
   const violations: string[] = [];
+  const watched: (string | null)[] = clients.map(() => null);
+  for (const [index, client] of clients.entries()) {
+    (async () => {
+      for await (const event of client.watch()) if (event.kind === "update") watched[index] = event.value;
+    })().catch((error) => violations.push(`the watch of client ${index} failed: ${error}`));
+  }
   for (const [name, program] of STEPS) {
     load.longestGapMs = 0;
     await pause(STEP_MS);
@@ -71,9 +80,21 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
       violations.push(`${step}: no write was chosen for ${gapsMs[step]} ms`);
     }
   }
-  await cluster.until("A", "the protocol upgrade is complete", ({ rules }) => rules?.next === null, TIMEOUT_MS);
+  for (const name of cluster.names) {
+    await cluster.until(name, "the upgrade is complete", ({ rules }) => rules?.version === NEWEST_VERSION, TIMEOUT_MS);
+  }
   await pause(STEP_MS);
   const history = await load.end();
+  for (const [index, client] of clients.entries()) {
+    const { outcome } = await client.propose(`client ${index} is done`, { timeoutMs: TIMEOUT_MS });
+    if (outcome !== "chosen") violations.push(`the last write of client ${index} ended as ${outcome}`);
+  }
+  const last = `client ${clients.length - 1} is done`;
+  for (const untilMs = performance.now() + TIMEOUT_MS; watched.some((value) => value !== last); await pause(10)) {
+    if (performance.now() < untilMs) continue;
+    violations.push(`the watchers last saw ${JSON.stringify(watched)} instead of "${last}"`);
+    break;
+  }
   for (const client of clients) client.close();
   const checked = checkLinearizability(history, 1_000_000);
   if (checked.verdict !== "LINEARIZABLE") violations.push(explainLinearizability(checked));
