@@ -22,10 +22,12 @@ export class NodeList {
     return this.#addresses.has(name);
   }
 
-  /** Replaces the configured addresses. */
+  /** Updates the configured addresses. A leftover node may still answer at an old one, so that is forgotten. */
   configure(configured: Readonly<Record<string, NodeAddress>>): void {
     for (const [name, address] of Object.entries(configured)) {
-      this.#addresses.set(name, [writeAddress(address), ...this.#addresses.get(name)?.slice(1) ?? []]);
+      if (this.#addresses.get(name)?.[0] === writeAddress(address)) continue;
+      this.#addresses.set(name, [writeAddress(address)]);
+      this.book.forget(name);
     }
   }
 

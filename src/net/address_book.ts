@@ -42,6 +42,11 @@ export class AddressBook {
     return silentSinceMs;
   }
 
+  /** Drops the observed addresses of a node that is known to have moved. */
+  forget(name: string): void {
+    this.#sources.delete(name);
+  }
+
   /** Returns whether a datagram from the node arrived recently. */
   isHeard(name: string): boolean {
     const [last] = this.#sources.get(name) ?? [];

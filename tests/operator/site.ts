@@ -51,7 +51,10 @@ export class Site implements Disposable {
   readonly random: Random;
   readonly names: readonly string[];
   /** The content of `paxos.json`. Nodes read it when they start. */
-  readonly config: { nodes: Addresses; join: boolean } & { -readonly [K in keyof Settings]?: number } = { nodes: {}, join: false };
+  readonly config: { nodes: Addresses; join: boolean } & { -readonly [K in keyof Settings]?: number } = {
+    nodes: {},
+    join: false,
+  };
   master: boolean;
   /** The node that the operator means by each name. It may have stopped. */
   readonly nodes = new Map<string, Node>();
