@@ -117,15 +117,15 @@ export class Site implements Disposable {
     const { slip = (Base) => Base } = this.options;
     const [address, volume] = [nodes[name]!, original.copy()];
     const process = { host: address.host, isAlive: true };
-    let server: Server | undefined;
+    let started: Server | null = null;
     let isRetired = false;
     const event = (event: NodeEvent) => {
-      if (event.kind === "chosen") this.#checkAgreement(server?.node.state.clusterId, event);
+      if (event.kind === "chosen") this.#checkAgreement(started?.node.state.clusterId, event);
       if (event.kind === "retired") isRetired = true;
       if ("text" in event) this.note(`    ${name}@${address.host}: ${event.text}`);
     };
     this.note(`  start ${name}@${address.host}`);
-    server = await this.scheduler.within(process, () =>
+    const server = started = await this.scheduler.within(process, () =>
       Server.start({
         name,
         configuration: parseConfiguration(JSON.stringify({ ...this.config, cluster: CLUSTER, nodes }), "paxos.json"),
