@@ -1,22 +1,12 @@
-import type { GetOutcome, PaxosClient } from "../client/client.ts";
-import { ALL_VALUES } from "../node/state/values.ts";
+import type { PaxosClient } from "../client/client.ts";
 import { osReason } from "../platform/errors.ts";
+import { type Backup, backupOf } from "./backup_file.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { commandLine } from "./shared/findings.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { asTyped, quoted } from "./shared/self.ts";
-
-/** The JSON format of a backup file. */
-export interface Backup {
-  readonly cluster: string;
-  /** The node's instance number when the values were read. */
-  readonly instance: number;
-  /** The unnamed value; `null` if unset. */
-  readonly value: string | null;
-  /** All other values, by key. */
-  readonly values: Readonly<Record<string, string>>;
-}
+import { type Contents, type Failure, readContents } from "./store_contents.ts";
 
 export const backup: Command = command({
   name: "backup",
@@ -28,7 +18,7 @@ export const backup: Command = command({
     ...CONFIG,
   },
   help: [
-    "Writes all values to FILE as JSON, which you can read and edit. It replaces the file only when the backup is complete.",
+    "Writes all values, except expiring keys, as JSON to FILE (`-` for standard output). It replaces the file only when the backup is complete.",
     "Exit codes: 0 saved, 1 the file cannot be written, 3 no majority of the nodes answered in time.",
   ],
   examples: {
@@ -38,8 +28,7 @@ export const backup: Command = command({
 }, async ({ FILE: file, local, config, timeout }, terminal) => {
   const waitMs = timeoutMs(timeout);
   return await withClient(terminal, config, async (client, { cluster }) => {
-    const found = local ? await newestCopy(client, waitMs) : await readAll(client, { timeoutMs: waitMs });
-    if ("reason" in found) {
+    const fail = (found: Failure): number => {
       const next = found.outcome === "refused"
         ? `Backups need the built-in key-value store. To print a custom state machine's state: ${
           asTyped(commandLine("get", { config }))
@@ -49,44 +38,47 @@ export const backup: Command = command({
         : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${quoted(file)}`)}`;
       terminal.note(escapeForTerminal(`error: nothing was saved: ${found.reason}. ${next}`));
       return EXIT.unknown;
-    }
-    const { node, ...saved } = found;
-    const content: Backup = { cluster, ...saved };
+    };
+    const found = local ? await newestCopy(client, waitMs) : await readContents(client, { timeoutMs: waitMs });
+    if ("reason" in found) return fail(found);
+    const items = await lasting(found, client, local, waitMs);
+    if ("reason" in items) return fail(items);
+    const { node, instance } = found;
+    const { clusterId } = client;
+    const content: Backup = { cluster, ...(clusterId && { cluster_id: clusterId }), instance, ...backupOf(items) };
+    const json = JSON.stringify(content, null, 2);
+    if (file === "-") return terminal.print(json) ? EXIT.done : EXIT.no;
     try {
-      Deno.writeTextFileSync(`${file}.new`, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
+      Deno.writeTextFileSync(`${file}.new`, `${json}\n`, { mode: 0o600 });
       Deno.renameSync(`${file}.new`, file);
     } catch (error) {
       if (error instanceof Deno.errors.NotCapable) throw error;
       terminal.note(escapeForTerminal(`error: cannot write ${file}: ${osReason(error)}`));
       return EXIT.no;
     }
-    const count = Object.keys(saved.values).length + Number(saved.value !== null);
     const from = local ? `node ${node}, which may lack the last changes` : "the cluster";
-    terminal.print(escapeForTerminal(`saved ${count} values of instance ${saved.instance} from ${from}: ${file}`));
+    terminal.print(escapeForTerminal(`saved ${items.length} values of instance ${instance} from ${from}: ${file}`));
     return EXIT.done;
   });
 });
 
-type Found = Omit<Backup, "cluster"> & { readonly node: string };
-type Failure = Exclude<GetOutcome, { outcome: "value" }>;
-
-/** Reads all keys and the unnamed value. */
-async function readAll(
+/** Leaves out the keys that would end with their lease. Without a quorum, that is assumed of every leased key. */
+async function lasting(
+  { items }: Contents,
   client: PaxosClient,
-  options: { readonly timeoutMs: number; readonly node?: string; readonly local?: boolean },
-): Promise<Found | Failure> {
-  const read = (key: string): Promise<GetOutcome> => client.get({ ...options, key });
-  const [named, unnamed] = await Promise.all([read(ALL_VALUES), read("")]);
-  if (named.outcome !== "value") return named;
-  if (unnamed.outcome !== "value") return unnamed;
-  const instance = Math.min(named.nodeInstanceNumber, unnamed.nodeInstanceNumber);
-  return { instance, value: unnamed.value, values: JSON.parse(named.value ?? "{}"), node: named.node };
+  local: boolean,
+  timeoutMs: number,
+): Promise<Contents["items"] | Failure> {
+  const found = local || items.every(({ lease }) => !lease) ? null : await client.kv.leases({ timeoutMs });
+  if (found !== null && found.outcome !== "value") return found;
+  const releasing = new Set(found?.leases.filter(({ behavior }) => behavior === "release").map(({ id }) => id));
+  return items.filter(({ lease }) => lease === undefined || releasing.has(lease));
 }
 
 /** Returns the local copy of the node with the highest instance number. */
-async function newestCopy(client: PaxosClient, timeoutMs: number): Promise<Found | Failure> {
-  const copies = await Promise.all(client.nodes.map((node) => readAll(client, { timeoutMs, node, local: true })));
-  const found = copies.filter((copy) => "values" in copy).sort((a, b) => b.instance - a.instance);
+async function newestCopy(client: PaxosClient, timeoutMs: number): Promise<Contents | Failure> {
+  const copies = await Promise.all(client.nodes.map((node) => readContents(client, { timeoutMs, node, local: true })));
+  const found = copies.filter((copy) => "items" in copy).sort((a, b) => b.instance - a.instance);
   return found[0] ?? copies.find((copy) => "outcome" in copy && copy.outcome === "refused") ??
     { outcome: "unknown", reason: `no node answers: ${client.nodes.join(", ")}` };
 }

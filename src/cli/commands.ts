@@ -10,6 +10,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
     propose: () => import("./propose.ts").then(({ propose }) => propose),
     get: () => import("./get.ts").then(({ get }) => get),
     watch: () => import("./watch/watch.ts").then(({ watch }) => watch),
+    kv: () => import("./kv/kv.ts").then(({ kv }) => kv),
   },
   "Run jobs and services": { elect: () => import("./elect/elect.ts").then(({ elect }) => elect) },
   "Set up and operate a cluster": {

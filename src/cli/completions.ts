@@ -1,6 +1,6 @@
 import { loadConfiguration } from "../config/configuration.ts";
 import { UsageError } from "../platform/errors.ts";
-import { type Command, command, type CommandRegistry, EXIT } from "./shared/command.ts";
+import { type Command, command, type CommandRegistry, EXIT, select } from "./shared/command.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
 /** Each script passes the typed words to `paxos completion-words`, and falls back to file names. */
@@ -56,8 +56,10 @@ async function nextWords(
 ): Promise<readonly string[]> {
   const [name, ...rest] = words;
   if (name === undefined) return [...commands.names, "--help", "--version"];
-  const command = await commands.load(name);
-  if (command === null) return [];
+  const loaded = await commands.load(name);
+  if (loaded === null) return [];
+  const [command] = select(loaded, rest);
+  if (command.subcommands !== undefined) return Object.keys(command.subcommands);
   const options = Object.keys(command.options ?? {}).map((option) => `--${option}`);
   const [, value] = options.find((option) => option.startsWith(`${rest.at(-1)} `))?.split(" ") ?? [];
   if (value !== undefined) return await valuesOf(value);

@@ -6,6 +6,7 @@ import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
 import { hintKey, hintPrefix } from "./shared/hints.ts";
+import { reportFailedRead } from "./shared/requests.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
 export const get: Command = command({
@@ -39,10 +40,7 @@ export const get: Command = command({
     const wanted = all ? ALL_VALUES : key;
     const options = { local, timeoutMs: waitMs, ...(node && { node }), ...(wanted !== undefined && { key: wanted }) };
     const found = await explainWait(client, configuration, terminal, client.get(options)).catch(hintKey("get", node));
-    if (found.outcome !== "value") {
-      terminal.note(escapeForTerminal(`${found.outcome}: ${found.reason}`));
-      return found.outcome === "refused" ? EXIT.no : EXIT.unknown;
-    }
+    if (found.outcome !== "value") return reportFailedRead(found, terminal);
     if (all) return printAll(found.value, json, terminal);
     if (found.value === null) {
       terminal.note("there is no value");

@@ -1,5 +1,5 @@
 import { UsageError } from "../platform/errors.ts";
-import { type Command, command, type CommandRegistry, EXIT, type ListedCommand } from "./shared/command.ts";
+import { type Command, command, type CommandRegistry, EXIT, type ListedCommand, select } from "./shared/command.ts";
 import { kvCommandFor } from "./shared/hints.ts";
 import { asTyped, ENVIRONMENT_VARIABLES } from "./shared/self.ts";
 
@@ -10,13 +10,13 @@ export function helpFor(commands: CommandRegistry): Command {
   return command({
     name: "help",
     summary: "show help for a command",
-    parameters: ["COMMAND?"],
+    parameters: ["COMMAND?", "SUBCOMMAND?"],
     help: ["Without COMMAND, lists all commands."],
     examples: { "paxos help propose": "how to set a value, and what the outcomes mean" },
-  }, async ({ COMMAND: name }, terminal) => {
+  }, async ({ COMMAND: name, SUBCOMMAND: word = "" }, terminal) => {
     const text = name === undefined
       ? generalHelp(await commands.loadAll())
-      : commandHelp(await commands.load(name) ?? refuseCommand(name, commands.names));
+      : commandHelp(select(await commands.load(name) ?? refuseCommand(name, commands.names), [word])[0]);
     terminal.print(text);
     return EXIT.done;
   });
@@ -93,7 +93,7 @@ function wrap(text: string, indent: string = ""): string {
 export function refuseCommand(name: string, names: readonly string[]): never {
   const ranked = names.map((known) => ({ known, distance: known.startsWith(name) ? 0 : editDistance(name, known) }));
   const { known, distance } = ranked.sort((a, b) => a.distance - b.distance)[0]!;
-  const meant = kvCommandFor(name) ?? (distance > 2 ? null : known);
+  const meant = kvCommandFor(name) ?? (distance > 2 || distance >= known.length ? null : known);
   const hint = meant === null ? "`paxos help` lists all commands" : `did you mean ${meant}?`;
   throw new UsageError(`there is no command ${JSON.stringify(name)}: ${hint}`);
 }

@@ -24,7 +24,7 @@ const KEYS: Readonly<Record<Key, string>> = {
 };
 
 /** All in milliseconds. */
-const TIMES: Readonly<Record<keyof Settings, string>> = {
+const TIMES: { readonly [K in keyof Settings]: string } = {
   leaseWindowMs: "duration of the master lease",
   retransmitMinMs: "initial retransmission interval; doubles with each attempt",
   retransmitMaxMs: "maximum retransmission interval",

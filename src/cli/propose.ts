@@ -6,9 +6,8 @@ import { integerInRange } from "./shared/arguments.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
-import { explainWait } from "./shared/explain_wait.ts";
 import { hintKey, hintPrefix } from "./shared/hints.ts";
-import { onStopSignal } from "./shared/signals.ts";
+import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
 const MEMBERS_TIMEOUT_MS = 500;
@@ -71,13 +70,13 @@ export const propose: Command = command({
       ...condition,
     };
     const proposing = client.propose(value, options).catch(hintKey(value === null ? "del" : "put", node));
-    const outcome = await orInterruption(explainWait(client, configuration, terminal, proposing));
+    const outcome = await awaitWrite(client, configuration, terminal, proposing);
     if (value === null) hintPrefix("del", key, terminal);
     terminal.print(
       given.json ? JSON.stringify(outcomeToJson(value, outcome)) : escapeForTerminal(outcomeText(value, outcome)),
     );
     // The exit code reports the outcome even if printing failed.
-    return { chosen: EXIT.done, not_chosen: EXIT.no, unknown: EXIT.unknown }[outcome.outcome];
+    return WRITE_EXIT[outcome.outcome];
   });
 });
 
@@ -109,18 +108,14 @@ async function valueOf(value: string | undefined, deletes: boolean, terminal: Te
 }
 
 async function readValue(terminal: Terminal): Promise<string> {
-  const bytes = await terminal.readInput(MAX_COMMAND_BYTES);
-  if (bytes === null) throw new UsageError("standard input is closed; to set the empty value, write '' for VALUE");
-  if (bytes.length > MAX_COMMAND_BYTES) {
-    throw new UsageError(`standard input exceeds the limit of ${MAX_COMMAND_BYTES} bytes for a value`);
-  }
+  const bytes = await readInput(terminal, "a value", MAX_COMMAND_BYTES);
   const isUtf16 = (bytes[0] === 0xff && bytes[1] === 0xfe) || (bytes[0] === 0xfe && bytes[1] === 0xff);
   if (isUtf16) throw new UsageError(`standard input is UTF-16 text; ${convertFrom("UTF-16")}`);
   let value: string;
   try {
     value = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch (error) {
-    const advice = `${convertFrom("ISO-8859-1")}. If it is not text, encode it with base64`;
+    const advice = `${convertFrom("ISO-8859-1")}. If it is not text, encode it with base64, or use: paxos kv put KEY -`;
     throw new UsageError(`standard input is not UTF-8 text; ${advice}`, { cause: error });
   }
   if (!value.startsWith("\ufeff")) return value;
@@ -132,17 +127,9 @@ function convertFrom(encoding: string): string {
   return `convert it first, for example: iconv -f ${encoding} -t UTF-8 notes.txt | paxos propose A -`;
 }
 
-/** Awaits the outcome, or returns `unknown` on a stop signal. */
-async function orInterruption(outcome: Promise<ProposeOutcome>): Promise<ProposeOutcome> {
-  const { promise, resolve } = Promise.withResolvers<ProposeOutcome>();
-  const reason = "interrupted; the value may still be chosen";
-  const removeListeners = onStopSignal(() => resolve({ outcome: "unknown", reason, node: null }));
-  return await Promise.race([outcome, promise]).finally(removeListeners);
-}
-
 /** Formats an outcome, such as `chosen 7 hello`. */
 function outcomeText(value: string | null, outcome: ProposeOutcome): string {
-  if (outcome.outcome !== "chosen") return `${outcome.outcome.replace("_", " ")}: ${outcome.reason}`;
+  if (outcome.outcome !== "chosen") return failureText(outcome);
   const result = outcome.result === null ? "" : `, result ${outcome.result}`;
   return `chosen ${outcome.instanceNumber} ${value ?? "(deleted)"}${result}`;
 }

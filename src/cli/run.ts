@@ -1,5 +1,5 @@
 import { ReportedError, UsageError } from "../platform/errors.ts";
-import { type Command, EXIT } from "./shared/command.ts";
+import { type Command, EXIT, select } from "./shared/command.ts";
 import { COMMANDS } from "./commands.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { asTyped } from "./shared/self.ts";
@@ -18,7 +18,8 @@ export async function run(
     terminal.note(`error: paxos needs Deno ${MIN_DENO} or later, and this is ${deno}. Run: deno upgrade`);
     return EXIT.usage;
   }
-  const [first, ...rest] = args;
+  const [first] = args;
+  let rest: readonly string[] = args.slice(1);
   let command: Command | null = null;
   try {
     if (first === undefined) {
@@ -32,6 +33,7 @@ export async function run(
       const { refuseCommand } = await import("./help.ts");
       return refuseCommand(name, COMMANDS.names);
     }
+    [command, rest] = select(command, rest);
     if (!asksForHelp(rest)) return await command.run(rest, terminal);
     const { commandHelp } = await import("./help.ts");
     terminal.print(commandHelp(command));

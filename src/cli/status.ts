@@ -27,7 +27,8 @@ export const status: Command = command({
     const names = given.NODE.length > 0 ? given.NODE : undefined;
     const reports = await askNodes(client, { timeoutMs: TIMEOUT_MS, reach: true }, names);
     const findings = findingsOf(reports, { config: given.config });
-    const isHealthy = findings.length === 0;
+    // Scripts wait for a healthy status, which a filling store must not hold up.
+    const isHealthy = findings.every(({ kind }) => kind === "full_store");
     const colour = colours(terminal.isInteractive && !given.json, terminal.env("NO_COLOR"));
     const print = (text: string, paint = (text: string) => text) => {
       const line = paint(escapeForTerminal(asTyped(text)));

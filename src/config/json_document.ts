@@ -60,11 +60,19 @@ function findKeys(text: string): { positions: Map<string, number>; repeated: Set
   const positions = new Map<string, number>();
   const repeated = new Set<string>();
   const path: string[] = [];
+  const elements: (number | null)[] = [];
   let depth = 0;
   let last = { token: "", index: 0 };
-  for (const { 0: token, index } of text.matchAll(/\/\/[^\r\n]*|\/\*[^]*?\*\/|"[^"\\]*(?:\\.[^"\\]*)*"|[{}:]/g)) {
-    if (token === "{") depth++;
-    else if (token === "}") depth--;
+  for (const { 0: token, index } of text.matchAll(/\/\/[^\r\n]*|\/\*[^]*?\*\/|"[^"\\]*(?:\\.[^"\\]*)*"|[{}:[\]]/g)) {
+    if (token === "{" || token === "[") {
+      // In a list, the path of an object is its number, so that its keys differ from those of its neighbours.
+      const count = elements.at(-1);
+      if (typeof count === "number" && depth <= MAX_KEY_DEPTH) {
+        path.splice(depth - 1, Infinity, String(count));
+        elements[depth - 1] = count + 1;
+      }
+      depth = elements.push(token === "[" ? 0 : null);
+    } else if (token === "}" || token === "]") elements.length = --depth;
     else if (token.startsWith('"')) last = { token, index };
     else if (token === ":" && depth <= MAX_KEY_DEPTH) {
       path.splice(depth - 1, Infinity, JSON.parse(last.token));

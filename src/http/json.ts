@@ -1,6 +1,6 @@
 // The JSON output shared by the HTTP API and `--json`.
 import type { ProposeOutcome } from "../client/client.ts";
-import type { SecretsReport, StatusResult } from "../node/requests.ts";
+import type { SecretsReport, StatusResult, StoreUsage } from "../node/requests.ts";
 import { proposalIdToJson } from "./event_json.ts";
 
 /** The value of the default key, and the instance that chose it. */
@@ -37,7 +37,12 @@ export function statusToJson(
     secrets: status?.secrets === undefined ? null : secretsToJson(status.secrets),
     rules: status?.rules ?? null,
     machine: status?.machine ?? null,
+    usage: status?.usage === undefined ? null : usageToJson(status.usage),
   };
+}
+
+function usageToJson({ bytes, maxBytes, keys, leases, leaseBytes, maxLeaseBytes }: StoreUsage): Record<string, number> {
+  return { bytes, max_bytes: maxBytes, keys, leases, lease_bytes: leaseBytes, max_lease_bytes: maxLeaseBytes };
 }
 
 function secretsToJson({ fingerprints, allowsSigned, stragglers }: SecretsReport): Record<string, unknown> {

@@ -1,8 +1,10 @@
-import { parseBackup, readBackup } from "../../src/cli/backup_file.ts";
-import { MAX_FILE_BYTES } from "../../src/config/text_file.ts";
+import { parseBackup } from "../../src/cli/backup_file.ts";
+import { MAX_FILE_BYTES, readText } from "../../src/config/text_file.ts";
 import { ConfigurationError } from "../../src/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
+
+const readBackup = (file: string) => parseBackup(readText(file, "the backup", "Name another"), file);
 
 Deno.test("a backup may have comments, trailing commas and no unnamed value", () => {
   assertEquals(parseBackup('// flags\n{"values": {"a": "b",},}', "b.json"), { value: null, values: { a: "b" } });
@@ -16,6 +18,9 @@ Deno.test("an invalid backup is refused with the key and its line", () => {
     '{"a": "1",\n"a": "2"}': "b.json:2: the key a appears twice",
     '{"values": {}, "b": "c"}': "this key is unknown",
     '{"*": "c"}': "is reserved",
+    '{"values": {}, "binary": {"a": "?"}}': "the key a is invalid: its value must be padded base64",
+    '{"values": {"a": ""}, "binary": {"a": "/w=="}}': "both text and binary",
+    '{"values": {"a": ""}, "flags": {"a": "-1"}}': "its flags must be",
     '"abc"': "use a JSON object",
     "null": "use a JSON object",
     ["[".repeat(100_000)]: "nested too deeply",

@@ -21,7 +21,8 @@ systemTest("restore copies a backup into another cluster, and overwrites only wi
   for (const [key, value] of Object.entries(values)) await client.propose(value, { key });
   await client.propose("unnamed");
   assertEquals((await paxos(["backup", file, "--config", from])).code, 0);
-  assertEquals(Object.values(JSON.parse(Deno.readTextFileSync(file))).slice(2), ["unnamed", values]);
+  const saved = JSON.parse(Deno.readTextFileSync(file));
+  assertEquals([saved.value, saved.values], ["unnamed", values]);
 
   await using fresh = new Servers("fresh");
   const to = await bootstrap(fresh, "fresh");

@@ -6,7 +6,8 @@ export const COMMANDS_PAGE: URL = new URL("../../src/docs/reference/commands.md"
 
 export async function commandsPage(): Promise<string> {
   const commands = await COMMANDS.loadAll();
-  const sections = commands.map((command) => `## ${command.name}\n\n${block(commandHelp(command, asWritten))}`);
+  const all = commands.flatMap((command) => [command, ...Object.values(command.subcommands ?? {})]);
+  const sections = all.map((command) => `## ${command.name}\n\n${block(commandHelp(command, asWritten))}`);
   return [
     "# Commands",
     "`deno task commands` makes this page from `paxos help`. In a checkout, type `deno task paxos` for `paxos`.",

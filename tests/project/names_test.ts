@@ -1,6 +1,6 @@
 // Checks that the commands, options and tasks in the documents exist.
 import deno from "../../deno.json" with { type: "json" };
-import type { Command } from "../../src/cli/shared/command.ts";
+import { type Command, select } from "../../src/cli/shared/command.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -45,7 +45,9 @@ systemTest("every command and every option that a document names exists", async 
       seen++;
       for (const word of rest) {
         const option = /^--[a-z][a-z-]*/.exec(word)?.[0];
-        if (option !== undefined && !hasOption(command, option)) wrong.push(`${path}: paxos ${name} ${option}`);
+        if (option !== undefined && !hasOption(select(command, rest.slice(1))[0], option)) {
+          wrong.push(`${path}: paxos ${name} ${option}`);
+        }
       }
     }
   }

@@ -18,6 +18,25 @@ export function startCommand(
   }
 }
 
+/** Runs a command with this standard input, and returns its exit code. When `signal` aborts, it gets SIGTERM. */
+export async function runWithInput(
+  command: readonly string[],
+  env: Record<string, string>,
+  input: string | Uint8Array<ArrayBuffer>,
+  signal: AbortSignal,
+  terminal: Terminal,
+): Promise<number> {
+  const child = startCommand(command, { env, stdin: "piped", stdout: "inherit", stderr: "inherit" }, terminal);
+  if (typeof child === "number") return child;
+  const stop = () => child.kill("SIGTERM");
+  signal.addEventListener("abort", stop);
+  // The command need not read its input.
+  new Blob([input]).stream().pipeTo(child.stdin).catch(() => {});
+  const { code } = await child.status;
+  signal.removeEventListener("abort", stop);
+  return code;
+}
+
 /** PID 1 inherits orphaned processes, and Deno can only reap the children that it has spawned. */
 export function warnIfInit(terminal: Terminal, pid: number = Deno.pid): void {
   if (pid !== 1) return;

@@ -28,6 +28,15 @@ export interface Command extends Description {
   run(args: readonly string[], terminal: Terminal): Promise<number> | number;
   /** The usage line after `paxos`, such as `get [NODE] [OPTIONS]`. */
   readonly usage: string;
+  /** The commands that the next word selects. `run` gets any other word. */
+  readonly subcommands?: Readonly<Record<string, Command>>;
+}
+
+/** Returns the subcommand that the first argument names, or else the command itself, with the remaining arguments. */
+export function select(command: Command, args: readonly string[]): [command: Command, args: readonly string[]] {
+  const [word = "", ...rest] = args;
+  const { subcommands = {} } = command;
+  return Object.hasOwn(subcommands, word) ? [subcommands[word]!, rest] : [command, args];
 }
 
 /** A public command, with its heading in `paxos --help`. */

@@ -3,6 +3,7 @@ import type { AuthFailure } from "../../client/client.ts";
 import type { Diagnostic, DiagnosticKind } from "../../node/diagnostic.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
 import { quoted } from "./self.ts";
+import { nearLimits } from "./usage.ts";
 
 export interface Finding {
   /** Stable identifier, printed by `doctor --json`. */
@@ -14,6 +15,7 @@ export interface Finding {
     | "stopped"
     | "port_in_use"
     | "full_disk"
+    | "full_store"
     | "unwritable_directory"
     | "damaged_state"
     | "agreement_broken"
@@ -72,6 +74,7 @@ export function findingsOf(
       // Waiting is a symptom, so list the causes first.
       .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
     ...linkFindings(reports.filter(({ name }) => !incompatible.has(name))),
+    ...nearLimits(answersOf(reports)).map((problem): Finding => ({ kind: "full_store", node: null, ...problem })),
   ];
 }
 

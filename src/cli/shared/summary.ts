@@ -2,6 +2,7 @@
 import { writeAddress } from "../../net/addresses.ts";
 import { builtInConfiguration, type ClusterConfiguration } from "../../config/configuration.ts";
 import { secretUses } from "./secret_uses.ts";
+import { fullness, usageOf } from "./usage.ts";
 import { type Answer, answersOf, membersOf, type NodeReport, protocolOf, votersOf } from "./reports.ts";
 
 /** Describes the quorum, the master, lagging nodes, versions and secrets. */
@@ -14,6 +15,7 @@ export function summaryOf(reports: readonly NodeReport[]): string[] {
     ...protocolUpgrade(reports),
     ...secretUses(reports),
     ...machine(answers),
+    ...usage(answers),
   ];
 }
 
@@ -39,6 +41,12 @@ function quorum(reports: readonly NodeReport[]): string {
   return answers.length < reports.length
     ? `quorum: no, as far as ${answers.map(({ name }) => name).join(" and ")} can see: ${why}`
     : `quorum: no, ${why}, so no value can be chosen`;
+}
+
+function usage(answers: readonly Answer[]): string[] {
+  const usage = usageOf(answers);
+  if (usage === undefined || usage.bytes + usage.leases === 0) return [];
+  return [`store: ${fullness(usage.bytes, usage.maxBytes)}, ${usage.keys} keys, ${usage.leases} leases`];
 }
 
 function count(voting: number, members: readonly string[]): string {

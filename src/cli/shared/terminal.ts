@@ -6,8 +6,8 @@ export interface Terminal {
   /** Whether standard output is a terminal. */
   readonly isInteractive: boolean;
   env(name: string): string | undefined;
-  /** Writes to standard output synchronously. Returns `false` on failure. */
-  print(line: string, end?: string): boolean;
+  /** Writes to standard output synchronously. Bytes get no `end`. Returns `false` on failure. */
+  print(line: string | Uint8Array, end?: string): boolean;
   /** Writes to standard output asynchronously. Resolves with `false` on failure. */
   write(text: string): Promise<boolean>;
   /** Writes a line to standard error, for notes and errors. */
@@ -39,7 +39,7 @@ export const systemTerminal: Terminal = {
   env: (name) => Deno.env.get(name),
   print(line, end = "\n") {
     try {
-      const bytes = encoder.encode(line + end);
+      const bytes = typeof line === "string" ? encoder.encode(line + end) : line;
       for (let written = 0; written < bytes.length;) written += Deno.stdout.writeSync(bytes.subarray(written));
       return true;
     } catch (error) {

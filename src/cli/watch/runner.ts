@@ -1,6 +1,6 @@
 import type { GetOutcome, PaxosClient } from "../../client/client.ts";
 import { CLUSTER_LOST, CLUSTER_LOST_MS } from "../../client/options.ts";
-import { startCommand } from "../shared/child.ts";
+import { runWithInput } from "../shared/child.ts";
 import { EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
@@ -103,15 +103,6 @@ export class Runner {
       PAXOS_INSTANCE: String(instanceNumber ?? ""),
       ...(value === null && { PAXOS_DELETED: "1" }),
     };
-    const child = startCommand(command, { env, stdin: "piped", stdout: "inherit", stderr: "inherit" }, terminal);
-    if (typeof child === "number") return child;
-    const stop = () => child.kill("SIGTERM");
-    signal.addEventListener("abort", stop);
-    const input = child.stdin.getWriter();
-    // The command need not read the value.
-    input.write(new TextEncoder().encode(value ?? "")).then(() => input.close()).catch(() => {});
-    const { code } = await child.status;
-    signal.removeEventListener("abort", stop);
-    return code;
+    return await runWithInput(command, env, value ?? "", signal, terminal);
   }
 }

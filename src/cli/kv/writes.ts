@@ -1,0 +1,165 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { KeyConditions, KvWriteOutcome, PaxosClient, Step } from "../../client/client.ts";
+import { parseJson } from "../../config/json_document.ts";
+import { MAX_COMMAND_BYTES, MAX_LEASE_MS } from "../../node/state/limits.ts";
+import { ConfigurationError, UsageError } from "../../platform/errors.ts";
+import { steps as stepsShape } from "../../wire/store_shapes.ts";
+import { duration, type Given, integerInRange } from "../shared/arguments.ts";
+import { timeoutMs, withClient } from "../shared/cluster.ts";
+import { type Command, command, EXIT } from "../shared/command.ts";
+import { hintPrefix } from "../shared/hints.ts";
+import { awaitWrite, failureText, readFileOrInput, readInput, WRITE_EXIT } from "../shared/requests.ts";
+import { onStopSignal } from "../shared/signals.ts";
+import type { Terminal } from "../shared/terminal.ts";
+import { checkKey, COMMON } from "./shared.ts";
+
+const CONDITIONS = {
+  "expect VALUE": "only if this is the current value",
+  "expect-revision N": "only if this is the key's revision",
+} as const;
+
+/** Leaves time for a second attempt if a renewal fails. */
+const RENEWALS_PER_TTL = 3;
+const MAX_INTERVAL_MS = 3_600_000;
+
+export const put: Command = command({
+  name: "kv put",
+  summary: "set a key",
+  parameters: ["KEY", "VALUE"],
+  options: {
+    "ttl TIME": "delete the key after this time, such as 30s",
+    "keep-alive": "with --ttl: renew the key until stopped, then delete it; exit with 1 if it is lost",
+    ...CONDITIONS,
+    "expect-none": "only if the key does not exist",
+    ...COMMON,
+  },
+  help: ["If VALUE is `-`, any bytes are read from standard input. Exit codes are those of `paxos propose`."],
+  examples: { "paxos kv put flags/dark on": "prints the new revision" },
+}, async (given, terminal) => {
+  const key = checkKey(given.KEY);
+  const ttlMs = given.ttl === undefined ? undefined : duration("--ttl", given.ttl, 0.1, MAX_LEASE_MS / 1000);
+  if (given["keep-alive"] && ttlMs === undefined) throw new UsageError("--keep-alive needs --ttl");
+  const options = { ...conditionsOf(given), ...(ttlMs && { ttlMs }), ...(given["expect-none"] && { ifExists: false }) };
+  const value = given.VALUE === "-" ? await readInput(terminal, "a value", MAX_COMMAND_BYTES) : given.VALUE;
+  const send: Send = (client, timeoutMs) => client.kv.put(key, value, { ...options, timeoutMs });
+  if (!given["keep-alive"]) return await write(given, terminal, send);
+  // Listening from the start leaves no moment in which a signal would skip the deletion.
+  const stopped = new AbortController();
+  const removeListeners = onStopSignal(() => stopped.abort());
+  return await write(
+    given,
+    terminal,
+    send,
+    (client, lease) => keepAlive(client, lease, ttlMs!, stopped.signal, terminal),
+  )
+    .finally(removeListeners);
+});
+
+export const del: Command = command({
+  name: "kv del",
+  summary: "delete a key, or all keys with a prefix",
+  parameters: ["KEY"],
+  options: { prefix: "delete all keys that begin with KEY, atomically", ...CONDITIONS, ...COMMON },
+  help: ["Exits with code 1 if there is nothing to delete."],
+  examples: { "paxos kv del flags/ --prefix": "delete all flags" },
+}, (given, terminal) => {
+  const key = checkKey(given.KEY);
+  const conditions = conditionsOf(given);
+  if (given.prefix && Object.keys(conditions).length > 0) throw new UsageError("--prefix allows no condition");
+  return write(given, terminal, async ({ kv }, timeoutMs) => {
+    if (!given.prefix) {
+      const outcome = await kv.delete(key, { ...conditions, ifExists: true, timeoutMs });
+      if (outcome.outcome !== "not_chosen" || outcome.failure !== "missing") return outcome;
+      hintPrefix("del", key, terminal);
+      return { ...outcome, reason: `there is no key ${key}` };
+    }
+    const found = await kv.list(key, { keysOnly: true, timeoutMs });
+    if (found.outcome === "value" && found.entries.length > 0) return await kv.delete(key, { prefix: true, timeoutMs });
+    if (found.outcome === "value") {
+      return { outcome: "not_chosen", reason: `no key begins with ${key}`, node: found.node };
+    }
+    return { outcome: found.outcome === "refused" ? "not_chosen" : "unknown", reason: found.reason, node: null };
+  });
+});
+
+export const txn: Command = command({
+  name: "kv txn",
+  summary: "check and change several keys, all or nothing",
+  parameters: ["FILE?"],
+  options: COMMON,
+  help: [
+    "Runs the JSON list of steps in FILE or on standard input, in order:\n" +
+    '  {"op": "set", "key": KEY, "value": VALUE}\n' +
+    '  {"op": "delete", "key": KEY}       "prefix": true deletes a prefix\n' +
+    '  {"op": "check", "key": KEY}',
+    'Each may have the conditions "ifValue", "ifRevision" and "ifExists". If one fails, nothing changes.',
+  ],
+  examples: { "paxos kv txn switch.json": "run the steps in switch.json" },
+}, async (given, terminal) => {
+  const [text, source] = await readFileOrInput(terminal, given.FILE ?? "-", "the steps", "Name a JSON file");
+  const { value: steps, repeated: [repeated] } = parseJson(text, source);
+  const problem = repeated === undefined ? stepsShape(steps) : `.${repeated} appears twice`;
+  if (problem !== null) throw new ConfigurationError(`${source}: steps${problem}. See: paxos help kv txn`);
+  return await write(given, terminal, (client, timeoutMs) => client.kv.txn(steps as Step[], { timeoutMs }));
+});
+
+function conditionsOf({ expect, "expect-revision": revision }: Given<{ options: typeof CONDITIONS }>): KeyConditions {
+  return {
+    ...(expect !== undefined && { ifValue: expect }),
+    ...(revision !== undefined && { ifRevision: integerInRange("--expect-revision", revision, 0, 2 ** 52) }),
+  };
+}
+
+type Send = (client: PaxosClient, timeoutMs: number) => Promise<KvWriteOutcome>;
+
+/** Sends a write and prints its outcome. `hold` then takes over the lease that it created. */
+function write(
+  given: Given<{ options: typeof COMMON }>,
+  terminal: Terminal,
+  send: Send,
+  hold?: (client: PaxosClient, lease: string) => Promise<number>,
+): Promise<number> {
+  const waitMs = timeoutMs(given.timeout);
+  return withClient(terminal, given.config, async (client, configuration) => {
+    const outcome = await awaitWrite(client, configuration, terminal, send(client, waitMs));
+    const isChosen = outcome.outcome === "chosen";
+    const json = {
+      outcome: outcome.outcome,
+      revision: isChosen ? outcome.revision : null,
+      instance_number: isChosen ? outcome.instanceNumber : null,
+      lease: isChosen && outcome.lease || null,
+      node: outcome.node,
+      reason: isChosen ? null : outcome.reason,
+      // The steps of the other commands are an implementation detail.
+      failed_step: "FILE" in given && "failedStep" in outcome ? outcome.failedStep : null,
+    };
+    terminal.print(
+      given.json ? JSON.stringify(json) : isChosen ? `chosen revision ${outcome.revision}` : failureText(outcome),
+    );
+    return isChosen && hold ? await hold(client, outcome.lease!) : WRITE_EXIT[outcome.outcome];
+  });
+}
+
+/** Renews a lease until the signal aborts, and then revokes it. It keeps trying in an outage, which a lease outlasts. */
+async function keepAlive(
+  { kv }: PaxosClient,
+  lease: string,
+  ttlMs: number,
+  signal: AbortSignal,
+  terminal: Terminal,
+): Promise<number> {
+  const intervalMs = Math.min(ttlMs / RENEWALS_PER_TTL, MAX_INTERVAL_MS);
+  let nextMs = performance.now() + intervalMs;
+  while (await sleep(Math.max(nextMs - performance.now(), 0), true, { signal }).catch(() => false)) {
+    nextMs = performance.now() + intervalMs;
+    const outcome = await kv.renew(lease);
+    if (outcome.outcome === "chosen") continue;
+    const isLost = outcome.outcome === "not_chosen" && outcome.failure === "no_lease";
+    terminal.note(isLost ? "the key has expired, or was deleted or replaced" : `not renewed: ${failureText(outcome)}`);
+    if (isLost) return EXIT.no;
+  }
+  const outcome = await kv.revoke(lease);
+  if (outcome.outcome === "chosen" || "failure" in outcome) return EXIT.done;
+  terminal.note(`the key stays until it expires: ${failureText(outcome)}`);
+  return WRITE_EXIT[outcome.outcome];
+}

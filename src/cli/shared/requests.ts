@@ -1,0 +1,60 @@
+// The parts that `propose`, `get` and the `kv` commands share.
+import type { GetOutcome, PaxosClient, ProposeOutcome } from "../../client/client.ts";
+import type { ClusterConfiguration } from "../../config/configuration.ts";
+import { decodeText, MAX_FILE_BYTES, readText } from "../../config/text_file.ts";
+import { UsageError } from "../../platform/errors.ts";
+import { EXIT } from "./command.ts";
+import { escapeForTerminal } from "./escape.ts";
+import { explainWait } from "./explain_wait.ts";
+import { onStopSignal } from "./signals.ts";
+import type { Terminal } from "./terminal.ts";
+
+export const WRITE_EXIT = { chosen: EXIT.done, not_chosen: EXIT.no, unknown: EXIT.unknown } as const;
+
+type Unknown = Extract<ProposeOutcome, { outcome: "unknown" }>;
+
+/** Awaits the outcome of a write, explaining a long wait. Returns `unknown` on a stop signal. */
+export async function awaitWrite<T extends ProposeOutcome>(
+  client: PaxosClient,
+  configuration: ClusterConfiguration,
+  terminal: Terminal,
+  outcome: Promise<T>,
+): Promise<T | Unknown> {
+  const { promise, resolve } = Promise.withResolvers<Unknown>();
+  const reason = "interrupted; the value may still be chosen";
+  const removeListeners = onStopSignal(() => resolve({ outcome: "unknown", reason, node: null }));
+  return await Promise.race([explainWait(client, configuration, terminal, outcome), promise]).finally(removeListeners);
+}
+
+/** Formats a failed read or write, such as `not chosen: REASON`. */
+export function failureText({ outcome, reason }: { readonly outcome: string; readonly reason: string }): string {
+  return escapeForTerminal(`${outcome.replace("_", " ")}: ${reason}`);
+}
+
+/** Prints why a read failed, and returns the exit code. */
+export function reportFailedRead(found: Exclude<GetOutcome, { outcome: "value" }>, terminal: Terminal): number {
+  terminal.note(failureText(found));
+  return found.outcome === "refused" ? EXIT.no : EXIT.unknown;
+}
+
+/** Reads all of standard input. `what` names its content, such as "a value". */
+export async function readInput(terminal: Terminal, what: string, maxBytes: number): Promise<Uint8Array> {
+  const bytes = await terminal.readInput(maxBytes);
+  if (bytes === null) {
+    const advice = what === "a value" ? "to set the empty value, write '' for VALUE" : `pipe ${what} into it`;
+    throw new UsageError(`standard input is closed; ${advice}`);
+  }
+  if (bytes.length <= maxBytes) return bytes;
+  throw new UsageError(`standard input exceeds the limit of ${maxBytes} bytes for ${what}`);
+}
+
+/** Reads a text file, or standard input for `-`. Returns the text and a name for its source. */
+export async function readFileOrInput(
+  terminal: Terminal,
+  file: string,
+  what: string,
+  advice: string,
+): Promise<[text: string, source: string]> {
+  if (file !== "-") return [readText(file, what, advice), file];
+  return [decodeText(await readInput(terminal, what, MAX_FILE_BYTES), "standard input"), "standard input"];
+}

@@ -1,0 +1,30 @@
+// Reports how full the store is, for `status` and `doctor`.
+import type { StoreUsage } from "../../node/requests.ts";
+import type { Answer } from "./reports.ts";
+
+/** The fraction of a limit from which it is reported as a problem. */
+const WARN_FROM = 0.8;
+
+/** Returns the usage according to the node that is furthest ahead. */
+export function usageOf(answers: readonly Answer[]): StoreUsage | undefined {
+  return answers.toSorted((a, b) => b.nodeInstanceNumber - a.nodeInstanceNumber).find(({ usage }) => usage)?.usage;
+}
+
+export function fullness(bytes: number, maxBytes: number): string {
+  return `${bytes} of ${maxBytes} bytes (${Math.floor(100 * bytes / maxBytes)} %)`;
+}
+
+/** Describes each limit that is nearly reached. */
+export function nearLimits(answers: readonly Answer[]): { readonly text: string; readonly next: string }[] {
+  const { bytes = 0, maxBytes = 1, leaseBytes = 0, maxLeaseBytes = 1 } = usageOf(answers) ?? {};
+  return [
+    ...bytes < WARN_FROM * maxBytes ? [] : [{
+      text: `the store holds ${fullness(bytes, maxBytes)}; when it is full, new values and jobs are refused`,
+      next: "delete what you no longer need; to see all keys: paxos get --all",
+    }],
+    ...leaseBytes < WARN_FROM * maxLeaseBytes ? [] : [{
+      text: `key leases take ${fullness(leaseBytes, maxLeaseBytes)}; at the limit, new ones are refused`,
+      next: "revoke unused leases, or let keys share one",
+    }],
+  ];
+}

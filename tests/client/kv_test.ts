@@ -1,0 +1,118 @@
+// `client.kv` against real nodes.
+import type { KvChange, KvWriteOutcome, PaxosClient } from "../../src/client/client.ts";
+import { encodeValue, entryOf } from "../../src/client/kv/encoding.ts";
+import { assert, assertEquals, assertMatch } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
+import { startStore } from "../support/store.ts";
+
+function chosen(outcome: KvWriteOutcome): Extract<KvWriteOutcome, { outcome: "chosen" }> {
+  assert(outcome.outcome === "chosen", JSON.stringify(outcome));
+  return outcome;
+}
+
+async function listed({ kv }: PaxosClient, prefix = ""): Promise<string[]> {
+  const found = await kv.list(prefix);
+  assert(found.outcome === "value", JSON.stringify(found));
+  return found.entries.map(({ key, text }) => `${key}=${text}`);
+}
+
+const summary = ({ value }: IteratorResult<KvChange, void>) =>
+  value && [value.written.map(({ key }) => key), value.deleted];
+
+Deno.test("all short byte sequences survive encoding, and UTF-8 stays text", () => {
+  const samples = [0, 0x41, 0x7f, 0x80, 0xa0, 0xbb, 0xbf, 0xc3, 0xed, 0xef, 0xff];
+  const pairs = samples.flatMap((a) => samples.map((b) => [a, b]));
+  for (const bytes of [[], ...pairs, ...pairs.flatMap((pair) => samples.map((c) => [...pair, c]))]) {
+    const { value, binary } = encodeValue(Uint8Array.from(bytes));
+    assertEquals([...entryOf(["k", value, 0, 0, 1, binary ? { binary } : {}]).bytes], bytes);
+  }
+  assertEquals(encodeValue(new TextEncoder().encode("\ufeffé")), { value: "\ufeffé" });
+});
+
+for (const master of [false, true]) {
+  systemTest(`kv reads, writes and watches keys ${master ? "with" : "without"} a master`, async (t) => {
+    await using servers = await startStore("test", master);
+    const client = await servers.client();
+    const { kv } = client;
+
+    await t.step("of concurrent writes, only the last one's revision passes as a condition", async () => {
+      const writes = await Promise.all([..."abcdefgh"].map((value) => kv.put("race", value)));
+      const revisions = writes.map((outcome) => chosen(outcome).revision).sort((a, b) => a - b);
+      const checks = await Promise.all(
+        revisions.map((ifRevision) => kv.txn([{ op: "check", key: "race", ifRevision }])),
+      );
+      assertEquals(checks.map(({ outcome }) => outcome), [...Array(7).fill("not_chosen"), "chosen"]);
+    });
+
+    await t.step("a failed transaction names its step and changes nothing", async () => {
+      const outcome = await kv.txn([{ op: "set", key: "t/a", value: "1" }, {
+        op: "check",
+        key: "t/b",
+        ifExists: true,
+      }]);
+      assertEquals(outcome.outcome === "not_chosen" && [outcome.failedStep, outcome.failure], [1, "missing"]);
+      assertEquals(await listed(client, "t/"), []);
+    });
+
+    await t.step("invalid arguments are refused as such, and not as busy", async () => {
+      for (
+        const outcome of [
+          await kv.put("k", "v", { expect: "x" } as never),
+          await kv.put("k", 5 as never),
+          await kv.put("k", "v", { ttlMs: 0 }),
+          await client.propose({ a: 1 } as never, { key: "o" }),
+          await kv.get("k".repeat(201)),
+        ]
+      ) assertEquals("cause" in outcome && outcome.cause, "refused", JSON.stringify(outcome));
+    });
+
+    await t.step("bytes come back unchanged", async () => {
+      const bytes = Uint8Array.from({ length: 100_000 }, (_, index) => index * 7);
+      chosen(await kv.put("bytes", bytes));
+      const found = await kv.get("bytes");
+      assertEquals(found.outcome === "value" && [found.entry?.text, found.entry?.bytes], [null, bytes]);
+    });
+
+    await t.step("a lease can be renewed and revoked once", async () => {
+      const lease = chosen(await kv.grant({ ttlMs: 60_000 })).lease!;
+      chosen(await kv.put("l/a", "1", { lease }));
+      chosen(await kv.renew(lease));
+      const found = await kv.leases({ lease });
+      assertEquals(found.outcome === "value" && found.leases.map(({ id }) => id), [lease]);
+      chosen(await kv.revoke(lease));
+      const late = await kv.renew(lease);
+      assertEquals([late.outcome === "not_chosen" && late.failure, await listed(client, "l/")], ["no_lease", []]);
+    });
+
+    await t.step("a prefix watch sees whole transactions, expiry, and deletions after a failover", async () => {
+      const changes = kv.watch("w/", { prefix: true, signal: AbortSignal.timeout(30_000) });
+      assertEquals(summary(await changes.next()), [[], []]);
+      let next = changes.next();
+      chosen(await kv.put("other", "1"));
+      chosen(await kv.txn([{ op: "set", key: "w/b", value: "1" }, { op: "set", key: "w/a", value: "1" }]));
+      assertEquals(summary(await next), [["w/a", "w/b"], []]);
+      chosen(await kv.put("w/b", "2", { ttlMs: 100 }));
+      do next = changes.next(); while ((await next).value!.deleted.length === 0);
+      assertEquals(summary(await next), [[], ["w/b"]]);
+      next = changes.next();
+      const found = await kv.get("w/a");
+      await servers.stop(found.outcome === "value" ? found.node : "A");
+      chosen(await kv.delete("w/", { prefix: true, timeoutMs: 20_000 }));
+      assertEquals(summary(await next), [[], ["w/a"]]);
+      next = changes.next();
+      client.close();
+      assertEquals((await next).done, true);
+    });
+  });
+}
+
+systemTest("kv is refused clearly while a member is not known to support it", async () => {
+  await using servers = new Servers();
+  await Promise.all(["A", "B"].map((name) => servers.start(name, { config: { foundingMs: 1 } })));
+  const client = await servers.client();
+  assertEquals((await client.propose("v")).outcome, "chosen");
+  const outcome = await client.kv.put("k", "v");
+  assert(outcome.outcome === "not_chosen" && outcome.unsupported, JSON.stringify(outcome));
+  assertMatch(outcome.reason, /needs protocol version 3.*start C/);
+});
