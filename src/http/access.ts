@@ -20,20 +20,24 @@ export interface AccessRules {
   readonly mayWrite: boolean;
 }
 
-/** Returns an error response if the request may not read values; otherwise `null`. */
-export function readRefusal({ isLocal, isEncrypted, token }: AccessRules, headers: Headers): Response | null {
+/** Returns an error response if the request may not read values; otherwise `null`. `given` replaces the bearer token. */
+export function readRefusal(
+  { isLocal, isEncrypted, token }: AccessRules,
+  headers: Headers,
+  given: string | null = null,
+): Response | null {
   if (!isLocal && !isEncrypted) {
     return text(403, "values are served on loopback addresses only, or with --http-cert and --http-token");
   }
   if (token === null && !isLocal) {
     return text(403, "values are served to other hosts only with a token: start this node with --http-token");
   }
-  return tokenRefusal(token, headers);
+  return tokenRefusal(token, headers, given);
 }
 
 /** Returns a 401 response if a token is required and the request lacks it; otherwise `null`. */
-export function tokenRefusal(token: string | null, headers: Headers): Response | null {
-  if (token === null || isToken(headers.get("authorization"), token)) return null;
+export function tokenRefusal(token: string | null, headers: Headers, given: string | null = null): Response | null {
+  if (token === null || isToken(given === null ? headers.get("authorization") : `Bearer ${given}`, token)) return null;
   return text(401, "send the token of this service, as in: Authorization: Bearer TOKEN", {
     "www-authenticate": 'Bearer realm="paxos"',
   });

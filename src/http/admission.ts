@@ -27,7 +27,9 @@ export class Admission {
     try {
       // Only a read's response may be replaced by a refusal, because a write has taken effect by then.
       if (request.method === "GET") return await this.#download(await handler(), info);
-      return await this.#upload(request, handler);
+      const response = await this.#upload(request, handler);
+      // Consul's read-only transactions use PUT. Like all its reads, they return an index.
+      return response.headers.has("x-consul-index") ? await this.#download(response, info) : response;
     } finally {
       this.#requests--;
     }

@@ -1,8 +1,32 @@
 // Entity tags and the conditions that use them, as in RFC 9110, section 13. The tag of a value is the instance that chose it.
 import type { ProposeOptions } from "../client/client.ts";
+import { type Body, notModified, text, withBody } from "./responses.ts";
 
 export function tagOf(instanceNumber: number): string {
   return `"${instanceNumber}"`;
+}
+
+/**
+ * Returns the tag of a write. If a later write in the same instance replaced its value, the instance's tag would match
+ * a value that the writer has never seen, so it gets one that never matches.
+ */
+export function tagOfWrite({ instanceNumber, replaced }: { instanceNumber: number; replaced?: boolean }): string {
+  return replaced ? `"${instanceNumber}-replaced"` : tagOf(instanceNumber);
+}
+
+/** Returns the instance after which a client with this tag wants changes; `null` if the tag is malformed. */
+export function instanceSeen(tag: string): number | null {
+  const [, , instance, replaced] = /^("?)(\d{1,15})(-replaced)?\1$/.exec(tag) ?? [];
+  return instance === undefined ? null : Number(instance) - (replaced ? 1 : 0);
+}
+
+/** Answers a read, honouring its preconditions. */
+export function readResponse(headers: Headers, etag: string, body: Body, type: string): Response {
+  const required = parseTags(headers.get("if-match"));
+  if (required !== null && !(required && matches(required, etag))) return text(412, `the ETag is ${etag}`, { etag });
+  const known = parseTags(headers.get("if-none-match"));
+  if (known && matches(known, etag)) return notModified(etag);
+  return withBody(200, body, { "content-type": type, etag });
 }
 
 /** The tags in a header; `*` means any value. */
@@ -50,7 +74,7 @@ export function directCondition({ match, noneMatch }: Conditions): Condition | n
 
 export interface CurrentValue {
   /** `null` if there is none. */
-  readonly value: string | null;
+  readonly value: Body | null;
   /** The instance that chose it, if the state machine knows. */
   readonly instanceNumber: number | null;
 }
@@ -63,5 +87,8 @@ export function conditionAt(
   const tag = value === null ? null : tagOf(instanceNumber ?? -1);
   const holds = (match === null || matches(match, tag)) && (noneMatch === null || !matches(noneMatch, tag));
   if (!holds) return null;
-  return value === null || instanceNumber === null ? { expect: value } : { expectInstance: instanceNumber };
+  // Only custom state machines report no instance, and their values are text.
+  return value === null || instanceNumber === null
+    ? { expect: value as string | null }
+    : { expectInstance: instanceNumber };
 }

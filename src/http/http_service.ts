@@ -22,6 +22,18 @@ import { ValueService } from "./value_service.ts";
 import { LongPolls } from "./long_polls.ts";
 import { Admission } from "./admission.ts";
 import { HttpListener } from "./listener.ts";
+import { responseTo } from "./requests.ts";
+import type { StoreOptions } from "./store.ts";
+import { leaseRoute, prefixRoute, type Route, transactionRoute } from "./store_routes.ts";
+
+/** Serves the store in another system's API, under `/v1/`. */
+export interface Adapter {
+  readonly route: Route;
+  /** Returns the token, if the client has sent it in that API's own way. */
+  readonly tokenOf: (headers: Headers, url: URL) => string | null;
+  /** Rewrites every response, including refusals. */
+  readonly translate: (response: Response) => Response;
+}
 
 /** An address to listen on. */
 export interface HttpAddress {
@@ -52,10 +64,11 @@ export interface HttpOptions {
   readonly certificate?: Certificate;
   /** The bearer token required to read and write values. */
   readonly token?: string;
+  readonly adapter?: Adapter;
   readonly warn?: (text: string) => void;
 }
 
-const PATHS = "/value, /values, /values/NAME, /metrics, /healthz, /livez, /readyz, /status, /events";
+const PATHS = "/value, /values, /values/NAME, /txn, /leases, /metrics, /healthz, /livez, /readyz, /status, /events";
 
 /** Serves `/metrics`, `/healthz`, `/status`, `/events` and the values. */
 export class HttpService {
@@ -65,6 +78,7 @@ export class HttpService {
   readonly #options: HttpOptions;
   readonly #hosts: readonly string[];
   readonly #access: AccessRules;
+  readonly #store: StoreOptions;
   readonly #values: ValueService;
   readonly #health: Health;
   readonly #requests: RequestCounts = new RequestCounts();
@@ -90,7 +104,8 @@ export class HttpService {
     this.#options = options;
     this.#hosts = [host, ...options.hosts ?? [], ...Array.from(configuration.nodes.values(), ({ host }) => host)];
     const polls = new LongPolls(node, this.#stopping.signal);
-    this.#values = new ValueService({ client, name, polls, stopping: this.#stopping.signal });
+    this.#store = { client, name, polls, stopping: this.#stopping.signal };
+    this.#values = new ValueService(this.#store);
     this.#health = new Health(client, name);
     feed.extraFields = () => {
       const { master, leaseRemainingMs } = node.leaseStatus();
@@ -107,8 +122,7 @@ export class HttpService {
           onListen: () => {},
           onError: () => text(500, "this request has failed"),
         },
-        (request, info) =>
-          this.#requests.count(request, () => this.#admission.handle(request, info, () => this.#route(request))),
+        (request, info) => this.#requests.count(request, () => this.#handle(request, info)),
         options.warn ?? (() => {}),
       );
     } catch (error) {
@@ -135,11 +149,19 @@ export class HttpService {
     this.client.close();
   }
 
-  async #route(request: Request): Promise<Response> {
+  #handle(request: Request, info: Deno.ServeHandlerInfo): Promise<Response> {
+    const url = new URL(request.url);
+    const adapter = url.pathname.startsWith("/v1/") ? this.#options.adapter : undefined;
+    const response = this.#admission.handle(request, info, () => this.#route(request, url, adapter)).catch(responseTo);
+    return adapter === undefined ? response : response.then(adapter.translate);
+  }
+
+  async #route(request: Request, url: URL, adapter: Adapter | undefined): Promise<Response> {
     const refusal = crossSiteRefusal(request.headers, this.#hosts, request.url);
     if (refusal !== null) return text(403, refusal);
-    const { pathname } = new URL(request.url);
-    if (/^\/values?(\/|$)/.test(pathname)) return this.#value(request);
+    const { pathname } = url;
+    const route = adapter?.route ?? this.#storeRoute(url);
+    if (route !== null) return this.#answer(route, request, url, adapter?.tokenOf(request.headers, url) ?? null);
     if (request.method !== "GET" && request.method !== "HEAD") {
       return text(405, `${pathname} is read-only: use GET`, { allow: "GET, HEAD" });
     }
@@ -164,13 +186,22 @@ export class HttpService {
     }
   }
 
+  #storeRoute({ pathname, searchParams }: URL): Route | null {
+    if (pathname === "/txn") return transactionRoute;
+    if (pathname === "/leases" || pathname.startsWith("/leases/")) return leaseRoute;
+    if (pathname === "/values" && searchParams.has("prefix")) return prefixRoute;
+    return /^\/values?(\/|$)/.test(pathname)
+      ? (_, request, __, refusal) => this.#values.answer(request, refusal)
+      : null;
+  }
+
   /** Not async: thousands of long polls may be pending, and each `await` would keep a frame in memory. */
-  #value(request: Request): Response | Promise<Response> {
-    const refusal = readRefusal(this.#access, request.headers);
+  #answer(route: Route, request: Request, url: URL, token: string | null): Response | Promise<Response> {
+    const refusal = readRefusal(this.#access, request.headers, token);
     if (refusal !== null) return refusal;
     const mayBeStale = this.#pauseDetector.hasStaleRequests;
     const staleRefusal = mayBeStale ? text(503, "this node was paused, so the request may be stale", TRY_AGAIN) : null;
-    return this.#values.answer(request, writeRefusal(this.#access) ?? staleRefusal);
+    return route(this.#store, request, url, writeRefusal(this.#access) ?? staleRefusal);
   }
 
   async #metrics(headers: Headers): Promise<Response> {

@@ -86,7 +86,7 @@ function familiesOf({ name, status, counts, traffic, requests }: MetricSources):
 }
 
 function statusGauges(name: string, status: StatusResult): Family[] {
-  const { nodeInstanceNumber, master, leaseRemainingMs, mode, peers, troubles, uptimeMs, votes } = status;
+  const { nodeInstanceNumber, master, leaseRemainingMs, mode, peers, troubles, uptimeMs, votes, usage } = status;
   const leases = mode === "plain" ? [] : [
     gauge("paxos_lease_held", "Whether this node is the master", Number(master === name)),
     gauge("paxos_lease_known", "Whether this node knows of a master", Number(master !== null)),
@@ -105,6 +105,14 @@ function statusGauges(name: string, status: StatusResult): Family[] {
       ),
     },
     ...leases,
+    ...usage === undefined ? [] : [
+      gauge("paxos_store_bytes", "Size of the replicated state", usage.bytes, "bytes"),
+      gauge("paxos_store_limit_bytes", "Size at which the store is full", usage.maxBytes, "bytes"),
+      gauge("paxos_store_keys", "Number of keys", usage.keys),
+      gauge("paxos_store_leases", "Number of key leases and Consul sessions", usage.leases),
+      gauge("paxos_store_lease_bytes", "Size of the key leases", usage.leaseBytes, "bytes"),
+      gauge("paxos_store_lease_limit_bytes", "Size at which new leases are refused", usage.maxLeaseBytes, "bytes"),
+    ],
   ];
 }
 

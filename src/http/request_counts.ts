@@ -3,7 +3,7 @@ import { Histogram } from "./histogram.ts";
 /** The upper bounds of the histograms, in milliseconds. */
 const BOUNDS_MS: readonly number[] = [1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000];
 const READS = ["GET", "HEAD"];
-const WRITES = ["PUT", "DELETE"];
+const WRITES = ["PUT", "DELETE", "POST"];
 
 /** Counts HTTP requests, for `/metrics`. */
 export class RequestCounts {
@@ -24,7 +24,8 @@ export class RequestCounts {
     const key = `${isKnown ? method : "other"} ${response.status}`;
     this.answers.set(key, (this.answers.get(key) ?? 0) + 1);
     const { pathname, searchParams } = new URL(url);
-    if (isKnown && pathname.startsWith("/value") && !searchParams.has("after")) {
+    const isLongPoll = searchParams.has("after") || searchParams.has("index");
+    if (isKnown && /^\/(value|txn|leases|v1\/)/.test(pathname) && !isLongPoll) {
       this.durations[WRITES.includes(method) ? "write" : "read"].add(performance.now() - startedAtMs);
     }
     return response;

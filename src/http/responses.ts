@@ -11,11 +11,13 @@ export const TRY_AGAIN: Readonly<Record<string, string>> = { "retry-after": "1" 
 /** Longer bodies are streamed from a shared buffer. In UTF-16 units. */
 const MAX_EAGER_UNITS = 2048;
 
+export type Body = string | Uint8Array<ArrayBuffer>;
+
 /** `new Response` copies a string at once, which thousands of responses that wait for their turn cannot afford. */
-export function withBody(status: number, body: string, headers: Readonly<Record<string, string>>): Response {
+export function withBody(status: number, body: Body, headers: Readonly<Record<string, string>>): Response {
   if (body.length <= MAX_EAGER_UNITS) return new Response(body, { status, headers: { ...HEADERS, ...headers } });
-  if (encoded.body !== body) encoded = { body, bytes: new TextEncoder().encode(body) };
-  const { bytes } = encoded;
+  if (typeof body === "string" && encoded.body !== body) encoded = { body, bytes: new TextEncoder().encode(body) };
+  const bytes = typeof body === "string" ? encoded.bytes : body;
   const stream = new ReadableStream({
     start(controller) {
       controller.enqueue(bytes);
@@ -37,6 +39,14 @@ export function text(status: number, body: string, headers: Readonly<Record<stri
 
 export function json(status: number, body: unknown, headers: Readonly<Record<string, string>> = {}): Response {
   return text(status, JSON.stringify(body), { "content-type": "application/json", ...headers });
+}
+
+export function notModified(etag: string): Response {
+  return new Response(null, { status: 304, headers: { ...HEADERS, etag } });
+}
+
+export function notAllowed(allow: string): Response {
+  return text(405, `use one of ${allow}`, { allow });
 }
 
 const DRAIN_TIMEOUT_MS = 1000;

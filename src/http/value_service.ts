@@ -1,41 +1,48 @@
-import type { GetOutcome, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
-import { jsonBytes, keyError, MAX_COMMAND_BYTES, tooLarge } from "../node/state/limits.ts";
+import type { GetOutcome, KvPutOptions, ProposeOutcome } from "../client/client.ts";
+import { encodeValue } from "../client/kv/encoding.ts";
+import { jsonBytes, keyError, tooLarge } from "../node/state/limits.ts";
 import { ALL_VALUES } from "../node/state/values.ts";
+import { leaseId } from "../wire/store_shapes.ts";
 import {
   type Condition,
   conditionAt,
   type Conditions,
   directCondition,
-  matches,
+  instanceSeen,
   parseTags,
+  readResponse,
   tagOf,
+  tagOfWrite,
 } from "./entity_tags.ts";
-import { outcomeToJson } from "./json.ts";
-import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";
-import { HEADERS, json, text, TRY_AGAIN, withBody } from "./responses.ts";
+import { allowOnly, bodyOf, decodeKey, parseNumber, RequestError, validate } from "./requests.ts";
+import { type Body, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
+import {
+  LONG_POLL_MS,
+  type ReadFailure,
+  readFailureResponse,
+  type StoreOptions,
+  TIMEOUT_MS,
+  TOO_MANY_POLLS,
+  writeResponse,
+} from "./store.ts";
+import { entryToJson } from "./store_json.ts";
+import { ttlOf } from "./store_routes.ts";
 
-/** How long a read or a write may take, in milliseconds. */
-const TIMEOUT_MS = 5000;
-/** How long `?after=` waits for a change, in milliseconds. Proxies give up after 50 seconds (haproxy) or 60 (nginx). */
-const LONG_POLL_MS = 45_000;
+/** The representations of a value. Only text works with custom state machines and before protocol version 3. */
+const TYPES = { text: "text/plain; charset=utf-8", binary: "application/octet-stream", json: "application/json" };
+type Format = keyof typeof TYPES;
 
-/** HTTP status codes for writes that were not chosen. */
-const REFUSED: Readonly<Record<RefusalCause, number>> = {
-  condition: 412,
-  too_large: 413,
-  no_room: 507,
-  refused: 409,
-  busy: 503,
-};
+type Found =
+  | ReadFailure
+  | Omit<Extract<GetOutcome, { outcome: "value" }>, "value" | "read"> & {
+    readonly value: Body | null;
+    readonly revision?: number;
+  };
 
-export interface ValueOptions {
-  readonly client: PaxosClient;
-  /** The node that answers `?local`. */
-  readonly name: string;
-  readonly polls: LongPolls;
-  /** Aborts when the node stops. */
-  readonly stopping: AbortSignal;
-}
+/** `store` holds the options of a write that needs protocol version 3. */
+type Write =
+  | { readonly value: string | null; readonly store: null }
+  | { readonly value: string | Uint8Array | null; readonly store: KvPutOptions };
 
 /**
  * The key-value HTTP API. A value's ETag is the instance that chose it. `If-Match` makes a write conditional, and `?after=` long-polls
@@ -43,9 +50,9 @@ export interface ValueOptions {
  */
 export class ValueService {
   /** The last body of `/values`, and the ETag with which it was first served. */
-  #all: { readonly text: string; readonly tag: string } | null = null;
+  #all: { readonly text: Body; readonly tag: string } | null = null;
 
-  constructor(readonly options: ValueOptions) {}
+  constructor(readonly options: StoreOptions) {}
 
   /** Handles `/value`, `/values` and `/values/NAME`. `refusal`, if set, is the response to any write. */
   answer(request: Request, refusal: Response | null): Response | Promise<Response> {
@@ -57,62 +64,65 @@ export class ValueService {
     const isRead = request.method === "GET" || request.method === "HEAD";
     if (isRead) return this.#read(key, url.searchParams, request);
     const isWrite = request.method === "PUT" || request.method === "DELETE";
-    if (!isWrite || key === ALL_VALUES) {
-      const allow = key === ALL_VALUES ? "GET, HEAD" : "GET, HEAD, PUT, DELETE";
-      return text(405, `use one of ${allow}`, { allow });
-    }
-    return refusal ?? this.#write(key, request);
+    if (key === ALL_VALUES) return notAllowed("GET, HEAD");
+    if (!isWrite) return notAllowed("GET, HEAD, PUT, DELETE");
+    return refusal ?? this.#write(key, url.searchParams, request);
   }
 
   async #read(key: string, query: URLSearchParams, request: Request): Promise<Response> {
-    const { headers } = request;
-    const after = query.get("after")?.replace(/^"(.*)"$/, "$1") ?? null;
-    if (after !== null && !/^\d{1,15}$/.test(after)) return text(400, "use the number of an instance, as in ?after=7");
+    const format = query.has("binary") ? "binary" : query.has("json") ? "json" : "text";
+    allowOnly(query, ...key === ALL_VALUES ? ["prefix"] : format === "text" ? ["binary", "json"] : [format]);
+    const after = query.has("after") ? instanceSeen(query.get("after")!) : undefined;
+    if (after === null) return text(400, "use the number of an instance, as in ?after=7");
     const isLocal = query.has("local");
-    const found = after === null
-      ? await this.options.polls.read(`get ${isLocal} ${key}`, () => this.#get(key, isLocal))
-      : await this.#waitForChange(key, Number(after), isLocal, request.signal);
-    if (found === "busy") return text(503, `this node has ${MAX_LONG_POLLS} long polls, which is the limit`, TRY_AGAIN);
-    if (found === "timeout") return notModified(tagOf(Number(after)));
-    if (found.outcome !== "value") {
-      return found.outcome === "unknown" ? json(504, found) : json(503, found, TRY_AGAIN);
-    }
+    const source = { readId: `get ${format} ${isLocal} ${key}`, read: () => this.#get(key, format, isLocal) };
+    const found = after === undefined
+      ? await this.options.polls.read(source.readId, source.read)
+      : await this.#waitForChange(key, after, source, request.signal);
+    if (found === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
+    if (found === "timeout") return notModified(tagOf(after!));
+    if (found.outcome !== "value") return readFailureResponse(found);
     const { value, instanceNumber, nodeInstanceNumber } = found;
     // If there is no value, the client can use this number to wait for one.
     const latest = tagOf(instanceNumber ?? nodeInstanceNumber - 1);
     if (value === null) return text(404, "there is no value", { etag: latest });
-    const etag = key === ALL_VALUES ? this.#tagOfAll(value, latest) : latest;
-    const required = parseTags(headers.get("if-match"));
-    if (required !== null && !(required && matches(required, etag))) return text(412, `the ETag is ${etag}`, { etag });
-    const known = parseTags(headers.get("if-none-match"));
-    if (known && matches(known, etag)) return notModified(etag);
-    const type = key === ALL_VALUES ? "application/json" : "text/plain; charset=utf-8";
-    return withBody(200, value, { "content-type": type, etag });
+    if (format === "text" && typeof value !== "string") {
+      return text(406, "the value is binary: add ?binary", { etag: latest });
+    }
+    if (key === ALL_VALUES) return readResponse(request.headers, this.#tagOfAll(value, latest), value, TYPES.json);
+    return readResponse(request.headers, latest, value, TYPES[format]);
   }
 
   /** Keeps the ETag of `/values` stable while its content is unchanged. */
-  #tagOfAll(text: string, latest: string): string {
+  #tagOfAll(text: Body, latest: string): string {
     if (this.#all?.text !== text) this.#all = { text, tag: latest };
     return this.#all.tag;
   }
 
-  #get(key: string, isLocal = false): Promise<GetOutcome> {
+  async #get(key: string, format: Format, isLocal = false): Promise<Found> {
     const { client, name } = this.options;
-    return client.get({ key, timeoutMs: TIMEOUT_MS, ...(isLocal && { local: true, node: name }) });
+    const options = { timeoutMs: TIMEOUT_MS, ...(isLocal && { local: true, node: name }) };
+    const asText = format === "text" ? await client.get({ key, ...options }) : null;
+    // The state machine refuses to read a binary value as text. Its instance still serves for conditions.
+    if (asText !== null && (asText.outcome !== "refused" || asText.cause !== "refused")) return asText;
+    const found = await client.kv.get(key, options);
+    if (found.outcome !== "value") return asText ?? found;
+    const { entry } = found;
+    const value = entry && (format === "json" ? `${JSON.stringify(entryToJson(entry))}\n` : entry.text ?? entry.bytes);
+    return { ...found, value, instanceNumber: entry?.instanceNumber ?? null, revision: entry?.revision ?? 0 };
   }
 
   /** Waits for a change after instance `after` and returns the new value. */
   #waitForChange(
     key: string,
     after: number,
-    isLocal: boolean,
+    source: { readonly readId: string; readonly read: () => Promise<Found> },
     signal: AbortSignal,
-  ): Promise<GetOutcome | "timeout" | "busy"> {
+  ): Promise<Found | "timeout" | "busy"> {
     return this.options.polls.until({
       ...(key === ALL_VALUES ? { key: "", prefix: true } : { key }),
       from: after + 1,
-      readId: `get ${isLocal} ${key}`,
-      read: () => this.#get(key, isLocal),
+      ...source,
       isNew: (found, hasChanged) => {
         if (found.outcome !== "value") return true;
         // Answering with the client's own ETag would make it poll in a tight loop.
@@ -124,47 +134,38 @@ export class ValueService {
     });
   }
 
-  async #write(key: string, request: Request): Promise<Response> {
-    if (request.headers.has("content-range")) return text(400, "Content-Range is not supported: send the whole value");
-    // Deno only starts to watch for a disconnect when the signal is first accessed.
-    const { signal } = request;
+  async #write(key: string, query: URLSearchParams, request: Request): Promise<Response> {
     const conditions = conditionsOf(request.headers);
-    if (typeof conditions === "string") return text(400, conditions);
-    const value = request.method === "DELETE" ? null : await bodyOf(request);
-    if (value === undefined) return text(400, "the value is not UTF-8 text: encode it, for example with base64");
-    if (value !== null && value.length > MAX_COMMAND_BYTES) {
-      return text(
-        413,
-        `the value has more than ${MAX_COMMAND_BYTES} bytes, which is the limit: send a shorter one, or a pointer to it`,
-      );
+    if (query.has("cas") && (conditions.match ?? conditions.noneMatch) !== null) {
+      return text(400, "use either ?cas, or If-Match and If-None-Match");
     }
+    const write = await writeOf(request, query);
+    const value = typeof write.value === "string" ? write.value : null;
     const sizeError = tooLarge(jsonBytes({ value, key }));
     if (sizeError !== null) return text(413, sizeError);
-    // A proxy may have timed out and retried on another node. Applying this copy could overwrite a later write.
-    if (signal.aborted) return text(503, "the client disconnected", TRY_AGAIN);
-    const outcome = await this.#propose(key, value, conditions);
-    const body = outcomeToJson(value, outcome);
-    if (outcome.outcome === "chosen") return json(200, body, { etag: tagOf(outcome.instanceNumber) });
-    if (outcome.outcome === "unknown") {
-      const reason = "this node was stopped; the value may still be chosen";
-      return json(504, {
-        ...body,
-        node: outcome.node ?? this.options.name,
-        ...(this.options.stopping.aborted && { reason }),
-      });
-    }
-    const status = REFUSED[outcome.cause ?? "refused"];
-    return json(status, body, status === 503 ? TRY_AGAIN : {});
+    const outcome = await this.#propose(key, write, conditions);
+    return writeResponse(
+      this.options,
+      outcome,
+      value,
+      outcome.outcome === "chosen" ? { etag: tagOfWrite(outcome) } : {},
+    );
   }
 
-  async #propose(key: string, value: string | null, conditions: Conditions): Promise<ProposeOutcome> {
+  async #propose(key: string, { value, store }: Write, conditions: Conditions): Promise<ProposeOutcome> {
     const { client } = this.options;
     const deadlineMs = performance.now() + TIMEOUT_MS;
+    const send = (condition: Condition, ifRevision?: number) => {
+      const timeoutMs = Math.ceil(deadlineMs - performance.now());
+      if (store === null) return client.propose(value, { key, timeoutMs, ...condition });
+      const options = { ...store, timeoutMs, ...(ifRevision !== undefined && { ifRevision }) };
+      return value === null ? client.kv.delete(key, options) : client.kv.put(key, value, options);
+    };
     const direct = directCondition(conditions);
-    if (direct !== null) return await client.propose(value, { key, timeoutMs: TIMEOUT_MS, ...direct });
-    // The cluster can only compare against one instance, so other conditions need a read followed by a compare-and-set.
+    if (direct !== null && (store === null || Object.keys(direct).length === 0)) return await send(direct);
+    // The cluster can only compare against one instance or revision, so other conditions need a read followed by a compare-and-set.
     while (true) {
-      const current = await this.#get(key);
+      const current = await this.#get(key, store === null ? "text" : "binary");
       if (current.outcome !== "value") return { ...current, outcome: "not_chosen", cause: "busy", node: null };
       const condition: Condition | null = conditionAt(conditions, current);
       if (condition === null) {
@@ -173,54 +174,42 @@ export class ValueService {
           : `the value is that of instance ${current.instanceNumber}`;
         return { outcome: "not_chosen", reason, cause: "condition", node: current.node };
       }
-      const timeoutMs = deadlineMs - performance.now();
-      const outcome = await client.propose(value, { key, timeoutMs, ...condition });
-      const hasChanged = outcome.outcome === "not_chosen" && outcome.cause === "condition";
+      const outcome = await send(condition, current.revision);
+      const hasChanged = outcome.outcome === "not_chosen" && outcome.cause === "condition" &&
+        outcome.failure !== "no_lease";
       if (!hasChanged || performance.now() >= deadlineMs) return outcome;
     }
   }
-}
-
-function notModified(etag: string): Response {
-  return new Response(null, { status: 304, headers: { ...HEADERS, etag } });
 }
 
 /** Returns the key that a path names; `null` if the path is invalid. */
 function keyOf(pathname: string): string | null {
   if (pathname === "/value") return "";
   if (pathname === "/values") return ALL_VALUES;
-  try {
-    const name = decodeURIComponent(pathname.replace(/^\/values?\//, ""));
-    return pathname.startsWith("/values/") && name !== "" && name !== ALL_VALUES ? name : null;
-  } catch {
-    return null;
-  }
+  const name = pathname.startsWith("/values/") ? decodeKey(pathname.slice("/values/".length)) : null;
+  return name === "" || name === ALL_VALUES ? null : name;
 }
 
-/** Returns the conditions of a write, or explains which one is malformed. */
-function conditionsOf(headers: Headers): Conditions | string {
+function conditionsOf(headers: Headers): Conditions {
   const [match, noneMatch] = [parseTags(headers.get("if-match")), parseTags(headers.get("if-none-match"))];
-  if (match === undefined) return 'use the ETag of an earlier answer, as in If-Match: "7", or If-Match: *';
-  if (noneMatch === undefined) return "use If-None-Match: * to write only if there is no value";
+  if (match === undefined) {
+    throw new RequestError('use the ETag of an earlier answer, as in If-Match: "7", or If-Match: *');
+  }
+  if (noneMatch === undefined) throw new RequestError("use If-None-Match: * to write only if there is no value");
   return { match, noneMatch };
 }
 
-/** Reads the body, stopping once it exceeds the size limit. Returns `undefined` if it is not UTF-8. */
-async function bodyOf(request: Request): Promise<string | undefined> {
-  const { headers } = request;
-  const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-  let value = "";
-  try {
-    // Streaming costs far more time and memory, so it is used only for bodies that may exceed the limit.
-    const bytes = headers.has("transfer-encoding") ? Infinity : Number(headers.get("content-length") ?? Infinity);
-    if (bytes <= MAX_COMMAND_BYTES) return decoder.decode(await request.arrayBuffer());
-    for await (const chunk of request.body ?? []) {
-      value += decoder.decode(chunk, { stream: true });
-      if (value.length > MAX_COMMAND_BYTES) return value;
-    }
-    return value + decoder.decode();
-  } catch (error) {
-    if (error instanceof TypeError) return undefined;
-    throw error;
-  }
+async function writeOf(request: Request, query: URLSearchParams): Promise<Write> {
+  const isDelete = request.method === "DELETE";
+  allowOnly(query, "cas", ...isDelete ? [] : ["binary", query.has("lease") ? "lease" : "ttl"]);
+  const store = {
+    ...(query.has("cas") && { ifRevision: parseNumber("?cas", query.get("cas")!) }),
+    ...(query.has("ttl") && { ttlMs: ttlOf(query) }),
+    ...(query.has("lease") && { lease: validate<string>("?lease", leaseId, query.get("lease")) }),
+  };
+  const body = await bodyOf(request);
+  if (query.has("binary")) return { value: body, store };
+  const { value, binary } = isDelete ? { value: null, binary: false } : encodeValue(body);
+  if (binary) throw new RequestError("the value is not UTF-8 text: encode it, for example with base64, or add ?binary");
+  return Object.keys(store).length === 0 ? { value, store: null } : { value, store };
 }

@@ -19,7 +19,7 @@ import { causeOfResult, failedStepOf } from "../node/state/result_causes.ts";
 import { truncatedResult } from "../node/state/results.ts";
 import { NO_ROOM, type UpdateResult } from "../node/state/sessions.ts";
 import { updateBytes } from "../node/state/sizes.ts";
-import { revisionOf } from "../node/state/steps.ts";
+import { revisionOf, type Step } from "../node/state/steps.ts";
 import { Administration } from "./administration.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond } from "./replies.ts";
@@ -130,8 +130,12 @@ export class Writes {
     if (expired) return { result: "proposed", outcome: "unknown", instanceNumber: null, text: EXPIRED };
     const text = fitToDatagram(result ?? null);
     if (revision !== undefined) {
-      const row = update.steps ? undefined : this.node.state.sessions.store?.rows.get(update.key ?? "");
-      return row?.[2] === instanceNumber && revisionOf(row) !== revision
+      const isReplaced = (key = ""): boolean => {
+        const row = this.node.state.sessions.store?.rows.get(key);
+        return row?.[2] === instanceNumber && revisionOf(row) > revision;
+      };
+      const isReplacedStep = (step: Step) => (step.op === "set" || step.op === "delete") && isReplaced(step.key);
+      return update.steps?.some(isReplacedStep) ?? isReplaced(update.key)
         ? { result: "proposed", outcome: "chosen", instanceNumber, text, revision, replaced: true }
         : { result: "proposed", outcome: "chosen", instanceNumber, text, revision };
     }

@@ -155,7 +155,7 @@ systemTest("malformed and oversized HTTP requests are rejected without effect", 
   const binary = await fetch(http.url("/value"), { method: "PUT", body: new Uint8Array([0xff, 0xfe]) });
   assertEquals([binary.status, await binary.text()], [
     400,
-    "the value is not UTF-8 text: encode it, for example with base64\n",
+    "the value is not UTF-8 text: encode it, for example with base64, or add ?binary\n",
   ]);
   assertEquals((await http.ask("GET", "/value"))[0], 404);
 });

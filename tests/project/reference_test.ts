@@ -121,8 +121,8 @@ systemTest("http.md lists every HTTP route and status code", () => {
   assertEquals([...all(/(?:case|pathname ===) "(\/\w+)"/g), "/values/NAME"].sort(), paths!.split(", ").sort());
   const page = read("src/docs/reference/http.md").text;
   const named = (pattern: RegExp) => [...new Set([...page.matchAll(pattern)].map(([, found]) => found!))].sort();
-  assertEquals(named(/`([A-Z]+) \/val/g), all(/method === "(\w+)"/g));
-  assertEquals(named(/NAME\?(\w+)/g), all(/query\.(?:get|has)\("(\w+)"/g));
+  assertEquals(named(/`([A-Z]+) \//g), all(/method [!=]== "(\w+)"/g));
+  assertEquals(named(/(?:NAME|values)\?(\w+)/g), all(/query\.(?:get|has)\("(\w+)"/g));
   assertEquals(paths!.split(", ").filter((path) => !page.includes(`${path}\``)), []);
   const statuses = sources.flatMap((text) => [...text.matchAll(/(?:\(|: |status === )([2-5]\d\d)\b/g)]);
   const missing = new Set(statuses.map(([, status]) => status!).filter((status) => !page.includes(`\n| ${status} `)));

@@ -1,0 +1,98 @@
+// Parses the bodies and query parameters of requests.
+import { MAX_COMMAND_BYTES, MAX_LEASE_MS } from "../node/state/limits.ts";
+import type { Shape } from "../wire/shapes.ts";
+import { text } from "./responses.ts";
+
+/** Ends a request with this status. The message is the body. */
+export class RequestError extends Error {
+  constructor(message: string, readonly status: number = 400) {
+    super(message);
+  }
+}
+
+/** Turns a `RequestError` into its response, and rethrows any other error. */
+export function responseTo(error: unknown): Response {
+  if (error instanceof RequestError) return text(error.status, error.message);
+  throw error;
+}
+
+/** Reads the body, stopping once it exceeds the size limit. */
+export async function bodyOf(request: Request): Promise<Uint8Array> {
+  // Deno only starts to watch for a disconnect when the signal is first accessed.
+  const { headers, signal } = request;
+  if (headers.has("content-range")) throw new RequestError("Content-Range is not supported: send the whole value");
+  // Streaming costs far more time and memory, so it is used only for bodies that may exceed the limit.
+  const length = headers.has("transfer-encoding") ? Infinity : Number(headers.get("content-length") ?? Infinity);
+  const body = await (length <= MAX_COMMAND_BYTES ? request.bytes() : readStream(request));
+  // A proxy may have timed out and retried on another node. Applying this copy could overwrite a later write.
+  if (signal.aborted) throw new RequestError("the client disconnected", 503);
+  return body;
+}
+
+async function readStream({ body }: Request): Promise<Uint8Array> {
+  const chunks: Uint8Array<ArrayBuffer>[] = [];
+  let length = 0;
+  for await (const chunk of body ?? []) {
+    chunks.push(chunk);
+    if ((length += chunk.length) <= MAX_COMMAND_BYTES) continue;
+    const limit = `the value has more than ${MAX_COMMAND_BYTES} bytes, which is the limit`;
+    throw new RequestError(`${limit}: send a shorter one, or a pointer to it`, 413);
+  }
+  return await new Blob(chunks).bytes();
+}
+
+export function parseJson(body: Uint8Array, reviver?: Parameters<typeof JSON.parse>[1]): unknown {
+  try {
+    return JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(body), reviver);
+  } catch (error) {
+    throw new RequestError(`the body is not valid JSON: ${(error as Error).message}`);
+  }
+}
+
+/** Throws unless the data has this shape. `name` begins the message. */
+export function validate<T>(name: string, shape: Shape, data: unknown): T {
+  const problem = shape(data);
+  if (problem !== null) throw new RequestError(name + problem);
+  return data as T;
+}
+
+/** Parameters that change what a request means. Others, such as cache busters, have always been ignored. */
+const STORE_PARAMETERS = ["prefix", "cas", "ttl", "lease", "binary", "json", "recurse"];
+
+/** Throws if the query has a parameter that this route would ignore. */
+export function allowOnly(query: URLSearchParams, ...allowed: string[]): void {
+  const name = STORE_PARAMETERS.find((name) => query.getAll(name).length > Number(allowed.includes(name)));
+  if (name === undefined) return;
+  if (allowed.includes(name)) throw new RequestError(`?${name} is repeated: give it once`);
+  const advice = allowed.length === 0 ? "remove it" : `it takes ${allowed.map((name) => `?${name}`).join(", ")}`;
+  throw new RequestError(`this request does not support ?${name}: ${advice}`);
+}
+
+/** Parses a revision or index, which may be quoted like an ETag. */
+export function parseNumber(name: string, text: string): number {
+  const digits = /^("?)(\d{1,20})\1$/.exec(text)?.[2];
+  if (digits === undefined) throw new RequestError(`${name} must be a whole number from an earlier answer`);
+  return Math.min(Number(digits), Number.MAX_SAFE_INTEGER);
+}
+
+const UNIT_MS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+/** Parses a duration such as `1.5s` or `1h30m`, as Go writes them, into whole milliseconds. */
+export function parseDuration(name: string, text: string): number {
+  let ms = 0;
+  const rest = text.replace(/(\d+(?:\.\d+)?|\.\d+)([nuµm]s|[smhd])/gy, (_, number, unit: keyof typeof UNIT_MS) => {
+    ms += Number(number) * UNIT_MS[unit];
+    return "";
+  });
+  if (text === "0" || (text !== "" && rest === "" && ms <= MAX_LEASE_MS)) return Math.ceil(ms);
+  throw new RequestError(`${name} must be a duration with a unit, such as 30s, of at most a year`);
+}
+
+/** Decodes the part of a path that names a key. */
+export function decodeKey(path: string): string | null {
+  try {
+    return decodeURIComponent(path);
+  } catch {
+    return null;
+  }
+}

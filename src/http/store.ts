@@ -1,0 +1,108 @@
+// What the routes of the key-value store share: reads that can wait for a change, and the status of each outcome.
+import type { GetOutcome, KvListing, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
+import { revisionAt } from "../node/state/steps.ts";
+import { outcomeToJson } from "./json.ts";
+import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";
+import { json, TRY_AGAIN } from "./responses.ts";
+import { storeOutcomeToJson } from "./store_json.ts";
+
+/** How long a read or a write may take, in milliseconds. */
+export const TIMEOUT_MS = 5000;
+/** How long `?after=` waits for a change, in milliseconds. Proxies give up after 50 seconds (haproxy) or 60 (nginx). */
+export const LONG_POLL_MS = 45_000;
+
+export interface StoreOptions {
+  readonly client: PaxosClient;
+  /** The local node. */
+  readonly name: string;
+  readonly polls: LongPolls;
+  /** Aborts when the node stops. */
+  readonly stopping: AbortSignal;
+}
+
+export type ReadFailure = Exclude<GetOutcome, { outcome: "value" }>;
+
+export const TOO_MANY_POLLS = `this node has ${MAX_LONG_POLLS} long polls, which is the limit`;
+
+export interface KeyQuery<View> {
+  readonly key: string;
+  readonly prefix: boolean;
+  readonly keysOnly?: boolean;
+  readonly local?: boolean;
+  /** Identifies `render`. Concurrent requests with the same ID share one read and one body, which bounds their memory. */
+  readonly viewId: string;
+  readonly render: (listing: KvListing) => View;
+}
+
+export interface Rendered<View> {
+  readonly outcome: "value";
+  readonly revision: number;
+  readonly nodeInstanceNumber: number;
+  readonly view: View;
+}
+
+export interface Wait {
+  /** The revision that the client has. */
+  readonly after: number;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** Reads a key or a prefix. With `wait`, it first waits for a higher revision. */
+export function readKeys<View>(options: StoreOptions, query: KeyQuery<View>): Promise<Rendered<View> | ReadFailure>;
+export function readKeys<View>(
+  options: StoreOptions,
+  query: KeyQuery<View>,
+  wait: Wait | null,
+): Promise<Rendered<View> | ReadFailure | "timeout" | "busy">;
+export function readKeys<View>(
+  { client, name, polls }: StoreOptions,
+  { key, prefix, keysOnly = false, local = false, viewId, render }: KeyQuery<View>,
+  wait: Wait | null = null,
+): Promise<Rendered<View> | ReadFailure | "timeout" | "busy"> {
+  const readId = JSON.stringify([key, prefix, keysOnly, local, viewId]);
+  const read = async (): Promise<Rendered<View> | ReadFailure> => {
+    const options = { keysOnly, timeoutMs: TIMEOUT_MS, ...(local && { local, node: name }) };
+    const found = await (prefix ? client.kv.list(key, options) : client.kv.get(key, options));
+    if (found.outcome !== "value") return found;
+    const { outcome, revision, nodeInstanceNumber } = found;
+    return { outcome, revision, nodeInstanceNumber, view: render(found) };
+  };
+  if (wait === null) return polls.read(readId, read);
+  // A revision that this cluster has not reached is from another cluster. Waiting for it would hide every change.
+  const isNew = (found: Rendered<View> | ReadFailure) =>
+    found.outcome !== "value" || found.revision > wait.after ||
+    (!local && wait.after > revisionAt(found.nodeInstanceNumber));
+  return polls.until({ key, prefix, readId, read, isNew, ...wait });
+}
+
+export function readFailureResponse(failure: ReadFailure): Response {
+  if (failure.outcome === "unknown") return json(504, failure);
+  return failure.unsupported ? json(501, failure) : json(503, failure, TRY_AGAIN);
+}
+
+/** HTTP status codes for writes that were not chosen. */
+const REFUSED: Readonly<Record<RefusalCause, number>> = {
+  condition: 412,
+  too_large: 413,
+  no_room: 507,
+  refused: 409,
+  busy: 503,
+};
+
+/** `value` is the text that was written, if any. */
+export function writeResponse(
+  { name, stopping }: StoreOptions,
+  outcome: ProposeOutcome,
+  value: string | null = null,
+  headers: Readonly<Record<string, string>> = {},
+): Response {
+  const body = { ...outcomeToJson(value, outcome), ...storeOutcomeToJson(outcome) };
+  if (outcome.outcome === "chosen") return json(200, body, headers);
+  if (outcome.outcome === "unknown") {
+    const reason = "this node was stopped; the value may still be chosen";
+    return json(504, { ...body, node: outcome.node ?? name, ...(stopping.aborted && { reason }) });
+  }
+  const status = outcome.unsupported ? 501 : REFUSED[outcome.cause ?? "refused"];
+  return json(status, body, status === 503 ? TRY_AGAIN : {});
+}

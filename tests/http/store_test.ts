@@ -1,0 +1,153 @@
+// Revisions, prefixes, transactions, leases and binary values over HTTP.
+import { parseDuration, RequestError } from "../../src/http/requests.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { readMetrics } from "./open_metrics.ts";
+import { HttpCluster } from "./service.ts";
+
+async function call(http: HttpCluster, ...request: Parameters<HttpCluster["ask"]>) {
+  const [status, etag, body] = await http.ask(...request);
+  return { status, etag: etag!, json: /^[[{]/.test(body) ? JSON.parse(body) : body };
+}
+
+for (const query of ["", "?binary"]) {
+  systemTest(
+    `only the last of concurrent writers passes If-Match with its own ETag: PUT /values/k${query}`,
+    async () => {
+      await using http = await HttpCluster.start({ master: true });
+      const path = `/values/k${query}`;
+      let hasSharedInstance = false;
+      for (let round = 0; !hasSharedInstance; round++) {
+        assert(round < 100, "no two writes shared an instance");
+        const writes = await Promise.all([..."abcdefgh"].map((body) => call(http, "PUT", path, { body })));
+        hasSharedInstance = new Set(writes.map(({ json }) => json.instance_number)).size < writes.length;
+        assertEquals(new Set(writes.map(({ json }) => json.revision)).size, writes.length);
+        const [last, ...replaced] = writes.sort((a, b) => b.json.revision - a.json.revision);
+        const current = await http.ask("GET", path);
+        assertEquals(current[1], last!.etag);
+        for (const { etag, json } of replaced) {
+          assertEquals((await http.ask("PUT", path, { body: "x", "if-match": etag }))[0], 412);
+          assertEquals((await http.ask("DELETE", `/values/k?cas=${json.revision}`))[0], 412);
+          assertEquals(await http.ask("GET", `/values/k?after=${etag}`), current);
+        }
+        assertEquals((await http.ask("PUT", path, { body: "x", "if-match": last!.etag }))[0], 200);
+      }
+    },
+  );
+}
+
+systemTest("a prefix is listed in order, watched through writes and deletions, and deleted", async () => {
+  await using http = await HttpCluster.start();
+  const list = (after = "") => call(http, "GET", `/values?prefix=app/${after && `&after=${after}`}`, { name: "B" });
+  const keysOf = ({ json }: { json: { key: string }[] }) => json.map(({ key }) => key);
+  const empty = await list();
+  assertEquals([empty.status, empty.json], [200, []]);
+
+  const waiting = list(empty.etag);
+  await http.ask("PUT", "/values/apple", { body: "outside the prefix" });
+  const { json: { revision } } = await call(http, "PUT", "/values/app/b", { body: "2" });
+  assertEquals((await waiting).json, [{ key: "app/b", value: "2", revision, lease: null }]);
+  await http.ask("PUT", "/values/app/a", { body: "1" });
+  const both = await list();
+  assertEquals(keysOf(both), ["app/a", "app/b"]);
+  assertEquals((await http.ask("GET", "/values?prefix=app/", { "if-none-match": both.etag }))[0], 304);
+  assertEquals(await list("999999999999"), both, "a revision from another cluster ends the wait");
+
+  const [, all] = await http.ask("GET", "/values");
+  assertEquals((await http.ask("DELETE", "/values?prefix=app/"))[0], 200);
+  assertEquals(keysOf(await list(both.etag)), []);
+  assertEquals((await call(http, "GET", `/values?after=${all}`)).json, { apple: "outside the prefix" });
+});
+
+systemTest("?cas and /txn write all or nothing", async () => {
+  await using http = await HttpCluster.start();
+  const put = (cas: number) => call(http, "PUT", `/values/a?cas=${cas}`, { body: "1" });
+  const { json: { revision } } = await put(0);
+  assertEquals([(await put(0)).status, (await put(revision + 1)).status], [412, 412]);
+  assertEquals((await call(http, "GET", "/values/a?json")).json, { key: "a", value: "1", revision, lease: null });
+  const move = (ifRevision: number) => {
+    const steps = [{ op: "set", key: "b", value: "1" }, { op: "delete", key: "a", ifRevision }];
+    return call(http, "POST", "/txn", { body: JSON.stringify(steps) });
+  };
+  const { status, json } = await move(revision + 1);
+  assertEquals([status, json.failed_step, json.failure], [412, 1, "mismatch"]);
+  assertEquals((await call(http, "GET", "/values")).json, { a: "1" });
+  assertEquals((await move(revision)).status, 200);
+  assertEquals((await call(http, "GET", "/values")).json, { b: "1" });
+});
+
+systemTest("keys expire with their lease, which can be renewed and revoked", async () => {
+  await using http = await HttpCluster.start();
+  const { json: { lease } } = await call(http, "POST", "/leases?ttl=1h");
+  await http.ask("PUT", `/values/shared?lease=${lease}`, { body: "x" });
+  assertEquals((await call(http, "GET", "/leases")).json, [{ lease, ttl_ms: 3_600_000 }]);
+  const metrics = readMetrics((await http.ask("GET", "/metrics", { accept: "application/openmetrics-text" }))[2]);
+  assertEquals(["keys", "leases", "limit_bytes"].map((name) => metrics.get(`paxos_store_${name}`)), [1, 1, 300_000]);
+  const statuses = [];
+  for (const method of ["PUT", "GET", "DELETE", "PUT", "GET", "DELETE"]) {
+    statuses.push((await http.ask(method, `/leases/${lease}`))[0]);
+  }
+  assertEquals(statuses, [200, 200, 200, 404, 404, 404]);
+  assertEquals((await http.ask("GET", "/values/shared"))[0], 404);
+  assertEquals((await http.ask("PUT", `/values/shared?lease=${lease}`, { "if-none-match": "*" }))[0], 412);
+
+  const sentMs = performance.now();
+  const { etag, json } = await call(http, "PUT", "/values/own?ttl=200ms", { body: "x", "if-none-match": "*" });
+  assertEquals((await http.ask("GET", `/values/own?after=${etag}`, { name: "C" }))[0], 404);
+  assert(performance.now() - sentMs >= 200);
+  assertEquals((await http.ask("PUT", `/leases/${json.lease}`))[0], 404);
+});
+
+systemTest("binary values are opt-in and arrive unchanged", async () => {
+  await using http = await HttpCluster.start();
+  const bytes = Uint8Array.from({ length: 5000 }, (_, index) => index);
+  await (await fetch(http.url("/values/b?binary"), { method: "PUT", body: bytes })).text();
+  assertEquals(await (await fetch(http.url("/values/b?binary", "B"))).bytes(), bytes);
+  const { json: [{ value, base64 }] } = await call(http, "GET", "/values?prefix=");
+  assertEquals([value, base64], [null, bytes.toBase64()]);
+  assertEquals((await http.ask("GET", "/values/b"))[0], 406);
+  assertEquals((await call(http, "GET", "/values")).json, {});
+  assertEquals((await http.ask("PUT", "/values/b", { body: "text", "if-match": "*" }))[0], 200);
+});
+
+systemTest("misplaced parameters and malformed transactions are refused, never ignored", async () => {
+  await using http = await HttpCluster.start();
+  await http.ask("PUT", "/values/k", { body: "kept" });
+  const cases: [request: string, status: number, more?: Record<string, string>][] = [
+    ...["ttl=30", "ttl=0s", "ttl=", "ttl=1s&ttl=2s", "ttl=1s&lease=x", "cas=x", "cas=", "prefix=k", "lease=a b", "json"]
+      .map((query): [string, number] => [`PUT /values/k?${query}`, 400]),
+    ["PUT /values/k?cas=0", 400, { "if-match": "*" }],
+    ["DELETE /values/k?ttl=1s", 400],
+    ["DELETE /values/k?recurse", 400],
+    ["DELETE /values/k?prefix", 400],
+    ["DELETE /values?prefix=", 400],
+    ["DELETE /values?prefix=k&cas=1", 400],
+    ["DELETE /values?prefix=k", 400, { "if-match": '"1"' }],
+    ["PUT /values?prefix=k", 405],
+    ["GET /values/k?prefix", 400],
+    ["GET /values/k?json&binary", 400],
+    ["GET /values?binary", 400],
+    ["GET /values?prefix=k&after=soon", 400],
+    ["GET /txn", 405],
+    ["POST /txn", 400, { body: "[" }],
+    ["POST /txn", 400, { body: '[{"op":"delete","key":"k","ifRevison":1}]' }],
+    ["POST /txn?ttl=1s", 400, { body: '[{"op":"delete","key":"k"}]' }],
+    ["POST /txn", 413, { body: " ".repeat(400_000) }],
+    ["POST /leases", 400],
+    ["PUT /leases/x?ttl=1s", 400],
+    ["DELETE /leases", 405],
+  ];
+  for (const [request, status, more] of cases) {
+    const [method, ...path] = request.split(" ");
+    assertEquals((await http.ask(method!, path.join(" "), more))[0], status, request);
+  }
+  assertEquals((await call(http, "GET", "/values")).json, { k: "kept" });
+});
+
+Deno.test("durations need units, and may combine them", () => {
+  const texts = ["0", "10.0s", "15000ms", "1h30m", ".5s", "1µs", "2d"];
+  assertEquals(texts.map((text) => parseDuration("it", text)), [0, 10_000, 15_000, 5_400_000, 500, 1, 172_800_000]);
+  for (const text of ["", "5", "-1s", "s", "1s ", "x1s", "1e3s", "400d"]) {
+    assertThrows(() => parseDuration("it", text), RequestError, "must be a duration");
+  }
+});
