@@ -1,3 +1,4 @@
+import { CONSUL_API } from "../../src/consul/api.ts";
 import { EventFeed } from "../../src/http/event_feed.ts";
 import { type HttpOptions, HttpService } from "../../src/http/http_service.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
@@ -30,7 +31,7 @@ export class HttpCluster implements AsyncDisposable {
     );
     for (const name of names) {
       const [observed, feed, address] = [servers.running.get(name)!, new EventFeed(name), { host, port: 0 }];
-      const own = { address, name, configuration, observed, feed, mayWrite };
+      const own = { address, name, configuration, observed, feed, mayWrite, adapter: CONSUL_API };
       cluster.#services.set(name, await HttpService.start({ ...own, ...more }));
     }
     return cluster;
@@ -38,6 +39,11 @@ export class HttpCluster implements AsyncDisposable {
 
   url(path: string, name = "A"): string {
     return this.#services.get(name)!.url.replace("0.0.0.0", "127.0.0.1") + path;
+  }
+
+  /** The base URLs of A, B and C. */
+  get urls(): readonly [string, string, string] {
+    return [this.url("", "A"), this.url("", "B"), this.url("", "C")];
   }
 
   /** Sends a request, by default to node A. */

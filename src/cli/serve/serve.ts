@@ -109,7 +109,8 @@ async function runNode(
   const httpAddress = given.http === undefined ? null : parseHttpAddress(given.http);
   const access = httpAccess(given);
   // Imported lazily, so that a node without HTTP spends no memory on the HTTP and client code.
-  const httpModule = httpAddress && await import("../../http/http_service.ts");
+  const httpModule = httpAddress &&
+    { ...await import("../../http/http_service.ts"), ...await import("../../consul/api.ts") };
   const output = new LogWriter((text) => terminal.write(text));
   // Redirected text logs get timestamps. JSON lines already have them.
   const hasTimestamps = format === "text" && !terminal.isInteractive;
@@ -144,8 +145,8 @@ async function runNode(
     if (httpAddress !== null) {
       const mayWrite = configuration.secretFile === undefined || given["http-write"];
       const options = { name, configuration, observed: server, feed, mayWrite, warn, ...access };
-      const { HttpService } = httpModule!;
-      http = await HttpService.start({ address: httpAddress, ...options });
+      const { HttpService, CONSUL_API } = httpModule!;
+      http = await HttpService.start({ address: httpAddress, adapter: CONSUL_API, ...options });
       print(format === "json" ? logLine(name, "http", { url: http.url }) : `serves HTTP on ${http.url}`);
     }
   } catch (error) {

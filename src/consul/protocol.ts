@@ -1,0 +1,103 @@
+// The conventions that all of Consul's routes share: indexes, blocking queries, errors and JSON.
+import type { KvEntry, KvStep, KvWriteOutcome } from "../client/client.ts";
+import { encodeValue } from "../client/kv/encoding.ts";
+import { parseDuration, parseJson, parseNumber, RequestError, validate } from "../http/requests.ts";
+import { type Body, HEADERS, withBody } from "../http/responses.ts";
+import {
+  type KeyQuery,
+  type ReadFailure,
+  readKeys,
+  type StoreOptions,
+  TIMEOUT_MS,
+  TOO_MANY_POLLS,
+  type Wait,
+} from "../http/store.ts";
+import { steps as stepsShape } from "../wire/store_shapes.ts";
+
+const DEFAULT_WAIT_MS = 5 * 60_000;
+const MAX_WAIT_MS = 10 * 60_000;
+
+/** The answer to a read. A string is JSON. */
+export interface View {
+  readonly status: number;
+  readonly body: Body | null;
+}
+
+/** Returns the parameters of a blocking query; `null` if the request is not one. */
+export function waitOf({ signal }: Request, query: URLSearchParams): Wait | null {
+  const after = parseNumber("?index", query.get("index") || "0");
+  const timeoutMs = parseDuration("?wait", query.get("wait") || "0") || DEFAULT_WAIT_MS;
+  return after === 0 ? null : { after, timeoutMs: Math.min(timeoutMs, MAX_WAIT_MS), signal };
+}
+
+/** Reads keys linearizably, whatever consistency mode the client asks for. */
+export async function read(options: StoreOptions, query: KeyQuery<View>, wait: Wait | null = null): Promise<Response> {
+  let found = await readKeys(options, query, wait);
+  if (found === "busy") throw new RequestError(TOO_MANY_POLLS, 500);
+  if (wait?.signal.aborted) throw new RequestError("the client disconnected", 500);
+  // Reading again keeps a node that was cut off meanwhile from confirming an old value.
+  if (found === "timeout") found = await readKeys(options, query);
+  if (found.outcome !== "value") throw failureOf(found);
+  return respond(found.view, found.revision);
+}
+
+export function respond({ status, body }: View, index: number): Response {
+  const headers = { "x-consul-index": `${index}`, "x-consul-knownleader": "true", "x-consul-lastcontact": "0" };
+  if (body === null) return new Response(null, { status, headers: { ...HEADERS, ...headers } });
+  const type = typeof body === "string" ? "application/json" : "application/octet-stream";
+  return withBody(status, body, { ...headers, "content-type": type });
+}
+
+/** Sent without a newline, because some clients compare the text. */
+export function booleanResponse(value: boolean): Response {
+  return withBody(200, `${value}`, { "content-type": "application/json" });
+}
+
+export type Committed = Extract<KvWriteOutcome, { outcome: "chosen" | "not_chosen" }>;
+
+/** Returns only if the steps were chosen or one of their conditions failed, so that `false` is always definite. */
+export async function commit({ client }: StoreOptions, steps: readonly KvStep[]): Promise<Committed> {
+  const encoded = steps.map((step) => step.op === "set" ? { ...step, ...encodeValue(step.value) } : step);
+  validate("operation", stepsShape, encoded);
+  const outcome = await client.kv.txn(encoded, { timeoutMs: TIMEOUT_MS });
+  if (outcome.outcome === "chosen" || (outcome.outcome === "not_chosen" && outcome.failure !== undefined)) {
+    return outcome;
+  }
+  throw failureOf(outcome);
+}
+
+export function failureOf(failure: ReadFailure | Exclude<KvWriteOutcome, { outcome: "chosen" }>): RequestError {
+  if (failure.outcome === "unknown") return new RequestError(`the outcome is unknown: ${failure.reason}`, 500);
+  const status = failure.cause === "too_large" ? 413 : failure.cause === "no_room" ? 507 : 500;
+  return new RequestError(failure.reason, failure.unsupported ? 501 : status);
+}
+
+/** `JSON.rawJSON` is missing from TypeScript's library. */
+const { rawJSON } = JSON as unknown as { rawJSON: (text: string) => unknown };
+
+/** Flags have 64 bits, which a JavaScript number would round. */
+export function flagsToJson(flags = "0"): unknown {
+  return rawJSON(flags);
+}
+
+export function pairOf({ key, bytes, flags, lease, lockIndex = 0, createRevision, revision }: KvEntry): object {
+  return {
+    LockIndex: lockIndex,
+    Key: key,
+    Flags: flagsToJson(flags),
+    Value: bytes.length === 0 ? null : bytes.toBase64(),
+    Session: lease,
+    CreateIndex: createRevision,
+    ModifyIndex: revision,
+  };
+}
+
+/** Parses JSON as Go does: names in any case, and `null` as absent. Names become lower case, and flags become text. */
+export function parseBody(body: Uint8Array): unknown {
+  return parseJson(body, (name: string, value: unknown, context?: { source?: string }) => {
+    if (typeof value === "number" && name.toLowerCase() === "flags") return context!.source;
+    if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+    const fields = Object.entries(value).filter(([, field]) => field !== null);
+    return Object.fromEntries(fields.map(([name, field]) => [name.toLowerCase(), field]));
+  });
+}

@@ -1,0 +1,136 @@
+// `/v1/session/`. A session is a lease of the native store.
+import type { KeyLease } from "../client/client.ts";
+import { bodyOf, decodeKey, parseDuration, RequestError, validate } from "../http/requests.ts";
+import { json, notAllowed, text } from "../http/responses.ts";
+import { type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
+import type { Route } from "../http/store_routes.ts";
+import { ALL_VALUES } from "../node/state/values.ts";
+import { listOf, oneOf, record, type Shape, text as textShape, whole } from "../wire/shapes.ts";
+import { leaseId } from "../wire/store_shapes.ts";
+import { booleanResponse, commit, failureOf, parseBody, respond, waitOf } from "./protocol.ts";
+
+/** Consul ends a session after twice its TTL. Patroni relies on that: it asks for half the time that it needs. */
+const TTL_FACTOR = 2;
+const MAX_TTL_MS = 24 * 3_600_000;
+const MAX_LOCK_DELAY_MS = 60_000;
+/** Leases wake no watchers, so a blocking query on sessions reads again at this interval. */
+const POLL_MS = 1000;
+/** Consul's default check. It is accepted, but nothing here makes it fail. */
+const NODE_CHECK = "serfHealth";
+
+const noChecksBut = (...allowed: string[]): Shape =>
+  listOf((check) => allowed.includes(check as string) ? null : " names a health check, which paxos lacks: use a TTL");
+const SETTINGS = record({}, {
+  name: textShape(200),
+  node: textShape(100),
+  ttl: textShape(40),
+  lockdelay: (json) => typeof json === "string" ? null : whole()(json),
+  behavior: oneOf("", "release", "delete"),
+  checks: noChecksBut(NODE_CHECK),
+  nodechecks: noChecksBut(NODE_CHECK),
+  servicechecks: noChecksBut(),
+}, "remove");
+
+interface Settings {
+  readonly name?: string;
+  readonly node?: string;
+  readonly ttl?: string;
+  readonly lockdelay?: string | number;
+  readonly behavior?: "" | "release" | "delete";
+}
+
+export const sessionRoute: Route = async (options, request, { pathname, searchParams: query }, refusal) => {
+  const [, action, argument = ""] = /^\/v1\/session\/(?:(create|list|renew|destroy|info|node)(?:\/(.*))?$)?/.exec(
+    pathname,
+  )!;
+  if (action === undefined) return text(404, "use create, renew/ID, destroy/ID, info/ID, node/NAME or list");
+  const method = ["list", "info", "node"].includes(action) ? "GET" : "PUT";
+  if (request.method !== method) return notAllowed(method);
+  if (method === "PUT" && refusal !== null) return refusal;
+  if (action === "create") return await create(options, await bodyOf(request));
+  if (action === "list") return await list(options, {}, waitOf(request, query));
+  if (action === "node") return await list(options, { node: decodeKey(argument) ?? argument }, waitOf(request, query));
+  const lease = validate<string>("the session ID", leaseId, argument);
+  if (action === "info") return await list(options, { lease }, waitOf(request, query));
+  if (action === "destroy") {
+    await commit(options, [{ op: "revoke", lease }]);
+    return booleanResponse(true);
+  }
+  const renewed = await commit(options, [{ op: "renew", lease }]);
+  const body = renewed.outcome === "chosen" ? (await readSessions(options, { lease })()).body : "[]";
+  if (body === "[]") return text(404, `Session id '${lease}' not found`);
+  return text(200, body, { "content-type": "application/json" });
+};
+
+async function create(options: StoreOptions, body: Uint8Array): Promise<Response> {
+  const settings = validate<Settings>("session", SETTINGS, body.length === 0 ? {} : parseBody(body));
+  const { name = "", node, ttl = "", lockdelay = "15s", behavior } = settings;
+  const ttlMs = parseDuration("TTL", ttl || "0");
+  if (ttlMs > MAX_TTL_MS) throw new RequestError("Invalid Session TTL: it must be at most 24h");
+  // Consul takes a small number as seconds, and a large one as nanoseconds.
+  const delay = typeof lockdelay === "string" ? lockdelay : `${lockdelay}${lockdelay < 1000 ? "s" : "ns"}`;
+  const lease = crypto.randomUUID();
+  const outcome = await commit(options, [{
+    op: "grant",
+    lease,
+    name,
+    note: `consul ${ttl} ${node || options.name}`,
+    behavior: behavior || "release",
+    lockDelayMs: Math.min(parseDuration("LockDelay", delay), MAX_LOCK_DELAY_MS),
+    ...(ttlMs > 0 && { ttlMs: TTL_FACTOR * ttlMs }),
+  }]);
+  if (outcome.outcome !== "chosen") throw failureOf(outcome);
+  return json(200, { ID: lease });
+}
+
+interface Filter {
+  readonly lease?: string;
+  readonly node?: string;
+}
+
+async function list(options: StoreOptions, filter: Filter, wait: Wait | null): Promise<Response> {
+  const { polls, stopping } = options;
+  const [readId, read] = [`sessions ${JSON.stringify(filter)}`, readSessions(options, filter)];
+  const deadlineMs = performance.now() + (wait?.timeoutMs ?? 0);
+  while (wait !== null && !wait.signal.aborted && !stopping.aborted && performance.now() < deadlineMs) {
+    const timeoutMs = Math.min(POLL_MS, deadlineMs - performance.now());
+    // No write has this key, so only the timeout ends the wait. It still counts towards the limit on long polls.
+    const poll = { key: ALL_VALUES, readId, read, timeoutMs, signal: wait.signal };
+    const found = await polls.until({ ...poll, isNew: ({ index }) => index !== wait.after });
+    if (found === "busy") throw new RequestError(TOO_MANY_POLLS, 500);
+    if (found !== "timeout") break;
+  }
+  const { body, index } = await polls.read(readId, read);
+  return respond({ status: 200, body }, index);
+}
+
+function readSessions(
+  { client }: StoreOptions,
+  { node, ...only }: Filter,
+): () => Promise<{ body: string; index: number }> {
+  return async () => {
+    const found = await client.kv.leases({ ...only, timeoutMs: TIMEOUT_MS });
+    if (found.outcome !== "value") throw failureOf(found);
+    const sessions = found.leases.map(sessionOf).filter(({ Node }) => node === undefined || Node === node);
+    return { body: JSON.stringify(sessions), index: found.revision };
+  };
+}
+
+function sessionOf(lease: KeyLease): Record<string, unknown> {
+  const { id, name = "", note = "", ttlMs, behavior = "delete", lockDelayMs = 0, createRevision } = lease;
+  // Leases of the native API have no such note.
+  const [, ttl = ttlMs === undefined ? "" : `${ttlMs / TTL_FACTOR}ms`, node = ""] = /^consul (\S*) (.*)$/s.exec(note) ??
+    [];
+  return {
+    ID: id,
+    Name: name,
+    Node: node,
+    LockDelay: lockDelayMs * 1e6,
+    Behavior: behavior,
+    TTL: ttl,
+    NodeChecks: [],
+    ServiceChecks: null,
+    CreateIndex: createRevision,
+    ModifyIndex: createRevision,
+  };
+}

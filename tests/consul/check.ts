@@ -1,0 +1,30 @@
+// `deno task consul [PARTITIONS]`: runs every real client in both modes, and measures Patroni's failover. Needs root.
+import { HttpCluster } from "../http/service.ts";
+import { SCENARIOS } from "./clients.ts";
+import { patroniFaults } from "./patroni.ts";
+import { all } from "./programs.ts";
+
+const partitions = Number(Deno.args[0] ?? 10);
+if (!Number.isInteger(partitions) || partitions < 1) {
+  console.error("error: give the number of partitions, as in: deno task consul 10");
+  Deno.exit(2);
+}
+
+function range(seconds: number[]): string {
+  const at = (index: number) => seconds.toSorted((a, b) => a - b)[index]!;
+  const middle = (seconds.length - 1) / 2;
+  const median = (at(Math.floor(middle)) + at(Math.ceil(middle))) / 2;
+  return `${at(0).toFixed(1)} to ${at(seconds.length - 1).toFixed(1)} s, median ${median.toFixed(1)} s`;
+}
+
+await all([false, true].map(async (master) => {
+  const log = (text: string) => console.log(`${master ? "master" : "plain "}  ${text}`);
+  for (const { name, run } of SCENARIOS) {
+    await using http = await HttpCluster.start({ master });
+    await run(http.urls);
+    log(name);
+  }
+  const failovers = await patroniFaults(master, partitions, log);
+  log(`last write on the old primary:  ${range(failovers.map(({ lastWrite }) => lastWrite))}`);
+  log(`first write on the new primary: ${range(failovers.map(({ firstWrite }) => firstWrite))}`);
+}));

@@ -1,0 +1,30 @@
+// Real Consul clients against paxos, and paxos against real Consul.
+import { assertEquals } from "../assert.ts";
+import { HttpCluster } from "../http/service.ts";
+import { longTest } from "../permissions.ts";
+import { SCENARIOS } from "./clients.ts";
+import { transcript } from "./differential.ts";
+import { all, startConsul } from "./programs.ts";
+
+for (const { name, needs, run } of SCENARIOS) {
+  longTest(`${name}, with and without a master`, async () => {
+    await all([false, true].map(async (master) => {
+      await using http = await HttpCluster.start({ master });
+      await run(http.urls);
+    }));
+  }, { needs });
+}
+
+longTest("random requests get the same answers from paxos and from Consul", async () => {
+  const seeds = Number(Deno.env.get("PAXOS_SEEDS") ?? 10);
+  await using consul = await startConsul();
+  await using plain = await HttpCluster.start();
+  await using master = await HttpCluster.start({ master: true });
+  for (let seed = 1; seed <= seeds; seed++) {
+    const servers = [[consul.url], plain.urls, master.urls];
+    const [expected, ...actual] = await all(servers.map((urls) => transcript(urls, seed, 100)));
+    for (const [at, entry] of expected!.entries()) {
+      for (const entries of actual) assertEquals(entries[at], entry, `seed ${seed}, request ${at}`);
+    }
+  }
+}, { needs: ["consul"] });

@@ -1,0 +1,111 @@
+// Runs third-party programs in a temporary directory, with update checks and proxies off.
+import { assert } from "../assert.ts";
+import { ReservedPorts } from "../support/ports.ts";
+
+export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** Polls until the condition holds. An exception counts as false. */
+export async function until(what: string, holds: () => unknown, timeoutMs = 60_000): Promise<void> {
+  const deadlineMs = performance.now() + timeoutMs;
+  while (!await Promise.try(holds).catch(() => false)) {
+    assert(performance.now() < deadlineMs, `timed out after ${timeoutMs} ms waiting until ${what}`);
+    await sleep(100);
+  }
+}
+
+/** Like `Promise.all`, but lets every task clean up before it rejects. */
+export async function all<T>(tasks: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(tasks);
+  return await Promise.all(tasks);
+}
+
+/** Disposal kills the programs and removes the directory. */
+export class Programs implements AsyncDisposable {
+  readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-consul-" });
+  readonly #running = new Set<Deno.ChildProcess>();
+
+  /** Resolves when the program exits. It is killed after `timeoutMs`. */
+  async start(line: readonly string[], timeoutMs = 120_000): Promise<{ code: number; output: string }> {
+    const [command, ...args] = line;
+    const env = { PATH: Deno.env.get("PATH")!, HOME: this.directory, CHECKPOINT_DISABLE: "1", NO_COLOR: "1" };
+    const options = { args, env, clearEnv: true, cwd: this.directory };
+    const child = new Deno.Command(command!, { ...options, stdin: "null", stdout: "piped", stderr: "piped" }).spawn();
+    this.#running.add(child);
+    const timer = setTimeout(() => child.kill("SIGKILL"), timeoutMs);
+    const texts = Promise.all([child.stdout.text(), child.stderr.text()]);
+    const { code } = await child.status;
+    clearTimeout(timer);
+    this.#running.delete(child);
+    return { code, output: (await texts).join("").trim() };
+  }
+
+  /** Returns the output of a program that must succeed. */
+  async run(...line: string[]): Promise<string> {
+    const { code, output } = await this.start(line);
+    assert(code === 0, `${line.join(" ")} exited with code ${code}:\n${output}`);
+    return output;
+  }
+
+  write(name: string, content: string | Uint8Array): void {
+    Deno.writeFileSync(
+      `${this.directory}/${name}`,
+      typeof content === "string" ? new TextEncoder().encode(content) : content,
+    );
+  }
+
+  read(name: string): string {
+    return Deno.readTextFileSync(`${this.directory}/${name}`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const child of this.#running) child.kill("SIGKILL");
+    await Promise.all(Array.from(this.#running, ({ status }) => status));
+    Deno.removeSync(this.directory, { recursive: true });
+  }
+}
+
+/** Starts `consul agent -dev` on loopback, as the reference. */
+export async function startConsul(): Promise<AsyncDisposable & { readonly url: string }> {
+  await using stack = new AsyncDisposableStack();
+  const [http, server] = stack.use(new ReservedPorts(2, "tcp")).ports;
+  // Gossip needs both protocols, so its port cannot stay reserved.
+  const gossip = new ReservedPorts(1, "tcp");
+  const programs = stack.use(new Programs());
+  programs.write(
+    "consul.json",
+    JSON.stringify({
+      node_name: "A",
+      bind_addr: "127.0.0.1",
+      client_addr: "127.0.0.1",
+      disable_update_check: true,
+      log_level: "error",
+      connect: { enabled: false },
+      ports: { http, server, serf_lan: gossip.ports[0], serf_wan: -1, dns: -1, grpc: -1 },
+    }),
+  );
+  gossip[Symbol.dispose]();
+  programs.start(["consul", "agent", "-dev", "-config-file", "consul.json"], 3_600_000);
+  const url = `http://127.0.0.1:${http}`;
+  // Sessions need the node's health check.
+  await until("Consul is ready", async () => (await (await fetch(`${url}/v1/health/node/A`)).json()).length > 0);
+  const owned = stack.move();
+  return { url, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+}
+
+export interface Answer {
+  readonly status: number;
+  readonly index: number;
+  readonly text: string;
+  // deno-lint-ignore no-explicit-any
+  readonly json: any;
+}
+
+/** Sends a request to the Consul API. A body other than text or bytes is sent as JSON. */
+export async function ask(url: string, method: string, path: string, body?: unknown): Promise<Answer> {
+  const isRaw = body === undefined || typeof body === "string" || body instanceof Uint8Array;
+  const response = await fetch(`${url}/v1/${path}`, { method, body: isRaw ? body as BodyInit : JSON.stringify(body) });
+  const { status, headers } = response;
+  const text = await response.text();
+  const json = headers.get("content-type") === "application/json" ? JSON.parse(text) : undefined;
+  return { status, index: Number(headers.get("x-consul-index")), text, json };
+}
