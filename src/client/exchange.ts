@@ -152,6 +152,10 @@ export class Exchange {
           };
           return this.#watchSecrets();
         }
+        // Watches are silent by design, and surveys must not cause further surveys.
+        const isLate = pending.sent >= MAX_UNANSWERED && request.operation !== "watch" &&
+          request.operation !== "status";
+        if (isLate) this.options.tracker.doubt();
         this.#sendSoon(pending);
         // Cap the delay, so that even a slow node gets a retry before the deadline.
         const retryDelayMs = this.timing.retryDelayMs(node, work, pending.sent + 1, timeoutMs / 2);

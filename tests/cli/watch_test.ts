@@ -2,7 +2,7 @@
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { join } from "../../src/platform/paths.ts";
 import { assertEquals } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
@@ -49,6 +49,23 @@ systemTest("watch runs a command for the newest value, one run at a time, until 
   const idle = paxos(later, new FakeTerminal());
   await set("again");
   assertEquals((await idle).code, 8);
+});
+
+longTest("watch follows its configuration file to a new cluster at other addresses", async () => {
+  const [old, moved] = [await bootstrap(), await bootstrap()];
+  await using _ = moved.servers;
+  const file = join(moved.servers.directory, "runs");
+  const config = join(moved.servers.directory, "watcher.json");
+  Deno.copyFileSync(old.config, config);
+  Deno.writeTextFileSync(file, "");
+  await (await old.servers.client()).propose("db-1");
+  await (await moved.servers.client()).propose("db-2");
+  const script = `cat >> "${file}"; ! grep -q db-2 "${file}"`;
+  const watching = paxos(["watch", "--config", config, "--", "sh", "-c", script]);
+  while (Deno.readTextFileSync(file) === "") await new Promise((resolve) => setTimeout(resolve, 10));
+  Deno.copyFileSync(moved.config, config);
+  await old.servers[Symbol.asyncDispose]();
+  assertEquals([(await watching).code, Deno.readTextFileSync(file)], [1, "db-1db-2"]);
 });
 
 systemTest("watch exits as soon as its output pipe closes, without waiting for a change", async () => {

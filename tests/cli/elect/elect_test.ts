@@ -221,6 +221,16 @@ systemTest(
   },
 );
 
+systemTest("elect without --key warns before it replaces the unnamed value", async () => {
+  await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
+  await cluster.start();
+  assertEquals((await cluster.client.propose("my data", { timeoutMs: 30_000 })).outcome, "chosen");
+  const elect = (...options: string[]) => cluster.paxos("elect", "--wait", "0", ...options, "--", "true");
+  const [unnamed, named] = await Promise.all([elect(), elect("--key", "web")]);
+  assertMatch(unnamed.stderr, /warning: without --key, elect replaces the unnamed value "my data"/);
+  assertEquals([unnamed.code, named.code, named.stderr.includes("warning")], [124, 0, false]);
+});
+
 Deno.test("elect exits with code 2 on a missing command, an invalid duration or an oversized name", async () => {
   for (
     const [args, message] of [
