@@ -23,6 +23,7 @@ import {
   STORM_MS,
 } from "./faults/fault_profile.ts";
 import type { Scheduler } from "./world/scheduler.ts";
+import { type StoreCall, StoreWorkload } from "./store_workload.ts";
 import type { Genes, StormResult, Subject } from "./subject.ts";
 import { World } from "./world/world.ts";
 
@@ -46,6 +47,7 @@ type Item =
   | { readonly kind: "due"; readonly node: string; readonly name: string; readonly ticket: number }
   | { readonly kind: "fault"; readonly fault: Fault; readonly generation: number }
   | FollowUp
+  | StoreCall
   | { readonly kind: "plan"; readonly call: Extract<WorldEvent, { kind: "call" }>; readonly generation: number }
   | {
     readonly kind: "wait";
@@ -72,6 +74,7 @@ export class Storm implements Scheduler {
   #generation = 0;
   #targeting: LeaseTargeting | null;
   readonly #commands: CustomCommands;
+  readonly #workload: StoreWorkload;
 
   /** `observe` is called for each event. */
   constructor(
@@ -110,6 +113,7 @@ export class Storm implements Scheduler {
       scheduler: this,
     });
     this.#commands = new CustomCommands(this.world, subject, genes.seed);
+    this.#workload = new StoreWorkload(this.world, (atMs, item) => this.#queue.add(atMs, item));
     this.#injector = new FaultInjector(
       this.world,
       this.stormMs,
@@ -181,6 +185,7 @@ export class Storm implements Scheduler {
     for (const { atMs, fault } of [...faults, ...changes, ...powerCuts, ...stops, ...lost, ...extra]) {
       this.#queue.add(atMs, { kind: "fault", fault, generation });
     }
+    if (this.subject.faults?.includes("store")) this.#workload.plan(seed, span);
     for (const { atMs, node, operation } of calls) {
       this.#queue.add(atMs, { kind: "plan", call: { kind: "call", client: 0, operation, node }, generation });
     }
@@ -220,6 +225,8 @@ export class Storm implements Scheduler {
         return this.#injector.rollBack(item.node, atMs);
       case "discard_corrupt":
         return this.#injector.discardCorruptFile(item.node, atMs);
+      case "store_call":
+        return this.#workload.call(item, atMs);
       case "plan":
         if (item.generation === this.#generation) this.#call(item.call, atMs);
         return;

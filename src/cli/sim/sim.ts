@@ -49,7 +49,7 @@ const DESCRIPTION = {
     "nodes N": "number of initial members, 3 to 7 (default: random for each storm)",
     master: "run nodes with a master and clock drift",
     "faults LIST":
-      "add rarer faults, separated by commas: clocks (clock jumps), copies (state files restored from older copies), " +
+      "add rarer faults, separated by commas: store (transactions and expiring keys), clocks (clock jumps), copies (state files restored from older copies), " +
       "files (configurations disagree on the initial members), versions (some nodes start on protocol version 1 and are upgraded)",
     "list-bugs": "list the bugs that --bug can plant",
     "bug BUG": "plant this bug, and show what goes wrong",

@@ -9,6 +9,7 @@ import { PROMISE_BUGS } from "./promises.ts";
 import { QUORUM_BUGS } from "./quorums.ts";
 import { READ_BUGS } from "./reads.ts";
 import { SESSION_BUGS } from "./sessions.ts";
+import { STORE_BUGS } from "./store.ts";
 import { VERSION_BUGS } from "./versions.ts";
 
 /** All planted bugs, sorted by name. */
@@ -23,6 +24,7 @@ export const BUGS: readonly Bug[] = [
   ...READ_BUGS,
   ...MEMBER_BUGS,
   ...MODE_BUGS,
+  ...STORE_BUGS,
   ...VERSION_BUGS,
 ].sort((a, b) => a.name < b.name ? -1 : 1);
 

@@ -6,11 +6,12 @@ import { ExactlyOnceChecker } from "./exactly_once.ts";
 import { MastershipChecker } from "./mastership.ts";
 import { PromiseChecker } from "./promises.ts";
 import { ProposalChecker } from "./proposals.ts";
+import { StoreChecker } from "./store.ts";
 import type { TrueChain } from "./true_chain.ts";
 import { ValidityChecker } from "./validity.ts";
 import { VersionChecker } from "./versions.ts";
 
-/** Returns the checkers that run on every step. `repeats` allows two clients to send the same value. */
+/** Returns the checkers that run on every step. `repeats` is for custom state machines, whose clients may send equal values. */
 export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
   return [
     new AgreementChecker(chain),
@@ -22,5 +23,6 @@ export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
     new MastershipChecker(),
     new VersionChecker(chain),
     new ExplanationChecker(),
+    ...(repeats ? [] : [new StoreChecker(chain)]),
   ];
 }

@@ -2,6 +2,7 @@ import type { MemberList } from "../../node/membership/members.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
+import type { ClientRequest } from "../../node/requests.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running, Witness } from "./checker.ts";
 import { textOf } from "./true_chain.ts";
@@ -104,6 +105,10 @@ export class ApartChecker implements Checker {
   }
 
   /** Records a proposal in every cluster, since a client may contact any node. */
+  requested(request: ClientRequest): void {
+    if (request.operation === "propose" && request.update.value !== null) this.proposed(request.update.value);
+  }
+
   proposed(value: string): void {
     this.#notifyAll((checker) => checker.proposed?.(value));
   }

@@ -2,6 +2,7 @@ import type { Snapshot } from "../../node/state/chain_state.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../node/requests.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import type { Violation } from "../world/events.ts";
 
@@ -28,7 +29,7 @@ export interface Checker {
   /** Called when a node sends a message. Everything that the message reveals must be durable. */
   sent?(name: string, message: PeerMessage): Violation | null;
   /** Called when a node announces a decision. */
-  announced?(witness: Witness, effect: Effect): Violation | null;
+  announced?(witness: Witness, effect: Effect, nowMs?: number): Violation | null;
   /** Called when a state of a node has become durable. */
   saved?(name: string, state: NodeState): Violation | null;
   /** Called when a node has crashed after a save, before it could send anything. */
@@ -39,4 +40,8 @@ export interface Checker {
   lost?(name: string): void;
   /** Called when a client proposes a value. */
   proposed?(value: string): void;
+  /** Called for each `request` event. */
+  requested?(request: ClientRequest, nowMs: number): void;
+  /** Called when a node sends a response. */
+  answered?(response: ClientResponse): Violation | null;
 }

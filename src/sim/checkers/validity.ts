@@ -1,4 +1,5 @@
 import type { Effect } from "../../node/ports.ts";
+import type { ClientRequest } from "../../node/requests.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 
@@ -8,6 +9,10 @@ export class ValidityChecker implements Checker {
 
   proposed(value: string): void {
     this.#proposed.add(value);
+  }
+
+  requested(request: ClientRequest): void {
+    if (request.operation === "propose" && request.update.value !== null) this.proposed(request.update.value);
   }
 
   announced({ name }: Witness, effect: Effect): Violation | null {

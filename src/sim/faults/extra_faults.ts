@@ -10,11 +10,12 @@ import type { Plan, Span } from "./fault_profile.ts";
  * - `clocks`: wall clocks jump and hosts are suspended.
  * - `copies`: state files are rolled back to older copies.
  * - `files`: configurations temporarily disagree about the initial members.
+ * - `store`: further clients use transactions, prefix reads and key leases.
  * - `versions`: nodes start at protocol version 1, are upgraded, and are sometimes downgraded.
  */
-export type ExtraFault = "clocks" | "copies" | "files" | "versions";
+export type ExtraFault = "clocks" | "copies" | "files" | "store" | "versions";
 
-export const EXTRA_FAULTS: readonly ExtraFault[] = ["clocks", "copies", "files", "versions"];
+export const EXTRA_FAULTS: readonly ExtraFault[] = ["clocks", "copies", "files", "store", "versions"];
 
 /** Typical sizes of a wall-clock jump. */
 const JUMPS_MS = [25, 300, 3000, 3_600_000];

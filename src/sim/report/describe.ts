@@ -86,6 +86,8 @@ export function describeAct(act: Act): string {
       return `${act.node} joins with an empty disk`;
     case "call":
       return `client ${act.client} asks ${act.node} ${describeOperation(act.operation)}`;
+    case "request":
+      return `an application sends ${act.node} a ${describeRequest(act.request)}`;
     case "retry":
       return `client ${act.client} asks again, now ${act.node}`;
     case "give_up":
@@ -197,7 +199,10 @@ function describeLease(view: LeaseView): string {
 function describeRequest(request: ClientRequest): string {
   switch (request.operation) {
     case "propose":
+      if (request.update.steps) return describeEntry({ updates: [request.update] });
       return `request to set ${describeWrite(request.update)}`;
+    case "list":
+      return `request to list ${request.key}`;
     case "remove":
       return `request to remove ${request.member}`;
     default:
@@ -225,7 +230,7 @@ function describeAccepted(id: ProposalId | null, entry: Entry | null): string {
 /** Example: `value "x"`. A user-defined state is shown as JSON. */
 function describeMachine(machine: unknown): string {
   const values = Array.isArray(machine) ? machine as NamedValue[] : null;
-  if (values?.every((value) => Array.isArray(value) && value.length === 3)) {
+  if (values?.every((value) => Array.isArray(value) && typeof value[1] === "string" && value.length >= 3)) {
     const named = values.map(([key, value]) => `${key === "" ? "value" : `${key} =`} ${describeValue(value)}`);
     return named.length === 0 ? "no value" : named.join(", ");
   }

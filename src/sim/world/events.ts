@@ -1,4 +1,5 @@
 // A run is a list of these events. Storms generate it, the shrinker minimizes it, and the lab replays it.
+import type { ClientRequest } from "../../node/requests.ts";
 import type { ClientOperation } from "../checkers/history.ts";
 import type { Program } from "./protocol_v1.ts";
 
@@ -56,6 +57,8 @@ export type WorldEvent =
   | { readonly kind: "remove"; readonly node: string; readonly member: string }
   /** A host with an empty disk joins under the name of the node. */
   | { readonly kind: "join"; readonly node: string }
+  /** A client that does not wait for answers sends a request to the key-value store. */
+  | { readonly kind: "request"; readonly node: string; readonly request: ClientRequest }
   /** An idle client sends a request to a node. */
   | { readonly kind: "call"; readonly client: number; readonly operation: ClientOperation; readonly node: string }
   /** A client resends its request to this node. */

@@ -154,6 +154,10 @@ export class World {
         this.#transmit("operator", host.name, "requests", requests(request));
         return true;
       }
+      case "request":
+        this.#check((checker) => checker.requested?.(event.request, this.nowMs));
+        this.#transmit("application", host.name, "requests", requests(event.request));
+        return true;
       case "resume":
         if (!host.paused) return false;
         this.#delayTimers(host.name, host.wake());
@@ -288,8 +292,10 @@ export class World {
         }
         this.#transmit(node, to, typeOf(message), last.content);
       },
-      respond: (to, response) =>
-        this.#transmit(node, to, "responses", { kind: "responses", cluster: CLUSTER, responses: [response] }),
+      respond: (to, response) => {
+        this.#check((checker) => checker.answered?.(response));
+        this.#transmit(node, to, "responses", { kind: "responses", cluster: CLUSTER, responses: [response] });
+      },
       setTimer: (name, delayMs, fire) => {
         const dueMs = this.nowMs + delayMs / this.hosts.get(node)!.clockRate;
         const timer = { dueMs, ticket: this.#nextId++, fire };
@@ -301,7 +307,7 @@ export class World {
         const host = this.hosts.get(node)!;
         const { instanceNumber, state } = host.node!;
         const witness = { name: node, instanceNumber, snapshot: state.save() };
-        this.#check((checker) => checker.announced?.(witness, effect));
+        this.#check((checker) => checker.announced?.(witness, effect, this.nowMs));
         if (effect.kind !== "retired") return;
         if (effect.isReplaced) {
           this.blame({ kind: "liveness", message: `node ${node} ends, though no other machine has its name` });

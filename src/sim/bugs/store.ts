@@ -1,0 +1,97 @@
+// Planted bugs in transactions and key leases. They tolerate "chain", because a real one would be in the reference chain too.
+import { MasterNode, PlainNode } from "../../mod.ts";
+import type { Entry } from "../../node/entry.ts";
+import { Members } from "../../node/membership/members.ts";
+import { ChainState } from "../../node/state/chain_state.ts";
+import { Sessions, type UpdateResult } from "../../node/state/sessions.ts";
+import { revisionAt } from "../../node/state/steps.ts";
+import type { StoredLease } from "../../node/state/store.ts";
+import { applyExpiry } from "../../node/state/transactions.ts";
+import { storeOf, Values } from "../../node/state/values.ts";
+import { LeaseExpiry } from "../../service/lease_expiry.ts";
+import type { Subject } from "../subject.ts";
+import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+
+/** Keeps the steps before the one that failed. */
+class NoRollbackSessions extends Sessions {
+  constructor(...options: ConstructorParameters<typeof Sessions>) {
+    super(...options);
+    const store = storeOf(this.machine)!;
+    store.rollBack = () => store.commit(1);
+  }
+}
+
+/** Gives all updates of an instance one revision. */
+class SharedRevisionSessions extends Sessions {
+  protected override revisionAt(instanceNumber: number, _position: number): number {
+    return revisionAt(instanceNumber);
+  }
+}
+
+/** Ends an overdue lease whatever its revision is by now. */
+class UnconditionalExpiryState extends ChainState {
+  override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
+    const results = super.apply(entry, instanceNumber);
+    const { store } = this.sessions;
+    for (const [id] of entry.expired ?? []) {
+      const renewed = store?.lease(id);
+      if (renewed) applyExpiry(store!, [[id, renewed.revision]], instanceNumber);
+    }
+    return results;
+  }
+}
+
+/** Assumes that the holder's clock runs as fast as its own. */
+class NoDriftExpiry extends LeaseExpiry {
+  protected override lifetimeOf(lease: StoredLease): number {
+    return lease.delayedKeys ? super.lifetimeOf(lease) : lease.ttlMs ?? Infinity;
+  }
+}
+
+class NoDriftExpiryNode extends MasterNode {
+  override readonly leaseExpiry: LeaseExpiry = new NoDriftExpiry(this);
+}
+
+function withState(State: typeof ChainState, sessionsClass: typeof Sessions): Pick<Bug, "subject" | "control"> {
+  const nodeClass = class extends PlainNode {
+    override readonly state: ChainState = new State(
+      new Members(this.options.founders),
+      new sessionsClass(new Values(), this.options.maxSessions),
+    );
+  };
+  return withChange({ nodeClass, tolerates: ["chain"] }, withStore(PLAIN));
+}
+
+function withStore(subject: Subject): Subject {
+  return { ...subject, faults: ["store"] };
+}
+
+const COMMON = { ruleRef: "section 6", source: SOURCES.safety, kinds: ["linearizability"] } as const;
+
+export const STORE_BUGS: readonly Bug[] = [
+  {
+    ...COMMON,
+    name: "half-transaction",
+    rule: "a transaction that fails changes nothing",
+    ...withState(ChainState, NoRollbackSessions),
+  },
+  {
+    ...COMMON,
+    name: "shared-revision",
+    rule: "every write has a revision of its own, also within one instance",
+    ...withState(ChainState, SharedRevisionSessions),
+  },
+  {
+    ...COMMON,
+    name: "expiry-ignores-renewal",
+    rule: "a key lease expires only at the revision that was timed",
+    ...withState(UnconditionalExpiryState, Sessions),
+  },
+  {
+    ...COMMON,
+    name: "early-expiry",
+    rule: "a node waits longer than a key lease lasts, because clocks drift",
+    source: SOURCES.leases,
+    ...withChange({ nodeClass: NoDriftExpiryNode }, withStore(WITH_MASTER)),
+  },
+];

@@ -1,0 +1,108 @@
+import { describeEntry } from "../../node/entry.ts";
+import type { Effect } from "../../node/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../node/requests.ts";
+import { POSITIONS, revisionAt } from "../../node/state/steps.ts";
+import { rulesOf } from "../../node/versions/rules.ts";
+import type { Violation } from "../world/events.ts";
+import type { Checker, Witness } from "./checker.ts";
+import { afterEnd, afterUpdate, difference, modelOf } from "./store_model.ts";
+import type { TrueChain } from "./true_chain.ts";
+
+/** The slowest clock on which a holder may count its lease. */
+const SLOWEST_RATE = 0.975;
+
+interface Sent {
+  readonly request: ClientRequest;
+  readonly atMs: number;
+  /** A read must reflect the instances before this one, which an earlier answer had revealed. */
+  readonly fromInstance: number;
+}
+
+/** Checks every instance and answer of `StoreWorkload` against the sequential model, and that no lease ends early. */
+export class StoreChecker implements Checker {
+  /** The first copy of each request, by its ID, which is also the ID of its session. */
+  readonly #sent = new Map<string, Sent>();
+  /** The revision of each applied request, and the other way round. */
+  readonly #revisions = new Map<string, number>();
+  readonly #writers = new Map<number, string>();
+  #revealed = 0;
+
+  constructor(readonly chain: TrueChain) {}
+
+  requested(request: ClientRequest, atMs: number): void {
+    if (!this.#sent.has(request.requestId)) {
+      this.#sent.set(request.requestId, { request, atMs, fromInstance: this.#revealed });
+    }
+  }
+
+  announced(witness: Witness, effect: Effect, nowMs = 0): Violation | null {
+    if (effect.kind !== "chosen" || this.#sent.size === 0) return null;
+    const { instanceNumber, entry, results } = effect;
+    const before = this.chain.before(instanceNumber);
+    if (before === undefined) return null;
+    if (!rulesOf(before.version ?? 1).hasTransactions) {
+      return entry.updates?.some(({ steps }) => steps)
+        ? violation("a transaction was chosen before protocol version 3")
+        : null;
+    }
+    let model = modelOf(before);
+    for (const [position, { update, applied, isNew, expired }] of results.entries()) {
+      if (!isNew || expired) continue;
+      const [id, revision] = [update.session[1], revisionAt(instanceNumber, position)];
+      const after = afterUpdate(model, update, revision);
+      const name = `${describeEntry({ updates: [update] })} in instance ${instanceNumber}`;
+      if (applied !== (after !== null)) return violation(`${name} should ${applied ? "fail" : "succeed"}`);
+      model = after ?? model;
+      if (!applied || !this.#sent.has(id)) continue;
+      if ((this.#revisions.get(id) ?? revision) !== revision) return violation(`${name} was applied before`);
+      this.#revisions.set(id, revision);
+      this.#writers.set(revision, id);
+    }
+    for (const [id, revision] of entry.expired ?? []) {
+      const lease = model.leases.find((lease) => lease.id === id && lease.revision === revision);
+      if (lease === undefined) continue;
+      const ageMs = nowMs - (this.#sent.get(this.#writers.get(revision) ?? "")?.atMs ?? -Infinity);
+      if (ageMs * SLOWEST_RATE < (lease.delayedKeys ? lease.lockDelayMs! : lease.ttlMs!)) {
+        return violation(`instance ${instanceNumber} ends lease ${id} while its holder may still count on it`);
+      }
+      model = afterEnd(model, lease, revisionAt(instanceNumber, POSITIONS - 1));
+    }
+    const actual = witness.instanceNumber === instanceNumber + 1
+      ? witness.snapshot
+      : this.chain.before(instanceNumber + 1);
+    const wrong = actual && difference(modelOf(actual), model);
+    return wrong ? violation(`after instance ${instanceNumber}, node ${witness.name} has ${wrong}`) : null;
+  }
+
+  answered(response: ClientResponse): Violation | null {
+    const { requestId, node } = response;
+    const sent = this.#sent.get(requestId);
+    if (sent === undefined) return null;
+    if (response.result === "proposed" && response.outcome !== "unknown") {
+      const revision = this.#revisions.get(requestId);
+      if (response.outcome === "chosen") this.#revealed = Math.max(this.#revealed, response.instanceNumber! + 1);
+      if (revision === undefined || revision === response.revision) return null;
+      return violation(`node ${node} reports revision ${response.revision ?? "none"} for the write at ${revision}`);
+    }
+    if (response.result !== "listed" || sent.request.operation !== "list") return null;
+    const { nodeInstanceNumber, rows } = response;
+    const { key: prefix } = sent.request;
+    if (nodeInstanceNumber < sent.fromInstance) {
+      return violation(`node ${node} lists ${prefix} without instance ${sent.fromInstance - 1}`);
+    }
+    this.#revealed = Math.max(this.#revealed, nodeInstanceNumber);
+    const state = this.chain.before(nodeInstanceNumber);
+    if (state === undefined) return null;
+    const expected = { keys: modelOf(state).keys.filter(({ key }) => key.startsWith(prefix)), leases: [] };
+    const wrong = difference(modelOf({ machine: rows }), expected);
+    return wrong ? violation(`under ${prefix}, node ${node} lists ${wrong}`) : null;
+  }
+}
+
+function violation(message: string): Violation {
+  return {
+    kind: "linearizability",
+    rule: "the store acts like one server, and keeps keys for their full time",
+    message,
+  };
+}

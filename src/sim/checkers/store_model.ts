@@ -1,0 +1,104 @@
+// A sequential specification of the built-in store. It shares no logic with the real one, and ignores size limits.
+import type { Update } from "../../node/entry.ts";
+import type { SessionsState } from "../../node/state/sessions.ts";
+import { instanceOf, type KeyValue, keyValueOf, type Row, type Step } from "../../node/state/steps.ts";
+import type { StoredLease } from "../../node/state/store.ts";
+
+type Key = { readonly [Field in keyof KeyValue]: KeyValue[Field] | undefined } & { readonly key: string };
+
+/** An immutable state of the store. */
+export interface Model {
+  readonly keys: readonly Key[];
+  readonly leases: readonly StoredLease[];
+}
+
+export function modelOf({ machine, store }: Pick<SessionsState, "machine" | "store">): Model {
+  return { keys: (machine as Row[]).map(keyValueOf), leases: store?.leases ?? [] };
+}
+
+/** Describes how two states differ, as `X instead of Y`; `null` if they are equal. */
+export function difference(actual: Model, expected: Model): string | null {
+  const [has, wants] = [actual, expected].map(({ keys, leases }) =>
+    new Set([...keys, ...leases].map((item) => JSON.stringify(item, Object.keys(item).sort())))
+  );
+  const sides = [has!.difference(wants!), wants!.difference(has!)].map((items) => [...items].join(" ") || "nothing");
+  return sides[0] === sides[1] ? null : sides.join(" instead of ");
+}
+
+/** Returns the state after an update; `null` if it fails. */
+export function afterUpdate(before: Model, update: Update, revision: number): Model | null {
+  const { key = "", value, expect, expectInstance } = update;
+  const old = before.keys.find((item) => item.key === key);
+  if (expect !== undefined && (old?.binary || expect !== (old?.value ?? null))) return null;
+  if (expectInstance !== undefined && expectInstance !== old?.instanceNumber) return null;
+  const steps: readonly Step[] = update.steps ?? [value === null ? { op: "delete", key } : { op: "set", key, value }];
+  const after = steps.reduce<Model | null>((model, step) => model && afterStep(model, step, revision), before);
+  const holds = ({ keys }: Model, id: string) => keys.some(({ lease }) => lease === id);
+  return after && {
+    keys: after.keys,
+    leases: after.leases.filter(({ id, endsWhenEmpty, delayedKeys }) =>
+      !endsWhenEmpty || delayedKeys || !holds(before, id) || holds(after, id)
+    ),
+  };
+}
+
+/** Returns the state after a lease, or its lock delay, has ended. */
+export function afterEnd({ keys, leases }: Model, ended: StoredLease, revision: number): Model {
+  const held = keys.filter(({ lease }) => lease === ended.id && !ended.delayedKeys);
+  const released = held.map((item) => ({ ...item, lease: undefined, revision, instanceNumber: instanceOf(revision) }));
+  const delayedKeys = held.filter(({ key, lockIndex }) => ended.lockDelayMs && lockIndex && !isDelayed(leases, key))
+    .map(({ key }) => key).sort();
+  return {
+    keys: [...keys.filter((item) => !held.includes(item)), ...(ended.behavior === "release" ? released : [])],
+    leases: [
+      ...leases.filter((lease) => lease !== ended),
+      ...(delayedKeys.length > 0 ? [{ ...ended, revision, delayedKeys }] : []),
+    ],
+  };
+}
+
+function isDelayed(leases: Model["leases"], key: string): boolean {
+  return leases.some(({ delayedKeys }) => delayedKeys?.includes(key));
+}
+
+function afterStep(model: Model, step: Step, revision: number): Model | null {
+  const { keys, leases } = model;
+  const live = (id: string) => leases.find((lease) => lease.id === id && !lease.delayedKeys);
+  if (step.op === "grant") {
+    const { op: _, lease: id, ...options } = step;
+    if (leases.some((lease) => lease.id === id)) return null;
+    return { keys, leases: [...leases, { id, revision, createRevision: revision, ...options }] };
+  }
+  if (!("key" in step)) {
+    const found = live(step.lease);
+    if (found === undefined) return null;
+    if (step.op === "revoke") return afterEnd(model, found, revision);
+    return { keys, leases: leases.map((lease) => lease === found ? { ...lease, revision } : lease) };
+  }
+  const old = keys.find(({ key }) => key === step.key);
+  const conditions = [
+    [step.ifRevision, old?.revision ?? 0],
+    [step.ifValue, old?.binary ? null : old?.value],
+    [step.ifExists, old !== undefined],
+    [step.ifLease, old?.lease],
+  ];
+  if (conditions.some(([wanted, actual]) => wanted !== undefined && wanted !== actual)) return null;
+  if (step.op === "check") return model;
+  const isPrefix = step.op === "delete" && step.prefix;
+  const others = keys.filter(({ key }) => isPrefix ? !key.startsWith(step.key) : key !== step.key);
+  if (step.op === "delete") return { keys: others, leases };
+  const acquires = step.acquire && old?.lease !== step.lease;
+  if ((step.lease && !live(step.lease)) || (acquires && (old?.lease || isDelayed(leases, step.key)))) return null;
+  const written: Key = {
+    key: step.key,
+    value: step.value,
+    revision,
+    createRevision: old?.createRevision ?? revision,
+    instanceNumber: instanceOf(revision),
+    binary: step.binary || undefined,
+    flags: step.flags === "0" ? undefined : step.flags,
+    lease: step.keepLease ? old?.lease : step.lease,
+    lockIndex: acquires ? (old?.lockIndex ?? 0) + 1 : old?.lockIndex,
+  };
+  return { keys: [...others, written], leases };
+}

@@ -1,0 +1,108 @@
+import { Random } from "../machine/random.ts";
+import type { Update } from "../node/entry.ts";
+import type { ClientRequest } from "../node/requests.ts";
+import { type KeyConditions, revisionOf, type Step } from "../node/state/steps.ts";
+import type { Store } from "../node/state/store.ts";
+import type { Span } from "./faults/fault_profile.ts";
+import { NODE_TIMEOUT_MS } from "./world/client.ts";
+import type { WorldEvent } from "./world/events.ts";
+import type { World } from "./world/world.ts";
+
+/** These keys are disjoint from those of the register clients. */
+const KEYS = ["x/1", "x/2", "y/1"];
+const PREFIXES = ["x/", "y/", "x/1"];
+const TTLS_MS = [30, 300, 2000];
+
+/** A request that is drawn when it is due, so that it can refer to the state at that time. */
+export interface StoreCall {
+  readonly kind: "store_call";
+  /** The lease to renew. By default, the request is random. */
+  readonly renews?: { readonly lease: string; readonly ttlMs: number };
+}
+
+/** Sends transactions, prefix reads and lease operations without waiting for answers. `StoreChecker` judges them. */
+export class StoreWorkload {
+  #random = new Random(0);
+  #requests = 0;
+
+  constructor(readonly world: World, readonly schedule: (atMs: number, item: StoreCall | WorldEvent) => void) {}
+
+  /** Schedules bursts of requests, so that entries hold several. */
+  plan(seed: number, { fromMs, stormMs }: Span): void {
+    const random = this.#random = new Random(seed, 90);
+    for (let burst = 0; burst < 10; burst++) {
+      const atMs = random.between(fromMs, stormMs);
+      for (let call = 0; call < 4; call++) this.schedule(atMs + random.wait(5), { kind: "store_call" });
+    }
+  }
+
+  /** Sends a request to a random node, and retries it at others. */
+  call({ renews }: StoreCall, atMs: number): void {
+    const random = this.#random;
+    const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);
+    if (nodes.length === 0) return;
+    const { name, instanceNumber, state: { sessions: { store } } } = nodes.find(({ isMaster }) => isMaster) ??
+      random.pick(nodes);
+    const requestId = `+${++this.#requests}`;
+    const common = { requestId, timeoutMs: NODE_TIMEOUT_MS };
+    const command = renews ? { value: null, steps: [this.#renewal(renews, atMs)] } : this.#command(store, atMs);
+    const request: ClientRequest = command === null
+      ? { operation: "list", ...common, key: random.pick(PREFIXES), prefix: true, local: false }
+      : { operation: "propose", ...common, update: { ...command, session: [instanceNumber, requestId, 1] } };
+    this.schedule(atMs, { kind: "request", node: name, request });
+    if (random.chance(0.5)) {
+      this.schedule(atMs + random.wait(200), { kind: "request", node: random.pick(nodes).name, request });
+    }
+  }
+
+  #command(store: Store | null, atMs: number): Omit<Update, "session"> | null {
+    const random = this.#random;
+    if (random.chance(0.25)) return null;
+    if (random.chance(0.15)) return { key: random.pick(KEYS), value: random.chance(0.8) ? `w${this.#requests}` : null };
+    if (random.chance(0.6)) {
+      return {
+        value: null,
+        steps: Array.from({ length: 1 + random.below(3) }, () => this.#step(store)),
+      };
+    }
+    const [lease, ttlMs] = [`l${this.#requests}`, random.pick(TTLS_MS)];
+    const options = {
+      ttlMs,
+      behavior: random.pick(["delete", "release"] as const),
+      lockDelayMs: random.pick([0, 200]),
+    };
+    this.#renewLater({ lease, ttlMs }, atMs);
+    const set = { op: "set", key: random.pick(KEYS), value: lease, lease, acquire: random.chance(0.5) } as const;
+    return { value: null, steps: [{ op: "grant", lease, ...options, endsWhenEmpty: random.chance(0.3) }, set] };
+  }
+
+  #step(store: Store | null): Step {
+    const random = this.#random;
+    const [key, value] = [random.pick(KEYS), `t${this.#requests}`];
+    const row = store?.rows.get(key);
+    const lease = random.pick([...store?.leases.keys() ?? [], "none"]);
+    const conditions = random.pick<KeyConditions>([
+      ...[{}, {}, { ifRevision: row ? revisionOf(row) : 0 }, { ifValue: row?.[1] ?? "" }],
+      ...[{ ifExists: random.chance(0.5) }, { ifLease: row?.[5]?.lease ?? lease }],
+    ]);
+    return random.pick<Step>([
+      { op: "set", key, value, ...conditions },
+      { op: "set", key, value, keepLease: true, flags: "7", ...conditions },
+      { op: "set", key, value, lease, acquire: true },
+      { op: "check", key, ...conditions },
+      { op: "delete", key, ...conditions },
+      random.pick<Step>([{ op: "delete", key: random.pick(PREFIXES), prefix: true }, { op: "revoke", lease }]),
+    ]);
+  }
+
+  #renewal(renews: NonNullable<StoreCall["renews"]>, atMs: number): Step {
+    this.#renewLater(renews, atMs);
+    return { op: "renew", lease: renews.lease };
+  }
+
+  /** Most holders renew at the last moment, to race with expiry. The others never do. */
+  #renewLater(renews: NonNullable<StoreCall["renews"]>, atMs: number): void {
+    if (this.#random.chance(0.3)) return;
+    this.schedule(atMs + renews.ttlMs * this.#random.between(0.9, 1.15), { kind: "store_call", renews });
+  }
+}
