@@ -77,3 +77,9 @@ Deno.test("storms exercise entries that batch several updates", () => {
   assertStormsPass({ ...PLAIN, nodeClass: Counting }, 40);
   assert((sizes.get(2) ?? 0) > 40 && [...sizes.keys()].some((size) => size > 2), JSON.stringify([...sizes]));
 });
+
+longTest("transactions, prefix reads and expiry follow the sequential model in storms", () => {
+  assertStormsPass({ ...WITH_CHURN, faults: ["store"] }, 30);
+  assertStormsPass({ ...WITH_MASTER, faults: ["store", "clocks"] }, 30);
+  assertStormsPass({ stormMs: MASTER_STORM_MS, faults: ["store", "versions"] }, 20);
+});
