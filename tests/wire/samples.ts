@@ -71,6 +71,7 @@ export const REQUESTS: {
   watch: { operation: "watch", requestId, key: "k", from: null, timeoutMs: 5000 },
   status: { operation: "status", requestId, reach: true },
   explain: { operation: "explain", requestId, instanceNumber: 3 },
+  advance: { operation: "advance", requestId, instanceNumber: 9, timeoutMs: 5000 },
   remove: { operation: "remove", requestId, member: "B", memory: null, timeoutMs: 5000 },
 };
 
