@@ -19,6 +19,8 @@ import { RetryTiming, workOf } from "./retry_timing.ts";
 
 /** Number of unanswered datagrams before TCP is tried. */
 const MAX_UNANSWERED = 2;
+/** A request that takes this long suggests that the cluster has moved. */
+const LATE_MS = 1000;
 /**
  * Appended to the ID of a read sent over TCP. A node answers duplicates of a pending request only once, possibly by a
  * datagram that cannot get through, so the TCP copy needs its own ID.
@@ -153,7 +155,7 @@ export class Exchange {
           return this.#watchSecrets();
         }
         // Watches are silent by design, and surveys must not cause further surveys.
-        const isLate = pending.sent >= MAX_UNANSWERED && request.operation !== "watch" &&
+        const isLate = performance.now() - beganMs >= LATE_MS && request.operation !== "watch" &&
           request.operation !== "status";
         if (isLate) this.options.tracker.doubt();
         this.#sendSoon(pending);

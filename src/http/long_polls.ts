@@ -1,3 +1,4 @@
+import { maySpanRecovery } from "../node/instance_skip.ts";
 import type { UpdatesResult } from "../node/requests.ts";
 import type { Target } from "../service/change_history.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
@@ -31,7 +32,7 @@ export class LongPolls {
   #activeCount = 0;
 
   constructor(
-    private readonly node: Pick<ReplicatedValue, "watchers" | "instanceNumber">,
+    private readonly node: Pick<ReplicatedValue, "watchers" | "instanceNumber" | "health">,
     private readonly stopping: AbortSignal,
   ) {
     stopping.addEventListener("abort", () => this.#pending.forEach((end) => end()));
@@ -40,7 +41,12 @@ export class LongPolls {
   /** Reads after each change until the result is new. A disconnect or shutdown counts as a timeout. */
   async until<T extends object>(poll: LongPoll<T>): Promise<T | "timeout" | "busy"> {
     if (this.#pending.size >= MAX_LONG_POLLS) return "busy";
+    const { node } = this;
     let { from } = poll;
+    // Only a read can tell whether such a position belongs to an earlier cluster.
+    if (from !== undefined && (from > node.instanceNumber || maySpanRecovery(from, node.instanceNumber))) {
+      from = undefined;
+    }
     let isOver = poll.signal.aborted || this.stopping.aborted;
     let interrupt = () => {};
     const end = () => {
@@ -56,7 +62,7 @@ export class LongPolls {
         if (from !== undefined) {
           const { promise, resolve } = Promise.withResolvers<UpdatesResult | null>();
           interrupt = () => resolve(null);
-          const cancel = this.node.watchers.subscribe(poll, from, resolve);
+          const cancel = node.watchers.subscribe(poll, from, resolve);
           const found = await promise;
           cancel?.();
           if (found === null) break;
@@ -67,11 +73,14 @@ export class LongPolls {
           }
         }
         // The read covers everything that this node has applied so far.
-        from = this.node.instanceNumber;
+        from = Math.max(node.instanceNumber, poll.from ?? 0);
         const result = await this.read(poll.readId, poll.read);
         if (poll.isNew(result, hasChanged)) return result;
       }
-      return "timeout";
+      if (node.health.isInTouch || poll.signal.aborted || this.stopping.aborted) return "timeout";
+      // A node that is cut off has seen no change, but the others may have.
+      const result = await this.read(poll.readId, poll.read);
+      return poll.isNew(result, false) ? result : "timeout";
     } finally {
       clearTimeout(timer);
       poll.signal.removeEventListener("abort", end);

@@ -1,4 +1,5 @@
 // What the routes of the key-value store share: reads that can wait for a change, and the status of each outcome.
+import { maySpanRecovery } from "../node/instance_skip.ts";
 import type { GetOutcome, KvListing, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
 import { revisionAt } from "../node/state/steps.ts";
 import { outcomeToJson } from "./json.ts";
@@ -72,7 +73,8 @@ export function readKeys<View>(
   // A revision that this cluster has not reached is from another cluster. Waiting for it would hide every change.
   const isNew = (found: Rendered<View> | ReadFailure) =>
     found.outcome !== "value" || found.revision > wait.after ||
-    (!local && wait.after > revisionAt(found.nodeInstanceNumber));
+    (!local && wait.after > revisionAt(found.nodeInstanceNumber)) ||
+    (found.revision !== wait.after && maySpanRecovery(wait.after / revisionAt(0), found.nodeInstanceNumber));
   return polls.until({ key, prefix, readId, read, isNew, ...wait });
 }
 

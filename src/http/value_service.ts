@@ -1,5 +1,6 @@
 import type { GetOutcome, KvPutOptions, ProposeOutcome } from "../client/client.ts";
 import { encodeValue } from "../client/kv/encoding.ts";
+import { maySpanRecovery } from "../node/instance_skip.ts";
 import { jsonBytes, keyError, tooLarge } from "../node/state/limits.ts";
 import { ALL_VALUES } from "../node/state/values.ts";
 import { leaseId } from "../wire/store_shapes.ts";
@@ -78,7 +79,7 @@ export class ValueService {
     const source = { readId: `get ${format} ${isLocal} ${key}`, read: () => this.#get(key, format, isLocal) };
     const found = after === undefined
       ? await this.options.polls.read(source.readId, source.read)
-      : await this.#waitForChange(key, after, source, request.signal);
+      : await this.#waitForChange(key, after, isLocal, source, request.signal);
     if (found === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
     if (found === "timeout") return notModified(tagOf(after!));
     if (found.outcome !== "value") return readFailureResponse(found);
@@ -116,6 +117,7 @@ export class ValueService {
   #waitForChange(
     key: string,
     after: number,
+    isLocal: boolean,
     source: { readonly readId: string; readonly read: () => Promise<Found> },
     signal: AbortSignal,
   ): Promise<Found | "timeout" | "busy"> {
@@ -127,7 +129,11 @@ export class ValueService {
         if (found.outcome !== "value") return true;
         // Answering with the client's own ETag would make it poll in a tight loop.
         if (key === ALL_VALUES) return this.#all?.text !== found.value || this.#all.tag !== tagOf(after);
-        return hasChanged || (found.instanceNumber ?? Infinity) > after;
+        const { instanceNumber, nodeInstanceNumber } = found;
+        // Waiting for an ETag of another cluster would hide changes, or a return to an older value.
+        const isForeign = (!isLocal && after >= nodeInstanceNumber) ||
+          maySpanRecovery(after, nodeInstanceNumber);
+        return hasChanged || (instanceNumber ?? Infinity) > after || (isForeign && instanceNumber !== after);
       },
       timeoutMs: LONG_POLL_MS,
       signal,

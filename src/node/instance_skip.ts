@@ -18,6 +18,14 @@ export function instanceAfterRecovery(instanceNumber: number, wallMs: number): n
   return Math.max(instanceNumber + MIN_GAP, Math.floor(wallMs) - EPOCH_MS);
 }
 
+/**
+ * Returns whether the cluster may have been rebuilt between these instances, so that a value can be older than one seen at the first. The
+ * old cluster may have run on after the copy was taken, which shortens the distance.
+ */
+export function maySpanRecovery(earlier: number, current: number): boolean {
+  return current - earlier > MIN_GAP / 2;
+}
+
 /** Returns the instance that follows the one that chose this entry. Those in between never exist. */
 export function instanceAfter({ skipTo = 0 }: Entry, instanceNumber: number): number {
   return Math.max(instanceNumber + 1, skipTo);

@@ -53,3 +53,18 @@ Deno.test("large responses wait for earlier ones, and requests beyond the limit 
   resolve();
   assertEquals((await Promise.all(waiting)).every(({ ok }) => ok), true);
 });
+
+Deno.test("a long poll reads at its timeout only if the node is cut off", async () => {
+  const cluster = new VirtualCluster();
+  cluster.run(3000);
+  const { signal } = new AbortController();
+  const polls = new LongPolls(cluster.node("A"), signal);
+  const fromOthers = { value: "new" };
+  const read = () => Promise.resolve(fromOthers);
+  const from = cluster.node("A").instanceNumber;
+  const poll = () => polls.until({ key: "x", from, readId: "x", read, isNew: () => true, timeoutMs: 1, signal });
+  assertEquals(await poll(), "timeout");
+  cluster.isolate("A");
+  cluster.run(10_000);
+  assertEquals(await poll(), fromOthers);
+});

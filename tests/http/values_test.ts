@@ -116,6 +116,21 @@ systemTest("?after= long-polls until a key is created or deleted", async () => {
   assertEquals((await deletion)[0], 404);
 });
 
+systemTest("?after= with an ETag of an earlier cluster returns the current state at once", async () => {
+  await using http = await HttpCluster.start();
+  const [, tag] = await http.ask("PUT", "/values/x", { body: "1" });
+  assertEquals(await http.ask("GET", "/values/x?after=5000"), [200, tag, "1"], "the cluster was re-created");
+  const client = await http.servers.client();
+  await client.advance(20_000_000);
+  await client.get({ node: "A" });
+  assertEquals(await http.ask("GET", "/values/x?after=5000"), [200, tag, "1"], "it was recovered with an older value");
+  assertEquals((await http.ask("GET", "/values?prefix=x&after=20000000"))[0], 200);
+  const waiting = http.ask("GET", `/values/x?after=${JSON.parse(tag!)}`);
+  await http.ask("GET", "/values/x");
+  const [, next] = await http.ask("PUT", "/values/x", { body: "2" });
+  assertEquals(await waiting, [200, next, "2"], "a value that survived the recovery is no change");
+});
+
 systemTest("every node accepts HTTP writes when the cluster has a master", async () => {
   await using http = await HttpCluster.start({ master: true });
   for (const name of ["A", "B", "C"]) assertEquals((await http.ask("PUT", "/value", { body: name, name }))[0], 200);

@@ -33,7 +33,7 @@ export const elect: Command = command({
     "once TIME": "run a job: hosts that start within this time of each other share one run",
     "no-retry": "never run a job twice, even if it fails or its host dies",
     "wait TIME":
-      "start COMMAND within this time or not at all; 0 tries once (default for jobs: --once, at most 10m, at least twice --ttl; for services: no limit)",
+      "start COMMAND within this time or not at all; 0 tries once (default for jobs: --once, at most 10m, at least twice --ttl; for services: until no quorum has answered for 5m)",
     "ttl TIME":
       "another host takes over if the lease is not renewed for this long (default: 60 for jobs, 10 for services); the same on all hosts",
     "value TEXT": "what `paxos get` shows while this host holds the lease (default: NAME)",

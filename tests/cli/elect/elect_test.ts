@@ -225,7 +225,12 @@ systemTest("elect without --key warns before it replaces the unnamed value", asy
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   assertEquals((await cluster.client.propose("my data", { timeoutMs: 30_000 })).outcome, "chosen");
-  const elect = (...options: string[]) => cluster.paxos("elect", "--wait", "0", ...options, "--", "true");
+  const elect = async (...options: string[]) => {
+    const line = ["elect", "--config", cluster.configFile, "--wait", "0", ...options, "--", "true"];
+    const { command, args } = selfCommand(line, ["--allow-run"]);
+    const { code, stderr } = await new Deno.Command(command, { args: [...args] }).output();
+    return { code, stderr: new TextDecoder().decode(stderr) };
+  };
   const [unnamed, named] = await Promise.all([elect(), elect("--key", "web")]);
   assertMatch(unnamed.stderr, /warning: without --key, elect replaces the unnamed value "my data"/);
   assertEquals([unnamed.code, named.code, named.stderr.includes("warning")], [124, 0, false]);
