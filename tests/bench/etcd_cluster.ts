@@ -41,8 +41,9 @@ export async function leaderOf(members: readonly Address[]): Promise<Address> {
 export class EtcdCluster {
   private constructor(
     readonly directory: string,
-    readonly children: readonly Deno.ChildProcess[],
+    readonly children: Deno.ChildProcess[],
     readonly ports: number[],
+    readonly commands: readonly Deno.Command[],
   ) {}
 
   /** Starts the members from the executable `program`, with their data under TMPDIR. */
@@ -51,15 +52,17 @@ export class EtcdCluster {
     const ports = freePorts(2 * NAMES.length);
     const [clientPorts, peerPorts] = [ports.slice(0, NAMES.length), ports.slice(NAMES.length)];
     const at = (ports: readonly number[]) => ports.map((port) => `127.0.0.1:${port}`);
-    const children = memberArguments(directory, at(clientPorts), at(peerPorts)).map((args) => {
+    const commands = memberArguments(directory, at(clientPorts), at(peerPorts))
+      .map((args) => new Deno.Command(program, { args, stdin: "null", stdout: "null", stderr: "null" }));
+    const children = commands.map((command) => {
       try {
-        return new Deno.Command(program, { args, stdin: "null", stdout: "null", stderr: "null" }).spawn();
+        return command.spawn();
       } catch (error) {
         if (!(error instanceof Deno.errors.NotFound)) throw error;
         throw new Error(`${program} is not installed: apt-get install etcd-server`, { cause: error });
       }
     });
-    return new EtcdCluster(directory, children, clientPorts);
+    return new EtcdCluster(directory, children, clientPorts, commands);
   }
 
   /** Waits for a leader and returns its client port. */

@@ -1,18 +1,15 @@
-// What a commit and a catch-up cost one node as the store grows, with the size limit lifted. It uses a real disk, but no network:
-//
-//   deno run -A --import-map=src/npm_import_map.json tests/bench/large_state.ts [COMMITS]
+// What a commit and a catch-up cost one node as the store grows, with the size limit lifted. It uses a real disk, but no network.
 import { PlainNode } from "../../src/mod.ts";
-import { encodeState, formatOf } from "../../src/node/node_state.ts";
 import { DEFAULT_SETTINGS } from "../../src/node/ports.ts";
 import { NEWEST_VERSION, rulesOf } from "../../src/node/versions/rules.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { StateStore } from "../../src/storage/state_store.ts";
 import { decodeDatagram, encodePeerMessage } from "../../src/wire/datagram.ts";
+import type { Table } from "./table.ts";
 
-const commits = Number(Deno.args[0] ?? 3000);
+const COMMITS = 3000;
 const OWNER = { name: "A", cluster: "bench" };
 const ROW_BYTES = 120;
-Object.assign(rulesOf(NEWEST_VERSION), { maxStateBytes: Infinity });
 
 function createNode(rows: number): PlainNode {
   const env = { now: () => 0, random: Math.random };
@@ -26,21 +23,20 @@ function createNode(rows: number): PlainNode {
 function meanMs(count: number, run: (index: number) => void): number {
   const startMs = performance.now();
   for (let index = 0; index < count; index++) run(index);
-  return Number(((performance.now() - startMs) / count).toFixed(2));
+  return (performance.now() - startMs) / count;
 }
 
-function measure(store: StateStore, bytes: number): Record<string, number> {
+function measure(store: StateStore, bytes: number): number[] {
   const node = createNode(bytes / ROW_BYTES);
   store.saveState(node.save(), OWNER);
-  const commit = meanMs(commits, (index) => {
+  const commit = meanMs(COMMITS, (index) => {
     node.learn({ updates: [{ key: "hot", value: String(index).padEnd(100), session: [0, "bench", index + 1] }] });
     node.out.take();
     store.saveState(node.save(), OWNER);
   });
-  if (Number(node.state.sessions.read("hot")) !== commits - 1) throw new Error("the writes were not applied");
+  if (Number(node.state.sessions.read("hot")) !== COMMITS - 1) throw new Error("the writes were not applied");
   const fileBytes = Deno.statSync(store.path).size;
   const verify = meanMs(5, () => store.verify());
-  const whole = meanMs(50, () => store.save(encodeState(node.save(), OWNER)));
 
   const empty = createNode(0);
   store.saveState(empty.save(), OWNER);
@@ -52,22 +48,20 @@ function measure(store: StateStore, bytes: number): Record<string, number> {
     empty.catchUp("B", datagram.message);
     store.saveState(empty.save(), OWNER);
   });
-  return {
-    "stored kB": bytes / 1000,
-    format: formatOf(node.save()),
-    "commit ms": commit,
-    "whole-state save ms": whole,
-    "catch-up ms": catchUp,
-    "file check ms": verify,
-    "file kB": Math.round(fileBytes / 1000),
-  };
+  return [bytes / 1000, commit, catchUp, verify, fileBytes / 1000];
 }
 
-const directory = Deno.makeTempDirSync();
-const store = StateStore.open(`${directory}/A.json`);
-try {
-  console.table([0, 250_000, 3_000_000].map((bytes) => measure(store, bytes)));
-} finally {
-  store.close();
-  Deno.removeSync(directory, { recursive: true });
+/** Lifts the size limit in this process, and returns one row per size. */
+export function measureLargeStates(): Table {
+  Object.assign(rulesOf(NEWEST_VERSION), { maxStateBytes: Infinity });
+  const directory = Deno.makeTempDirSync();
+  const store = StateStore.open(`${directory}/A.json`);
+  try {
+    // The first row is a warm-up.
+    const [, ...rows] = [0, 0, 250_000, 3_000_000].map((bytes) => measure(store, bytes));
+    return [["Stored, kB", "Commit, ms", "Catch-up, ms", "File check, ms", "File, kB"], ...rows];
+  } finally {
+    store.close();
+    Deno.removeSync(directory, { recursive: true });
+  }
 }

@@ -2,13 +2,19 @@ export function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1] ?? NaN;
 }
 
-/** Prints a table as Markdown. The first row has the headings. */
-export function printTable(rows: readonly (readonly (string | number)[])[]): void {
+/** The first row has the headings. */
+export type Table = readonly (readonly (string | number)[])[];
+
+/** Returns a table as Markdown. */
+export function formatTable(rows: Table): string {
   const [head = [], ...body] = rows.map((row) => row.map((cell) => typeof cell === "string" ? cell : figure(cell)));
   const widths = head.map((title, column) => Math.max(title.length, ...body.map((row) => row[column]!.length)));
-  for (const row of [head, widths.map((width) => "-".repeat(width)), ...body]) {
-    console.log(`| ${row.map((cell, column) => cell.padEnd(widths[column]!)).join(" | ")} |`);
-  }
+  return [head, widths.map((width) => "-".repeat(width)), ...body]
+    .map((row) => `| ${row.map((cell, column) => cell.padEnd(widths[column]!)).join(" | ")} |`).join("\n");
+}
+
+export function printTable(rows: Table): void {
+  console.log(formatTable(rows));
 }
 
 function figure(value: number): string {

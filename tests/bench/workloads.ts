@@ -1,0 +1,178 @@
+// Measures both modes beside etcd on the work of a coordination service, on the same disk (TMPDIR). Linux only.
+//
+//   deno task workloads [--rounds 5] [--only REGEXP] [--etcd PATH] [--write]
+//
+// `--write` puts the tables and the chart into the documents.
+import { setTimeout as sleep } from "node:timers/promises";
+import { resourceUsage } from "../../src/cli/bench/processes.ts";
+import { drawRatios } from "../pictures/ratios.ts";
+import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
+import { measureLargeStates } from "./large_state.ts";
+import { option } from "./systems.ts";
+import { formatTable, median } from "./table.ts";
+
+const ROUND_MS = 1000;
+const ROUNDS = Number(option("rounds", "5"));
+const ONLY = new RegExp(option("only", ""));
+const ETCD = option("etcd", "etcd");
+const DOCS = new URL("../../src/docs/", import.meta.url);
+
+type Operation = "put" | "compareAndSet" | "get";
+type Figures = Readonly<Record<string, number>>;
+
+interface Workload {
+  readonly clients: number;
+  /** The operations, which the clients take in turn. */
+  readonly operations: readonly Operation[];
+  /** Whether clients go to all nodes instead of the leader. */
+  readonly spread?: boolean;
+  readonly reportsCpu?: boolean;
+}
+
+const valueOf = (number: number) => String(number).padStart(100, "0");
+const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
+const cpuMsOf = async (system: Contestant) => sum((await resourceUsage(system.pids()))!.map(({ cpuMs }) => cpuMs));
+
+/** Runs closed-loop clients, each with its own key. */
+async function load(system: Contestant, title: string, workload: Workload): Promise<Figures> {
+  const { clients, operations, spread, reportsCpu } = workload;
+  const leader = await system.leader();
+  const all = await Promise.all(Array.from({ length: clients }, (_, i) => system.client(spread ? i % 3 : leader)));
+  await Promise.all(all.map((client, i) => client.put(`k${i}`, valueOf(0))));
+  const [cpuMs, beganMs] = [await cpuMsOf(system), performance.now()];
+  let done = 0;
+  await Promise.all(all.map(async (client, i) => {
+    const [key, operation] = [`k${i}`, operations[i % operations.length]!];
+    for (let n = 0; performance.now() - beganMs < ROUND_MS; n++, done++) {
+      const succeeded = await (operation === "compareAndSet"
+        ? client.compareAndSet(key, valueOf(n), valueOf(n + 1))
+        : client[operation](key, valueOf(n + 1)));
+      if (!succeeded) {
+        throw new Error(`${title}: ${operation} has failed`);
+      }
+    }
+  }));
+  const figures = { [`${title}, per second`]: done / (performance.now() - beganMs) * 1000 };
+  return reportsCpu ? { ...figures, [`${title}: CPU µs`]: (await cpuMsOf(system) - cpuMs) * 1000 / done } : figures;
+}
+
+/** Kills the leader of a busy cluster, and tries another node every 10 ms until a write succeeds. */
+async function failover(system: Contestant): Promise<Figures> {
+  const leader = await system.leader();
+  const client = await system.client(leader);
+  // The random part spreads the kills between lease renewals.
+  for (const endMs = performance.now() + 300 + 700 * Math.random(); performance.now() < endMs;) {
+    await client.put("k0", "x");
+  }
+  const killedMs = performance.now();
+  const exited = system.kill(leader);
+  let tookMs: number | undefined;
+  while (tookMs === undefined) {
+    if (performance.now() - killedMs > 30_000) throw new Error("no write has succeeded within 30 s of the kill");
+    system.client((leader + 1) % 3).then((other) => other.put("k0", "x")).then((succeeded) => {
+      if (succeeded) tookMs ??= performance.now() - killedMs;
+    }, () => {});
+    await sleep(10);
+  }
+  await exited;
+  await system.restart(leader);
+  return { "no writes after `kill -9`, ms": tookMs };
+}
+
+async function idle(system: Contestant): Promise<Figures> {
+  const written = () =>
+    sum(system.pids().map((pid) => Number(/^write_bytes: (\d+)/m.exec(Deno.readTextFileSync(`/proc/${pid}/io`))![1])));
+  await sleep(2000);
+  const before = written();
+  await sleep(6000);
+  return {
+    "250 kB stored: idle disk writes, kB/s": (written() - before) / 6000,
+    "memory of the largest node, MB": Math.max(
+      ...(await resourceUsage(system.pids()))!.map((use) => use.memoryBytes / 1e6),
+    ),
+  };
+}
+
+await using running = new AsyncDisposableStack();
+const systems = [
+  running.use(await paxosContestant([])),
+  running.use(await paxosContestant(["--master"])),
+  running.use(etcdContestant(ETCD)),
+];
+/** The figures of all rounds, by row and system. */
+const rows = new Map<string, number[][]>();
+
+function record(system: Contestant, figures: Figures): void {
+  for (const [row, figure] of Object.entries(figures)) {
+    if (!rows.has(row)) rows.set(row, systems.map(() => []));
+    rows.get(row)![systems.indexOf(system)]!.push(figure);
+  }
+}
+
+/** The systems take turns, in an order that rotates. Rounds before the first are warm-ups. */
+async function compete(title: string, warmUps: number, measure: (system: Contestant) => Promise<Figures>) {
+  if (!ONLY.test(title)) return;
+  console.error(title);
+  for (let round = -warmUps; round < ROUNDS; round++) {
+    for (const turn of systems.keys()) {
+      const system = systems.at((round + turn) % systems.length)!;
+      const figures = await measure(system);
+      if (round >= 0) record(system, figures);
+    }
+  }
+}
+
+const race = (title: string, workload: Workload, warmUps = 1) =>
+  compete(title, warmUps, (system) => load(system, title, workload));
+
+await race("put, 1 client", { clients: 1, operations: ["put"], reportsCpu: true }, 6);
+await race("put, 64 clients", { clients: 64, operations: ["put"], reportsCpu: true }, 2);
+await race("put, 64 clients on all nodes", { clients: 64, operations: ["put"], spread: true });
+await race("compare-and-set, 64 clients", { clients: 64, operations: ["compareAndSet"] });
+await race("a quarter compare-and-set", { clients: 64, operations: ["compareAndSet", "put", "put", "put"] });
+await race("get, 1 client", { clients: 1, operations: ["get"] });
+await race("get, 64 clients on all nodes", { clients: 64, operations: ["get"], spread: true });
+for (const system of systems) {
+  const client = await system.client(await system.leader());
+  for (let i = 0; i < 250; i++) {
+    if (!await client.put(`filler${i}`, "x".repeat(1000))) throw new Error("the store could not be filled");
+  }
+}
+await race("250 kB stored: put, 1 client", { clients: 1, operations: ["put"] });
+await race("250 kB stored: compare-and-set", { clients: 64, operations: ["compareAndSet"] });
+if (ONLY.test("idle")) await Promise.all(systems.map(async (system) => record(system, await idle(system))));
+await compete("failover", 0, failover);
+await running.disposeAsync();
+
+const isRate = (title: string) => title.endsWith("per second");
+const results = [...rows].map(([title, figures]) => {
+  const medians = figures.map(median);
+  return { title, medians, ratios: medians.slice(0, 2).map((ours) => medians[2] ? ours / medians[2] : NaN) };
+}).sort((a, b) => Number(isRate(b.title)) - Number(isRate(a.title)));
+const { stdout } = await new Deno.Command(ETCD, { args: ["--version"] }).output();
+const etcd = `etcd ${/[\d.]+/.exec(new TextDecoder().decode(stdout))}`;
+const tables = [formatTable([
+  ["Workload", "Default", "`--master`", etcd, "Default / etcd", "`--master` / etcd"],
+  ...results.map(({ title, medians, ratios }) => [
+    title,
+    ...medians,
+    ...ratios.map((ratio) => {
+      const text = Number.isNaN(ratio) ? "" : ratio.toFixed(2);
+      return (isRate(title) ? ratio < 1 : ratio > 1) ? `**${text}**` : text;
+    }),
+  ]),
+])];
+if (ONLY.test("large state")) tables.push(formatTable(measureLargeStates()));
+console.log(tables.join("\n\n"));
+
+if (Deno.args.includes("--write")) {
+  const rates = results.filter(({ title }) => isRate(title))
+    .map(({ title, ratios }) => [title.replace(", per second", ""), ratios] as const);
+  Deno.writeTextFileSync(new URL("pictures/workloads.svg", DOCS), drawRatios(etcd, ["default", "--master"], rates));
+  const page = new URL("reference/benchmarks.md", DOCS);
+  // The page begins with the same tables in the same order.
+  Deno.writeTextFileSync(
+    page,
+    Deno.readTextFileSync(page).replace(/(^\|.*\n)+/gm, (old) => tables.length > 0 ? `${tables.shift()}\n` : old),
+  );
+}
