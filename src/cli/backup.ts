@@ -29,7 +29,7 @@ export const backup: Command = command({
   const waitMs = timeoutMs(timeout);
   return await withClient(terminal, config, async (client, { cluster }) => {
     const fail = (found: Failure): number => {
-      const next = found.outcome === "refused"
+      const next = found.outcome === "refused" && found.cause === "refused"
         ? `Backups need the built-in key-value store. To print a custom state machine's state: ${
           asTyped(commandLine("get", { config }))
         }`

@@ -41,6 +41,7 @@ export const restore: Command = command({
     for (let attempt = 1;; attempt++) {
       const found = await readContents(client, options);
       if ("outcome" in found && found.outcome === "unknown") return fail(null, found.reason, EXIT.unknown);
+      if ("outcome" in found && found.cause !== "refused") return fail(null, found.reason);
       // A custom state machine may accept writes although it cannot list its keys.
       const current = "outcome" in found ? { items: [], hasTransactions: false } : found;
       const { writes, conflicts, problem } = plan(items, current, overwrite);

@@ -32,7 +32,8 @@ export async function readContents(
     }));
     return { items, instance: found.nodeInstanceNumber, node: found.node, hasTransactions: true };
   }
-  if (found.outcome === "unknown") return found;
+  // Text reads would silently miss binary values, so they are no fallback for other failures.
+  if (found.outcome === "unknown" || !found.unsupported) return found;
   const [named, unnamed] = await Promise.all([ALL_VALUES, ""].map((key) => client.get({ ...options, key })));
   if (named!.outcome !== "value") return named!;
   if (unnamed!.outcome !== "value") return unnamed!;

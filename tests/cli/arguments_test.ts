@@ -1,4 +1,4 @@
-import { integerInRange, parseCommandLine, positiveNumber } from "../../src/cli/shared/arguments.ts";
+import { duration, integerInRange, parseCommandLine } from "../../src/cli/shared/arguments.ts";
 import { UsageError } from "../../src/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 
@@ -65,9 +65,15 @@ Deno.test("the types of parsed arguments are inferred from the syntax", () => {
 });
 
 Deno.test("numeric arguments must be decimal and in range", () => {
-  assertEquals(["5", "2.5", ".5", "5.", "007"].map((text) => positiveNumber("--ttl", text)), [5, 2.5, 0.5, 5, 7]);
-  for (const bad of ["abc", "", " ", "0", "0.0", "-1", "1e3", "0x10", "Infinity", "NaN", "5s", ".", "61"]) {
-    assertThrows(() => positiveNumber("--ttl", bad, 60), UsageError, `--ttl is ${JSON.stringify(bad)}: use a number`);
+  assertEquals(["5", "2.5", ".5", "5.", "007"].map((text) => duration("--ttl", text, 0.001, 60) / 1000), [
+    5,
+    2.5,
+    0.5,
+    5,
+    7,
+  ]);
+  for (const bad of ["abc", "", " ", "0", "0.0", "-1", "1e3", "0x10", "Infinity", "NaN", "5 s", ".", "61"]) {
+    assertThrows(() => duration("--ttl", bad, 0.001, 60), UsageError, `--ttl is ${JSON.stringify(bad)}: use a time`);
   }
   assertEquals(["0", "007", "-3", "9"].map((text) => integerInRange("--nodes", text, -3, 9)), [0, 7, -3, 9]);
   for (const bad of ["", "1.0", "1e1", "0x1", "ten", "-4", "10", "9".repeat(400)]) {

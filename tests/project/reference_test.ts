@@ -64,6 +64,7 @@ systemTest("json.md lists the fields of every command's JSON output", async () =
     status: [await ask("status"), withSecrets, {
       troubles: [{ kind: "slow_disk", about: "A", text: "" } satisfies Diagnostic],
     }],
+    kv: [await ask("kv", "put", "k", "v"), await ask("kv", "list"), await ask("kv", "watch", "k")],
     explain: explained,
     doctor: [healthy, { findings: [{ kind: "other", node: "A", text: "", next: "" }] }],
     sim: await json("sim", "--bug", "own-value-wins", "--seed", "0"),
@@ -81,6 +82,7 @@ systemTest("json.md lists the fields of every command's JSON output", async () =
   const named = Object.keys(printed).map((command) => [command, fieldsOf(command)]);
   assertEquals(named, Object.entries(printed).map(([command, json]) => [command, keysOf(json)]));
   const file = join(servers.directory, "values.json");
+  await ask("kv", "del", "k");
   await paxos(["backup", file, "--config", config], new FakeTerminal());
   const [sentence] = /A backup has[^.]*/.exec(read("src/docs/reference/json.md").text)!;
   assertEquals(namesIn(sentence).sort(), keysOf(JSON.parse(Deno.readTextFileSync(file))));

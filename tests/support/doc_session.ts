@@ -102,7 +102,8 @@ export class DocSession implements AsyncDisposable {
         for (const [index, line] of step.lines.entries()) {
           const isLast = index === step.lines.length - 1;
           const node = /^(?:paxos|deno task paxos|(?:npx -y )?deno\S* task) serve (\w+)/.exec(line)?.[1];
-          if (node !== undefined && step.exit === 0 && !step.interrupt) await this.#start(node, line);
+          if (line.startsWith("paxos serve --dev")) await this.#start("A", `env TMPDIR=.. ${line} --http 8080`);
+          else if (node !== undefined && step.exit === 0 && !step.interrupt) await this.#start(node, line);
           else {
             await this.#settle();
             const before = this.#printed.length;

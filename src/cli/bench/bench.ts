@@ -6,7 +6,7 @@ import { ConfigurationError, NetworkError } from "../../platform/errors.ts";
 import { CipherNegotiation } from "../../security/version_1_negotiation.ts";
 import { MessageSecurity } from "../../security/message_security.ts";
 import { randomClientName, readSecrets } from "../../security/secret.ts";
-import { integerInRange, positiveNumber } from "../shared/arguments.ts";
+import { duration, integerInRange } from "../shared/arguments.ts";
 import { type BenchReport, type Measured, reportLines, reportToJson } from "./report.ts";
 import { Baseline } from "./baseline.ts";
 import type { Level } from "./baseline_node.ts";
@@ -70,7 +70,7 @@ export const bench: Command = command({
   },
 }, async (given, terminal) => {
   const clients = integerInRange("--clients", given.clients ?? "64", 1, MAX_CLIENTS);
-  const seconds = positiveNumber("--seconds", given.seconds ?? "5", MAX_SECONDS);
+  const seconds = duration("--seconds", given.seconds ?? "5", 0.001, MAX_SECONDS) / 1000;
   const use = (subject: Subject) => measure(subject, clients, seconds);
   const report = given.config === undefined
     ? await withLocalCluster(given, use)

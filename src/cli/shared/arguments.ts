@@ -89,13 +89,6 @@ function separate(
   return { named, values, tail: [] };
 }
 
-/** Parses a positive decimal number up to `max`. `name` appears in the `UsageError`. */
-export function positiveNumber(name: string, text: string, max: number = 1_000_000): number {
-  const value = /^(\d+\.?\d*|\.\d+)$/.test(text) ? Number(text) : NaN;
-  if (value > 0 && value <= max) return value;
-  throw new UsageError(`${name} is ${JSON.stringify(text)}: use a number above 0, at most ${max}`);
-}
-
 const UNIT_SECONDS: Readonly<Record<string, number>> = { "": 1, ms: 0.001, s: 1, m: 60, h: 3600, d: 86_400 };
 
 /** Parses a time, such as `90`, `1.5h` or `10m`, and returns it in milliseconds. Without a unit it is in seconds. */

@@ -63,7 +63,10 @@ export function createKvClient(transport: Transport): KvClient {
   let isSupported = false;
 
   /** Older nodes ignore the new requests, so sending one would end as "unknown" instead of a clear refusal. */
-  async function ifSupported<T>(options: CallOptions, call: (timeoutMs: number) => Promise<T>): Promise<T | Failure> {
+  async function ifSupported<T>(
+    options: Kv.KvReadOptions,
+    call: (timeoutMs: number) => Promise<T>,
+  ): Promise<T | Failure> {
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
     const untilMs = performance.now() + timeoutMs;
     let leftMs = timeoutMs;
@@ -71,7 +74,7 @@ export function createKvClient(transport: Transport): KvClient {
       const failure = await transport.ask(
         { operation: "status", reach: false },
         { ...options, timeoutMs: leftMs },
-        judgeSupport,
+        (response) => judgeSupport(response, options.local ?? false),
       );
       if (failure === null) isSupported = true;
       else if (failure.outcome === "unknown" || failure.cause !== "busy") return failure;
@@ -182,7 +185,7 @@ export function createKvClient(transport: Transport): KvClient {
 }
 
 /** Returns `null` if the cluster supports the store's operations, and the cause `busy` if it may soon. */
-function judgeSupport(response: ClientResponse): Verdict<Failure | null> {
+function judgeSupport(response: ClientResponse, isLocal: boolean): Verdict<Failure | null> {
   if (response.result !== "status") return refusedRead(response);
   const { node, votes, usage, rules: { version, lacking } = { version: 1, lacking: [] } } = response;
   if (version >= MIN_VERSION) return { kind: "final", value: null };
@@ -191,10 +194,11 @@ function judgeSupport(response: ClientResponse): Verdict<Failure | null> {
   const behind = isOld ? [node] : lacking;
   const reason = `this needs protocol version ${MIN_VERSION}, and node ${node} uses version ${version}: ` +
     (behind.length === 0 ? "try again" : `start ${behind.join(" and ")} with this release, or use propose and get`);
-  const cause = isOld || (votes && behind.length > 0)
+  const cause = isOld || isLocal || (votes && behind.length > 0)
     ? { cause: "refused", unsupported: true } as const
     : { cause: "busy" } as const;
-  return { kind: "refusal", value: { outcome: "refused", reason, ...cause }, isClusterWide: votes };
+  // A node without a vote may not have the cluster's state yet.
+  return { kind: votes ? "final" : "refusal", value: { outcome: "refused", reason, ...cause } };
 }
 
 /** Compares values too, because a re-created cluster can reuse a revision. */
