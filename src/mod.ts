@@ -149,6 +149,8 @@ export type { StoredLease, StoreState } from "./node/state/store.ts";
 export type { Steppable } from "./node/effect_loop.ts";
 export type { Entry, Holder, SessionTag, Update } from "./node/entry.ts";
 export type { Bootstrap, BootstrapNode } from "./node/membership/bootstrap.ts";
+export type { CopyDetector, CopyDetectorNode } from "./node/membership/copy_detector.ts";
+export type { Identity, IdentityNode } from "./node/membership/identity.ts";
 export type { Hooks } from "./node/hooks.ts";
 export type { HeartbeatNode, Heartbeats } from "./node/peers/heartbeats.ts";
 export type { LeaseGuard } from "./node/lease_guard.ts";

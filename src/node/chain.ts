@@ -60,7 +60,10 @@ export class Chain extends Components {
   receive(from: string, message: PeerMessage): void {
     const reason = reasonToDrop(this, from, message);
     if (reason !== null) return this.out.drop(`${message.type}: ${reason}`);
-    if ("decidedId" in message && message.decidedId) this.#learnFromPeer(message.instanceNumber, message.decidedId);
+    if ("decidedId" in message && message.decidedId) {
+      this.#learnFromPeer(message.instanceNumber, message.decidedId);
+      this.recollections.heardDecision(from, message, message.decidedId);
+    }
     if (!("proposalId" in message)) return route(this, from, message);
     if (message.type === "promise" || message.type === "accepted") this.recollections.heardVote(from, message);
     if (!this.isCurrent(from, message)) return;
@@ -167,9 +170,11 @@ export class Chain extends Components {
   /** Installs a peer's snapshot if it is ahead of this node. */
   catchUp(from: string, { instanceNumber, snapshot }: SnapshotMessage): void {
     if (instanceNumber <= this.instanceNumber) return;
+    const { clusterId } = this.state;
     this.state.restore(snapshot);
     this.out.put({ kind: "caught_up", instanceNumber, from });
     this.advance(instanceNumber);
+    if (snapshot.clusterId !== clusterId) lifecycle.enterCluster(this);
     this.clients.skipped();
     lifecycle.resumeWaitingWork(this);
   }
@@ -231,5 +236,6 @@ export class Chain extends Components {
     this.state.restore(state.snapshot);
     this.paxos = this.createInstance(state.acceptor);
     this.recollections.restore(state.peers ?? []);
+    this.copies.restore(state);
   }
 }

@@ -4,6 +4,7 @@ import { ClusterTime } from "./state/cluster_time.ts";
 import { Decisions } from "./decisions.ts";
 import type { Entry } from "./entry.ts";
 import { Bootstrap } from "./membership/bootstrap.ts";
+import { CopyDetector } from "./membership/copy_detector.ts";
 import { Identity } from "./membership/identity.ts";
 import { IdleSessions } from "./state/idle_sessions.ts";
 import { Heartbeats } from "./peers/heartbeats.ts";
@@ -72,6 +73,8 @@ export abstract class Components extends Hooks {
   readonly idleSessions: IdleSessions = new IdleSessions(this);
   /** Detects a restart from an outdated state file. */
   readonly recollections: RollbackDetector = new RollbackDetector(this);
+  /** Keeps a copy of the state file from voting beside the original. */
+  readonly copies: CopyDetector = new CopyDetector(this);
   /** Tracks whether a majority is reachable. */
   readonly reach: QuorumCheck = new QuorumCheck(this);
   /** Asks peers for their position. */

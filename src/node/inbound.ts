@@ -11,6 +11,7 @@ export function serve(node: Components, from: ClientAddress, request: ClientRequ
 
 /** The single entry point for messages from the network. No component or strategy sees a message earlier. */
 export function deliver(node: Components, from: string, message: PeerMessage): void {
+  if (!node.identity.admits(from, message)) return;
   node.clients.heard(from);
   node.recollections.heard(from);
   node.receive(from, message);

@@ -9,6 +9,7 @@ export function startComponents(node: Components): void {
   leaseGuard.begin(node.seat.memory, nowMs, leaseGuard.savedWindowMs);
   node.clients.skipped();
   node.idleSessions.review();
+  node.copies.start();
   node.recollections.start();
   node.seat.start();
   // Add a millisecond, so that a timer that fires slightly early still sees the deadline as passed.
@@ -24,11 +25,14 @@ export function dispatchTimer(node: Components, name: string): void {
   if (name === "join") resumeWaitingWork(node);
   if (name === "lease") node.offerSoon();
   if (name === "recall") node.recollections.review();
+  if (name === "move") node.copies.askAgain();
   if (name === "poll") node.polls.askAgain();
   if (name === "reach") node.reach.askAgain();
   node.clients.timerFired(name);
   if (name !== "sync") return;
   node.introductions.greet();
+  node.identity.timePasses();
+  node.stateChecksums.timePasses();
   node.upgrade.timePasses();
   node.machines.timePasses();
   node.syncIntervalElapsed();
@@ -48,6 +52,12 @@ export function resumeWaitingWork(node: Components): void {
   node.offerSoon();
 }
 
+/** Called when a snapshot has brought a cluster ID. The peers have ignored all earlier heartbeats. */
+export function enterCluster(node: Components): void {
+  node.stateChecksums.clear();
+  node.introductions.renew();
+}
+
 /** Checksums the state machine and logs its errors after it has applied an instance. */
 export function auditStateMachine(node: Components, instanceNumber: number): void {
   node.stateChecksums.applied(instanceNumber);
@@ -59,7 +69,7 @@ export function auditStateMachine(node: Components, instanceNumber: number): voi
 
 /** Adds the durable state of the components to that of the chain. */
 export function saveComponents(
-  { seat, recollections }: Components,
+  { seat, recollections, copies }: Components,
   { instanceNumber, snapshot, acceptor }: Pick<NodeState, "instanceNumber" | "snapshot" | "acceptor">,
 ): NodeState {
   const peers = recollections.save();
@@ -67,7 +77,7 @@ export function saveComponents(
   const saved: Draft<NodeState> = { memory, wasMember, leaseWindowMs, instanceNumber, snapshot, acceptor };
   if (peers.length > 0) saved.peers = peers;
   if (seat.hasLeftFounding) saved.hasLeftFounding = true;
-  return saved;
+  return Object.assign(saved, copies.save());
 }
 
 /** Restarts an unfinished bootstrap if the configured initial members have changed since `state` was saved. */

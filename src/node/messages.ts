@@ -64,6 +64,14 @@ export interface Hello {
   readonly progress?: Progress;
   /** The progress that the sender has recorded for the receiver's storage ID. */
   readonly recalls?: { readonly memory: string; readonly progress: Progress | null };
+  /** The sender's configured address. This and the following fields exist from protocol version 3. */
+  readonly address?: string;
+  /** The sender's current instance, if the member list does not have its storage ID at its address. */
+  readonly awayIn?: number;
+  /** Otherwise, a number that grows with each start from the sender's state file. */
+  readonly start?: number;
+  /** What the sender has heard from the receiver's listed address: the highest start number, and how much longer it counts as running. */
+  readonly sighted?: { readonly memory: string; readonly start: number; readonly runsForMs: number };
 }
 
 /** A checksum of the state machine. It must be the same on all nodes. */
@@ -161,9 +169,8 @@ export interface PositionMessage extends Position, Typed<"position"> {
 
 /** Any message between nodes. */
 export type PeerMessage =
-  | ChainMessage
-  | SyncMessage
-  | SnapshotMessage
-  | JoinMessage
-  | PositionRequestMessage
-  | PositionMessage;
+  & (ChainMessage | SyncMessage | SnapshotMessage | JoinMessage | PositionRequestMessage | PositionMessage)
+  & {
+    /** The ID of the sender's cluster, once it has one. `Outbox` adds it. */
+    readonly clusterId?: string;
+  };

@@ -24,6 +24,10 @@ export interface NodeState {
   readonly leaseWindowMs: number;
   /** The peers' recorded progress, for rollback detection. */
   readonly peers?: readonly PeerProgress[];
+  /** A number that grows with each start, for the detection of copies. */
+  readonly start?: number;
+  /** A change of address that the chain has not recorded yet, and under which the node votes because a quorum has moved. */
+  readonly move?: { readonly from: string; readonly to: string };
 }
 
 /** The file format under protocol version 1. Keeping it allows a downgrade. */
@@ -55,7 +59,7 @@ export interface Owner {
 /** Returns whether both states are the same. */
 export function sameState(a: NodeState, b: NodeState): boolean {
   return a.instanceNumber === b.instanceNumber && a.snapshot === b.snapshot && a.wasMember === b.wasMember &&
-    a.memory === b.memory && a.leaseWindowMs === b.leaseWindowMs &&
+    a.memory === b.memory && a.start === b.start && a.leaseWindowMs === b.leaseWindowMs &&
     sameProposalId(a.acceptor.promisedId, b.acceptor.promisedId) &&
     sameProposalId(a.acceptor.acceptedId, b.acceptor.acceptedId);
 }

@@ -8,6 +8,7 @@ export class Outbox {
   hasVoted = false;
   #effects: Effect[] = [];
   #toSelf: PeerMessage[] = [];
+  #last: { readonly message: PeerMessage; readonly stamped: PeerMessage } | null = null;
 
   /** `name` is the name of the node. A message to a peer is lost unless `maySend` allows it. `state` provides the cluster ID. */
   constructor(
@@ -20,8 +21,17 @@ export class Outbox {
   send(to: string, message: PeerMessage, beforeSave = false): void {
     if (to === this.name) this.#toSelf.push(message);
     else if (this.maySend(to, message)) {
+      message = this.#withClusterId(message);
       this.put(beforeSave ? { kind: "send", to, message, beforeSave } : { kind: "send", to, message });
     }
+  }
+
+  /** All recipients of a broadcast get the same object, which hosts encode only once. */
+  #withClusterId(message: PeerMessage): PeerMessage {
+    const { clusterId } = this.state;
+    if (clusterId === undefined) return message;
+    if (this.#last?.message !== message) this.#last = { message, stamped: Object.assign({}, message, { clusterId }) };
+    return this.#last.stamped;
   }
 
   /**

@@ -1,4 +1,4 @@
-import { compareProposalIds, type ProposalId } from "./proposal_id.ts";
+import { compareProposalIds, type ProposalId, sameProposalId } from "./proposal_id.ts";
 import type { AcceptedMessage, AcceptMessage, NackMessage, PrepareMessage, PromiseMessage } from "./messages.ts";
 
 /** What an acceptor must remember after a crash. */
@@ -29,13 +29,16 @@ export class Acceptor<V = string> {
   /** Accepts the proposal, unless it has promised a higher ID. Accepting also promises the ID. */
   receiveAccept({ proposalId, value }: AcceptMessage<V>): AcceptedMessage | NackMessage {
     if (compareProposalIds(proposalId, this.promisedId) < 0) return this.refuse(proposalId);
+    // An ID stands for one value. A second one can only come from a copy of the proposer.
+    const isRepeated = sameProposalId(proposalId, this.acceptedId);
+    if (isRepeated && JSON.stringify(value) !== JSON.stringify(this.acceptedValue)) return this.refuse(proposalId);
     this.promisedId = proposalId;
     this.acceptedId = proposalId;
     this.acceptedValue = value;
     return { type: "accepted", proposalId };
   }
 
-  /** Builds the nack for an ID below the promised one. */
+  /** Builds a nack. */
   protected refuse(proposalId: ProposalId): NackMessage {
     return { type: "nack", proposalId, promisedId: this.promisedId };
   }

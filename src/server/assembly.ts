@@ -123,6 +123,8 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const sender = { cluster, from: name, leaseWindowMs };
   const allowsMixedMode = (peer: string, message: PeerMessage) =>
     node.introductions.mixesWith(peer) ||
+    // A node must get the cluster ID from a snapshot before its heartbeats count.
+    (message.clusterId !== node.state.clusterId && (message.type === "join" || message.type === "snapshot")) ||
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible.
     (message.type === "sync" && message.hello?.follows !== undefined);
   const allEncrypt = () => rulesOf(node.state.version).sealsMessages;
@@ -136,6 +138,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     log,
     security,
     allowsMixedMode,
+    isForeign: (message) => node.identity.isForeign(message),
     allEncrypt,
     disconnected,
   });

@@ -25,6 +25,8 @@ export interface InboundOptions extends TransportOptions {
   readonly monitor: Pick<HealthMonitor, "onAuthFailure" | "onMismatch" | "onMatch">;
   /** Returns whether to accept a peer's message although its `--master` or `leaseWindowMs` differs. */
   readonly allowsMixedMode?: (peer: string, message: PeerMessage) => boolean;
+  /** Returns whether a message has another cluster's ID. The node drops it, and its source must not become the peer's route. */
+  readonly isForeign?: (message: PeerMessage) => boolean;
   readonly log: NodeLog;
 }
 
@@ -121,7 +123,7 @@ export class InboundFilter {
           } else this.#reportMismatch(decoded, mismatch, origin);
           break;
         }
-        this.transport.onPeerMessage(decoded.from, origin);
+        if (!this.options.isForeign?.(decoded.message)) this.transport.onPeerMessage(decoded.from, origin);
         this.#unknownSinceMs.delete(decoded.from);
         // Heartbeats are accepted in any mode, so they do not show that a mismatch is resolved.
         if (decoded.message.type !== "sync") this.options.monitor.onMatch(decoded.from);

@@ -101,29 +101,35 @@ const hello = openRecord(
     machine: openRecord({ name: text(100), oldest: whole(1), newest: whole(1) }),
     progress,
     recalls: openRecord({ memory: name, progress: orNull(progress) }),
+    address: text(300),
+    awayIn: whole(),
+    start: typed("number"),
+    sighted: openRecord({ memory: name, start: typed("number"), runsForMs: whole() }),
   },
 );
 const instance = { instanceNumber: whole() };
 const proposal = { ...instance, proposalId };
 const decided = { decidedId: orNull(proposalId) };
 
+const message = (required: Keys, optional?: Keys): Shape => openRecord(required, { ...optional, clusterId: name });
+
 export const peerMessage: Shape = variant("type", {
-  prepare: (type) => openRecord({ ...type, ...proposal }, decided),
-  promise: (type) => openRecord({ ...type, ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }),
-  nack: (type) => openRecord({ ...type, ...proposal, promisedId: orNull(proposalId) }),
-  accept: (type) => openRecord({ ...type, ...proposal, value: entry }, { ...decided, ticket: whole() }),
-  accepted: (type) => openRecord({ ...type, ...proposal }),
-  sync: (type) => openRecord({ ...type, ...instance }, { ...decided, updates: listOf(update("keep")), hello }),
+  prepare: (type) => message({ ...type, ...proposal }, decided),
+  promise: (type) => message({ ...type, ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }),
+  nack: (type) => message({ ...type, ...proposal, promisedId: orNull(proposalId) }),
+  accept: (type) => message({ ...type, ...proposal, value: entry }, { ...decided, ticket: whole() }),
+  accepted: (type) => message({ ...type, ...proposal }),
+  sync: (type) => message({ ...type, ...instance }, { ...decided, updates: listOf(update("keep")), hello }),
   snapshot: (type) =>
-    openRecord({ ...type, ...instance, snapshot, lease: leaseView, answers: orNull(name) }, { memory: name }),
+    message({ ...type, ...instance, snapshot, lease: leaseView, answers: orNull(name) }, { memory: name }),
   join: (type) =>
-    openRecord(
+    message(
       { ...type, memory: name, address: text(300), instead: orNull(text(100)) },
       { for: openRecord({ name, version: whole(1) }) },
     ),
-  position_request: (type) => openRecord({ ...type, poll: whole() }, { wantsTicket: typed("boolean") }),
+  position_request: (type) => message({ ...type, poll: whole() }, { wantsTicket: typed("boolean") }),
   position: (type) =>
-    openRecord(
+    message(
       { ...type, ...instance, poll: whole(), voter: orNull(name), hasAccepted: typed("boolean") },
       { hasQuorum: typed("boolean"), ticket: whole() },
     ),

@@ -114,7 +114,7 @@ export class VirtualCluster {
         else this.schedule(this.saveMs, () => this.#hosts.get(name)?.loop === loop && finish());
       },
     }, {
-      send: (to, message) => this.send(name, to, message),
+      send: (to, message) => this.#transmit(name, to, message),
       respond: (_to, response) => this.#respond(response),
       setTimer: (timer, delayMs, fire) => {
         const ticket = {};
@@ -156,6 +156,19 @@ export class VirtualCluster {
     this.#zombies.set(name, this.#hosts.get(name)!);
     this.disks.delete(name);
     this.start(name, { join: true });
+  }
+
+  /** Starts a second host under a running node's name, from this state file. */
+  startBeside(name: string, disk: string, options: Partial<NodeOptions> = {}): void {
+    this.#zombies.set(name, this.#hosts.get(name)!);
+    this.disks.set(name, disk);
+    this.start(name, options);
+  }
+
+  /** Stops the first of two hosts with one name. */
+  crashFirst(name: string): void {
+    this.#zombies.get(name)!.loop.stop();
+    this.#zombies.delete(name);
   }
 
   /** Fires a timer immediately, as the server does during shutdown. */
@@ -267,8 +280,13 @@ export class VirtualCluster {
     this.isLost = () => false;
   }
 
-  /** Injects a datagram as if `from` had sent it. */
+  /** Injects a datagram as if `from` had sent it, by default with the recipient's cluster ID. */
   send(from: string, to: string, message: PeerMessage): void {
+    const { clusterId } = this.#hosts.get(to)?.node.state ?? {};
+    this.#transmit(from, to, { ...(clusterId !== undefined && { clusterId }), ...message });
+  }
+
+  #transmit(from: string, to: string, message: PeerMessage): void {
     const text = encodePeerMessage(message, { cluster: "test", from, leaseWindowMs: 0 });
     const datagram = decodeDatagram(text);
     if (datagram.kind !== "peer") throw new Error(`the codec refuses ${text}: ${JSON.stringify(datagram)}`);

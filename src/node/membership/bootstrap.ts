@@ -48,6 +48,8 @@ interface Proof {
 /**
  * Keeps clusters apart that were bootstrapped under one name with different initial members.
  *
+ * It serves only until the chain has a cluster ID. From then on `Identity` has checked every message, and all peers pass.
+ *
  * A storage ID belongs to only one cluster, so two member lists that share one describe the same cluster. During bootstrap the lists have
  * no storage IDs yet, and must contain the same names.
  */
@@ -74,19 +76,20 @@ export class Bootstrap {
    * node's proposals in their own cluster, or admit its new storage ID.
    */
   maySend(to: string, message: PeerMessage): boolean {
-    if (!this.node.seat.hasLeftFounding) return true;
+    if (!this.node.seat.hasLeftFounding || this.#hasId) return true;
     const isUnasked = "proposalId" in message ? message.proposalId.node !== to : "decidedId" in message;
     const wantsFreeSeat = message.type === "join" && (message.instead === OPEN_SEAT || message.instead === NO_SEAT);
     if (!(isUnasked || wantsFreeSeat) || this.#hasProof(to)) return true;
-    this.#requestMembers(to);
+    this.requestMembers(to);
     return false;
   }
 
   /** Returns whether the sender is verified as part of this cluster. If not, holds the message and requests its member list. */
   admits(from: string, message: PeerMessage): boolean {
+    if (this.#hasId) return true;
     if (!this.includes(from)) setBounded(this.#held, from, message, MAX_HELD);
     else if (message.type !== "join" || this.#isCurrentApplicant(from, message.memory)) return true;
-    this.#requestMembers(from);
+    this.requestMembers(from);
     return false;
   }
 
@@ -99,21 +102,25 @@ export class Bootstrap {
   heard(from: string): void {
     const { members } = this.node.state;
     const mayDiffer = this.#foreignPeers.has(from) || !members.find(from)?.memory;
-    if (!members.isFounding && mayDiffer && !this.includes(from)) this.#requestMembers(from);
+    if (!members.isFounding && mayDiffer && !this.includes(from)) this.requestMembers(from);
   }
 
   /** Removes and returns the peer's held message once the peer is verified. */
   release(from: string): PeerMessage | null {
     const message = this.#held.get(from);
-    if (message === undefined || !this.includes(from)) return null;
+    if (message === undefined || this.#hasId || !this.includes(from)) return null;
     this.#held.delete(from);
     return message;
   }
 
   /** Returns whether the peer is known to belong to the cluster of this node. */
   includes(name: string): boolean {
-    if (name === this.node.name) return true;
+    if (name === this.node.name || this.#hasId) return true;
     return (this.#isSeated(name) && this.#foreignPeers.get(name)?.isFounding !== false) || this.#hasProof(name);
+  }
+
+  get #hasId(): boolean {
+    return this.node.state.clusterId !== undefined;
   }
 
   #hasProof(name: string): boolean {
@@ -126,6 +133,7 @@ export class Bootstrap {
 
   /** Classifies the sender by the member list in its snapshot. Returns whether the snapshot may be applied. */
   hear(from: string, { snapshot: { members: theirs }, memory: applicant }: SnapshotMessage): boolean {
+    if (this.#hasId) return true;
     const { options, state: { members }, introductions, seat } = this.node;
     const memory = introductions.last(from)?.memory ?? null;
     const { isFounding } = members;
@@ -182,7 +190,7 @@ export class Bootstrap {
       if (isFounding !== members.isFounding) return [];
       const isCorrected = isFounding && mine !== this.#configured;
       const text = isCorrected
-        ? `node ${name} has voted to found a cluster of ${mine} before its file was changed, and node ${peer} differs one ` +
+        ? `node ${name} has voted to found a cluster of ${mine} before its file was changed, and node ${peer} one ` +
           `of ${names}: if no value was ever chosen, delete the state of node ${name}`
         : isFounding
         ? `node ${peer} is configured to found a cluster of ${names}, and node ${name} a cluster of ${mine}`
@@ -208,7 +216,8 @@ export class Bootstrap {
     return [...this.#foreignPeers].filter(([, { atMs }]) => env.now() - atMs < VALID_INTERVALS * syncIntervalMs);
   }
 
-  #requestMembers(name: string): void {
+  /** Asks a peer for its snapshot, at a limited rate. */
+  requestMembers(name: string): void {
     const { env, out, seat: { memory } } = this.node;
     if (env.now() - (this.#askedAtMs.get(name) ?? -Infinity) < ASK_PAUSE_MS) return;
     setBounded(this.#askedAtMs, name, env.now());

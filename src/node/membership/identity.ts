@@ -1,8 +1,41 @@
+import type { Diagnostic } from "../diagnostic.ts";
 import type { Entry } from "../entry.ts";
+import type { Hello, PeerMessage } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
 import type { ClientAddress, Env } from "../ports.ts";
 import type { ClientRequest } from "../requests.ts";
 import { rulesOf } from "../versions/rules.ts";
+
+/** How long a foreign peer is reported after its last sync message, in units of `syncIntervalMs`. */
+const VALID_INTERVALS = 8;
+/** Maximum number of reported peers. Without a secret, senders can invent names. */
+const MAX_FOREIGN = 16;
+/** How long a new node waits for a majority of one cluster before it looks for another, in units of `syncIntervalMs`. */
+const PATIENCE_INTERVALS = 2;
+
+/** The parts of a node that `Identity` uses. */
+export interface IdentityNode extends NodeView {
+  /** The current instance. It is reset when the node turns to another cluster. */
+  instanceNumber: number;
+  /** This node's voter. */
+  readonly seat: { readonly memory: string; readonly wasMember: boolean; leaveFounding(): void };
+  /** Provides the storage IDs of peers. */
+  readonly introductions: { of(name: string): Hello | null };
+  /** Asks a peer for its snapshot. */
+  readonly foundings: { requestMembers(name: string): void };
+  /** A peer is at an earlier instance. */
+  peerIsBehind(name: string): void;
+  /** Sends the replicated state to a peer. `answers` is the storage ID that requested it. */
+  sendSnapshot(to: string, answers: string | null): void;
+}
+
+/** A peer whose messages have another cluster ID, or none. */
+interface ForeignPeer {
+  readonly id: string | undefined;
+  address: string;
+  readonly firstMs: number;
+  lastMs: number;
+}
 
 /** Returns a random storage ID or cluster ID. */
 export function randomId(env: Pick<Env, "random">): string {
@@ -11,8 +44,110 @@ export function randomId(env: Pick<Env, "random">): string {
 
 /** Keeps clusters of the same name apart by a random ID, which the chain chooses together with protocol version 3. */
 export class Identity {
+  readonly #foreign = new Map<string, ForeignPeer>();
+  #intervalsAlone = 0;
+
   /** `node` is the node whose messages are checked. */
-  constructor(readonly node: NodeView) {}
+  constructor(readonly node: IdentityNode) {}
+
+  /** Returns whether the message counts. Unless both sides have the same ID, only snapshots and requests for them get through. */
+  admits(from: string, message: PeerMessage): boolean {
+    const { node, node: { state: { clusterId: own } } } = this;
+    const { clusterId: theirs, type } = message;
+    if (own === theirs) return true;
+    if (own === undefined) {
+      // `Bootstrap` checks the snapshot. A node that has accepted the ID just does not know yet that it was chosen.
+      if (type === "snapshot" || theirs === node.paxos.acceptor.acceptedValue?.clusterId) return true;
+      node.foundings.requestMembers(from);
+    } else if (
+      type === "snapshot" && message.answers === node.seat.memory && message.instanceNumber > 0 && this.isSearching
+    ) {
+      this.#intervalsAlone = 0;
+      this.#foreign.clear();
+      node.seat.leaveFounding();
+      node.instanceNumber = 0;
+      return true;
+    } else if (theirs === undefined) {
+      if (type === "join" && message.for === undefined) node.sendSnapshot(from, message.memory);
+      if (type === "sync" || type === "prepare" || type === "accept") node.peerIsBehind(from);
+    } else {
+      node.out.drop(`${type}: of a cluster with another ID`);
+    }
+    if (own !== undefined && type === "sync" && message.instanceNumber > 0) this.#record(from, theirs, message.hello);
+    return false;
+  }
+
+  /** Returns whether both the sender and this node have a cluster ID, and the two differ. */
+  isForeign({ clusterId: theirs }: PeerMessage): boolean {
+    const { clusterId: own } = this.node.state;
+    return own !== undefined && theirs !== undefined && own !== theirs;
+  }
+
+  /** Whether this storage ID was never admitted, and hears no majority of its cluster. The first peer that it met may be left from an earlier one. */
+  get isSearching(): boolean {
+    return this.#intervalsAlone >= PATIENCE_INTERVALS && this.#isAlone;
+  }
+
+  get #isAlone(): boolean {
+    const { name: self, introductions, seat, state: { clusterId, members } } = this.node;
+    if (clusterId === undefined || seat.wasMember) return false;
+    return !members.hasQuorum((name) => name !== self && members.isVoter(name, introductions.of(name)?.memory ?? null));
+  }
+
+  /** Call periodically. A searching node asks the configured nodes for a snapshot, without an ID, so that any cluster answers. */
+  timePasses(): void {
+    const { name, options: { founders }, out, seat: { memory } } = this.node;
+    this.#intervalsAlone = this.#isAlone ? this.#intervalsAlone + 1 : 0;
+    if (!this.isSearching) return;
+    const message = { type: "join", memory, address: "", instead: null } as const;
+    for (const to of founders.keys()) if (to !== name) out.put({ kind: "send", to, message });
+  }
+
+  /** Reports the peers of other clusters, and a search. */
+  get troubles(): Diagnostic[] {
+    const { name, state: { clusterId } } = this.node;
+    const text = `node ${name} has found the cluster with ID ${clusterId}, but no majority of it: start its members. ` +
+      `If that cluster is obsolete, stop its nodes and move their state files away, also that of node ${name}`;
+    return [
+      ...this.isSearching ? [{ kind: "waiting", about: name, text } as const] : [],
+      ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer))
+        .map(([about, peer]) => ({ kind: "other_configuration", about, text: this.#describe(about, peer) } as const)),
+    ];
+  }
+
+  #record(from: string, id: string | undefined, hello: Hello | undefined): void {
+    const nowMs = this.node.env.now();
+    let peer = this.#foreign.get(from);
+    const wasReported = peer !== undefined && this.#isReported(peer);
+    if (peer === undefined || peer.id !== id || !this.#isRecent(peer)) {
+      if (this.#foreign.size >= MAX_FOREIGN) this.#foreign.clear();
+      this.#foreign.set(from, peer = { id, address: "", firstMs: nowMs, lastMs: nowMs });
+    }
+    peer.lastMs = nowMs;
+    peer.address = hello?.address ?? peer.address;
+    if (!wasReported && this.#isReported(peer)) {
+      this.node.out.put({ kind: "trouble", text: this.#describe(from, peer) });
+    }
+  }
+
+  #isRecent({ lastMs }: ForeignPeer): boolean {
+    return this.node.env.now() - lastMs < VALID_INTERVALS * this.node.settings.syncIntervalMs;
+  }
+
+  /** A peer without an ID may only have missed that entry. It counts as foreign once it has had time to catch up. */
+  #isReported(peer: ForeignPeer): boolean {
+    const patienceMs = PATIENCE_INTERVALS * this.node.settings.syncIntervalMs;
+    return this.#isRecent(peer) && (peer.id !== undefined || peer.lastMs - peer.firstMs > patienceMs);
+  }
+
+  #describe(peer: string, { id, address }: ForeignPeer): string {
+    const { name, state: { clusterId } } = this.node;
+    return `node ${peer}${address && ` at ${address}`} has ${
+      id ? `the cluster ID ${id}` : "no cluster ID"
+    }, and node ` +
+      `${name} has ${clusterId}: they were founded apart, so stop the nodes of the obsolete cluster and move their ` +
+      `state files away${id ? "" : `, unless node ${peer} only needs the program of the other nodes`}`;
+  }
 
   /** Adds a candidate for the cluster ID to an entry, until one is chosen. */
   addTo(entry: Entry | null): Entry | null {

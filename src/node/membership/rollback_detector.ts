@@ -1,5 +1,5 @@
-import { compareProposalIds } from "../../paxos/proposal_id.ts";
-import type { ChainMessage, Hello, PeerProgress, Progress } from "../messages.ts";
+import { compareProposalIds, type ProposalId } from "../../paxos/proposal_id.ts";
+import type { ChainMessage, Hello, PeerProgress, Place, Progress } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
 import { ROLLBACK_CHECK_TIMEOUT, withoutV1Peers } from "../versions/protocol_v1.ts";
 
@@ -9,6 +9,8 @@ export interface RollbackDetectorNode extends NodeView {
   readonly seat: { readonly memory: string; readonly hasVote: boolean; renew(): void };
   /** Sends a heartbeat that requests a reply. */
   readonly introductions: { ask(name: string): void };
+  /** Whether this node may be a copy whose original is still running. */
+  readonly copies: { readonly isHeld: boolean };
   /** Schedules a proposal for the end of the current batch of inputs. */
   offerSoon(): void;
 }
@@ -26,7 +28,8 @@ export class RollbackDetector {
   #beganAtMs = 0;
   /** When to ask again, in milliseconds after the start. */
   #askFromMs = 0;
-  #answeredBy = new Set<string>();
+  /** The storage ID with which each peer has answered; `null` if the answer was ignored. */
+  #answeredBy = new Map<string, string | null>();
   #heardFrom = new Set<string>();
 
   /** Inactive unless the node has the `recalls` option. */
@@ -57,22 +60,33 @@ export class RollbackDetector {
   /** Queries the peers that have not replied, or ends the check. Called by the `recall` timer. */
   review(): void {
     if (this.#restored === null) return;
-    const { node, node: { peers, env, state: { members }, settings: { foundingMs, joinIntervalMs } } } = this;
-    const silent = peers.filter((name) => !this.#answeredBy.has(name));
+    const { node, node: { peers, env, state: { members }, settings: { foundingMs, joinIntervalMs, syncIntervalMs } } } =
+      this;
+    const silent = peers.filter((name) => !this.#hasAnswered(name));
     const waitedMs = env.now() - this.#beganAtMs;
     const missing = withoutV1Peers(silent, this.#heardFrom, node.state.version);
     const hasMajority = peers.length - missing.length + 1 >= members.quorumSize;
     const isEnough = silent.length === 0 || (waitedMs >= foundingMs && hasMajority);
-    if (isEnough || waitedMs >= ROLLBACK_CHECK_TIMEOUT * foundingMs) {
+    const timeoutMs = node.state.version === 1 ? ROLLBACK_CHECK_TIMEOUT * foundingMs : Infinity;
+    if (isEnough || waitedMs >= timeoutMs) {
       this.#restored = null;
       return node.offerSoon();
     }
     // Back off, because protocol version 1 nodes log every query.
     if (waitedMs >= this.#askFromMs) {
-      this.#askFromMs = 2 * waitedMs + joinIntervalMs;
-      for (const name of silent) node.introductions.ask(name);
+      this.#askFromMs = waitedMs + Math.min(waitedMs + joinIntervalMs, syncIntervalMs);
+      for (const name of silent) {
+        this.#answeredBy.delete(name);
+        node.introductions.ask(name);
+      }
     }
-    node.out.setTimer("recall", joinIntervalMs);
+    const deadlineMs = waitedMs < foundingMs ? foundingMs : timeoutMs;
+    node.out.setTimer("recall", Math.min(this.#askFromMs, deadlineMs) - waitedMs + 1);
+  }
+
+  /** A peer that has lost its disk remembers nothing, so its answer does not count. */
+  #hasAnswered(name: string): boolean {
+    return this.node.state.members.isVoter(name, this.#answeredBy.get(name) ?? null);
   }
 
   /** Records that a peer is alive. */
@@ -82,10 +96,20 @@ export class RollbackDetector {
 
   /** Records a vote as the peer's progress, unless it predates the admission of the peer's current storage ID. */
   heardVote(from: string, { type, instanceNumber, proposalId }: ChainMessage & { type: "promise" | "accepted" }): void {
+    this.#heardProgress(from, instanceNumber, proposalId, type === "accepted" ? proposalId : null);
+  }
+
+  /** Records the progress of a proposer, which sends no votes. Its accept leaves before the save, so it proves only the previous instance. */
+  heardDecision(from: string, { type, instanceNumber }: Place & { type: string }, decidedId: ProposalId): void {
+    if (decidedId.node !== from || type === "prepare") return;
+    this.#heardProgress(from, instanceNumber - Number(type === "accept"), decidedId, null);
+  }
+
+  #heardProgress(from: string, instanceNumber: number, promisedId: ProposalId, acceptedId: ProposalId | null): void {
     const { name, state: { members }, instanceNumber: current } = this.node;
     const member = this.#isEnabled && from !== name ? members.find(from) : undefined;
     if (!member?.memory || instanceNumber <= member.since || instanceNumber > current) return;
-    const progress = { instanceNumber, promisedId: proposalId, acceptedId: type === "accepted" ? proposalId : null };
+    const progress = { instanceNumber, promisedId, acceptedId };
     this.#remember({ name: from, memory: member.memory, progress });
   }
 
@@ -109,11 +133,13 @@ export class RollbackDetector {
     if (!this.#isEnabled) return;
     if (progress !== undefined) this.#remember({ name: from, memory, progress });
     if (recalls?.memory !== this.node.seat.memory) return;
+    // A copy is soon outdated. It must not apply for a new storage ID, which would evict the original.
+    if (this.node.copies.isHeld) return void this.#answeredBy.set(from, null);
     const mine = this.#restored ?? this.#progress;
     if (recalls.progress !== null && isBehind(mine, recalls.progress)) {
       return this.#handleRollback(from, mine, recalls.progress);
     }
-    this.#answeredBy.add(from);
+    this.#answeredBy.set(from, memory);
     this.review();
   }
 

@@ -10,7 +10,7 @@ import type { VoterNode } from "./voter_node.ts";
 
 /** Whether a node votes, or why it does not. */
 export type VoterStatus =
-  /** Restarted, and waiting for its peers to confirm that its state file was not rolled back. */
+  /** Restarted, and waiting for its peers to confirm that its state file was not rolled back or copied. */
   | "recovering"
   /** Waiting for the other initial members in order to create the cluster. */
   | "bootstrapping"
@@ -79,7 +79,7 @@ export class Voter {
   /** The single source of voting eligibility. It is derived on each call, so it cannot disagree with the member list. */
   get status(): VoterStatus {
     const { node } = this;
-    if (node.recollections.isAsking) return "recovering";
+    if (node.recollections.isAsking || node.copies.isWaiting) return "recovering";
     if (this.isMember) return "voting";
     if (this.#seat === OPEN_SEAT && this.isCleared && node.foundings.rivals.length === 0) return "voting";
     if (this.wasMember) return "retired";
@@ -113,7 +113,7 @@ export class Voter {
     this.review();
   }
 
-  /** Abandons the bootstrap to join an existing cluster. The storage ID changes, because the abandoned cluster may still admit it. */
+  /** Abandons a bootstrap, or a cluster that never admitted it, for another. The storage ID changes, because the abandoned cluster may still admit it. */
   leaveFounding(): void {
     const { env, introductions, leaseGuard, paxos: { acceptor } } = this.node;
     this.hasLeftFounding = true;
@@ -128,10 +128,11 @@ export class Voter {
 
   /** Confirms membership, retires or requests a seat, depending on the member list. Also called by the `join` timer. */
   review(): void {
+    this.node.copies.review();
     if (this.isMember) return this.#confirmMembership();
     const { env, out, settings: { joinIntervalMs, foundingMs, syncIntervalMs } } = this.node;
     if (this.wasMember) {
-      this.#retirement.check(this.node, this.#address);
+      this.#retirement.check(this.node, this.address);
       return out.setTimer("join", joinIntervalMs);
     }
     this.node.introductions.greet();
@@ -167,8 +168,9 @@ export class Voter {
 
   /** Returns the reasons why this node cannot vote. */
   get troubles(): Diagnostic[] {
-    const { name, state: { members }, peers, foundings: { troubles: foreign } } = this.node;
-    if (this.hasVote) return foreign;
+    const { name, state: { members }, peers, copies, foundings, identity } = this.node;
+    const foreign = [...copies.troubles, ...foundings.troubles, ...identity.troubles];
+    if (this.hasVote || copies.isWaiting) return foreign;
     if (this.isMember) {
       const text = `node ${name} has no vote yet and asks the others whether its state file is the newest`;
       return [{ kind: "waiting", about: name, text }, ...foreign];
@@ -196,7 +198,8 @@ export class Voter {
     return members.find(name) !== undefined || options.join === true;
   }
 
-  get #address(): string {
+  /** The configured address of this node. */
+  get address(): string {
     const { name, options: { address, founders } } = this.node;
     return address ?? founders.get(name) ?? "";
   }
@@ -213,7 +216,7 @@ export class Voter {
     // A storage ID may belong to only one cluster, so a joining node requests a seat only after it has seen a snapshot.
     const mayAsk = this.#mayRequestSeat && !(options.join && members.isFounding);
     const instead = mayAsk ? this.#seat : null;
-    for (const to of names) out.send(to, { type: "join", memory, address: this.#address, instead });
+    for (const to of names) out.send(to, { type: "join", memory, address: this.address, instead });
     // With peers, only a reply may trigger the claim: after a process pause, the timeout can expire while replies are still unread.
     if (peers.length === 0) this.#claimOpenSeat();
   }
@@ -226,7 +229,7 @@ export class Voter {
     const isLate = env.now() - this.#beganAtMs >= settings.foundingMs;
     if (answers + 1 < members.quorumSize || (answers < peers.length && !isLate)) return;
     this.isCleared = true;
-    node.proposals.addChange({ kind: "admit", name: node.name, address: this.#address, memory, instead: OPEN_SEAT });
+    node.proposals.addChange({ kind: "admit", name: node.name, address: this.address, memory, instead: OPEN_SEAT });
     node.offerSoon();
   }
 
@@ -234,8 +237,8 @@ export class Voter {
   #confirmMembership(): void {
     const { node, memory } = this;
     this.wasMember = true;
-    const change = { kind: "admit", name: node.name, address: this.#address, memory, instead: memory } as const;
-    if (!node.state.members.allows(change)) return;
+    const change = { kind: "admit", name: node.name, address: this.address, memory, instead: memory } as const;
+    if (node.copies.isWaiting || !node.state.members.allows(change)) return;
     node.proposals.addChange(change);
     node.offerSoon();
   }

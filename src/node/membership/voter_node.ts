@@ -1,4 +1,5 @@
 import type { Bootstrap } from "./bootstrap.ts";
+import type { Diagnostic } from "../diagnostic.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { LeaseGuard } from "../lease_guard.ts";
 import type { MachineVersions } from "../versions/machine_versions.ts";
@@ -32,6 +33,10 @@ export interface VoterNode extends NodeView {
   offerSoon(): void;
   /** Sends the replicated state to a peer. `answers` is the storage ID that requested it. */
   sendSnapshot(to: string, answers: string | null): void;
+  /** Knows whether this node has moved, or is a copy. */
+  readonly copies: { readonly isWaiting: boolean; readonly troubles: Diagnostic[]; review(): void };
+  /** Knows the peers of other clusters. */
+  readonly identity: { readonly troubles: Diagnostic[] };
   /** Whether the rollback check is still running. */
   readonly recollections: { readonly isAsking: boolean };
 }

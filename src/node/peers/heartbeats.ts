@@ -21,7 +21,9 @@ export interface HeartbeatNode extends NodeView {
   /** The lease duration; 0 if the node ignores leases. */
   readonly leaseGuard: { readonly windowMs: number };
   /** Remembers checksums of the state. */
-  readonly stateChecksums: { readonly newest: StateChecksum | undefined };
+  readonly stateChecksums: { readonly newest: StateChecksum | undefined; compare(name: string): void };
+  /** Detects copies of state files. */
+  readonly copies: { tell(name: string): Partial<Hello>; hear(from: string, hello: Hello): void };
   /** Detects a restart from an outdated state file. */
   readonly recollections: {
     asks(name: string): boolean;
@@ -104,6 +106,7 @@ export class Heartbeats {
       ...(checksum !== undefined && { checksum }),
       ...this.roundTrips.stampsFor(name),
       ...recollections.tell(name, known?.memory),
+      ...this.node.copies.tell(name),
     };
   }
 
@@ -146,7 +149,9 @@ export class Heartbeats {
     const [oldest] = this.#received.keys();
     if (this.#received.size > MAX_KNOWN) this.#received.delete(oldest!);
     const isFar = this.roundTrips.hear(from, hello);
+    this.node.copies.hear(from, hello);
     this.node.recollections.hear(from, hello);
+    this.node.stateChecksums.compare(from);
     if (hello.asks || isFar) this.#send(from, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
   }
 

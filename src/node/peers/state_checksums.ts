@@ -7,6 +7,10 @@ import type { Diagnostic } from "../diagnostic.ts";
 export const CHECKSUM_INSTANCES = 1024;
 /** How many checksums to remember. In a busy cluster, the last one that a peer has sent is several checksums old. */
 const MAX_KEPT = 64;
+/** A node that has applied at most this many instances in a sync interval is quiet, and takes an extra checksum. */
+const QUIET_INSTANCES = 16;
+/** How much of the state a quiet node hashes per sync interval on average, in UTF-16 units. */
+const QUIET_UNITS = 250_000;
 
 /** The parts of a node that `StateChecksums` uses. */
 export interface ComparingNode extends NodeView {
@@ -14,9 +18,13 @@ export interface ComparingNode extends NodeView {
   readonly introductions: { of(name: string): Hello | null };
 }
 
-/** Detects diverged replicas, as caused by a state machine that reads its host's clock or files. */
+/** Detects diverged replicas, as caused by a state machine that reads its host's clock or files, or by an undetected copy of a disk. */
 export class StateChecksums {
   #kept: StateChecksum[] = [];
+  /** The instance after which each peer's state differed, until a later comparison succeeds. */
+  readonly #differences = new Map<string, number>();
+  #instanceAtLastInterval = 0;
+  #unitsOwed = 0;
 
   /** `node` is the node whose state is compared. */
   constructor(readonly node: ComparingNode) {}
@@ -28,24 +36,54 @@ export class StateChecksums {
 
   /** Call this when the node has applied an instance. */
   applied(instanceNumber: number): void {
-    const { state } = this.node;
-    // Under protocol version 1, a restarted node may serialize an equal state in a different order.
-    if ((instanceNumber + 1) % CHECKSUM_INSTANCES !== 0 || !rulesOf(state.version).restoresState) return;
-    const sum = fnv1a(JSON.stringify(state.save().machine));
-    this.#kept = [...this.#kept, { instanceNumber, sum }].slice(-MAX_KEPT);
+    if ((instanceNumber + 1) % CHECKSUM_INSTANCES === 0) this.#take(instanceNumber);
   }
 
-  /** One diagnostic for each peer whose checksum differs at the same instance. */
+  /** Call periodically. Quiet nodes are often at the same instance, so a difference shows without waiting for the next regular checksum. */
+  timePasses(): void {
+    const { instanceNumber } = this.node;
+    const isQuiet = instanceNumber - this.#instanceAtLastInterval <= QUIET_INSTANCES;
+    this.#instanceAtLastInterval = instanceNumber;
+    this.#unitsOwed = Math.max(this.#unitsOwed - QUIET_UNITS, 0);
+    if (isQuiet && this.#unitsOwed === 0) this.#unitsOwed = this.#take(instanceNumber - 1);
+  }
+
+  /** Forgets all checksums. */
+  clear(): void {
+    this.#kept = [];
+    this.#differences.clear();
+  }
+
+  /** Compares the checksum in the peer's latest heartbeat, if this node has one for the same instance. */
+  compare(name: string): void {
+    const { introductions, state: { members } } = this.node;
+    const theirs = introductions.of(name)?.checksum;
+    const own = this.#kept.findLast(({ instanceNumber }) => instanceNumber === theirs?.instanceNumber);
+    if (own === undefined || members.find(name) === undefined) return;
+    if (own.sum === theirs?.sum) this.#differences.delete(name);
+    else this.#differences.set(name, own.instanceNumber);
+  }
+
+  /** One diagnostic for each running peer whose state differs. */
   get troubles(): Diagnostic[] {
     const { name: self, peers, introductions } = this.node;
-    return peers.flatMap((name): Diagnostic[] => {
-      const theirs = introductions.of(name)?.checksum;
-      const own = this.#kept.find(({ instanceNumber }) => instanceNumber === theirs?.instanceNumber);
-      if (own === undefined || own.sum === theirs?.sum) return [];
-      const text = `${[self, name].sort().join(" and ")} have different states after instance ${own.instanceNumber}: ` +
-        "compare their files of the state machine, and test it with `paxos sim --node FILE.ts`";
-      return [{ kind: "other", about: null, text }];
+    return peers.filter((name) => this.#differences.has(name) && introductions.of(name) !== null).map((name) => {
+      const text = `${[self, name].sort().join(" and ")} have different states after instance ` +
+        `${this.#differences.get(name)}: stop the node that differs from the majority, and move its state file away. ` +
+        "If the state machine is your own, compare its files, and test it with `paxos sim --node FILE.ts`";
+      return { kind: "other", about: null, text };
     });
+  }
+
+  /** Records the checksum of the current state, which follows this instance. Returns the size that was hashed. */
+  #take(instanceNumber: number): number {
+    const { state, peers } = this.node;
+    // Under protocol version 1, a restarted node may serialize an equal state in a different order.
+    if (this.newest?.instanceNumber === instanceNumber || !rulesOf(state.version).restoresState) return 0;
+    const text = JSON.stringify(state.save().machine);
+    this.#kept = [...this.#kept, { instanceNumber, sum: fnv1a(text) }].slice(-MAX_KEPT);
+    for (const name of peers) this.compare(name);
+    return text.length;
   }
 }
 

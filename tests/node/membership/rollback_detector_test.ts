@@ -67,10 +67,34 @@ Deno.test("a node with a current state file votes once all peers confirm it, or 
   cluster.crash("C");
   assert(restart(1200) >= 1000);
   write(cluster, "2");
-  // Protocol version 1 nodes never answer.
-  cluster.isLost = (_from, _to, message) => "hello" in message;
-  assert(restart(5200) >= 5000);
-  write(cluster, "3");
+});
+
+Deno.test("a rolled-back node that has been alone for long does not vote when a peer returns (M10)", () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const { cluster, memory } = withOldCopy({ seed }, (cluster) => cluster.isolate("B"));
+    const { seat } = cluster.node("B");
+    const votesWithOldCopy = () => seat.hasVote && seat.memory === memory;
+    assert(!cluster.runUntil(votesWithOldCopy, 20_000));
+    cluster.heal();
+    assert(cluster.runUntil(() => seat.hasVote, 3000) && !votesWithOldCopy());
+  }
+});
+
+Deno.test("a peer that has lost its disk cannot vouch for a state file (M10)", () => {
+  const { cluster } = withOldCopy({}, (cluster) => {
+    cluster.crash("A");
+    cluster.wipe("C");
+    cluster.start("C");
+  });
+  assert(!cluster.runUntil(() => cluster.node("B").seat.hasVote, 20_000));
+});
+
+Deno.test("under protocol version 1, whose nodes never answer, the rollback check ends after five seconds", () => {
+  const cluster = new VirtualCluster({ recalls: true, version: 1 });
+  for (const name of "ABC") cluster.crash(name);
+  cluster.run(10);
+  cluster.start("B");
+  assert(cluster.runUntil(() => cluster.node("B").seat.hasVote, 5200) && cluster.nowMs >= 5000);
 });
 
 Deno.test("a restarted node votes after one second if its live peers speak protocol version 1", () => {

@@ -165,7 +165,7 @@ Deno.test("a node updates the member list when its address changes (M2)", () => 
   const cluster = new VirtualCluster();
   cluster.crash("C");
   cluster.start("C", { address: "elsewhere" });
-  assert(cluster.runUntil(() => cluster.node("A").state.members.find("C")?.address === "elsewhere", 1000));
+  assert(cluster.runUntil(() => cluster.node("A").state.members.find("C")?.address === "elsewhere", 5000));
 });
 
 Deno.test("nodes awaiting admission do not exchange join messages in an endless loop", () => {
