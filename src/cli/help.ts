@@ -48,9 +48,9 @@ export function generalHelp(commands: readonly ListedCommand[], typed: (text: st
     ),
     ...section("Try it:", [
       [typed("paxos demo"), "run three nodes in this terminal"],
-      [typed("paxos serve A"), "run one node; start B and C in two more terminals"],
-      [typed("paxos propose A hello"), "set the value"],
-      [typed("paxos get"), "read it"],
+      [typed("paxos serve --dev"), "run a one-node cluster; then, in another terminal:"],
+      [typed("paxos kv put color red"), "set a key"],
+      [typed("paxos kv get color"), "read it"],
     ]),
     ...section("Environment:", Object.entries(ENVIRONMENT_VARIABLES)),
     wrap(typed(

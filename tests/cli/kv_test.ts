@@ -1,6 +1,6 @@
 // The `kv` commands, and backups of what they store.
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
 import { Servers } from "../support/servers.ts";
 import { startStore } from "../support/store.ts";
@@ -47,7 +47,7 @@ systemTest("kv refuses bad arguments before it contacts a node", async () => {
   assertEquals((await run("completion-words -- kv")).printed, ["put", "get", "del", "list", "watch", "txn"]);
 });
 
-systemTest("the kv commands work while the first node is down", async (t) => {
+longTest("the kv commands work while the first node is down", async (t) => {
   await using servers = await startStore();
   const run = commandsFor(servers);
   await servers.stop("A");

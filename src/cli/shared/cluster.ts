@@ -6,7 +6,7 @@ import type { Terminal } from "./terminal.ts";
 import { secretWarnings } from "../../security/secret.ts";
 import { escapeForTerminal } from "./escape.ts";
 
-export const TIMEOUT = { "timeout SECONDS": "how long to wait, such as 500ms or 1m (default: 5s)" } as const;
+export const TIMEOUT = { "timeout TIME": "how long to wait, such as 500ms or 1m (default: 5s)" } as const;
 
 const MAX_TIMEOUT_SECONDS = 86_400;
 
