@@ -1,4 +1,5 @@
 // TCP connections that carry one message per line, in both directions. JSON text never contains a newline.
+import { concat } from "../platform/bytes.ts";
 import { formatAddress } from "./addresses.ts";
 import type { ByteStream } from "../platform/platform.ts";
 
@@ -156,14 +157,4 @@ export class Connection {
 /** Prefixes an empty line, which asks the receiving node to reply over TCP. */
 export function afterEmptyLine(line: Uint8Array): Uint8Array {
   return concat([Uint8Array.of(NEWLINE), line]);
-}
-
-function concat(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
 }

@@ -26,3 +26,13 @@ export function encodeText(text: string): Uint8Array {
   // Only ASCII fits in one byte per UTF-16 code unit.
   return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);
 }
+
+export function concat(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
+  let at = 0;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
+}

@@ -2,6 +2,7 @@
 //
 // Deno can also use the modules of Node. But a UDP round trip takes 50 us with its own socket and 150 us with `node:dgram`, and loading
 // `node:fs` doubles the start-up time of a command.
+import { concat } from "./bytes.ts";
 import { type ByteStream, type Platform, startTimeout } from "./runtime.ts";
 
 export type { ByteStream, DatagramSocket, Platform } from "./runtime.ts";
@@ -46,13 +47,25 @@ export function streamOf(connection: Deno.TcpConn): ByteStream {
   // Without keepalive, an idle connection to a dead host would stay open forever.
   connection.setKeepAlive();
   let written: Promise<void> = Promise.resolve();
-  const writeAll = async (bytes: Uint8Array) => {
+  /** Writes that have not begun. They share a system call, which costs more than encoding a response. */
+  let batch: { readonly parts: Uint8Array[]; bytes: number } | null = null;
+  const writeAll = async (parts: readonly Uint8Array[]) => {
+    if (batch?.parts === parts) batch = null;
+    const bytes = parts.length === 1 ? parts[0]! : concat(parts);
     for (let at = 0; at < bytes.length;) at += await connection.write(bytes.subarray(at));
   };
   return {
     address: connection.remoteAddr as Deno.NetAddr,
     input: readChunks(connection),
-    write: (bytes) => written = written.then(() => writeAll(bytes)),
+    write: (bytes) => {
+      if (batch === null || batch.bytes + bytes.length > MAX_BATCH_BYTES) {
+        const { parts } = batch = { parts: [], bytes: 0 };
+        written = written.then(() => writeAll(parts));
+      }
+      batch.parts.push(bytes);
+      batch.bytes += bytes.length;
+      return written;
+    },
     close: () => {
       try {
         connection.close();
@@ -63,6 +76,7 @@ export function streamOf(connection: Deno.TcpConn): ByteStream {
   };
 }
 
+const MAX_BATCH_BYTES = 65_536;
 const MIN_BUFFER_BYTES = 512;
 /** Once all read buffers together have grown by this much, further ones stay small. */
 const MAX_GROWN_BYTES = 8_000_000;

@@ -56,7 +56,8 @@ export function applyPatch(value: unknown, patch: Patch): unknown {
 
 function diffArrays(before: readonly unknown[], after: readonly unknown[]): Patch | null {
   let patch: Record<number, unknown[]> | null = null;
-  for (let from = 0, to = 0;;) {
+  let splice = [0] as [number, ...unknown[]];
+  for (let from = 0, to = 0, spliceEnd = -1;;) {
     while (
       from < before.length && to < after.length && (before[from] === after[to] || equal(before[from], after[to]))
     ) {
@@ -65,10 +66,10 @@ function diffArrays(before: readonly unknown[], after: readonly unknown[]): Patc
     }
     if (from === before.length && to === after.length) return patch;
     const [deleted, inserted] = realign(before, from, after, to);
-    // Inserting consumes no old item, so the next change may have the same index.
-    const splice = (patch ??= {} as Record<number, unknown[]>)[from] ??= [0];
-    splice[0] = deleted;
-    from += deleted;
+    // Adjacent changes share a splice.
+    if (from !== spliceEnd) (patch ??= {} as Record<number, unknown[]>)[from] = splice = [0];
+    splice[0] += deleted;
+    spliceEnd = from += deleted;
     for (const end = to + inserted; to < end; to++) splice.push(after[to]);
   }
 }
@@ -96,14 +97,18 @@ function realign(before: readonly unknown[], from: number, after: readonly unkno
 
 /** The first string of a row is its key or session ID. A wrong guess only makes the patch longer. */
 function identify(item: unknown): string {
-  return (Array.isArray(item) ? item.find((field) => typeof field === "string") : undefined) ?? JSON.stringify(item);
+  if (Array.isArray(item)) { for (const field of item) if (typeof field === "string") return field; }
+  return JSON.stringify(item);
 }
 
 function equal(a: unknown, b: unknown, depth = 0): boolean {
   if (a === b) return true;
   if (depth > MAX_DEPTH) return false;
   if (Array.isArray(a) && Array.isArray(b)) {
-    return a.length === b.length && a.every((item, index) => equal(item, b[index], depth + 1));
+    if (a.length !== b.length) return false;
+    // Backwards, because a row ends with its revision, and comparing a long key or value first would be wasted.
+    for (let index = a.length - 1; index >= 0; index--) if (!equal(a[index], b[index], depth + 1)) return false;
+    return true;
   }
   return isObject(a) && isObject(b) && equal(Object.entries(a), Object.entries(b), depth);
 }

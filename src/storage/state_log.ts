@@ -12,6 +12,7 @@ import { logPreamble, logTrailer, MAX_HEADER_BYTES } from "./state_slots.ts";
 const SMALLEST_LOG_SLOT_BYTES = 32_768;
 /** The last block of a slot is never overwritten, which distinguishes an incomplete copy of the file from a torn write. */
 const RESERVED_BYTES = 4096;
+const SPACE = 0x20;
 
 /** Bytes to write to both slots of a pair, at an offset within the slot. */
 export interface SlotWrite {
@@ -73,7 +74,9 @@ export class StateLog {
     const length = bytes.write(lines);
     const tail = this.#tails[save % 2] = { offset: offset + length, sum: crc32(bytes.subarray(0, length), sum) };
     this.trailer = logTrailer(save, tail.offset, tail.sum);
-    bytes.fill(" ", length).write(this.trailer, length);
+    // `Buffer.fill` is far slower.
+    Uint8Array.prototype.fill.call(bytes, SPACE, length);
+    bytes.write(this.trailer, length);
     return { offset, bytes };
   }
 
