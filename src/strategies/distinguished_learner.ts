@@ -1,11 +1,13 @@
 import type { PaxosMessage } from "../paxos/messages.ts";
 import type { Entry } from "../node/entry.ts";
 import type { Chain } from "../node/chain.ts";
-import type { ChainMessage, PeerMessage } from "../node/messages.ts";
+import type { ChainMessage, PeerMessage, SnapshotMessage } from "../node/messages.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** How long the proposer waits to piggyback a decision on its next proposal before it sends a separate message. */
 export const TELL_MS = 10;
+
+const MAX_EARLY_ACCEPTS = 64;
 
 /**
  * Only the proposer counts the votes for its proposal. Its next proposal tells the others what was decided. So a decision among three nodes
@@ -21,6 +23,8 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
     /** The last instance in which votes may have come to this node only. */
     #countsAt = -1;
     #isUntold = false;
+    /** The latest accepts for instances that this node has not reached. */
+    #early: (readonly [from: string, accept: ChainMessage])[] = [];
 
     override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
       // Only an accept that had no prepare carries the previous decision.
@@ -46,6 +50,16 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       // Otherwise a peer that serves a read would find itself behind, and fetch a snapshot.
       if (message.type === "position_request" && this.#isUntold) this.timerFired("tell");
       super.receive(from, message);
+      if (message.type !== "accept" || message.instanceNumber <= this.instanceNumber) return;
+      if (this.#early.push([from, message]) > MAX_EARLY_ACCEPTS) this.#early.shift();
+    }
+
+    /** A busy proposer has moved on before its snapshot arrives. Without the accepts in between, this node would never vote again. */
+    override catchUp(from: string, message: SnapshotMessage): void {
+      super.catchUp(from, message);
+      for (const [proposer, accept] of this.#early.splice(0)) {
+        if (accept.instanceNumber >= this.instanceNumber) this.receive(proposer, accept);
+      }
     }
 
     override timerFired(name: string): void {
@@ -56,7 +70,9 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       if (this.paxos.proposer.accept !== null) return;
       this.#isUntold = false;
       this.out.cancelTimer("tell");
-      for (const peer of this.peers) this.out.send(peer, { type: "sync", instanceNumber, decidedId });
+      // Like an answer to a client, the decision needs no save unless it rests on a vote that this node has just cast.
+      const message = { type: "sync", instanceNumber, decidedId } as const;
+      for (const peer of this.peers) this.out.send(peer, message, !this.out.hasVoted);
     }
   };
 }

@@ -1,4 +1,5 @@
-import { type ProposalId, sameProposalId } from "../paxos/proposal_id.ts";
+import type { AcceptMessage } from "../paxos/messages.ts";
+import { compareProposalIds } from "../paxos/proposal_id.ts";
 import type { Chain } from "../node/chain.ts";
 import type { Entry, Update } from "../node/entry.ts";
 import { reasonToDrop } from "../node/inbound.ts";
@@ -23,7 +24,7 @@ const LOAD_WINDOW_MS = 400;
 const RESEND_INSTANCES = 4;
 
 /**
- * Multi-Paxos without a lease. Under load, the owner of the highest promised ID skips phase 1, and the other nodes forward their updates
+ * Multi-Paxos without a lease. Under load, the latest proposer skips phase 1, and the other nodes forward their updates
  * to it instead of dueling. An idle cluster runs both phases for every proposal.
  *
  * Leadership is only a hint. A node keeps the updates that it has forwarded, and proposes them itself as soon as the leader is slower than
@@ -34,14 +35,13 @@ const RESEND_INSTANCES = 4;
 export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B): B & Constructor<Leading> {
   return class StableLeader extends DistinguishedLearner(SingleRoundTrip(Base), true) implements Leading {
     #chosenAtMs: number[] = new Array(LOAD_ENTRIES).fill(-Infinity);
-    /** The instance in which each update was last forwarded to `#forwardedTo`. */
+    /** The peer that has proposed most recently; `null` if that is this node, or if the peer took too long. */
+    #leader: string | null = null;
+    /** The instance in which each update was last forwarded to that peer. */
     #forwardedAt = new WeakMap<Update, number>();
-    #forwardedTo: string | null = null;
     #waitsSinceMs: number | null = null;
     /** The longest recent wait for the leader. It depends on disks and load, so no constant fits. */
     #usualWaitMs = 0;
-    /** The ID of a leader that took too long. */
-    #suspect: ProposalId | null = null;
     /** Whether a peer's client waits for the latest decision. */
     #wasAwaited = false;
 
@@ -53,11 +53,19 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     forwardsTo(): string | null {
-      const { promisedId } = this.paxos.acceptor;
-      if (promisedId === null || promisedId.node === this.name || sameProposalId(promisedId, this.#suspect)) {
-        return null;
-      }
-      return this.isUnderLoad() && this.mayVoteFor(this.name) ? promisedId.node : null;
+      return this.#leader !== null && this.isUnderLoad() && this.mayVoteFor(this.name) ? this.#leader : null;
+    }
+
+    #follow(leader: string | null): void {
+      if (leader === this.#leader) return;
+      this.#leader = leader;
+      this.#forwardedAt = new WeakMap();
+      if (leader !== null) this.offerSoon();
+    }
+
+    override acceptLeaves(message: AcceptMessage<Entry>): void {
+      super.acceptLeaves(message);
+      this.#follow(null);
     }
 
     override offer(): void {
@@ -82,8 +90,6 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     #forward(leader: string): void {
       const { instanceNumber, proposals } = this;
       proposals.dropForwarded();
-      if (leader !== this.#forwardedTo) this.#forwardedAt = new WeakMap();
-      this.#forwardedTo = leader;
       const updates = this.nextEntry()?.updates
         ?.filter((update) => instanceNumber - (this.#forwardedAt.get(update) ?? -Infinity) >= RESEND_INSTANCES) ?? [];
       if (updates.length === 0) return;
@@ -108,8 +114,23 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     override receive(from: string, message: PeerMessage): void {
-      const updates = message.type === "sync" ? message.updates : undefined;
-      if (updates === undefined || reasonToDrop(this, from, message) !== null) return super.receive(from, message);
+      if (from === this.name || reasonToDrop(this, from, message) !== null) return super.receive(from, message);
+      if (message.type === "sync" && message.updates !== undefined) return this.#receiveForwarded(message.updates);
+      super.receive(from, message);
+      const { proposer, acceptor } = this.paxos;
+      // A slow peer's nack is always late. Only a new prepare wins its vote back.
+      if (message.type === "nack") proposer.observe(message.promisedId);
+      if (message.type !== "prepare" && message.type !== "accept") return;
+      const isHighest = compareProposalIds(message.proposalId, acceptor.promisedId) >= 0;
+      // A peer that is ahead is succeeding whatever its ID, and this node's prepares would always come too late.
+      if (
+        message.instanceNumber > this.instanceNumber || (isHighest && message.instanceNumber === this.instanceNumber)
+      ) {
+        this.#follow(from);
+      }
+    }
+
+    #receiveForwarded(updates: readonly Update[]): void {
       // The sender's instance number is usually stale, which is no reason to send it a snapshot.
       for (const update of updates) {
         const isNew = this.state.sessions.resultOf(update, this.instanceNumber) === null;
@@ -147,7 +168,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       this.#stopWaiting();
       const { acceptor } = this.paxos;
       if (this.nextEntry() === null && acceptor.acceptedId === null && !this.clients.wantDecision) return;
-      this.#suspect = acceptor.promisedId;
+      this.#follow(null);
       this.decisionWanted();
     }
   };

@@ -1,5 +1,5 @@
 // The default node is textbook Paxos while idle, and Multi-Paxos under load.
-import { FollowingNode } from "../../src/mod.ts";
+import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { formatResult } from "../support/story.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
@@ -84,6 +84,25 @@ Deno.test("a busy leader does not starve a node whose forwarded updates are lost
   cluster.isLost = (_from, _to, message) => "updates" in message;
   const counts = race(cluster, ["A", "B"], 1000);
   assert(Math.min(...counts) >= 3, `${counts}`);
+});
+
+Deno.test("a node that has missed instances votes again while the proposer never pauses", () => {
+  for (const nodeClass of [FollowingNode, MasterNode]) {
+    const cluster = new VirtualCluster({ nodeClass });
+    cluster.run(1000);
+    const [leader = "A"] = cluster.masters;
+    const [slow] = cluster.node(leader).peers;
+    for (let ms = 0; ms < 300; ms += 0.7) cluster.schedule(ms, () => cluster.propose(leader, "x"));
+    cluster.run(50);
+    cluster.isolate(slow!);
+    cluster.run(50);
+    cluster.heal();
+    cluster.run(100);
+    const sent = new Set<string>();
+    cluster.isLost = (from, _to, { type }) => from === slow && !sent.add(type);
+    cluster.run(90);
+    assertEquals([...sent], ["accepted"], nodeClass.name);
+  }
 });
 
 Deno.test("a read on another node sees the last write without a snapshot or a prepare", () => {
