@@ -35,3 +35,10 @@ Deno.test("a promise reports the highest accepted proposal, even after a restart
   assertEquals(after.receivePrepare(prepare("2.C")), nack("2.C", "3.C"));
   assertEquals(after.receivePrepare(prepare("4.A")), promise("4.A", "2.B", "y"));
 });
+
+Deno.test("an acceptor accepts a repeated proposal, but no second value under its ID", () => {
+  const acceptor = new Acceptor<string[]>();
+  const proposalId = { number: 1, node: "A" };
+  const answers = ["x", "x", "y"].map((text) => acceptor.receiveAccept({ type: "accept", proposalId, value: [text] }));
+  assertEquals([answers.map(({ type }) => type), acceptor.acceptedValue], [["accepted", "accepted", "nack"], ["x"]]);
+});

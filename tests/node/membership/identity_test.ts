@@ -1,0 +1,110 @@
+// Clusters of the same name.
+import { FollowingNode, MasterNode } from "../../../src/mod.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { VirtualCluster } from "../../support/virtual_cluster.ts";
+
+function choose(cluster: VirtualCluster, name: string, value: string): void {
+  const answers = cluster.propose(name, value);
+  assert(cluster.runUntil(() => answers.length > 0));
+  assertEquals(Object(answers[0]).outcome, "chosen");
+}
+
+/** Returns a new cluster, and the state file of node C of an earlier one that got further. */
+function recreated(): { cluster: VirtualCluster; oldDisk: string } {
+  const old = new VirtualCluster();
+  for (let count = 0; count < 20; count++) choose(old, "C", "old");
+  old.run(100);
+  const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode });
+  for (const name of "ABC") cluster.start(name);
+  cluster.run(5000);
+  choose(cluster, "A", "new");
+  cluster.run(100);
+  return { cluster, oldDisk: old.disks.get("C")! };
+}
+
+Deno.test("each bootstrap chooses its own cluster ID, which survives restarts (M13)", () => {
+  const ids = [FollowingNode, MasterNode].map((nodeClass, seed) => {
+    const cluster = new VirtualCluster({ founded: false, nodeClass, seed });
+    for (const name of "ABC") cluster.start(name);
+    cluster.run(5000);
+    const { clusterId } = cluster.node("A").state;
+    for (const name of "ABC") cluster.crash(name);
+    for (const name of "ABC") cluster.start(name);
+    cluster.run(5000);
+    assertEquals(cluster.nodes.map(({ state }) => state.clusterId), [clusterId, clusterId, clusterId]);
+    return clusterId;
+  });
+  assert(ids[0] && ids[1] && ids[0] !== ids[1]);
+});
+
+Deno.test("a node of an earlier cluster changes nothing, and both sides report it (M13)", () => {
+  const { cluster, oldDisk } = recreated();
+  const { instanceNumber, paxos: { acceptor }, state: { clusterId } } = cluster.node("A");
+  const before = acceptor.save();
+  cluster.startBeside("C", oldDisk, { recalls: false });
+  cluster.propose("C", "from the old cluster");
+  const proposalId = { number: 99, node: "C" };
+  cluster.send("C", "A", { type: "accept", instanceNumber, proposalId, value: {}, clusterId: "first" });
+  cluster.run(10_000);
+  assertEquals([cluster.node("A").instanceNumber, acceptor.save()], [instanceNumber, before]);
+  assertEquals(cluster.node("C").state.sessions.machine.read(""), "old");
+  const told = (name: string) => cluster.node(name).seat.troubles.map(({ text }) => text).join();
+  assertStringIncludes(told("A"), `node C at C has the cluster ID first, and node A has ${clusterId}`);
+  assertStringIncludes(told("C"), `has the cluster ID ${clusterId}, and node C has first`);
+});
+
+Deno.test("an empty node that first meets a node of an earlier cluster finds the live one (M13)", () => {
+  const { cluster, oldDisk } = recreated();
+  cluster.startBeside("C", oldDisk);
+  cluster.wipe("B");
+  cluster.isLost = (_from, to, { clusterId }) => to === "B" && clusterId !== "first";
+  cluster.start("B");
+  cluster.run(5000);
+  const node = cluster.node("B");
+  assertEquals(node.state.clusterId, "first");
+  assertStringIncludes(node.seat.troubles.map(({ text }) => text).join(), "cluster with ID first, but no majority");
+  cluster.heal();
+  assert(cluster.runUntil(() => node.seat.hasVote, 5000));
+  assertEquals([node.state.clusterId, node.state.sessions.machine.read("")], [
+    cluster.node("A").state.clusterId,
+    "new",
+  ]);
+});
+
+Deno.test("a member that missed the choice of the ID catches up (M13)", () => {
+  const cluster = new VirtualCluster({ version: 2 });
+  cluster.run(100);
+  cluster.isolate("C");
+  choose(cluster, "A", "x");
+  assertEquals([cluster.node("A").state.version, cluster.node("C").state.clusterId], [3, undefined]);
+  cluster.heal();
+  assert(cluster.runUntil(() => cluster.node("C").state.clusterId === cluster.node("A").state.clusterId, 3000));
+  cluster.crash("B");
+  choose(cluster, "C", "y");
+});
+
+Deno.test("a request for another cluster is refused, and only tolerant clients are told the ID", () => {
+  const cluster = new VirtualCluster();
+  const ask = (requestId: string, more = {}) => cluster.request("A", { operation: "open", requestId, ...more })[0]!;
+  assertEquals([ask("1").clusterId, ask("+2").clusterId], [undefined, "first"]);
+  assertEquals(ask("+3", { clusterId: "first" }).result, "opened");
+  assertEquals(Object(ask("+4", { clusterId: "other" })).cause, "other_cluster");
+});
+
+Deno.test("quiet replicas that differ report each other within seconds, until one is replaced", () => {
+  for (const nodeClass of [FollowingNode, MasterNode]) {
+    const cluster = new VirtualCluster({ nodeClass });
+    cluster.run(3000);
+    choose(cluster, cluster.masters[0] ?? "A", "right");
+    cluster.run(3000);
+    cluster.crash("C");
+    cluster.disks.set("C", cluster.disks.get("C")!.replaceAll("right", "wrong"));
+    cluster.start("C");
+    const reports = (name: string) => cluster.node(name).health.status(null).troubles;
+    assert(cluster.runUntil(() => [..."ABC"].every((name) => reports(name).length > 0), 10_000));
+    assertStringIncludes(reports("A")[0]!.text, "A and C have different states");
+    cluster.wipe("C");
+    cluster.start("C");
+    assert(cluster.runUntil(() => [..."ABC"].every((name) => reports(name).length === 0), 15_000));
+  }
+});
