@@ -129,9 +129,9 @@ export class Heartbeats {
     this.greet();
   }
 
-  /** Sends a heartbeat to the peer immediately. */
+  /** Sends a heartbeat to the peer immediately, and requests one in reply. */
   ask(name: string): void {
-    this.#send(name, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
+    this.#send(name, REPEAT_INTERVALS * this.node.settings.syncIntervalMs, true);
   }
 
   /** Requests a heartbeat from an applicant. After a long partition, backoff could otherwise delay its admission by a minute. */
@@ -155,9 +155,9 @@ export class Heartbeats {
     if (hello.asks || isFar) this.#send(from, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
   }
 
-  #send(name: string, pauseMs: number): void {
+  #send(name: string, pauseMs: number, asks = false): void {
     const { instanceNumber, env, out } = this.node;
     this.#sent.set(name, { atMs: env.now(), pauseMs });
-    out.send(name, { type: "sync", instanceNumber, hello: this.helloTo(name) });
+    out.send(name, { type: "sync", instanceNumber, hello: { ...this.helloTo(name), ...(asks && { asks }) } });
   }
 }
