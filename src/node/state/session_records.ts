@@ -1,0 +1,42 @@
+// What `Sessions` saves and returns.
+import type { Update } from "../entry.ts";
+import type { Applied } from "./state_machine.ts";
+import type { StoreState } from "./store.ts";
+
+/** The last update of a session, with its instance and its result. A write to the store has its position as the result. */
+export type SessionState = readonly [
+  openedAt: number,
+  id: string,
+  sequence: number,
+  instanceNumber: number,
+  applied: boolean,
+  result?: string | number,
+];
+
+/** The sessions and the state machine, as plain data. */
+export interface SessionsState {
+  /** The sessions, in the order in which they were first used. */
+  readonly sessions: readonly SessionState[];
+  /** The last instance in which any evicted session was used; -1 if none was evicted. */
+  readonly watermark: number;
+  /** New sessions opened at or before this instance are refused. Absent if the table has never been full. */
+  readonly closedUpTo?: number;
+  /** The state of the state machine. */
+  readonly machine: unknown;
+  /** The leases and recent deletions of the built-in store. Absent until there are any. */
+  readonly store?: StoreState;
+}
+
+/** The result of an update. */
+export interface UpdateResult extends Applied {
+  /** The update. */
+  readonly update: Update;
+  /** The instance that applied it. */
+  readonly instanceNumber: number;
+  /** Whether its session expired, in which case it may or may not have been applied earlier. */
+  readonly expired: boolean;
+  /** False for a duplicate of an update that was already processed. */
+  readonly isNew: boolean;
+  /** The revision of a write to the built-in store, from protocol version 3 on. */
+  readonly revision?: number;
+}

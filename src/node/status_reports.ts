@@ -1,0 +1,59 @@
+// The parts of a status response.
+
+/** The size of the replicated state, and its limits. */
+export interface StoreUsage {
+  /** The size of all keys and values, or of a custom state machine's state. */
+  readonly bytes: number;
+  /** The size beyond which writes that add data are refused. Keys with a lease may exceed it a little. */
+  readonly maxBytes: number;
+  /** The number of keys; 0 for a custom state machine. */
+  readonly keys: number;
+  /** The number of key leases. */
+  readonly leases: number;
+  /** The size of the key leases. */
+  readonly leaseBytes: number;
+  /** The size beyond which grants are refused. */
+  readonly maxLeaseBytes: number;
+}
+
+/** The progress of a protocol or state machine upgrade. */
+export interface VersionReport {
+  /** The version in use. */
+  readonly version: number;
+  /** The next version that this node supports, or `null`. It takes effect once every member supports it. */
+  readonly next: number | null;
+  /** The members that are not known to have the next version; if there is none, those that lack the current one. */
+  readonly lacking: readonly string[];
+}
+
+/** The secrets of a node, and who uses them. */
+export interface SecretsReport {
+  /** The secrets' fingerprints. The first secret encrypts; `none` stands for unprotected messages. */
+  readonly fingerprints: readonly string[];
+  /** Whether signed but unencrypted messages are accepted. */
+  readonly allowsSigned: boolean;
+  /** Hosts with recent clients that did not encrypt with the first secret. */
+  readonly stragglers: readonly StaleKeyClient[];
+}
+
+/** A host whose client uses a secret other than the node's first, or signs without encrypting. */
+export interface StaleKeyClient {
+  /** Its address. */
+  readonly host: string;
+  /** The fingerprint of the client's secret. */
+  readonly fingerprint: string;
+  /** Whether the client only signs. */
+  readonly signs: boolean;
+  /** The time since its last request, in milliseconds. */
+  readonly heardMs: number;
+}
+
+/** The connection to one peer. */
+export interface PeerReport {
+  /** The peer. */
+  readonly name: string;
+  /** The time since the last message from it, in milliseconds; `null` if none has arrived since this node started. */
+  readonly heardMs: number | null;
+  /** Whether it has answered for this request; `null` if it was not asked. */
+  readonly answers: boolean | null;
+}
