@@ -1,8 +1,9 @@
 // Planted bugs in proposing and in advancing to the next instance.
+import type { Entry } from "../../node/entry.ts";
 import { type Decision, Decisions } from "../../node/decisions.ts";
 import type { PeerMessage, SnapshotMessage } from "../../node/messages.ts";
 import { PendingUpdates } from "../../node/pending_updates.ts";
-import { MasterNode, PlainNode, PlainNodeBase } from "../../mod.ts";
+import { FollowingNode, MasterNode, PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip } from "../../strategies/single_round_trip.ts";
 import { type Bug, PLAIN, type Slip, SOURCES, WITH_MASTER, withChange, withMixin } from "./bug.ts";
 
@@ -93,6 +94,14 @@ class NoRetransmitNode extends PlainNode {
   }
 }
 
+/** Puts all pending updates into one entry. */
+class SharesFencingTokenNode extends FollowingNode {
+  override nextEntry(): Entry | null {
+    const entry = super.nextEntry();
+    return entry?.updates ? { ...entry, updates: this.proposals.all.map(({ update }) => update) } : entry;
+  }
+}
+
 export const CHAIN_BUGS: readonly Bug[] = [
   {
     // A proposes x, and only B accepts it. C becomes master instead of A, gets a lease chosen with A, and tells B. B learns x.
@@ -165,5 +174,13 @@ export const CHAIN_BUGS: readonly Bug[] = [
     source: SOURCES.example,
     ...withChange({ nodeClass: NoRetransmitNode }),
     kinds: ["liveness"],
+  },
+  {
+    name: "shared-fencing-token",
+    rule: "a conditional write is the last write to its key in its instance",
+    ruleRef: "section 4",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: SharesFencingTokenNode }),
+    kinds: ["validity"],
   },
 ];

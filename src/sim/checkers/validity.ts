@@ -3,7 +3,7 @@ import type { ClientRequest } from "../../node/requests.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 
-/** Validity: only proposed values are chosen. */
+/** Validity: only proposed values are chosen, and no two conditional writes to a key share a fencing token. */
 export class ValidityChecker implements Checker {
   #proposed = new Set<string>();
 
@@ -17,6 +17,16 @@ export class ValidityChecker implements Checker {
 
   announced({ name }: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen") return null;
+    const fenced = new Set<string>();
+    for (const { key = "", expect, steps } of effect.entry.updates ?? []) {
+      if (steps === undefined && fenced.has(key)) {
+        const message = `instance ${effect.instanceNumber} writes ${
+          JSON.stringify(key)
+        } again after a conditional write`;
+        return { kind: "validity", message };
+      }
+      if (expect !== undefined) fenced.add(key);
+    }
     const unproposed = effect.entry.updates?.find(({ value }) => value !== null && !this.#proposed.has(value));
     if (unproposed === undefined) return null;
     const value = JSON.stringify(unproposed.value);
