@@ -20,6 +20,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
     remove: () => import("./remove.ts").then(({ remove }) => remove),
     backup: () => import("./backup.ts").then(({ backup }) => backup),
     restore: () => import("./restore.ts").then(({ restore }) => restore),
+    recover: () => import("./recover.ts").then(({ recover }) => recover),
     secret: () => import("./secret/secret.ts").then(({ secret }) => secret),
   },
   "Learn and test Paxos": {

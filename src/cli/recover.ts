@@ -1,0 +1,151 @@
+import { type ClusterConfiguration, nodeAddress } from "../config/configuration.ts";
+import { writeAddress } from "../net/addresses.ts";
+import { instanceAfterRecovery, MAX_SKIP_TO } from "../node/instance_skip.ts";
+import { StateDamage } from "../node/node_state.ts";
+import { ConfigurationError, osReason, ReportedError, UsageError } from "../platform/errors.ts";
+import { installState, recoveredState, type Survivor } from "../storage/recovery.ts";
+import { readState } from "../storage/saved_state.ts";
+import { statePath } from "../storage/state_store.ts";
+import { withClient } from "./shared/cluster.ts";
+import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
+import { escapeForTerminal } from "./shared/escape.ts";
+import { commandLine } from "./shared/findings.ts";
+import { answersOf, askNodes } from "./shared/reports.ts";
+import { asTyped } from "./shared/self.ts";
+import { stateDirectory } from "./shared/state_directory.ts";
+import { survivorOfBackup } from "./survivor_of_backup.ts";
+
+const STATUS_MS = 1000;
+
+export const recover: Command = command(
+  {
+    name: "recover",
+    summary: "rebuild a cluster that has lost its majority",
+    parameters: ["NODE"],
+    options: {
+      "from FILE": "a state file of any node, or a backup (default: the newest state file on this host)",
+      "above INSTANCE":
+        "the highest fencing token that was ever seen, if the cluster averaged over 1,000 instances a second",
+      "dry-run": "say what would happen, and change nothing",
+      ...CONFIG,
+      "state-dir DIR": "the state directory, if the nodes were started with this option",
+    },
+    help: [
+      'Stop all nodes, set "join": true in the configuration of every host, and run this on one host only. It makes NODE ' +
+      "the first member of a new cluster with the surviving data. The other nodes then join with empty disks.",
+      "Writes after the surviving copy are lost. Old state files are kept. Fencing tokens and ETags continue far above the old ones.",
+      "Exit codes: 0 prepared, 1 a node is still running or a file cannot be written, 2 nothing to recover from.",
+    ],
+    examples: {
+      "paxos recover A --dry-run": "run on each host to find the highest instance",
+      "paxos recover A": "continue from the state on this host",
+      "paxos recover A --from values.json": "continue from a backup",
+    },
+  },
+  ({ NODE: name, from, above = "0", "dry-run": isDryRun, config, "state-dir": directory }, terminal) =>
+    withClient(terminal, config, async (client, configuration) => {
+      const print = (text: string) => terminal.print(escapeForTerminal(text));
+      if (!/^\d+$/.test(above) || Number(above) > MAX_SKIP_TO) {
+        throw new UsageError(`--above is ${JSON.stringify(above)}: use an instance number up to ${MAX_SKIP_TO}`);
+      }
+      const { cluster, nodes } = configuration;
+      const address = writeAddress(nodeAddress(configuration, name));
+      const stateDir = stateDirectory(directory, configuration, terminal);
+      const local = localSurvivors(configuration, stateDir, (text) => terminal.note(escapeForTerminal(text)));
+      const [nowMs, highest] = [Date.now(), Math.max(Number(above), local[0]?.instanceNumber ?? 0)];
+      const writtenAt = (instanceNumber: number) => instanceAfterRecovery(Math.max(instanceNumber, highest), nowMs) - 1;
+      const source = from === undefined ? local[0] : { path: from, ...readSurvivor(from, writtenAt) };
+      if (source === undefined) {
+        throw new ConfigurationError(
+          `${stateDir} has no data of cluster ${cluster}: run this on a host that has some, or name a state file or a backup with --from.`,
+        );
+      }
+      const state = recoveredState(source, { name, address, nowMs, above: highest });
+      print(`${source.path} ends at instance ${source.instanceNumber}: what the old cluster chose later is lost`);
+      if (local[0] !== undefined && local[0].instanceNumber > source.instanceNumber) {
+        print(`${local[0].path} is newer, at instance ${local[0].instanceNumber}: to use it, leave out --from`);
+      }
+      if (isDryRun) return EXIT.done;
+
+      const running = answersOf(await askNodes(client, { timeoutMs: STATUS_MS, reach: false }));
+      if (running.length > 0) {
+        const list = running.map((node) => `${node.name} (instance ${node.nodeInstanceNumber})`).join(", ");
+        terminal.note(
+          escapeForTerminal(`error: nothing was changed, because nodes are running: ${list}. Stop all of them first`),
+        );
+        return EXIT.no;
+      }
+      const others = [...nodes.keys()].filter((other) => other !== name);
+      if (others.length > 0 && !configuration.join) {
+        throw new ConfigurationError(
+          `Nothing was changed, because ${others.join(" and ")} could start an empty cluster: ` +
+            'set "join": true in the configuration of every host (`paxos init` writes one), and repeat this command.',
+        );
+      }
+      for (const path of installState(state, { stateDir, cluster, name, others })) {
+        print(`kept the old state as ${path}`);
+      }
+      const serve = (node: string) => asTyped(commandLine(`serve ${node}`, { config, "state-dir": directory }));
+      print(
+        `node ${name} is now the only member of a new cluster, which continues at instance ${state.instanceNumber}`,
+      );
+      print("a client may still hold a lock that was lost: stop such clients, or wait for their leases to end");
+      print(`next, with your usual options: ${serve(name)}`);
+      for (const other of others) {
+        print(
+          `then on the host of ${other}, move ${cluster}/${other}.json away if it still exists, and: ${serve(other)}`,
+        );
+      }
+      return EXIT.done;
+    }),
+);
+
+type Found = Survivor & { readonly path: string };
+
+/** Returns the state files on this host that hold data, the newest first. */
+function localSurvivors(
+  { cluster, nodes }: ClusterConfiguration,
+  stateDir: string,
+  note: (text: string) => void,
+): Found[] {
+  return [...nodes.keys()].flatMap((name) => {
+    const path = statePath(stateDir, cluster, name);
+    try {
+      const state = readState(path, { name, cluster })?.state;
+      return state === undefined || state.instanceNumber === 0 ? [] : [{ path, ...state }];
+    } catch (error) {
+      if (!(error instanceof StateDamage) || error.kind !== "damaged") throw unusable(path, error);
+      note(`warning: ${path} is not used: ${error.message}`);
+      return [];
+    }
+  }).sort((a, b) => b.instanceNumber - a.instanceNumber || votesOf(b) - votesOf(a));
+}
+
+function votesOf({ acceptor }: Survivor): number {
+  return acceptor?.acceptedId?.number ?? -1;
+}
+
+function readSurvivor(path: string, writtenAt: (instanceNumber: number) => number): Survivor {
+  let damage = "it does not exist";
+  try {
+    const state = readState(path)?.state;
+    if (state?.instanceNumber === 0) throw new StateDamage("foreign", "its node never received any data");
+    if (state !== undefined) return state;
+  } catch (error) {
+    if (!(error instanceof StateDamage) || error.kind !== "damaged") throw unusable(path, error);
+    damage = error.message;
+  }
+  try {
+    return survivorOfBackup(path, writtenAt);
+  } catch (error) {
+    if (!(error instanceof ReportedError)) throw error;
+    throw new ConfigurationError(`${path} is no state file (${damage}), and no backup: ${error.message}`);
+  }
+}
+
+function unusable(path: string, error: unknown): unknown {
+  if (error instanceof Deno.errors.NotCapable) return error;
+  return new ConfigurationError(
+    `Cannot recover from ${path}: ${error instanceof StateDamage ? error.message : osReason(error)}.`,
+  );
+}
