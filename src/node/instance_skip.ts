@@ -8,7 +8,8 @@ export const MAX_SKIP_TO: number = 2 ** 41;
 
 /** The minimum distance between a rebuilt cluster and the last known instance of the old one. */
 const MIN_GAP = 10_000_000;
-const EPOCH_MS = Date.UTC(2026, 0);
+/** The start of 2026, in Unix milliseconds. */
+const EPOCH_MS = 1_767_225_600_000;
 
 /**
  * Returns where a cluster that is rebuilt from a copy at `instanceNumber` continues. The old one went on for an unknown time, and one copy

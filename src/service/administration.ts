@@ -72,8 +72,9 @@ export class Administration {
     }
     const redirect = redirection(node, node.delegate);
     if (redirect !== null) return redirect;
+    // Offering reviews the requests again on a node that is not master, so only a new target may trigger it.
+    if (target > instanceSkip.target) node.offerSoon();
     instanceSkip.target = Math.max(instanceSkip.target, target);
-    node.offerSoon();
     return null;
   }
 

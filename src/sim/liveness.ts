@@ -76,7 +76,12 @@ export class LivenessPhase implements Scheduler {
     const { world } = this;
     this.#upgradeAll();
     if (world.options.apart) this.#fixConfigurations();
-    if (!this.#hasQuorum()) return;
+    if (!this.#hasQuorum()) {
+      // Storms request unsafe removals only with this fault, and the nodes must refuse them.
+      const [removed] = world.options.chain?.latest.snapshot.members.removed.slice(-1) ?? [];
+      if (removed === undefined || !this.subject.faults?.includes("operator")) return;
+      return world.blame({ kind: "liveness", message: `without node ${removed.name}, no quorum has its disks` });
+    }
     const late = this.#runUntil(
       () => this.#hasSplitBootstrap || (this.#driveWrites() && this.#converged()),
       RECOVERY_LIMIT_MS,

@@ -223,6 +223,8 @@ export class Storm implements Scheduler {
         return this.#step({ kind: "timer", node: item.node, name: item.name }, atMs);
       case "roll_back":
         return this.#injector.rollBack(item.node, atMs);
+      case "remount":
+        return this.#injector.remount(atMs);
       case "discard_corrupt":
         return this.#injector.discardCorruptFile(item.node, atMs);
       case "store_call":

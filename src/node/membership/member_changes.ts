@@ -26,8 +26,8 @@ interface Waiting {
   readonly versions: string;
   /** Finds the members that vote; `null` for a forced change. */
   readonly poll: Poll | null;
-  /** Whether the applicant asked again after a quorum had answered, so that both were there at one time. */
-  isRepeated: boolean;
+  /** Whether the applicant asked again after a quorum had answered, so that both were there at one time. True for a removal. */
+  isPresent: boolean;
 }
 
 /** Proposes a membership change only while it is recent and leaves a quorum of live members, like etcd's strict reconfiguration check. */
@@ -43,8 +43,8 @@ export class MemberChanges {
     this.#prune();
     const known = this.#waiting.get(`admit ${change.name}`);
     if (known !== undefined && JSON.stringify(known.change) === JSON.stringify(change)) {
-      known.isRepeated ||= members.hasQuorum((name) => this.#votes(known, name));
-      return this.node.offerSoon();
+      known.isPresent ||= members.hasQuorum((name) => this.#votes(known, name));
+      return this.#review();
     }
     const validMs = JOIN_INTERVALS * Math.max(settings.syncIntervalMs, 2 * introductions.roundTrips.resendMs);
     this.add(change, env.now() + validMs, false);
@@ -57,7 +57,7 @@ export class MemberChanges {
     if (!this.node.state.members.allows(change)) return;
     if (this.#waiting.size >= MAX_WAITING) this.#drop(this.#waiting.keys().next().value!);
     const poll = isForced ? null : this.node.polls.begin(() => this.#review());
-    this.#waiting.set(key, { change, untilMs, versions: this.#versions, poll, isRepeated: false });
+    this.#waiting.set(key, { change, untilMs, versions: this.#versions, poll, isPresent: change.kind === "remove" });
     this.#review();
   }
 
@@ -68,12 +68,12 @@ export class MemberChanges {
     return change === undefined ? entry : { ...entry, members: [...entry?.members ?? [], change] };
   }
 
-  /** Returns whether a quorum is live both before and after the change. `isLive` tells that of the present members. */
-  keepsQuorum(change: MemberChange, isLive: (name: string) => boolean, isApplicantLive = false): boolean {
+  /** Returns whether a quorum is live both before and after the change. An applicant counts as live. */
+  keepsQuorum(change: MemberChange, isLive: (name: string) => boolean): boolean {
     const { members } = this.node.state;
     const others = members.names.filter((name) => name !== change.name);
-    const size = others.length + Number(change.kind === "admit");
-    return members.hasQuorum(isLive) && 2 * (others.filter(isLive).length + Number(isApplicantLive)) > size;
+    const applicants = Number(change.kind === "admit");
+    return members.hasQuorum(isLive) && 2 * (others.filter(isLive).length + applicants) > others.length + applicants;
   }
 
   #review(): void {
@@ -84,7 +84,7 @@ export class MemberChanges {
     this.#prune();
     return [...this.#waiting.values()].find((waiting) =>
       waiting.poll === null ||
-      this.keepsQuorum(waiting.change, (name) => this.#votes(waiting, name), waiting.isRepeated)
+      (waiting.isPresent && this.keepsQuorum(waiting.change, (name) => this.#votes(waiting, name)))
     )?.change;
   }
 

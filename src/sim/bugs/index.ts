@@ -5,6 +5,7 @@ import { DISK_BUGS } from "./disk.ts";
 import { LEASE_BUGS } from "./leases.ts";
 import { MEMBER_BUGS } from "./members.ts";
 import { MODE_BUGS } from "./modes.ts";
+import { OPERATION_BUGS } from "./operations.ts";
 import { PROMISE_BUGS } from "./promises.ts";
 import { QUORUM_BUGS } from "./quorums.ts";
 import { READ_BUGS } from "./reads.ts";
@@ -24,6 +25,7 @@ export const BUGS: readonly Bug[] = [
   ...READ_BUGS,
   ...MEMBER_BUGS,
   ...MODE_BUGS,
+  ...OPERATION_BUGS,
   ...STORE_BUGS,
   ...VERSION_BUGS,
 ].sort((a, b) => a.name < b.name ? -1 : 1);

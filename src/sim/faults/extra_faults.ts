@@ -1,6 +1,7 @@
 // Opt-in faults. Each kind has its own random generator, so enabling it does not perturb the rest of a storm.
 import { linksExcept } from "./connections.ts";
 import type { Program } from "../world/protocol_v1.ts";
+import { drawOperations } from "./operator.ts";
 import { Random } from "../../machine/random.ts";
 import type { Plan, Span } from "./fault_profile.ts";
 
@@ -10,12 +11,13 @@ import type { Plan, Span } from "./fault_profile.ts";
  * - `clocks`: wall clocks jump and hosts are suspended.
  * - `copies`: state files are rolled back to older copies.
  * - `files`: configurations temporarily disagree about the initial members.
+ * - `operator`: instances are skipped, lease windows differ, volumes are left out, and the wrong member is removed.
  * - `store`: further clients use transactions, prefix reads and key leases.
  * - `versions`: nodes start at protocol version 1, are upgraded, and are sometimes downgraded.
  */
-export type ExtraFault = "clocks" | "copies" | "files" | "store" | "versions";
+export type ExtraFault = "clocks" | "copies" | "files" | "operator" | "store" | "versions";
 
-export const EXTRA_FAULTS: readonly ExtraFault[] = ["clocks", "copies", "files", "store", "versions"];
+export const EXTRA_FAULTS: readonly ExtraFault[] = ["clocks", "copies", "files", "operator", "store", "versions"];
 
 /** Typical sizes of a wall-clock jump. */
 const JUMPS_MS = [25, 300, 3000, 3_600_000];
@@ -97,6 +99,7 @@ export function drawExtraFaults(
     ...(kinds.includes("clocks") ? drawJumps(new Random(seed, 78), nodes, fromMs, stormMs) : []),
     ...(kinds.includes("copies") ? drawRollbacks(new Random(seed, 80), nodes, fromMs, stormMs) : []),
     ...(kinds.includes("files") ? drawCorrections(seed, nodes, fromMs, stormMs) : []),
+    ...(kinds.includes("operator") ? drawOperations(new Random(seed, 91), nodes, { fromMs, stormMs }) : []),
     ...(kinds.includes("versions") ? drawInstallations(new Random(seed, 82), nodes, fromMs, stormMs) : []),
   ];
 }

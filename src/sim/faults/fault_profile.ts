@@ -59,6 +59,8 @@ export type Fault =
     readonly names: readonly string[];
     readonly forMs: number;
   }
+  /** An operator's action on the first node. `unmount` spares only that node; `remove_wrong` wipes the second one before. */
+  | { readonly kind: "skip" | "unmount" | "remove_wrong"; readonly names: readonly string[]; readonly forMs: number }
   /** Installs another release, with `forMs` of downtime. */
   | { readonly kind: "install"; readonly names: readonly string[]; readonly program: Program; readonly forMs: number }
   /** Restarts nodes with the correct initial members. */

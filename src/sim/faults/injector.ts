@@ -4,6 +4,7 @@ import type { World } from "../world/world.ts";
 import { drawPermanentPartition } from "./connections.ts";
 import type { Fault } from "./fault_profile.ts";
 import { mayLoseDisk, mayRollBack, newestMembers, removable } from "./losses.ts";
+import { operate, remount } from "./operator.ts";
 import { findMaster } from "./targeted_faults.ts";
 
 const PERMANENT_HANG_RATE = 0.2;
@@ -12,7 +13,7 @@ const MAX_SHUTDOWN_MS = 200;
 const ROLLBACK_RETRY_MS = 100;
 
 /** A later stage of a fault, whose events depend on the state of the world by then. */
-export type FollowUp = { readonly kind: "roll_back" | "discard_corrupt"; readonly node: string };
+export type FollowUp = { readonly kind: "roll_back" | "remount" | "discard_corrupt"; readonly node: string };
 
 /** Turns each fault into the events that cause it now and heal it later. */
 export class FaultInjector {
@@ -35,6 +36,15 @@ export class FaultInjector {
     if (fault.kind === "cut") {
       for (const [from, to] of fault.connections) failThenHeal({ kind: "cut", from, to }, { kind: "mend", from, to });
       return;
+    }
+    if (fault.kind === "skip" || fault.kind === "unmount" || fault.kind === "remove_wrong") {
+      const events = operate(this.world, fault, this.#leaving);
+      for (const event of events) this.step(event, atMs);
+      if (events.length === 0 || fault.kind === "skip") return;
+      const node = fault.names[0]!;
+      if (fault.kind === "unmount") return this.schedule(healAtMs, { kind: "remount", node });
+      this.schedule(healAtMs, { kind: "restart", node: fault.names[1]! });
+      return this.schedule(healAtMs, { kind: "join", node });
     }
     for (const node of fault.names) {
       if (fault.kind === "crash") failThenHeal({ kind: "crash", node }, { kind: "restart", node });
@@ -75,6 +85,11 @@ export class FaultInjector {
     if (!allowPartition || !random.chance(PERMANENT_PARTITION_RATE)) return;
     const lost = drawPermanentPartition(random, nodes, findMaster(this.world.hosts.values()));
     for (const [from, to] of lost) this.step({ kind: "cut", from, to }, this.stormMs);
+  }
+
+  /** Gives the nodes that started without their volumes these back. */
+  remount(atMs: number): void {
+    for (const event of remount(this.world)) this.step(event, atMs);
   }
 
   /** Acts as the operator who deletes a corrupt state file so that the node can start. */

@@ -82,6 +82,10 @@ export function describeAct(act: Act): string {
       return `${act.node} starts with a file that names ${act.founders.join(", ")}`;
     case "remove":
       return `${act.node} is asked to remove ${act.member}`;
+    case "unmount":
+      return `${act.node} loses access to its volume`;
+    case "mount":
+      return `${act.node} gets its volume back`;
     case "join":
       return `${act.node} joins with an empty disk`;
     case "call":

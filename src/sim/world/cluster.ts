@@ -13,6 +13,7 @@ import { bootstrappedStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
 import type { Subject } from "../subject.ts";
 import { LEASE_STORM_SETTINGS, STORM_SETTINGS } from "../faults/fault_profile.ts";
+import { withChangingWindow } from "../faults/operator.ts";
 import type { WorldOptions } from "./world_options.ts";
 
 /** A host of a cluster, as plain data. */
@@ -48,10 +49,12 @@ export function worldOf(
   { hosts, maxSessions, founded, version }: Cluster,
   subject: Subject,
 ): Pick<WorldOptions, "hosts" | "hostClass" | "checkers" | "chain" | "apart" | "tolerates"> {
-  const { createMachine, hostClass, tolerates } = subject;
+  const { createMachine, hostClass, tolerates, nodeClass = DEFAULT_NODE } = subject;
   const names = hosts.filter(({ joins }) => !joins).map(({ name }) => name);
   const founders = listOf(names);
   const isMixed = hosts.some(({ program }) => program === "first");
+  // Before protocol version 3, the server keeps nodes with different windows apart.
+  const windowsDiffer = subject.faults?.includes("operator") && founded && !isMixed && version === undefined;
   const initial = founded
     ? bootstrappedStates(names, createMachine, version ?? (isMixed ? 1 : NEWEST_VERSION))
     : new Map();
@@ -72,7 +75,7 @@ export function worldOf(
       founders: file ? listOf(file) : founders,
       join: joins,
       settings: subject.aimed ? LEASE_STORM_SETTINGS : STORM_SETTINGS,
-      nodeClass: subject.nodeClass ?? DEFAULT_NODE,
+      nodeClass: windowsDiffer ? withChangingWindow(nodeClass) : nodeClass,
       clock,
       seed,
       maxSessions,

@@ -55,6 +55,10 @@ export type WorldEvent =
   | { readonly kind: "configure"; readonly node: string; readonly founders: readonly string[] }
   /** A node is asked to remove a member. */
   | { readonly kind: "remove"; readonly node: string; readonly member: string }
+  /** A stopped node's volume is detached. It will start with an empty disk, and only join. */
+  | { readonly kind: "unmount"; readonly node: string }
+  /** A stopped node gets its volume back. */
+  | { readonly kind: "mount"; readonly node: string }
   /** A host with an empty disk joins under the name of the node. */
   | { readonly kind: "join"; readonly node: string }
   /** A client that does not wait for answers sends a request to the key-value store. */

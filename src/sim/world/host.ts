@@ -65,6 +65,8 @@ export class Host {
   retired = false;
   /** Whether the node joins an existing cluster. */
   joins: boolean;
+  /** The state file and the `join` setting to return to, while the host runs without its volume. */
+  volume: { readonly durable: string | null; readonly joins: boolean } | null = null;
   /** The initial members that its configuration names. */
   founders: ReadonlyMap<string, string>;
   /** The installed release. */

@@ -35,6 +35,19 @@ export function applyToHost(host: Host, event: WorldEvent): boolean {
       host.joins = true;
       host.start();
       return true;
+    case "unmount":
+      if (host.up || host.volume !== null || host.disk.rotten) return false;
+      host.volume = { durable: host.disk.durable, joins: host.joins };
+      host.wipe();
+      host.joins = true;
+      return true;
+    case "mount":
+      if (host.up || host.volume === null) return false;
+      host.wipe();
+      host.disk.durable = host.volume.durable;
+      host.joins = host.volume.joins;
+      host.volume = null;
+      return true;
     case "pause":
       if (!host.up || host.paused) return false;
       host.pause();

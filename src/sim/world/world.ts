@@ -136,6 +136,8 @@ export class World {
         return true;
       case "wipe":
       case "put_back":
+      case "unmount":
+      case "mount":
       case "join":
         if (!applyToHost(host, event)) return false;
         this.#check((checker) => checker.lost?.(host.name));

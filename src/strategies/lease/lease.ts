@@ -159,7 +159,9 @@ export class Lease extends LeaseGuard {
   /** Adopts the lease view of a peer at the same instance, but only while this node's own view is unknown. */
   hear(view: LeaseView, nowMs: number): void {
     if (view === "unknown" || this.waitMs(nowMs) === 0) return;
-    const known = view === "none" ? null : { holder: view, untilMs: nowMs + this.#durationOf(view) };
+    // A lease without a duration may date from before a restart with a shorter setting.
+    const assumedMs = Math.max(this.windowMs, this.savedWindowMs);
+    const known = view === "none" ? null : { holder: view, untilMs: nowMs + (view.windowMs ?? assumedMs) };
     this.#state = { ...this.#state, known, waitUntilMs: -Infinity };
   }
 

@@ -15,7 +15,7 @@ const reasonOf = ([answer]: Answers) => answer?.result === "refused" ? answer.re
 
 for (const nodeClass of [PlainNode, MasterNode]) {
   for (const pauseMs of [0, 10_000]) {
-    Deno.test(`${nodeClass.name}: two starts without volumes do not end the cluster, ${pauseMs} ms later (M14)`, () => {
+    Deno.test(`${nodeClass.name}: two starts without volumes evict no intact disk, ${pauseMs} ms later (M14)`, () => {
       const cluster = new VirtualCluster({ nodeClass });
       cluster.run(3000);
       const volumes = new Map(cluster.disks);
@@ -27,7 +27,7 @@ for (const nodeClass of [PlainNode, MasterNode]) {
       for (const name of "BC") cluster.disks.set(name, volumes.get(name)!);
       for (const name of "BC") cluster.start(name);
       cluster.run(10_000);
-      if (pauseMs > 0) assertEquals(seatsOf(cluster), ["a0", "b0", "c0"]);
+      assertEquals(seatsOf(cluster), ["a0", "b0", "c0"]);
       const answers = cluster.propose(cluster.masters[0] ?? "A", "x");
       cluster.run(1000);
       assertStringIncludes(formatResult(answers[0]!), "chosen");
@@ -35,7 +35,7 @@ for (const nodeClass of [PlainNode, MasterNode]) {
   }
 }
 
-Deno.test("a node that asks once and vanishes is not added if the quorum would need it (M14)", () => {
+Deno.test("a node that asks once and vanishes is not added (M14)", () => {
   const cluster = new VirtualCluster();
   cluster.crash("C");
   cluster.isLost = (from, _to, message) => {

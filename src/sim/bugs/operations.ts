@@ -1,0 +1,88 @@
+// Planted bugs that only an operator's actions reveal.
+import { MasterNode, PlainNode } from "../../mod.ts";
+import type { Entry } from "../../node/entry.ts";
+import { MemberChanges } from "../../node/membership/member_changes.ts";
+import type { MemberChange } from "../../node/membership/members.ts";
+import type { Subject } from "../subject.ts";
+import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+
+const OPERATED: Subject = { ...PLAIN, faults: ["operator"] };
+
+/** Keeps a join request until it can be chosen. */
+class KeepsJoinRequestsNode extends PlainNode {
+  override start(): void {
+    this.memberChanges.admit = (change: MemberChange) => {
+      this.proposals.addChange(change);
+      this.offerSoon();
+    };
+    super.start();
+  }
+}
+
+/** Takes every member for live. */
+class UncheckedRemovals extends MemberChanges {
+  override keepsQuorum(change: MemberChange, isLive: (name: string) => boolean): boolean {
+    return change.kind === "remove" || super.keepsQuorum(change, isLive);
+  }
+}
+
+class RemovesAnyMemberNode extends PlainNode {
+  override readonly memberChanges: MemberChanges = new UncheckedRemovals(this);
+}
+
+/** Proposes leases that do not state their duration, so that each node applies its own setting. */
+class LeaseWithoutDurationNode extends MasterNode {
+  override nextEntry(): Entry | null {
+    const entry = super.nextEntry();
+    return entry?.lease === undefined
+      ? entry
+      : { ...entry, lease: { node: entry.lease.node, memory: entry.lease.memory } };
+  }
+}
+
+/** Skips instances as soon as it is asked to. */
+class SkipsUnchosenNode extends PlainNode {
+  override offer(): void {
+    if (this.instanceSkip.target > this.instanceNumber) this.advance(this.instanceSkip.target);
+    super.offer();
+  }
+}
+
+export const OPERATION_BUGS: readonly Bug[] = [
+  {
+    // B and C start once without their volumes, and A keeps their requests. The real B and C return and vote for their own eviction.
+    name: "join-outlives-sender",
+    rule: "a join request counts only if its sender repeats it after a quorum has answered",
+    ruleRef: "M14",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: KeepsJoinRequestsNode }, OPERATED),
+    kinds: ["liveness"],
+  },
+  {
+    // C has lost its disk, and B is removed. A alone cannot readmit C.
+    name: "removal-breaks-quorum",
+    rule: "a member is removed only if the remaining ones have a live quorum",
+    ruleRef: "M14",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: RemovesAnyMemberNode }, OPERATED),
+    kinds: ["liveness"],
+  },
+  {
+    // A moves from instance 5 to 8 by itself, while B and C decide instance 5.
+    name: "skips-without-decision",
+    rule: "the instance number moves forward only by a chosen entry",
+    ruleRef: "M15",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: SkipsUnchosenNode }, OPERATED),
+    kinds: ["agreement", "chain"],
+  },
+  {
+    // A counts 6 s for its lease. B and C count 1 s, and elect B.
+    name: "lease-without-duration",
+    rule: "a lease lasts as long as its entry says, whatever a node's own setting is",
+    ruleRef: "L12",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: LeaseWithoutDurationNode }, { ...WITH_MASTER, faults: ["operator"] }),
+    kinds: ["mastership", "linearizability"],
+  },
+];
