@@ -138,7 +138,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     log,
     security,
     allowsMixedMode,
-    isForeign: (message) => node.identity.isForeign(message),
+    clusterId: () => node.state.clusterId,
     allEncrypt,
     disconnected,
   });

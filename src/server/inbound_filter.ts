@@ -25,8 +25,8 @@ export interface InboundOptions extends TransportOptions {
   readonly monitor: Pick<HealthMonitor, "onAuthFailure" | "onMismatch" | "onMatch">;
   /** Returns whether to accept a peer's message although its `--master` or `leaseWindowMs` differs. */
   readonly allowsMixedMode?: (peer: string, message: PeerMessage) => boolean;
-  /** Returns whether a message has another cluster's ID. The node drops it, and its source must not become the peer's route. */
-  readonly isForeign?: (message: PeerMessage) => boolean;
+  /** Returns the node's cluster ID, if it has one. */
+  readonly clusterId?: () => string | undefined;
   readonly log: NodeLog;
 }
 
@@ -123,7 +123,7 @@ export class InboundFilter {
           } else this.#reportMismatch(decoded, mismatch, origin);
           break;
         }
-        if (!this.options.isForeign?.(decoded.message)) this.transport.onPeerMessage(decoded.from, origin);
+        this.#recordRoute(decoded, origin);
         this.#unknownSinceMs.delete(decoded.from);
         // Heartbeats are accepted in any mode, so they do not show that a mismatch is resolved.
         if (decoded.message.type !== "sync") this.options.monitor.onMatch(decoded.from);
@@ -164,6 +164,17 @@ export class InboundFilter {
     connection?.close();
     drops.count(`${decoded.kind}: not for this node`);
     return [];
+  }
+
+  /** A host of another cluster must not become the route to the peer of its name. It gets a direct reply, so that it reports the conflict. */
+  #recordRoute({ from: peer, message }: Extract<Decoded, { kind: "peer" }>, origin: Origin): void {
+    const clusterId = this.options.clusterId?.();
+    if (clusterId === undefined || (message.clusterId ?? clusterId) === clusterId) {
+      return this.transport.onPeerMessage(peer, origin);
+    }
+    if (!("hello" in message) || origin.connection !== null) return;
+    const answer = encodePeerMessage({ type: "sync", instanceNumber: 0, clusterId }, this.options.sender);
+    this.transport.toAddress(origin.from, peer, encodeText(answer));
   }
 
   /** Returns whether a peer in the other mode may just have restarted and not yet sent a heartbeat. */

@@ -71,16 +71,13 @@ export class Identity {
       if (type === "join" && message.for === undefined) node.sendSnapshot(from, message.memory);
       if (type === "sync" || type === "prepare" || type === "accept") node.peerIsBehind(from);
     } else {
+      // The other cluster may not list this node, and would never hear of the conflict. The reply is no heartbeat, so it gets none.
+      if ("hello" in message) node.out.send(from, { type: "sync", instanceNumber: node.instanceNumber });
       node.out.drop(`${type}: of a cluster with another ID`);
     }
-    if (own !== undefined && type === "sync" && message.instanceNumber > 0) this.#record(from, theirs, message.hello);
+    const hasChain = type === "sync" && (theirs !== undefined || message.instanceNumber > 0);
+    if (own !== undefined && hasChain) this.#record(from, theirs, message.hello);
     return false;
-  }
-
-  /** Returns whether both the sender and this node have a cluster ID, and the two differ. */
-  isForeign({ clusterId: theirs }: PeerMessage): boolean {
-    const { clusterId: own } = this.node.state;
-    return own !== undefined && theirs !== undefined && own !== theirs;
   }
 
   /** Whether this storage ID was never admitted, and hears no majority of its cluster. The first peer that it met may be left from an earlier one. */
