@@ -13,6 +13,7 @@ export async function transcript(urls: readonly string[], seed: number, length: 
   const random = new Random(seed);
   const root = `seed${seed}/`;
   const sessions: string[] = [];
+  const live = new Set<string>();
   const indexNames = new Map<number, string>();
   /** Every `ModifyIndex` that each key has had. */
   const history = new Map<string, number[]>();
@@ -25,6 +26,11 @@ export async function transcript(urls: readonly string[], seed: number, length: 
   const plain = (key: string) => {
     overwritten.add(key);
     return key;
+  };
+  /** If both an ended session and a lock delay forbid a lock, Consul reports the delay and paxos the session. */
+  const acquire = (key: string): Request => {
+    const session = pickSession();
+    return put(live.has(session) ? key : `${root}never-locked`, `acquire=${session}`);
   };
   const pickKey = () => root + random.pick(KEYS);
   const pickSession = () => sessions.at(-1 - random.below(4)) ?? "00000000-0000-0000-0000-000000000000";
@@ -52,8 +58,8 @@ export async function transcript(urls: readonly string[], seed: number, length: 
   const requests: ((key: string) => Request)[] = [
     (key) => put(plain(key), ""),
     (key) => put(plain(key), `cas=${pickIndex(key)}`),
-    (key) => put(key, `acquire=${pickSession()}`),
-    (key) => put(key, `acquire=${pickSession()}`),
+    acquire,
+    acquire,
     (key) => put(key, `release=${pickSession()}`),
     (key) => ["DELETE", path(key, random.pick(["", `cas=${pickIndex(key)}`, "recurse"]))],
     (key) => ["GET", path(key, random.pick(["", "raw", "consistent", "stale"]))],
@@ -91,7 +97,11 @@ export async function transcript(urls: readonly string[], seed: number, length: 
   while (entries.length < length) {
     const request = random.pick(requests)(pickKey());
     const answer = await send(...request);
-    if (request[1] === "session/create") sessions.push(answer.json.ID);
+    if (request[1] === "session/create") {
+      sessions.push(answer.json.ID);
+      live.add(answer.json.ID);
+    }
+    live.delete(request[1].replace("session/destroy/", ""));
     const after = await send("GET", path(root, "recurse"));
     assert(
       after.text === before.text || after.index > before.index,
@@ -106,7 +116,7 @@ export async function transcript(urls: readonly string[], seed: number, length: 
       normalize({
         name,
         status: answer.status,
-        body: bodyOf(answer, /"Verb":"(?!get|check)/.test(name)),
+        body: bodyOf(answer, name),
         keys: after.json,
       }),
     );
@@ -114,12 +124,15 @@ export async function transcript(urls: readonly string[], seed: number, length: 
   return entries;
 }
 
-function bodyOf({ status, json, text, index }: Answer, isWrite: boolean): unknown {
-  // Consul checks lock delays first and lists every failed operation. Paxos names the first.
-  if (status === 409) return null;
+/** `request` is the request as JSON. */
+function bodyOf({ status, json, text, index }: Answer, request: string): unknown {
+  // Consul checks lock delays before anything else, so the first error of a transaction that locks can differ.
+  if (status === 409) return request.includes('"lock"') ? null : json.Errors[0].OpIndex;
   if (status === 500) return text.slice(0, "invalid session".length);
   if (status === 404) return { hasIndex: index > 0 };
   if (json?.Results === undefined) return json ?? text;
+  if (!/"Verb":"(?!get|check)/.test(request)) return json.Results;
   // Deliberate difference: the results of a transaction that writes are incomplete.
-  return isWrite ? json.Results.map(({ KV }: { KV: { Key: string } }) => KV.Key) : json.Results;
+  const fields = request.includes("check-session") ? ["Key"] : ["Key", "ModifyIndex"];
+  return JSON.parse(JSON.stringify(json.Results, ["KV", ...fields]));
 }
