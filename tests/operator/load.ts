@@ -26,6 +26,7 @@ export class Load {
   #time = 0;
   #clientCount = 0;
   #highestFence = -1;
+  #earlierFence = -1;
   #terms = 0;
   #holder: { readonly signal: AbortSignal; readonly era: number } | null = null;
 
@@ -109,7 +110,16 @@ export class Load {
   /** Call this while no cluster has a quorum. Only a recovery promises that fencing tokens keep rising. */
   beginEra(isRecovered: boolean): void {
     this.#eras.push({ isRecovered, history: [] });
-    if (!isRecovered) this.#highestFence = -1;
+    if (isRecovered) return;
+    this.#earlierFence = this.#highestFence;
+    this.#highestFence = -1;
+  }
+
+  /** Call this when a re-created cluster has moved its instance number forward. From then on, tokens must exceed the old ones. */
+  async restored(): Promise<void> {
+    // A claim that was chosen earlier may still be on its way.
+    await this.site.sleep(TTL_MS);
+    this.#highestFence = Math.max(this.#highestFence, this.#earlierFence);
   }
 
   /** Checks that every client can write, that every watcher sees it, and that the lease still changes hands. */

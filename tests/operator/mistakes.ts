@@ -1,5 +1,6 @@
 // What an erratic operator does. Each action begins with a healthy cluster and makes only the copies that safety.md calls detectable.
 import { PaxosClient } from "../../src/client/client.ts";
+import { instanceAfterRecovery } from "../../src/node/instance_skip.ts";
 import { decodeState } from "../../src/node/node_state.ts";
 import { installState, recoveredState } from "../../src/storage/recovery.ts";
 import { statePath, StateStore } from "../../src/storage/state_store.ts";
@@ -11,19 +12,16 @@ import { Volume } from "./volume.ts";
 const RECORDED_MS = 4500;
 
 export const ACTIONS = [
-  ...["restart", "clone", "rollBack", "forgetVolumes", "removeWrongMember"],
-  ...["move", "recreate", "recover", "changeSettings"],
-] as (
-  | "restart"
-  | "clone"
-  | "rollBack"
-  | "forgetVolumes"
-  | "removeWrongMember"
-  | "move"
-  | "recreate"
-  | "recover"
-  | "changeSettings"
-)[];
+  "restart",
+  "clone",
+  "rollBack",
+  "forgetVolumes",
+  "removeWrongMember",
+  "move",
+  "recreate",
+  "recover",
+  "changeSettings",
+] as const;
 
 export type Action = typeof ACTIONS[number];
 
@@ -128,9 +126,18 @@ export class Operator {
     }
   }
 
-  /** Creates an empty cluster under the same name. */
+  /** Creates an empty cluster under the same name, and often moves it past a backup as `paxos restore` does. */
   async recreate(): Promise<void> {
-    await this.#replaceCluster(false, () => this.site.bootstrap());
+    const { site } = this;
+    const backedUpAt = this.#master().server.node.instanceNumber;
+    await site.sleep(0, 5000);
+    await this.#replaceCluster(false, () => site.bootstrap());
+    if (site.random.chance(0.5)) return;
+    site.partition([]);
+    using client = await site.client();
+    const target = instanceAfterRecovery(backedUpAt, Date.now());
+    await site.until("the instance moves forward", async () => (await client.advance(target)).outcome === "chosen");
+    await this.load.restored();
   }
 
   /** Recovers from one volume, which may be an old snapshot. */
