@@ -1,21 +1,23 @@
 /**
  * Runs an erratic operator against real servers and clients, in virtual time:
  *
- *   deno task operator [--seeds FIRST..LAST] [--only ACTION] [--trace]
+ *   deno task operator [--seeds FIRST..LAST] [--only ACTION] [--plant FAULT] [--trace]
  *
  * Odd seeds begin with a master. A seed always gives the same run.
  *
  * @module
  */
 import { parseArgs } from "node:util";
+import { FAULTS, type PlantedFault } from "./faults.ts";
 import { Load } from "./load.ts";
 import { type Action, ACTIONS, Operator } from "./mistakes.ts";
 import { Site, type SiteOptions, Violation } from "./site.ts";
 
-const ACTIONS_PER_RUN = 4;
-
-export interface RunOptions extends Pick<SiteOptions, "slip" | "trace"> {
+export interface RunOptions extends Pick<SiteOptions, "trace"> {
   readonly actions?: readonly Action[];
+  /** The number of actions. */
+  readonly count?: number;
+  readonly fault?: PlantedFault | undefined;
 }
 
 export interface RunReport {
@@ -26,9 +28,10 @@ export interface RunReport {
 
 export async function runOperator(
   seed: number,
-  { actions = ACTIONS, ...options }: RunOptions = {},
+  { actions = ACTIONS, count = 4, fault, ...options }: RunOptions = {},
 ): Promise<RunReport> {
   using site = new Site({ ...options, seed, master: seed % 2 === 1, size: seed % 5 === 0 ? 5 : 3 });
+  if (fault !== undefined) site.scheduler.replace(fault.target, fault.overrides);
   const load = new Load(site);
   const operator = new Operator(site, load);
   const done: Action[] = [];
@@ -36,7 +39,7 @@ export async function runOperator(
     await site.bootstrap();
     await load.start();
     await site.sleep(1000, 3000);
-    while (done.length < ACTIONS_PER_RUN) {
+    while (done.length < count) {
       const action = site.random.pick(actions);
       done.push(action);
       site.network.loss = site.random.pick([0, 0, 0.05]);
@@ -54,19 +57,26 @@ export async function runOperator(
 }
 
 if (import.meta.main) {
-  const { seeds, only, trace } = parseArgs({
+  const { seeds, only, plant, trace } = parseArgs({
     args: Deno.args,
-    options: { seeds: { type: "string", default: "1..500" }, only: { type: "string" }, trace: { type: "boolean" } },
+    options: {
+      seeds: { type: "string", default: "1..500" },
+      only: { type: "string" },
+      plant: { type: "string" },
+      trace: { type: "boolean" },
+    },
   }).values;
   const [, first, last = first] = /^(\d+)(?:\.\.(\d+))?$/.exec(seeds) ?? [];
-  const actions = ACTIONS.filter((action) => only === undefined || action === only);
-  if (!(Number(first) <= Number(last)) || actions.length === 0) {
+  const fault = FAULTS[plant ?? ""];
+  const actions = ACTIONS.filter((action) => action === (only ?? fault?.action ?? action));
+  if (!(Number(first) <= Number(last)) || actions.length === 0 || (plant !== undefined && !fault)) {
     console.error(`Use --seeds 7 or --seeds 1..500, and --only with one of ${ACTIONS.join(", ")}.`);
+    console.error(`--plant takes one of ${Object.keys(FAULTS).join(", ")}.`);
     Deno.exit(2);
   }
   let [runs, operations, violations] = [0, 0, 0];
   for (let seed = Number(first); seed <= Number(last); seed++, runs++) {
-    const report = await runOperator(seed, { actions, trace: trace ? console.log : undefined });
+    const report = await runOperator(seed, { actions, fault, trace: trace ? console.log : undefined });
     operations += report.operations;
     if (report.violation === null) continue;
     violations++;

@@ -49,7 +49,7 @@ export class Scheduler implements Disposable {
   }
 
   /** Overrides properties until the scheduler is disposed. */
-  replace(target: object, properties: Record<string, unknown>): void {
+  replace(target: object, properties: object): void {
     for (const [key, value] of Object.entries(properties)) {
       const before = Object.getOwnPropertyDescriptor(target, key);
       Object.defineProperty(target, key, { value, configurable: true, writable: true });

@@ -7,7 +7,6 @@ import type { NodeAddress } from "../../src/net/addresses.ts";
 import type { Settings } from "../../src/node/ports.ts";
 import type { NodeEvent } from "../../src/server/log.ts";
 import { Server } from "../../src/server/server.ts";
-import type { Slip } from "../../src/sim/bugs/bug.ts";
 import { Network } from "./network.ts";
 import { type Process, Scheduler } from "./scheduler.ts";
 import { Volume } from "./volume.ts";
@@ -30,8 +29,6 @@ export interface SiteOptions {
   readonly seed: number;
   readonly master?: boolean;
   readonly size?: number;
-  /** Plants a bug in every node. */
-  readonly slip?: Slip | undefined;
   /** Receives a line for each action and each event of a node. */
   readonly trace?: ((line: string) => void) | undefined;
 }
@@ -114,7 +111,6 @@ export class Site implements Disposable {
 
   /** Starts a node that the configuration file does not describe. */
   async startStray(name: string, original: Volume, nodes: Addresses): Promise<Node> {
-    const { slip = (Base) => Base } = this.options;
     const [address, volume] = [nodes[name]!, original.copy()];
     const process = { host: address.host, isAlive: true };
     let started: Server | null = null;
@@ -131,7 +127,7 @@ export class Site implements Disposable {
         configuration: parseConfiguration(JSON.stringify({ ...this.config, cluster: CLUSTER, nodes }), "paxos.json"),
         stateDir: STATE_DIR,
         insecure: true,
-        composition: { nodeClass: slip(this.master ? MasterNode : FollowingNode) },
+        composition: { nodeClass: this.master ? MasterNode : FollowingNode },
         machine: { files: volume, os: "linux" },
         log: { showsMessages: false, sent() {}, received() {}, event },
       }));

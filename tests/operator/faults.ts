@@ -1,0 +1,102 @@
+// Faults that the product once had. Each replaces a method for one run, and the operator must find it.
+import { PaxosClient } from "../../src/client/client.ts";
+import { ClusterTracker } from "../../src/client/cluster_tracker.ts";
+import { NodeList } from "../../src/client/node_list.ts";
+import { CopyDetector } from "../../src/node/membership/copy_detector.ts";
+import { Identity } from "../../src/node/membership/identity.ts";
+import { MemberChanges } from "../../src/node/membership/member_changes.ts";
+import type { MemberChange } from "../../src/node/membership/members.ts";
+import { RollbackDetector } from "../../src/node/membership/rollback_detector.ts";
+import { Lease } from "../../src/strategies/lease/lease.ts";
+import type { Action } from "./mistakes.ts";
+
+export interface PlantedFault {
+  /** The action that reveals it. */
+  readonly action: Action;
+  /** The kinds of violation that it can cause. */
+  readonly kinds: readonly string[];
+  readonly target: object;
+  readonly overrides: object;
+}
+
+const UNSAFE = ["agreement", "linearizability", "fencing", "exclusion"];
+const { keepsQuorum } = MemberChanges.prototype;
+const { learn } = Lease.prototype;
+const { start } = RollbackDetector.prototype;
+
+export const FAULTS: Readonly<Record<string, PlantedFault>> = {
+  "clone-votes": {
+    action: "clone",
+    kinds: UNSAFE,
+    target: CopyDetector.prototype,
+    overrides: { isWaiting: false, hear() {} },
+  },
+  "old-cluster-counts": {
+    action: "recreate",
+    kinds: [...UNSAFE, "progress", "watch"],
+    target: Identity.prototype,
+    overrides: { admits: () => true },
+  },
+  "rollback-check-times-out": {
+    action: "rollBack",
+    kinds: UNSAFE,
+    target: RollbackDetector.prototype,
+    overrides: {
+      start(this: RollbackDetector) {
+        start.call(this);
+        setTimeout(() => {
+          // Like the old timeout, this also ends the queries.
+          if (this.isAsking) Object.defineProperties(this, { isAsking: { value: false }, review: { value() {} } });
+        }, 5000);
+      },
+    },
+  },
+  "join-outlives-sender": {
+    action: "forgetVolumes",
+    kinds: ["progress"],
+    target: MemberChanges.prototype,
+    overrides: {
+      admit(this: MemberChanges, change: MemberChange) {
+        this.add(change, Infinity, true);
+      },
+    },
+  },
+  "removal-breaks-quorum": {
+    action: "removeWrongMember",
+    kinds: ["progress"],
+    target: MemberChanges.prototype,
+    overrides: {
+      keepsQuorum(this: MemberChanges, ...args: Parameters<typeof keepsQuorum>) {
+        return args[0].kind === "remove" || keepsQuorum.apply(this, args);
+      },
+    },
+  },
+  "lease-without-duration": {
+    action: "changeSettings",
+    kinds: UNSAFE,
+    target: Lease.prototype,
+    overrides: {
+      learn(this: Lease, ...[{ node, memory }, ...rest]: Parameters<typeof learn>) {
+        learn.call(this, { node, memory }, ...rest);
+      },
+    },
+  },
+  "restore-repeats-tokens": {
+    action: "recreate",
+    kinds: ["fencing"],
+    target: PaxosClient.prototype,
+    overrides: { advance: () => Promise.resolve({ outcome: "chosen" }) },
+  },
+  "client-ignores-cluster-id": {
+    action: "recreate",
+    kinds: ["progress", "watch"],
+    target: ClusterTracker.prototype,
+    overrides: { accepts: () => true, survey: () => Promise.resolve(false) },
+  },
+  "client-keeps-addresses": {
+    action: "move",
+    kinds: ["progress"],
+    target: NodeList.prototype,
+    overrides: { configure() {} },
+  },
+};
