@@ -7,6 +7,7 @@ import { Identity } from "../../src/node/membership/identity.ts";
 import { MemberChanges } from "../../src/node/membership/member_changes.ts";
 import type { MemberChange } from "../../src/node/membership/members.ts";
 import { RollbackDetector } from "../../src/node/membership/rollback_detector.ts";
+import type { Hello } from "../../src/node/messages.ts";
 import { Lease } from "../../src/strategies/lease/lease.ts";
 import type { Action } from "./mistakes.ts";
 
@@ -44,9 +45,12 @@ export const FAULTS: Readonly<Record<string, PlantedFault>> = {
     overrides: {
       start(this: RollbackDetector) {
         start.call(this);
+        // The check ends as if every peer had answered that it remembers nothing.
         setTimeout(() => {
-          // Like the old timeout, this also ends the queries.
-          if (this.isAsking) Object.defineProperties(this, { isAsking: { value: false }, review: { value() {} } });
+          const { seat, state: { members } } = this.node;
+          for (const { name, memory } of this.isAsking ? members.save().members : []) {
+            this.hear(name, { memory, recalls: { memory: seat.memory, progress: null } } as Hello);
+          }
         }, 5000);
       },
     },

@@ -72,9 +72,12 @@ export class Operator {
     await site.stop(site.node(name));
     site.partition([site.node(name)]);
     await site.start(name, volume);
-    await site.sleep(0, 9000);
-    site.partition([site.node(name), ...behind]);
-    await this.#withClients([site.config.nodes], behind[0]!.name, () => site.sleep(2000, 5000));
+    await site.sleep(0, 20_000);
+    await this.#withClients([site.config.nodes], behind[0]!.name, async () => {
+      await site.sleep(0, 1000);
+      site.partition([site.node(name), ...behind]);
+      await site.sleep(2000, 5000);
+    });
   }
 
   /** Starts nodes without their volumes, notices, and mounts the volumes again. */
@@ -131,7 +134,19 @@ export class Operator {
     const { site } = this;
     const backedUpAt = this.#master().server.node.instanceNumber;
     await site.sleep(0, 5000);
-    await this.#replaceCluster(false, () => site.bootstrap());
+    await this.#replaceCluster(false, async () => {
+      await site.startEmpty();
+      await site.sleep(3000, 10_000);
+      const leftover = this.#leftover;
+      const oldId = leftover?.server.node.state.clusterId;
+      const isOld = ({ server }: Node) => (server.node.state.clusterId ?? oldId) === oldId;
+      // Empty nodes wait for the rest of a cluster that they have found. The operator does what their status advises.
+      if (leftover?.process.isAlive && [...site.nodes.values()].every(isOld)) {
+        for (const node of [leftover, ...site.nodes.values()]) await site.stop(node, "kill");
+        await site.startEmpty();
+      }
+      await site.healthy();
+    });
     if (site.random.chance(0.5)) return;
     site.partition([]);
     using client = await site.client();

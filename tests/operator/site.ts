@@ -151,12 +151,16 @@ export class Site implements Disposable {
     for (const name of names) await this.stop(this.node(name));
   }
 
-  /** Bootstraps a cluster on empty volumes. */
-  async bootstrap(): Promise<void> {
+  /** Starts all nodes on empty volumes, with permission to create a cluster. */
+  async startEmpty(): Promise<void> {
     this.config.join = false;
     for (const name of this.random.shuffled(this.names)) await this.start(name, new Volume());
-    await this.healthy();
     this.config.join = true;
+  }
+
+  async bootstrap(): Promise<void> {
+    await this.startEmpty();
+    await this.healthy();
   }
 
   /** Cuts these nodes off from all other nodes. Clients reach both sides. */
