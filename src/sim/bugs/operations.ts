@@ -77,7 +77,7 @@ export const OPERATION_BUGS: readonly Bug[] = [
     kinds: ["agreement", "chain"],
   },
   {
-    // A counts 6 s for its lease. B and C count 1 s, and elect B.
+    // A counts 2 s for its lease. B and C count 1 s or less, and elect B.
     name: "lease-without-duration",
     rule: "a lease lasts as long as its entry says, whatever a node's own setting is",
     ruleRef: "L12",

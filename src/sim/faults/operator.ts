@@ -21,7 +21,7 @@ export function drawOperations(random: Random, nodes: readonly string[], { fromM
 export function withChangingWindow(Node: NodeClass): NodeClass {
   return class {
     constructor({ settings, ...options }: NodeOptions) {
-      const factor = [0.5, 1, 3][(options.name.charCodeAt(0) + (options.pid ?? 0)) % 3]!;
+      const factor = [1, 0.5, 0.25][(options.name.charCodeAt(0) + (options.pid ?? 0)) % 3]!;
       return new Node({ ...options, settings: { ...settings, leaseWindowMs: factor * settings.leaseWindowMs } });
     }
   } as NodeClass;
