@@ -33,6 +33,11 @@ longTest("clusters are safe and live in storms with membership changes and disk 
   assertStormsPass({ ...WITH_CHURN, nodeClass: MasterNode }, 60);
 });
 
+longTest("clusters survive an operator's skips, lease settings, missing volumes and wrong removals", () => {
+  assertStormsPass({ ...PLAIN, faults: ["operator"] }, 60);
+  assertStormsPass({ ...WITH_MASTER, faults: ["operator"] }, 60);
+});
+
 longTest("mixed-version clusters survive upgrades and downgrades, and raise their protocol version", () => {
   let changes = 0;
   const counting: Slip = (Base) =>

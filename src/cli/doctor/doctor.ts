@@ -6,7 +6,7 @@ import { withClient } from "../shared/cluster.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
-import { findingsOf, unresponsiveMembers } from "../shared/findings.ts";
+import { findingsOf, recoverySteps, unresponsiveMembers } from "../shared/findings.ts";
 import { askNodes, membersOf, type NodeReport } from "../shared/reports.ts";
 import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
@@ -70,6 +70,13 @@ export const doctor: Command = command({
     for (const { kind, text, next } of findings) {
       print(`${kind.replaceAll("_", " ")}: ${text}`, colour.red);
       print(`  next: ${next}`);
+    }
+    const silent = unresponsiveMembers(reports);
+    const members = membersOf(reports);
+    if (members.some(({ memory }) => memory !== null) && 2 * silent.length >= members.length) {
+      print(
+        asTyped(`only if the disks of ${silent.join(" and ")} are lost for good: ${recoverySteps(reports, options)}`),
+      );
     }
     for (const advice of adviceOf(reports, configuration)) print(advice);
     if (isHealthy) print("nothing is wrong, as far as can be seen from here", colour.green);

@@ -52,7 +52,7 @@ export function findingsOf(
   const incompatible = new Set(
     [...reported.filter(({ kind }) => MUTUAL.includes(kind)), ...outdated].map(({ node }) => node),
   );
-  const lost = lostMajority(reports);
+  const lost = lostMajority(reports, options);
   const unresponsive = unresponsiveMembers(reports).map((name) => {
     const objection = reports.find((report) => report.name === name)?.objection;
     if (objection) return authFinding(name, objection, reports, options);
@@ -138,7 +138,7 @@ function outdatedNodes(reports: readonly NodeReport[], options: StartOptions): F
 }
 
 /** Detects that so many members have a new storage ID that a quorum can never form again. */
-function lostMajority(reports: readonly NodeReport[]): Finding[] {
+function lostMajority(reports: readonly NodeReport[], options: StartOptions): Finding[] {
   const members = membersOf(reports);
   // A restarted node is briefly a non-voter with its state intact, so compare storage IDs too.
   const waiting = answersOf(reports).filter(({ votes }) => !votes);
@@ -147,9 +147,21 @@ function lostMajority(reports: readonly NodeReport[]): Finding[] {
   ).map(({ name }) => name);
   if (lost.length === 0 || 2 * (members.length - lost.length) > members.length) return [];
   const text = `${lost.join(" and ")} have lost their state, so this cluster can never choose a value again`;
-  const next = "save what is left (paxos backup --local values.json), stop all nodes, delete their state, " +
-    'and start them with a new "cluster" name';
+  const next = `if their volumes were only not mounted, start them with these; otherwise ${
+    recoverySteps(reports, options)
+  }`;
   return [{ kind: "majority_lost", node: null, text, next }];
+}
+
+/** Returns how to rebuild the cluster from the node that is furthest ahead. At least one must have answered. */
+export function recoverySteps(reports: readonly NodeReport[], options: StartOptions): string {
+  const { name } = answersOf(reports).sort((a, b) =>
+    b.nodeInstanceNumber - a.nodeInstanceNumber || +b.votes - +a.votes
+  )[0]!;
+  return `stop all nodes; set "join": true in every configuration; on the host of ${name}, run ` +
+    `\`${
+      commandLine(`recover ${name}`, options)
+    }\` and start ${name}; move the other nodes' state files away and start them`;
 }
 
 /** Mismatches that both sides report about each other. The smaller side is blamed. */
