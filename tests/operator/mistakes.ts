@@ -68,7 +68,13 @@ export class Operator {
     const volume = await this.#outdatedCopy(name);
     const behind = this.#others(name).slice(0, (site.names.length - 1) / 2);
     site.partition(behind);
-    await site.sleep(1000, 4000);
+    const { node } = site.node(name).server;
+    const cutAt = node.instanceNumber;
+    await this.#withClients(
+      [site.config.nodes],
+      name,
+      () => site.until("the majority writes", () => node.instanceNumber > cutAt + 1),
+    );
     await site.stop(site.node(name));
     site.partition([site.node(name)]);
     await site.start(name, volume);
