@@ -76,7 +76,7 @@ export class Operator {
       () => site.until("the majority writes", () => node.instanceNumber > cutAt + 1),
     );
     await site.stop(site.node(name));
-    site.partition([site.node(name)]);
+    site.partition([site.node(name)], behind);
     await site.start(name, volume);
     await site.sleep(0, 20_000);
     await this.#withClients([site.config.nodes], behind[0]!.name, async () => {
@@ -154,7 +154,7 @@ export class Operator {
       await site.healthy();
     });
     if (site.random.chance(0.5)) return;
-    site.partition([]);
+    site.partition();
     using client = await site.client();
     const target = instanceAfterRecovery(backedUpAt, Date.now());
     await site.until("the instance moves forward", async () => (await client.advance(target)).outcome === "chosen");

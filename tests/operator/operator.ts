@@ -45,7 +45,7 @@ export async function runOperator(
       site.network.loss = site.random.pick([0, 0, 0.05]);
       site.note(`${action}, with ${100 * site.network.loss} % loss`);
       await operator[action]();
-      site.partition([]);
+      site.partition();
       site.network.loss = 0;
       await site.healthy();
       await load.checkProgress();

@@ -163,12 +163,13 @@ export class Site implements Disposable {
     await this.healthy();
   }
 
-  /** Cuts these nodes off from all other nodes. Clients reach both sides. */
-  partition(side: readonly Node[]): void {
-    const hosts = side.map(({ process }) => process.host);
+  /** Cuts each group off from all other nodes, and ends any earlier partition. Clients reach every node. */
+  partition(...groups: (readonly Node[])[]): void {
+    const groupOf = new Map(groups.flatMap((group, index) => group.map(({ address }) => [address.host, index])));
     const { host } = this.scheduler.main;
-    this.note(side.length === 0 ? "  heal" : `  cut off ${side.map(({ name, process }) => `${name}@${process.host}`)}`);
-    this.network.isCut = (from, to) => from !== host && to !== host && hosts.includes(from) !== hosts.includes(to);
+    const shown = groups.map((group) => group.map(({ name, address }) => `${name}@${address.host}`)).join(" and ");
+    this.note(shown === "" ? "  heal" : `  cut off ${shown}`);
+    this.network.isCut = (from, to) => from !== host && to !== host && groupOf.get(from) !== groupOf.get(to);
   }
 
   /** Opens a client that can read the configuration file again. */
