@@ -59,9 +59,10 @@
  * Every shipped strategy is exported, so you can choose your own combination:
  *
  * ```ts
- * import { DistinguishedLearner, Following, LeadershipTransfer, MasterLease, PlainNode, SingleRoundTrip } from "@paxos/paxos";
+ * import { DistinguishedLearner, Following, LeadershipTransfer, MasterLease, PlainNode, SingleRoundTrip, StableLeader } from "@paxos/paxos";
  *
  * export class WithoutPhase1 extends Following(DistinguishedLearner(SingleRoundTrip(PlainNode))) {}
+ * export class WithoutLeases extends StableLeader(PlainNode) {}
  * export class WithMaster extends LeadershipTransfer(MasterLease(PlainNode)) {}
  * ```
  *

@@ -41,6 +41,11 @@ class LoadedNode extends FollowingNode {
   override forwardsTo(): null {
     return null;
   }
+
+  /** Announcements by the other nodes would multiply the states, and say the same. */
+  override timerFired(name: string): void {
+    if (name !== "tell" || this.decidedId?.node === this.name) super.timerFired(name);
+  }
 }
 
 type NodeBase = Constructor<ReplicatedValue & Resolving>;

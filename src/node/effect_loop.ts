@@ -125,8 +125,7 @@ export class EffectLoop {
 
 /** Whether the effect requires a save. An accept may be sent early, but still needs one for the proposer's own vote. */
 function needsSave(effect: Effect): boolean {
-  if (effect.kind === "send") return !effect.beforeSave || effect.message.type !== "sync";
-  return (effect.kind === "respond" || effect.kind === "chosen") && !effect.beforeSave;
+  return effect.kind === "send" || ((effect.kind === "respond" || effect.kind === "chosen") && !effect.beforeSave);
 }
 
 function isSafeBefore(effect: Effect): boolean {

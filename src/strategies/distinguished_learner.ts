@@ -70,9 +70,7 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       if (this.paxos.proposer.accept !== null) return;
       this.#isUntold = false;
       this.out.cancelTimer("tell");
-      // Like an answer to a client, the decision needs no save unless it rests on a vote that this node has just cast.
-      const message = { type: "sync", instanceNumber, decidedId } as const;
-      for (const peer of this.peers) this.out.send(peer, message, !this.out.hasVoted);
+      for (const peer of this.peers) this.out.send(peer, { type: "sync", instanceNumber, decidedId });
     }
   };
 }

@@ -95,7 +95,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (updates.length === 0) return;
       for (const update of updates) this.#forwardedAt.set(update, instanceNumber);
       // With `decidedId`, the message passes between verified members of one cluster only.
-      this.out.send(leader, { type: "sync", instanceNumber, decidedId: null, updates }, true);
+      this.out.send(leader, { type: "sync", instanceNumber, decidedId: null, updates });
       this.#wait();
     }
 
