@@ -27,8 +27,10 @@ function recover(cluster: VirtualCluster, name: string): void {
 
 function read(cluster: VirtualCluster, name: string): string | null {
   const answers = cluster.get(name);
-  assert(cluster.runUntil(() => answers.length > 0, 5000) && answers[0]!.result === "value");
-  return answers[0].value;
+  cluster.runUntil(() => answers.length > 0, 5000);
+  const [answer] = answers;
+  assert(answer?.result === "value");
+  return answer.value;
 }
 
 for (const version of [1, 2, 3]) {

@@ -1,17 +1,18 @@
 // Nodes with different leaseWindowMs respect the duration that the lease states.
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
 import type { NodeOptions } from "../../../src/node/ports.ts";
+import type { NodeClass } from "../../../src/sim/world/host.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 
 /** A is master with leases of 10 s. The others are set to 500 ms. */
-function clusterWith(Other: typeof FollowingNode): VirtualCluster {
+function clusterWith(Other: NodeClass): VirtualCluster {
   const nodeClass = class {
     constructor(options: NodeOptions) {
       const settings = { ...options.settings, leaseWindowMs: options.name === "A" ? 10_000 : 500 };
       return new (options.name === "A" ? MasterNode : Other)({ ...options, settings });
     }
-  } as typeof FollowingNode;
+  } as NodeClass;
   const cluster = new VirtualCluster({ nodeClass });
   cluster.isLost = (from, _to, { type }) => from !== "A" && type === "prepare";
   assert(cluster.runUntil(() => cluster.masters.includes("A"), 5000));
