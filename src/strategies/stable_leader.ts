@@ -163,7 +163,10 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     override timerFired(name: string): void {
       super.timerFired(name);
-      if (name === "sync" && !this.isUnderLoad()) this.proposals.dropForwarded();
+      if (name === "sync" && !this.isUnderLoad()) {
+        this.proposals.dropForwarded();
+        this.#usualWaitMs = 0;
+      }
       if (name !== "forward") return;
       this.#stopWaiting();
       const { acceptor } = this.paxos;

@@ -147,7 +147,7 @@ await running.disposeAsync();
 const isRate = (title: string) => title.endsWith("per second");
 const results = [...rows].map(([title, figures]) => {
   const medians = figures.map(median);
-  return { title, medians, ratios: medians.slice(0, 2).map((ours) => medians[2] ? ours / medians[2] : NaN) };
+  return { title, medians, ratios: medians.slice(0, 2).map((ours) => ours / medians[2]!) };
 }).sort((a, b) => Number(isRate(b.title)) - Number(isRate(a.title)));
 const { stdout } = await new Deno.Command(ETCD, { args: ["--version"] }).output();
 const etcd = `etcd ${/[\d.]+/.exec(new TextDecoder().decode(stdout))}`;
@@ -157,7 +157,7 @@ const tables = [formatTable([
     title,
     ...medians,
     ...ratios.map((ratio) => {
-      const text = Number.isNaN(ratio) ? "" : ratio.toFixed(2);
+      const text = Number.isNaN(ratio) ? "" : ratio.toFixed(2).replace("Infinity", "∞");
       return (isRate(title) ? ratio < 1 : ratio > 1) ? `**${text}**` : text;
     }),
   ]),
