@@ -166,13 +166,13 @@ export class InboundFilter {
     return [];
   }
 
-  /** A host of another cluster must not become the route to the peer of its name. It gets a direct reply, so that it reports the conflict. */
+  /** A host of another cluster must not become the route to the peer of its name, unless it asks to join. It gets a direct reply, so that it reports the conflict. */
   #recordRoute({ from: peer, message }: Extract<Decoded, { kind: "peer" }>, origin: Origin): void {
     const clusterId = this.options.clusterId?.();
-    if (clusterId === undefined || (message.clusterId ?? clusterId) === clusterId) {
+    if (clusterId === undefined || (message.clusterId ?? clusterId) === clusterId || message.type === "join") {
       return this.transport.onPeerMessage(peer, origin);
     }
-    if (!("hello" in message) || origin.connection !== null) return;
+    if (message.type !== "sync" || message.instanceNumber === 0 || origin.connection !== null) return;
     const answer = encodePeerMessage({ type: "sync", instanceNumber: 0, clusterId }, this.options.sender);
     this.transport.toAddress(origin.from, peer, encodeText(answer));
   }

@@ -76,6 +76,8 @@ export class LivenessPhase implements Scheduler {
     const { world } = this;
     this.#upgradeAll();
     if (world.options.apart) this.#fixConfigurations();
+    // A majority of the disks is lost for good. Only safety can be checked.
+    if ([...world.hosts.values()].some(({ volume }) => volume !== null)) return;
     if (!this.#hasQuorum()) {
       // Storms request unsafe removals only with this fault, and the nodes must refuse them.
       const [removed] = world.options.chain?.latest.snapshot.members.removed.slice(-1) ?? [];
@@ -162,6 +164,7 @@ export class LivenessPhase implements Scheduler {
 
   #healFaults(): void {
     const { world } = this;
+    for (const node of world.twins.keys()) this.#step({ kind: "end_clone", node });
     this.#healUnlessQuorumConnected();
     if (hasHealthyQuorum(world)) {
       this.#hung = new Set([...world.hosts.values()].filter(({ disk }) => disk.hung).map(({ name }) => name));
@@ -213,6 +216,11 @@ export class LivenessPhase implements Scheduler {
     const mayStay = lost.length > 0 && this.subject.losesForGood !== false &&
       [...world.hosts.values()].every(({ program }) => program === "newest");
     this.#connected = mayStay ? connectedMajority(world) : null;
+    // A node that has restarted or moved needs the confirmation of a majority, not only a link to the proposer.
+    const isUnconfirmed = (name: string) =>
+      world.hosts.get(name)!.node?.seat.status === "recovering" &&
+      !hasHealthyQuorum(world, (other) => !isConnected(world, name, other.name));
+    if ([...this.#connected ?? []].some(isUnconfirmed)) this.#connected = null;
     if (this.#connected === null) { for (const connection of lost) this.#step({ kind: "mend", ...connection }); }
   }
 

@@ -1,7 +1,6 @@
 import { EventQueue } from "./world/event_queue.ts";
 import { drawClocksAtBound, drawMildProfile, LeaseTargeting, preferMaster } from "./faults/targeted_faults.ts";
 import { LIVENESS_CLIENTS, LivenessPhase } from "./liveness.ts";
-import { historyViolation } from "./checkers/linearizability.ts";
 import type { ClientOperation } from "./checkers/history.ts";
 import type { Datagram } from "./world/datagram.ts";
 import type { WorldEvent } from "./world/events.ts";
@@ -9,6 +8,7 @@ import { type Cluster, worldOf } from "./world/cluster.ts";
 import { drawLinkFailures } from "./faults/connections.ts";
 import { drawConfigurations, drawExtraFaults, drawReleases } from "./faults/extra_faults.ts";
 import { CustomCommands } from "./custom_commands.ts";
+import { drawHostFaults, HOST_FAULT_RATE } from "./faults/hosts.ts";
 import { FaultInjector, type FollowUp } from "./faults/injector.ts";
 import { Random } from "../machine/random.ts";
 import {
@@ -94,10 +94,12 @@ export class Storm implements Scheduler {
     const files = subject.faults?.includes("files") &&
       drawConfigurations(genes.seed, this.nodes.slice(0, initialCount));
     const isBootstrapped = subject.founded ?? (subject.aimed || this.#random.chance(BOOTSTRAPPED_RATE));
+    // Small session tables make evictions frequent.
+    const maxSessions = this.#random.pick(subject.bare ? [2, 4, null] : [2, 4, null, null, null, null]);
     this.cluster = {
       founded: isBootstrapped && !files,
-      // Small session tables make evictions frequent.
-      maxSessions: this.#random.pick([2, 4, 512]),
+      ...(maxSessions !== null && { maxSessions }),
+      recalls: !subject.bare || (subject.faults ?? []).some((fault) => fault === "copies" || fault === "hosts"),
       hosts: this.nodes.map((name, index) => ({
         name,
         clock: clocks[index]!,
@@ -135,11 +137,8 @@ export class Storm implements Scheduler {
     this.#runFaultPhase();
     this.#liveness = new LivenessPhase(world, this.subject, this.observe);
     this.#liveness.run();
-    // The linearizability checker models only the default state machine in a single cluster.
-    const isSingleCluster = (world.options.apart?.founded.size ?? 0) <= 1;
-    if (world.violation === null && this.subject.createMachine === undefined && isSingleCluster) {
-      world.blame(historyViolation(world.history));
-    }
+    // The linearizability checker models only the default state machine.
+    if (world.violation === null && this.subject.createMachine === undefined) world.checkHistory();
     return { genes, events: world.events, virtualMs: world.nowMs, violation: world.violation };
   }
 
@@ -182,7 +181,10 @@ export class Storm implements Scheduler {
     const stops = drawShutdowns(new Random(seed, 83), this.nodes, span);
     const lost = drawLinkFailures(new Random(seed, 79), this.nodes, span);
     const extra = drawExtraFaults(this.subject.faults ?? [], seed, this.nodes, span);
-    for (const { atMs, fault } of [...faults, ...changes, ...powerCuts, ...stops, ...lost, ...extra]) {
+    const random = new Random(seed, 92);
+    const hitsHosts = this.subject.faults?.includes("hosts") || (!this.subject.bare && random.chance(HOST_FAULT_RATE));
+    const hosts = hitsHosts ? drawHostFaults(random, this.nodes, span) : [];
+    for (const { atMs, fault } of [...faults, ...changes, ...powerCuts, ...stops, ...lost, ...extra, ...hosts]) {
       this.#queue.add(atMs, { kind: "fault", fault, generation });
     }
     if (this.subject.faults?.includes("store")) this.#workload.plan(seed, span);

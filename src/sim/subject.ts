@@ -16,6 +16,8 @@ export interface Subject {
   readonly aimed?: boolean;
   /** Whether every storm has many lost disks and changes of members. */
   readonly restless?: boolean;
+  /** Whether to run without rollback detection and faults of whole hosts, unless `faults` asks for them. They would hide planted bugs. */
+  readonly bare?: boolean;
   /** Opt-in fault kinds. */
   readonly faults?: readonly ExtraFault[];
   /**

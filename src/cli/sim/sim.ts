@@ -50,6 +50,7 @@ const DESCRIPTION = {
     master: "run nodes with a master and clock drift",
     "faults LIST":
       "add rarer faults, separated by commas: store (transactions and expiring keys), clocks (clock jumps), copies (state files restored from older copies), " +
+      "hosts (clones, moves, old nodes or a lost majority in every storm), " +
       "files (configurations disagree on the initial members), versions (some nodes start on protocol version 1 and are upgraded)",
     "list-bugs": "list the bugs that --bug can plant",
     "bug BUG": "plant this bug, and show what goes wrong",

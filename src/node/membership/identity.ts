@@ -59,20 +59,23 @@ export class Identity {
       // `Bootstrap` checks the snapshot. A node that has accepted the ID just does not know yet that it was chosen.
       if (type === "snapshot" || theirs === node.paxos.acceptor.acceptedValue?.clusterId) return true;
       node.foundings.requestMembers(from);
+    } else if (theirs === undefined) {
+      if (type === "join" && message.for === undefined) node.sendSnapshot(from, message.memory);
+      if (type === "sync" || type === "prepare" || type === "accept") node.peerIsBehind(from);
     } else if (
-      type === "snapshot" && message.answers === node.seat.memory && message.instanceNumber > 0 && this.isSearching
+      type === "snapshot" && message.answers === node.seat.memory && this.isSearching
     ) {
       this.#intervalsAlone = 0;
       this.#foreign.clear();
       node.seat.leaveFounding();
       node.instanceNumber = 0;
       return true;
-    } else if (theirs === undefined) {
-      if (type === "join" && message.for === undefined) node.sendSnapshot(from, message.memory);
-      if (type === "sync" || type === "prepare" || type === "accept") node.peerIsBehind(from);
     } else {
-      // The other cluster may not list this node, and would never hear of the conflict. The reply is no heartbeat, so it gets none.
-      if ("hello" in message) node.out.send(from, { type: "sync", instanceNumber: node.instanceNumber });
+      // Only a live cluster invites applicants away, because they give up a seat that they may just have been given.
+      if (type === "join" && this.#hearsMajority) node.sendSnapshot(from, message.memory);
+      // A peer that is not a member would never hear of the conflict. Instance 0 marks a reply, which gets none.
+      const isUninformed = type === "sync" && message.instanceNumber > 0 && !node.peers.includes(from);
+      if (isUninformed) node.out.send(from, { type: "sync", instanceNumber: 0 });
       node.out.drop(`${type}: of a cluster with another ID`);
     }
     const hasChain = type === "sync" && (theirs !== undefined || message.instanceNumber > 0);
@@ -86,18 +89,20 @@ export class Identity {
   }
 
   get #isAlone(): boolean {
-    const { name: self, introductions, seat, state: { clusterId, members } } = this.node;
-    if (clusterId === undefined || seat.wasMember) return false;
-    return !members.hasQuorum((name) => name !== self && members.isVoter(name, introductions.of(name)?.memory ?? null));
+    const { seat, state: { clusterId } } = this.node;
+    return clusterId !== undefined && !seat.wasMember && !this.#hearsMajority;
   }
 
-  /** Call periodically. A searching node asks the configured nodes for a snapshot, without an ID, so that any cluster answers. */
+  get #hearsMajority(): boolean {
+    const { name: self, introductions, seat, state: { members } } = this.node;
+    return members.hasQuorum((name) =>
+      members.isVoter(name, name === self ? seat.memory : introductions.of(name)?.memory ?? null)
+    );
+  }
+
+  /** Call once per sync interval. */
   timePasses(): void {
-    const { name, options: { founders }, out, seat: { memory } } = this.node;
     this.#intervalsAlone = this.#isAlone ? this.#intervalsAlone + 1 : 0;
-    if (!this.isSearching) return;
-    const message = { type: "join", memory, address: "", instead: null } as const;
-    for (const to of founders.keys()) if (to !== name) out.put({ kind: "send", to, message });
   }
 
   /** Reports the peers of other clusters, and a search. */

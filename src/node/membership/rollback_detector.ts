@@ -99,10 +99,10 @@ export class RollbackDetector {
     this.#heardProgress(from, instanceNumber, proposalId, type === "accepted" ? proposalId : null);
   }
 
-  /** Records the progress of a proposer, which sends no votes. Its accept leaves before the save, so it proves only the previous instance. */
+  /** Records the progress of a proposer, which sends no votes. It reports a decision before saving it, which proves only that instance. */
   heardDecision(from: string, { type, instanceNumber }: Place & { type: string }, decidedId: ProposalId): void {
     if (decidedId.node !== from || type === "prepare") return;
-    this.#heardProgress(from, instanceNumber - Number(type === "accept"), decidedId, null);
+    this.#heardProgress(from, instanceNumber - 1, decidedId, null);
   }
 
   #heardProgress(from: string, instanceNumber: number, promisedId: ProposalId, acceptedId: ProposalId | null): void {

@@ -61,7 +61,7 @@ export type Change = Pick<Subject, "nodeClass" | "hostClass" | "tolerates">;
 
 /** Pairs a correct cluster with its buggy variant. */
 export function withChange(change: Change, control: Subject = PLAIN): Pick<Bug, "subject" | "control"> {
-  return { subject: { ...control, ...change }, control };
+  return { subject: { bare: true, ...control, ...change }, control: { bare: true, ...control } };
 }
 
 /** Plants a bug by applying a mixin to `PlainNode`. */

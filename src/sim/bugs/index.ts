@@ -2,6 +2,7 @@ import type { Bug } from "./bug.ts";
 import { CHAIN_BUGS } from "./chain.ts";
 import { CONNECTION_BUGS } from "./connections.ts";
 import { DISK_BUGS } from "./disk.ts";
+import { IDENTITY_BUGS } from "./identity.ts";
 import { LEASE_BUGS } from "./leases.ts";
 import { MEMBER_BUGS } from "./members.ts";
 import { MODE_BUGS } from "./modes.ts";
@@ -24,6 +25,7 @@ export const BUGS: readonly Bug[] = [
   ...LEASE_BUGS,
   ...READ_BUGS,
   ...MEMBER_BUGS,
+  ...IDENTITY_BUGS,
   ...MODE_BUGS,
   ...OPERATION_BUGS,
   ...STORE_BUGS,

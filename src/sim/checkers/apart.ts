@@ -2,10 +2,11 @@ import type { MemberList } from "../../node/membership/members.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
-import type { ClientRequest } from "../../node/requests.ts";
+import type { ClientRequest, ClientResponse } from "../../node/requests.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running, Witness } from "./checker.ts";
-import { textOf } from "./true_chain.ts";
+import type { History } from "./history.ts";
+import { textOf, type TrueChain } from "./true_chain.ts";
 
 /**
  * Checks several clusters on one network, each with its own checkers. Nodes configured with different initial members
@@ -23,15 +24,51 @@ export class ApartChecker implements Checker {
   #checkers = new Map<string, readonly Checker[]>();
   /** Client proposals and heartbeats, which are replayed to the checkers of clusters that appear later. */
   #common: ((checker: Checker) => unknown)[] = [];
+  #chains = new Map<string, TrueChain>();
+  /** The nodes that have not entered a cluster yet. */
+  #outside: Set<string>;
+  /** The cluster whose answer arrived in each event. */
+  #answers = new Map<number, string>();
   /** The clusters that have decided something. */
   readonly founded: Set<string> = new Set();
 
-  /** `files` has the initial members that each node begins with. `createCheckers` returns the checkers of a cluster with these initial members. */
+  /** `files` has the initial members that each node begins with. `createCheckers` returns the reference chain and the checkers of a cluster with these initial members. */
   constructor(
     files: ReadonlyMap<string, readonly string[]>,
-    readonly createCheckers: (founders: readonly string[]) => readonly Checker[],
+    readonly createCheckers: (founders: readonly string[]) => { chain: TrueChain; checkers: readonly Checker[] },
   ) {
+    this.#outside = new Set(files.keys());
     for (const [name, founders] of files) this.#clusters.set(name, founders.join());
+  }
+
+  /** The chain of the only cluster, once every node has entered it. */
+  get commonChain(): TrueChain | undefined {
+    return this.founded.size === 1 && this.#outside.size === 0 ? this.#chains.get([...this.founded][0]!) : undefined;
+  }
+
+  /** Records that a client has received an answer from this node in this event. */
+  arrived(name: string, event: number): void {
+    this.#answers.set(event, this.#clusters.get(name)!);
+  }
+
+  /** Returns the history of each cluster. A write that another one answered may have reached this one too, so its outcome is unknown. */
+  split(history: History): History[] {
+    if (this.founded.size <= 1) return [history];
+    const unknown = { return: null, outcome: { type: "unknown" } } as const;
+    return [...this.founded].map((cluster) =>
+      history.map((one) => this.#answers.get(one.return ?? -1) === cluster ? one : { ...one, ...unknown })
+    );
+  }
+
+  /** A node that has lost its disk is in no cluster. */
+  lost(name: string): void {
+    this.#entered.delete(name);
+    for (const checker of [...this.#checkers.values()].flat()) checker.lost?.(name);
+  }
+
+  /** Passes a response to the checkers of its sender's cluster. */
+  answered(response: ClientResponse): Violation | null {
+    return this.#check(response.node, (checker) => checker.answered?.(response));
   }
 
   /** Passes a message to the checkers of its sender's cluster. */
@@ -45,7 +82,7 @@ export class ApartChecker implements Checker {
   }
 
   /** A node that catches up before it has decided anything enters the cluster of the peer. */
-  announced(witness: Witness, effect: Effect): Violation | null {
+  announced(witness: Witness, effect: Effect, nowMs?: number): Violation | null {
     const { name } = witness;
     if (effect.kind === "caught_up") {
       const [own, other] = [this.#entered.get(name), this.#clusters.get(effect.from)!];
@@ -58,7 +95,7 @@ export class ApartChecker implements Checker {
       this.#clusters.set(name, other);
     }
     if (effect.kind === "chosen") this.founded.add(this.#clusters.get(name)!);
-    return this.#check(name, (checker) => checker.announced?.(witness, effect));
+    return this.#check(name, (checker) => checker.announced?.(witness, effect, nowMs));
   }
 
   /** Checks a state that has become durable. */
@@ -79,6 +116,7 @@ export class ApartChecker implements Checker {
     const cluster = this.#origins.get(textOf(snapshot.members)) ?? this.#clusters.get(name)!;
     this.#clusters.set(name, cluster);
     this.founded.add(cluster);
+    this.#outside.delete(name);
     if (!this.#entered.has(name)) this.#entered.set(name, cluster);
   }
 
@@ -105,8 +143,8 @@ export class ApartChecker implements Checker {
   }
 
   /** Records a proposal in every cluster, since a client may contact any node. */
-  requested(request: ClientRequest): void {
-    if (request.operation === "propose" && request.update.value !== null) this.proposed(request.update.value);
+  requested(request: ClientRequest, nowMs: number): void {
+    this.#notifyAll((checker) => checker.requested?.(request, nowMs));
   }
 
   proposed(value: string): void {
@@ -122,7 +160,9 @@ export class ApartChecker implements Checker {
     const cluster = this.#clusters.get(name)!;
     let checkers = this.#checkers.get(cluster);
     if (checkers === undefined) {
-      this.#checkers.set(cluster, checkers = this.createCheckers(cluster.split(",")));
+      const created = this.createCheckers(cluster.split(","));
+      this.#chains.set(cluster, created.chain);
+      this.#checkers.set(cluster, checkers = created.checkers);
       for (const notify of this.#common) checkers.forEach(notify);
     }
     for (const checker of checkers) {

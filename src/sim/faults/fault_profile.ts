@@ -48,6 +48,12 @@ export interface FaultProfile {
 
 /** A fault that ends after a while. */
 export type Fault =
+  /** A clone of the first node takes the other named peers and clients from it. `move` and `lose_majority` hit all named nodes. */
+  | {
+    readonly kind: "clone" | "stray" | "move" | "lose_majority";
+    readonly names: readonly string[];
+    readonly forMs: number;
+  }
   | {
     readonly kind: "crash" | "stop" | "pause" | "suspend" | "disk";
     readonly names: readonly string[];

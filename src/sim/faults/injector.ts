@@ -1,8 +1,9 @@
 import type { Random } from "../../machine/random.ts";
 import type { WorldEvent } from "../world/events.ts";
 import type { World } from "../world/world.ts";
-import { drawPermanentPartition } from "./connections.ts";
+import { drawPermanentPartition, linksExcept } from "./connections.ts";
 import type { Fault } from "./fault_profile.ts";
+import { hostEvents } from "./hosts.ts";
 import { mayLoseDisk, mayRollBack, newestMembers, removable } from "./losses.ts";
 import { operate, remount } from "./operator.ts";
 import { findMaster } from "./targeted_faults.ts";
@@ -11,6 +12,7 @@ const PERMANENT_HANG_RATE = 0.2;
 const PERMANENT_PARTITION_RATE = 0.3;
 const MAX_SHUTDOWN_MS = 200;
 const ROLLBACK_RETRY_MS = 100;
+const ALONE_MS = 1200;
 
 /** A later stage of a fault, whose events depend on the state of the world by then. */
 export type FollowUp = { readonly kind: "roll_back" | "remount" | "discard_corrupt"; readonly node: string };
@@ -35,6 +37,12 @@ export class FaultInjector {
     };
     if (fault.kind === "cut") {
       for (const [from, to] of fault.connections) failThenHeal({ kind: "cut", from, to }, { kind: "mend", from, to });
+      return;
+    }
+    if (fault.kind === "clone" || fault.kind === "stray" || fault.kind === "move" || fault.kind === "lose_majority") {
+      const { now = [], later = [] } = hostEvents(this.world, fault, this.#leaving) ?? {};
+      for (const event of now) this.step(event, atMs);
+      for (const event of later) this.schedule(healAtMs, event);
       return;
     }
     if (fault.kind === "skip" || fault.kind === "unmount" || fault.kind === "remove_wrong") {
@@ -100,8 +108,7 @@ export class FaultInjector {
   }
 
   #loseDisk(kind: "rot" | "wipe", node: string, atMs: number, healAtMs: number): void {
-    // With mismatched configurations, this disk may hold the only record of a cluster.
-    if (this.world.options.apart || !mayLoseDisk(node, this.world, this.#leaving)) return;
+    if (!mayLoseDisk(node, this.world, this.#leaving)) return;
     this.step({ kind: "crash", node }, atMs);
     this.step({ kind, node }, atMs);
     this.schedule(healAtMs, { kind: "restart", node });
@@ -110,18 +117,20 @@ export class FaultInjector {
 
   /** Restarts the node from its backup, as soon as the fault model allows it. */
   rollBack(node: string, atMs: number): void {
-    if (this.world.options.apart) return;
     if (!mayRollBack(node, this.world, this.#leaving)) {
       return this.schedule(atMs + ROLLBACK_RETRY_MS, { kind: "roll_back", node });
     }
     this.step({ kind: "crash", node }, atMs);
     this.step({ kind: "put_back", node }, atMs);
     this.schedule(atMs + 1, { kind: "restart", node });
+    // Sometimes the node is alone at first, as a restored VM is before its network works.
+    if (this.world.events % 2 === 0) return;
+    const connections = linksExcept([...this.world.hosts.keys()], (a, b) => a !== node && b !== node);
+    this.inject({ kind: "cut", connections, forMs: ALONE_MS }, atMs);
   }
 
   /** Asks every member to remove `member`, which later joins again. */
   #remove(member: string, atMs: number, healAtMs: number): void {
-    if (this.world.options.apart) return;
     const storageId = removable(member, this.world, this.#leaving);
     if (storageId === null) return;
     this.#leaving.add(storageId);

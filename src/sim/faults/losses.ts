@@ -2,7 +2,9 @@
 import type { Member } from "../../node/membership/members.ts";
 import { decodeState, type NodeState } from "../../node/node_state.ts";
 import { isBehind } from "../../node/membership/rollback_detector.ts";
+import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Host } from "../world/host.ts";
+import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { World } from "../world/world.ts";
 
 type MemberList = readonly Member[];
@@ -22,7 +24,13 @@ function durableState(host: Host): NodeState | null {
 }
 
 function currentState(host: Host): NodeState | null {
-  return host.node?.save() ?? durableState(host);
+  const state = host.node?.save() ?? durableState(host);
+  return state?.snapshot.clusterId === EARLIER_CLUSTER ? null : state;
+}
+
+/** Returns the reference chain. While configurations may bootstrap separate clusters there is none, and any disk may be the only record. */
+export function chainOf({ options: { apart, chain } }: World): TrueChain | undefined {
+  return apart === undefined ? chain : apart.commonChain;
 }
 
 /** Returns the members after the latest decision, even if no running node has learned it. */
@@ -34,18 +42,20 @@ export function newestMembers(world: World): readonly Member[] {
  * Returns every member list that may still define a quorum, newest last. A lagging node needs a quorum of its own list,
  * and a crash can lose a decision that depended on an unsaved vote.
  */
-function activeMemberLists({ hosts, options: { chain } }: World): readonly MemberList[] {
+function activeMemberLists(world: World): readonly MemberList[] {
+  const [{ hosts }, chain] = [world, chainOf(world)];
   const states = [...hosts.values()].map(currentState).filter((state) => state !== null);
   const known = [...states, ...(chain ? [chain.latest] : [])].sort((a, b) => a.instanceNumber - b.instanceNumber);
   return known.length === 0 ? [[]] : known.map(({ snapshot }) => snapshot.members.members);
 }
 
-/** Whether the disk records every member's storage ID, including its own. A rolled-back disk counts as lost. */
+/** Whether the disk records every member's storage ID, including its own at its address. A rolled-back or cloned disk counts as lost. */
 function isSettled(host: Host): boolean {
-  if (isRolledBack(host)) return false;
+  if (isRolledBack(host) || host.isCloned) return false;
   const state = durableState(host);
   const members = state?.snapshot.members.members ?? [];
-  return members.every(({ memory }) => memory !== null) && members.some(({ memory }) => memory === state?.memory);
+  return members.every(({ memory }) => memory !== null) &&
+    members.some(({ memory, address }) => memory === state?.memory && address === host.address);
 }
 
 /** Whether a majority has working disks, not counting the hosts that `isLost` selects. */
@@ -75,7 +85,7 @@ export function connectedMajority(world: World): ReadonlySet<string> | null {
 
 /** Whether the host would take part in a second bootstrap. */
 function mayBootstrap(host: Host): boolean {
-  if (host.joins || !host.options.founders.has(host.name)) return false;
+  if (host.joins || !host.founders.has(host.name)) return false;
   const state = durableState(host);
   return state === null ||
     state.snapshot.members.members.some(({ name, memory }) => name === host.name && memory === null);
@@ -87,9 +97,10 @@ function mayBootstrap(host: Host): boolean {
  * may be admitted at any time, so it must keep its disk.
  */
 export function mayLoseDisk(name: string, world: World, leaving: ReadonlySet<string>): boolean {
+  if (chainOf(world) === undefined) return false;
   const hosts = [...world.hosts.values()];
   const bootstrapping = hosts.filter((host) => host.name === name ? !host.joins : mayBootstrap(host));
-  if (2 * bootstrapping.length > world.hosts.get(name)!.options.founders.size) return false;
+  if (2 * bootstrapping.length > world.hosts.get(name)!.founders.size) return false;
   return activeMemberLists(world).every((members) => {
     const memberOf = (host: Host) => members.find((member) => member.name === host.name);
     // A former member is about to exit, not to join.
@@ -102,6 +113,12 @@ export function mayLoseDisk(name: string, world: World, leaving: ReadonlySet<str
     });
     return memberOf(world.hosts.get(name)!) !== undefined && 2 * counted.filter(isMissing).length < counted.length;
   });
+}
+
+/** Whether the host's disk may be cloned. The clone may end up with the seat, so the cluster must tolerate losing that disk. */
+export function mayCopyDisk(name: string, world: World, leaving: ReadonlySet<string>): boolean {
+  const host = world.hosts.get(name)!;
+  return isSettled(host) && durableState(host)!.snapshot.clusterId !== undefined && mayLoseDisk(name, world, leaving);
 }
 
 /** Whether the host still uses the storage ID of a restored backup. */
@@ -132,6 +149,7 @@ export function mayRollBack(name: string, world: World, leaving: ReadonlySet<str
  * initial member must remain, because nodes discover the cluster through its address.
  */
 export function removable(name: string, world: World, leaving: ReadonlySet<string>): string | null {
+  if (chainOf(world) === undefined) return null;
   const { hosts } = world;
   const lists = activeMemberLists(world);
   const members = lists.at(-1)!;

@@ -43,7 +43,7 @@ export function operate(
   }
   // A mistake is survivable only in a cluster that is otherwise whole.
   const members = newestMembers(world);
-  const storageId = world.options.apart ? null : removable(name, world, leaving);
+  const storageId = removable(name, world, leaving);
   if (storageId === null || other === undefined || members.some(({ memory }) => leaving.has(memory!))) return [];
   if (kind === "unmount") {
     const rest = members.filter((member) => member.name !== name).map(({ name }) => name);

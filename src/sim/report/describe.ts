@@ -68,6 +68,14 @@ export function describeAct(act: Act): string {
       return `${act.node}'s state file is copied`;
     case "put_back":
       return `the older copy takes the place of ${act.node}'s state file`;
+    case "move":
+      return `${act.node} gets a new address`;
+    case "clone":
+      return `a copy of ${act.node}'s disk starts at another address`;
+    case "end_clone":
+      return `${act.node} and its copy are replaced by a host with an empty disk`;
+    case "stray":
+      return `a node ${act.node} of an earlier cluster starts at instance ${act.instanceNumber}`;
     case "wipe":
       return `${act.node} crashes and its disk is lost`;
     case "skew":

@@ -1,5 +1,4 @@
 import { LIVENESS_CLIENTS, LivenessPhase } from "../liveness.ts";
-import { historyViolation } from "../checkers/linearizability.ts";
 import { worldOf } from "../world/cluster.ts";
 import type { Violation } from "../world/events.ts";
 import { type Act, type Letter, letterOf, type Schedule, type ScheduledEvent } from "./schedule.ts";
@@ -50,9 +49,7 @@ export class Replay implements Scheduler {
       this.#liveness = new LivenessPhase(world, this.subject);
       this.#liveness.run();
     }
-    if (world.violation === null && schedule.judge === "linearizability") {
-      world.blame(historyViolation(world.history));
-    }
+    if (world.violation === null && schedule.judge === "linearizability") world.checkHistory();
     return world.violation;
   }
 

@@ -36,8 +36,10 @@ export interface Machine {
 export interface Cluster {
   /** The hosts. */
   readonly hosts: readonly Machine[];
-  /** How many sessions the nodes keep. */
-  readonly maxSessions: number;
+  /** How many sessions the nodes keep. Without it, the table grows and shrinks as on a server. */
+  readonly maxSessions?: number;
+  /** Whether the nodes check for rollback after each start, as servers do. */
+  readonly recalls?: boolean;
   /** Whether the run begins after bootstrap. */
   readonly founded: boolean;
   /** Pins the protocol version. By default nodes support all versions, and a bootstrapped cluster uses the newest. */
@@ -46,7 +48,7 @@ export interface Cluster {
 
 /** Returns the options for a world with this cluster. */
 export function worldOf(
-  { hosts, maxSessions, founded, version }: Cluster,
+  { hosts, maxSessions, founded, version, recalls }: Cluster,
   subject: Subject,
 ): Pick<WorldOptions, "hosts" | "hostClass" | "checkers" | "chain" | "apart" | "tolerates"> {
   const { createMachine, hostClass, tolerates, nodeClass = DEFAULT_NODE } = subject;
@@ -66,7 +68,10 @@ export function worldOf(
   const chain = new TrueChain(state, founded ? 1 : 0);
   const apart = founded || !hosts.some(({ file }) => file) ? null : new ApartChecker(
     new Map(hosts.map(({ name, file = names }) => [name, file])),
-    (founders) => stepCheckers(new TrueChain(before(listOf(founders))), createMachine !== undefined),
+    (founders) => {
+      const chain = new TrueChain(before(listOf(founders)));
+      return { chain, checkers: stepCheckers(chain, createMachine !== undefined) };
+    },
   );
   return {
     hosts: hosts.map(({ name, clock, seed, joins, program, file }) => ({
@@ -78,10 +83,10 @@ export function worldOf(
       nodeClass: windowsDiffer ? withChangingWindow(nodeClass) : nodeClass,
       clock,
       seed,
-      maxSessions,
+      ...(maxSessions !== undefined && { maxSessions }),
       ...(program && { program }),
       ...(version !== undefined && { newestVersion: version }),
-      recalls: subject.faults?.includes("copies") ?? false,
+      recalls: recalls ?? subject.faults?.includes("copies") ?? false,
       ...(createMachine && { createMachine }),
       ...(initial.has(name) && { initial: initial.get(name) }),
     })),

@@ -53,6 +53,19 @@ export type WorldEvent =
   | { readonly kind: "install"; readonly node: string; readonly program: Program }
   /** A stopped node restarts with these initial members in its configuration. */
   | { readonly kind: "configure"; readonly node: string; readonly founders: readonly string[] }
+  /** A stopped node gets a new address. */
+  | { readonly kind: "move"; readonly node: string }
+  /** A copy of a node's disk starts at another address. The peers and clients in `alone` reach only the copy, and those in `shared` both. */
+  | {
+    readonly kind: "clone";
+    readonly node: string;
+    readonly alone: readonly string[];
+    readonly shared: readonly string[];
+  }
+  /** The operator discards both the clone and the original, and lets the node join with an empty disk. */
+  | { readonly kind: "end_clone"; readonly node: string }
+  /** A node of an earlier cluster with the same name starts beside this one, at that instance. */
+  | { readonly kind: "stray"; readonly node: string; readonly instanceNumber: number }
   /** A node is asked to remove a member. */
   | { readonly kind: "remove"; readonly node: string; readonly member: string }
   /** A stopped node's volume is detached. It will start with an empty disk, and only join. */

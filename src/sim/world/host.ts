@@ -69,6 +69,10 @@ export class Host {
   volume: { readonly durable: string | null; readonly joins: boolean } | null = null;
   /** The initial members that its configuration names. */
   founders: ReadonlyMap<string, string>;
+  /** The node's configured address. Datagrams are routed by name, as if every peer had heard from it. */
+  address: string;
+  /** Whether a copy of its disk is running. */
+  isCloned = false;
   /** The installed release. */
   program: Program;
   /** Performs the effects of the node. */
@@ -86,6 +90,7 @@ export class Host {
   constructor(readonly options: HostOptions, outside: Outside) {
     this.program = options.program ?? "newest";
     this.founders = options.founders;
+    this.address = options.address ?? options.founders.get(options.name) ?? "";
     const send: Outside["send"] = (to, message) => {
       const written = writtenBy(this.program, message);
       if (understands(this.program, written)) outside.send(to, written);
@@ -165,7 +170,7 @@ export class Host {
     this.node = new nodeClass({
       ...this.options,
       ...(this.program === "first" && { newestVersion: 1 }),
-      ...{ join: this.joins, founders: this.founders, env, pid: ++this.#starts },
+      ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },
     });
     if (state === null) this.disk.durable = encodeState(this.node.save(), this.owner);
     else {

@@ -48,6 +48,15 @@ export function applyToHost(host: Host, event: WorldEvent): boolean {
       host.joins = host.volume.joins;
       host.volume = null;
       return true;
+    case "move":
+      if (!host.up) host.address += "'";
+      return !host.up;
+    case "end_clone":
+      if (!host.isCloned) return false;
+      host.wipe();
+      Object.assign(host, { isCloned: false, retired: false, joins: true });
+      host.start();
+      return true;
     case "pause":
       if (!host.up || host.paused) return false;
       host.pause();

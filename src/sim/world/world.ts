@@ -1,15 +1,17 @@
 import { decodeState, type NodeState } from "../../node/node_state.ts";
 import type { PeerMessage } from "../../node/messages.ts";
-import type { Input, Outside } from "../../node/ports.ts";
+import type { Announcement, Input, Outside } from "../../node/ports.ts";
 import type { ClientRequest } from "../../node/requests.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { History } from "../checkers/history.ts";
+import { historyViolation } from "../checkers/linearizability.ts";
 import { SimClient } from "./client.ts";
 import { type Content, Datagram } from "./datagram.ts";
 import type { Violation, WorldEvent } from "./events.ts";
 import { CLUSTER, Host } from "./host.ts";
 import { applyToHost } from "./host_events.ts";
 import type { Timer } from "./scheduler.ts";
+import { EARLIER_CLUSTER, Twin } from "./twin.ts";
 import { shortcutFor, typeOf, type WorldOptions } from "./world_options.ts";
 
 /** Maximum number of immediate deliveries after one event. More indicate a message loop. */
@@ -29,6 +31,8 @@ export class World {
   violation: Violation | null = null;
   /** The hosts, by name. */
   readonly hosts: Map<string, Host> = new Map();
+  /** The second hosts that run under the name of a node. */
+  readonly twins: Map<string, Twin> = new Map();
   /** The clients. */
   readonly clients: readonly SimClient[];
   /** The datagrams in flight, by number. */
@@ -46,7 +50,10 @@ export class World {
       this.#timers.set(name, new Map());
       const saving = () => this.#saving(name);
       const saved = (state: NodeState) => this.#check((checker) => checker.saved?.(name, state));
-      this.hosts.set(name, new hostClass({ ...host, trueNow: () => this.nowMs, saving, saved }, this.#outside(name)));
+      this.hosts.set(
+        name,
+        new hostClass({ ...host, trueNow: () => this.nowMs, saving, saved }, this.#outside(name, true)),
+      );
     }
     this.clients = Array.from({ length: options.clients }, (_, number) => new SimClient(number));
   }
@@ -62,6 +69,13 @@ export class World {
   /** Returns the requests and answers of all clients. */
   get history(): History {
     return this.clients.flatMap((client) => client.history);
+  }
+
+  /** Checks that the history is linearizable, in each cluster if several were bootstrapped. */
+  checkHistory(): void {
+    for (const history of this.options.apart?.split(this.history) ?? [this.history]) {
+      this.blame(historyViolation(history));
+    }
   }
 
   /** Returns the pending timers of a node, by name. */
@@ -82,7 +96,8 @@ export class World {
     this.#catchErrors(() => {
       happened = this.#apply(event);
       this.#deliverImmediate();
-      this.#check((checker) => checker.moment?.(this.hosts.values()));
+      const copies = this.twins.size === 0 ? null : [...this.twins.values()].map(({ host }) => host);
+      this.#check((checker) => checker.moment?.(copies ? [...this.hosts.values(), ...copies] : this.hosts.values()));
     });
     if (happened) this.events++;
     return happened;
@@ -134,6 +149,15 @@ export class World {
         if (!host.up) return false;
         this.#crash(host, event.saved);
         return true;
+      case "clone":
+      case "stray":
+        return this.#startTwin(event, host);
+      case "end_clone":
+        if (!host.isCloned) return false;
+        this.twins.get(host.name)!.host.crash();
+        this.twins.delete(host.name);
+        this.#check((checker) => checker.lost?.(host.name));
+        return applyToHost(host, event);
       case "wipe":
       case "put_back":
       case "unmount":
@@ -176,12 +200,43 @@ export class World {
     }
   }
 
+  #startTwin(event: Twin["event"], original: Host): boolean {
+    const { name, disk } = original;
+    if (this.twins.has(name) || (event.kind === "clone" && (disk.durable === null || disk.rotten))) return false;
+    const twin: Twin = new Twin(event, original, this.#outside(name), (effect) => this.#announce(twin.host, effect));
+    this.twins.set(name, twin);
+    original.isCloned = event.kind === "clone";
+    twin.host.start();
+    return true;
+  }
+
+  /** The checkers know one disk per name. The two of a cloned node differ in their promises and instances, so these are forgotten. */
+  #checkNode(name: string, check: (checker: Checker) => Violation | null | void): void {
+    if (this.hosts.get(name)!.isCloned) this.#check((checker) => checker.lost?.(name));
+    this.#check(check);
+  }
+
+  #announce(host: Host, effect: Announcement): void {
+    const { name } = host;
+    const { instanceNumber, state, seat } = host.node!;
+    // A new node may follow the earlier cluster for a while. A member of the live one must not.
+    if (state.clusterId === EARLIER_CLUSTER && (!seat.wasMember || host !== this.hosts.get(name))) return;
+    const witness = { name, instanceNumber, snapshot: state.save() };
+    this.#checkNode(name, (checker) => checker.announced?.(witness, effect, this.nowMs));
+    if (effect.kind !== "retired") return;
+    if (effect.isReplaced && !this.hosts.get(name)!.isCloned) {
+      this.blame({ kind: "liveness", message: `node ${name} ends, though no other machine has its name` });
+    }
+    host.crash(true);
+    host.retired = true;
+  }
+
   #crash(host: Host, saved: boolean | undefined): void {
     const { durable } = host.disk;
     host.crash(saved);
     if (host.disk.durable === durable || host.disk.durable === null) return;
     const state = decodeState(host.disk.durable, host.owner);
-    this.#check((checker) => checker.survived?.(host.name, state));
+    if (state.snapshot.clusterId !== EARLIER_CLUSTER) this.#check((checker) => checker.survived?.(host.name, state));
   }
 
   #applyNetworkEvent(kind: "deliver" | "duplicate" | "drop", id: number): boolean {
@@ -198,18 +253,24 @@ export class World {
 
   #arrive(datagram: Datagram): void {
     const { from, to } = datagram;
-    const host = this.hosts.get(to);
     const decoded = datagram.read();
-    if (decoded.kind === "peer") host?.push({ kind: "message", from, message: decoded.message });
+    if (decoded.kind === "peer") this.#push(from, to, [{ kind: "message", from, message: decoded.message }]);
     else if (decoded.kind === "requests") {
-      host?.push(...decoded.requests.map((request): Input => ({ kind: "request", from, request })));
+      this.#push(from, to, decoded.requests.map((request): Input => ({ kind: "request", from, request })));
     } else if (decoded.kind === "responses") {
       const client = this.clients.find(({ address }) => address === to);
+      this.options.apart?.arrived(from, this.events);
       for (const response of decoded.responses) {
         const next = client?.receive(response, this.events) ?? null;
         if (next !== null) this.#transmit(to, next.to, "requests", requests(next.request));
       }
     } else this.blame({ kind: "error", message: `${to} cannot read a datagram from ${from}: ${decoded.reason}` });
+  }
+
+  #push(from: string, to: string, inputs: Input[]): void {
+    const twin = this.twins.get(to);
+    twin?.push(from, inputs);
+    if (!twin?.displaces(from)) this.hosts.get(to)?.push(...inputs);
   }
 
   #fire(node: string, name: string): boolean {
@@ -279,19 +340,20 @@ export class World {
     }
   }
 
-  #outside(node: string): Outside {
+  #outside(node: string, isOriginal = false): Outside {
     const sender = { cluster: CLUSTER, from: node, leaseWindowMs: 0 };
     let last: { readonly message: PeerMessage; readonly content: Content } | null = null;
     return {
       send: (to, message) => {
         // A message to all nodes is one object, so it is checked only once.
         if (last?.message !== message) {
-          this.#check((checker) => checker.sent?.(node, message));
+          if (message.clusterId !== EARLIER_CLUSTER) this.#checkNode(node, (checker) => checker.sent?.(node, message));
           const content: Content = { kind: "peer", ...sender, message };
           // A user-defined state machine may later mutate the state that it returned, so copy it.
           const isCustom = this.hosts.get(node)!.options.createMachine !== undefined;
           last = { message, content: isCustom ? JSON.parse(JSON.stringify(content)) : content };
         }
+        if (isOriginal && this.twins.get(node)?.displaces(to)) return;
         this.#transmit(node, to, typeOf(message), last.content);
       },
       respond: (to, response) => {
@@ -305,18 +367,7 @@ export class World {
         this.options.scheduler.timer(node, name, dueMs, timer.ticket);
       },
       cancelTimer: (name) => void this.#timers.get(node)!.delete(name),
-      announce: (effect) => {
-        const host = this.hosts.get(node)!;
-        const { instanceNumber, state } = host.node!;
-        const witness = { name: node, instanceNumber, snapshot: state.save() };
-        this.#check((checker) => checker.announced?.(witness, effect, this.nowMs));
-        if (effect.kind !== "retired") return;
-        if (effect.isReplaced) {
-          this.blame({ kind: "liveness", message: `node ${node} ends, though no other machine has its name` });
-        }
-        host.crash(true);
-        host.retired = true;
-      },
+      announce: (effect) => this.#announce(this.hosts.get(node)!, effect),
       stopped: (error) => this.blame({ kind: "error", message: `node ${node} has stopped: ${error.message}` }),
     };
   }

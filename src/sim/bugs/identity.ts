@@ -1,0 +1,86 @@
+// Planted bugs that confuse two clusters, or two copies of a disk.
+import { PlainNode } from "../../mod.ts";
+import { CopyDetector } from "../../node/membership/copy_detector.ts";
+import { Identity } from "../../node/membership/identity.ts";
+import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
+import { ROLLBACK_CHECK_TIMEOUT } from "../../node/versions/protocol_v1.ts";
+import type { Subject } from "../subject.ts";
+import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+
+const WITH_TWINS: Subject = { ...PLAIN, faults: ["hosts"] };
+
+class IgnoresClusterIdNode extends PlainNode {
+  override readonly identity: Identity = new class extends Identity {
+    override admits(): boolean {
+      return true;
+    }
+  }(this);
+}
+
+class KeepsFirstClusterNode extends PlainNode {
+  override readonly identity: Identity = new class extends Identity {
+    override get isSearching(): boolean {
+      return false;
+    }
+  }(this);
+}
+
+class VotesAtAnyAddressNode extends PlainNode {
+  override readonly copies: CopyDetector = new class extends CopyDetector {
+    override get isWaiting(): boolean {
+      return false;
+    }
+  }(this);
+}
+
+/** Applies the timeout of protocol version 1 to all versions. */
+class ImpatientRollbackDetector extends RollbackDetector {
+  readonly #untilMs = this.node.env.now() + ROLLBACK_CHECK_TIMEOUT * this.node.settings.foundingMs;
+
+  override get isAsking(): boolean {
+    return super.isAsking && this.node.env.now() < this.#untilMs;
+  }
+}
+
+class RollbackCheckTimesOutNode extends PlainNode {
+  override readonly recollections: RollbackDetector = new ImpatientRollbackDetector(this);
+}
+
+export const IDENTITY_BUGS: readonly Bug[] = [
+  {
+    // The cluster is created again, and the old C returns. It is at a later instance, so A installs its snapshot.
+    name: "ignores-cluster-id",
+    rule: "a message counts only if it has the cluster ID of its receiver",
+    ruleRef: "M13",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: IgnoresClusterIdNode }, WITH_TWINS),
+    kinds: ["chain", "agreement", "promises"],
+  },
+  {
+    // B loses its disk. The first snapshot that it gets is from a node of an earlier cluster, which can admit nobody.
+    name: "keeps-first-cluster",
+    rule: "a node that was never admitted looks for another cluster while it hears no majority of its own",
+    ruleRef: "M13",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: KeepsFirstClusterNode }, { ...WITH_TWINS, restless: true }),
+    kinds: ["liveness"],
+  },
+  {
+    // A's disk is cloned. The original proposes x to B, and the clone proposes y to C under the same ID.
+    name: "clone-votes",
+    rule: "a storage ID votes only at its listed address, unless a quorum has moved",
+    ruleRef: "M16",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: VotesAtAnyAddressNode }, WITH_TWINS),
+    kinds: ["proposals", "agreement"],
+  },
+  {
+    // B starts from an old copy and hears nobody. When the network returns, it answers a prepare that it had refused.
+    name: "rollback-check-times-out",
+    rule: "a restarted node waits for a majority to confirm its state file, however long that takes",
+    ruleRef: "M10",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: RollbackCheckTimesOutNode }, { ...PLAIN, faults: ["copies"] }),
+    kinds: ["promises", "proposals", "agreement"],
+  },
+];

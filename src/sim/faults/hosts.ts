@@ -1,0 +1,48 @@
+// Mistakes and disasters that involve whole hosts. Some storms have them by default, and all do with the fault `hosts`.
+import type { Random } from "../../machine/random.ts";
+import type { WorldEvent } from "../world/events.ts";
+import type { World } from "../world/world.ts";
+import type { Fault, Plan, Span } from "./fault_profile.ts";
+import { chainOf, mayCopyDisk } from "./losses.ts";
+
+/** Fraction of ordinary storms with these faults. */
+export const HOST_FAULT_RATE = 0.3;
+
+export function drawHostFaults(random: Random, nodes: readonly string[], { fromMs, stormMs }: Span): Plan["faults"] {
+  return Array.from({ length: 1 + random.below(2) }, () => {
+    const kind = random.pick(["clone", "clone", "clone", "stray", "stray", "move", "move", "lose_majority"] as const);
+    const count = kind === "lose_majority" ? Math.floor(nodes.length / 2) + 1 : 1 + random.below(nodes.length);
+    const clients = kind === "clone" ? ["client0", "client2"] : [];
+    const names = [...random.shuffled(nodes).slice(0, count), ...clients];
+    // Nothing is chosen without a majority, so it is lost late.
+    const share = kind === "lose_majority" ? random.between(0.6, 0.9) : random.unit() ** 3;
+    const forMs = random.pick(kind === "clone" ? [500, 4000, 25_000] : [5, 500]) * random.between(0.5, 1.5);
+    return { atMs: fromMs + share * (stormMs - fromMs), fault: { kind, names, forMs } };
+  });
+}
+
+/** Returns the events that begin the fault and those that end it; `null` if the fault model does not allow it now. */
+export function hostEvents(
+  world: World,
+  { kind, names }: Fault & { readonly names: readonly string[] },
+  leaving: ReadonlySet<string>,
+): { readonly now: WorldEvent[]; readonly later: WorldEvent[] } | null {
+  const [node, ...alone] = names as [string, ...string[]];
+  const latest = chainOf(world)?.latest;
+  const each = (...kinds: ("crash" | "move" | "unmount" | "restart")[]) =>
+    kinds.flatMap((kind) => names.map((node) => ({ kind, node })));
+  // A copy is detectable only while the other members have their disks and addresses.
+  if (latest === undefined || [...world.twins.values()].some(({ event }) => event.kind === "clone")) return null;
+  if (kind === "move") return { now: each("crash", "move"), later: each("restart") };
+  if (latest.snapshot.members.members.some(({ memory }) => memory === null)) return null;
+  if (kind === "lose_majority") return { now: each("crash", "unmount", "restart"), later: [] };
+  if (latest.snapshot.clusterId === undefined || world.twins.has(node)) return null;
+  if (kind === "stray") {
+    // Two of them could be a quorum of their own.
+    if (world.twins.size > 0) return null;
+    return { now: [{ kind, node, instanceNumber: latest.instanceNumber + alone.length }], later: [] };
+  }
+  if (!mayCopyDisk(node, world, leaving)) return null;
+  const shared = world.events % 2 === 0 ? [] : [...world.hosts.keys()].filter((name) => !names.includes(name));
+  return { now: [{ kind: "clone", node, alone, shared }], later: [{ kind: "end_clone", node }] };
+}
