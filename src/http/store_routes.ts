@@ -3,7 +3,7 @@ import type { Step } from "../node/state/steps.ts";
 import { leaseId, steps } from "../wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
 import { allowOnly, bodyOf, parseDuration, parseJson, parseNumber, RequestError, validate } from "./requests.ts";
-import { json, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
+import { notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import {
   LONG_POLL_MS,
   readFailureResponse,
@@ -66,10 +66,12 @@ export const leaseRoute: Route = async (options, { method }, { pathname, searchP
   if (method === "GET" || method === "HEAD") {
     const found = await polls.read(`leases ${lease ?? ""}`, async () => {
       const found = await kv.leases({ ...CALL, ...(lease !== null && { lease }) });
-      return found.outcome === "value" ? found.leases.map(leaseToJson) : found;
+      if (found.outcome !== "value") return found;
+      const leases = found.leases.map(leaseToJson);
+      return `${JSON.stringify(lease === null ? leases : leases[0] ?? null)}\n`;
     });
-    if (!Array.isArray(found)) return readFailureResponse(found);
-    return lease === null ? json(200, found) : found.length > 0 ? json(200, found[0]) : text(404, NO_LEASE);
+    if (typeof found !== "string") return readFailureResponse(found);
+    return found === "null\n" ? text(404, NO_LEASE) : text(200, found, { "content-type": "application/json" });
   }
   if (lease === null) return notAllowed("GET, HEAD, POST");
   if (method !== "PUT" && method !== "DELETE") return notAllowed("GET, HEAD, PUT, DELETE");

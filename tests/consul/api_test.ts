@@ -1,11 +1,14 @@
 // The Consul API, without third-party programs.
 import { CONSUL_API } from "../../src/consul/api.ts";
+import { LongPolls, MAX_LONG_POLLS } from "../../src/http/long_polls.ts";
 import { responseTo } from "../../src/http/requests.ts";
 import type { StoreOptions } from "../../src/http/store.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { HttpCluster } from "../http/service.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
+import Counter from "../support/counter.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ask } from "./programs.ts";
 
 const txn = (...operations: object[]) => operations.map((KV) => ({ KV }));
@@ -35,7 +38,9 @@ systemTest("Consul keys are native keys, with 64-bit flags and an index on every
   assertMatch(both.text, new RegExp(`"Flags":${flags},.*"Flags":${flags - 1n},"Value":null`));
 
   const deleted = ask(b, "GET", `kv/app/?keys&index=${both.index}&wait=1m`);
+  const gone = ask(b, "GET", `kv/app/t?index=${both.json[1].ModifyIndex}`);
   await ask(a, "DELETE", "kv/app/t");
+  assertEquals((await gone).status, 404);
   assertEquals((await deleted).json, ["app/k"]);
   assertEquals((await ask(b, "GET", "kv/app/k?raw&index=18446744073709551615")).text, "consul", "from another cluster");
   assertEquals((await ask(a, "GET", "status/leader")).json, new URL(a).host);
@@ -178,6 +183,44 @@ systemTest("the access rules cover every store route, and Consul routes take Con
     assertEquals((await guarded.ask("PUT", "/v1/kv/k", { authorization: `Bearer ${token}` }))[0], status);
   }
   assertEquals((await guarded.ask("GET", "/values?token=right"))[0], 401);
+});
+
+systemTest("a custom state machine has no store, which every store route reports with 501", async () => {
+  await using http = await HttpCluster.start({ createMachine: () => new Counter() });
+  for (
+    const request of ["PUT /v1/kv/k", "GET /v1/kv/k", "PUT /v1/session/create", "PUT /values/k?ttl=1s", "GET /leases"]
+  ) {
+    const [method = "", path = ""] = request.split(" ");
+    const [status, , body] = await http.ask(method, path);
+    assertEquals(status, 501, `${request}: ${body}`);
+  }
+});
+
+longTest("without a quorum, reads, writes and the end of a blocking query fail with 500", async () => {
+  await using http = await HttpCluster.start();
+  const [a] = http.urls;
+  await ask(a, "PUT", "kv/k", "old");
+  const { index } = await ask(a, "GET", "kv/k");
+  const blocked = ask(a, "GET", `kv/k?index=${index}&wait=2s`);
+  await Promise.all(["B", "C"].map((name) => http.servers.stop(name)));
+  const others = [ask(a, "PUT", "kv/k?cas=0"), ask(a, "GET", "kv/k?stale"), ask(a, "GET", "status/leader")];
+  assertEquals((await Promise.all([blocked, ...others])).map(({ status }) => status), [500, 500, 500, 500]);
+});
+
+Deno.test("blocking queries count towards the limit on long polls", async () => {
+  const stopping = new AbortController();
+  const polls = new LongPolls(new VirtualCluster().node("A"), stopping.signal);
+  const found = { outcome: "value", entries: [], leases: [], revision: 1, nodeInstanceNumber: 1 };
+  const client = { kv: { get: () => found, leases: () => found } };
+  const options = { client, polls, stopping: stopping.signal } as unknown as StoreOptions;
+  const block = (path: string) => {
+    const url = new URL(`http://localhost/v1/${path}?index=1`);
+    return Promise.try(CONSUL_API.route, options, new Request(url), url, null).catch(responseTo);
+  };
+  const waiting = Array.from({ length: MAX_LONG_POLLS }, () => block("kv/k"));
+  for (const path of ["kv/k", "session/list"]) assertStringIncludes(await (await block(path)).text(), "the limit");
+  stopping.abort();
+  assertEquals(new Set((await Promise.all(waiting)).map(({ status }) => status)), new Set([404]));
 });
 
 Deno.test("an unknown outcome or a busy node is a 500, never false", async () => {

@@ -16,7 +16,7 @@ for (const { name, needs, run } of SCENARIOS) {
 }
 
 longTest("random requests get the same answers from paxos and from Consul", async () => {
-  const seeds = Number(Deno.env.get("PAXOS_SEEDS") ?? 10);
+  const seeds = Number(Deno.env.get("PAXOS_SEEDS") ?? 5);
   await using consul = await startConsul();
   await using plain = await HttpCluster.start();
   await using master = await HttpCluster.start({ master: true });

@@ -25,8 +25,13 @@ systemTest("remote access to values requires both TLS and a token", async () => 
   assertEquals((await ask("GET"))[0], 401);
   assertEquals((await ask("GET", { authorization: `Bearer ${TOKEN}x` }))[0], 401);
   assertEquals((await ask("PUT", { authorization: TOKEN }))[0], 401);
+  for (const [token, status] of [[TOKEN, 200], ["wrong", 401]] as const) {
+    const response = await fetch(http.url("/v1/kv/x"), { headers: { "x-consul-token": token }, client });
+    assertEquals(response.status, status, await response.text());
+  }
 
   await using clear = await HttpCluster.start(secure);
+  assertEquals((await clear.ask("GET", "/v1/kv/x", { "x-consul-token": TOKEN }))[0], 403);
   const response = await fetch(clear.url("/values/x"), { headers: bearer });
   assertEquals([response.status, await response.text()], [
     403,

@@ -64,7 +64,9 @@ systemTest("--http-token protects routes that expose values, but not monitoring 
   await cluster.start("B", "C");
   const [file, token] = [`${cluster.directory}/token`, "t".repeat(64)];
   Deno.writeTextFileSync(file, token, { mode: 0o600 });
-  const node = new PaxosProcess(["serve", "A", "--http", "0", "--http-token", file, "--config", cluster.configFile]);
+  const log: string[] = [];
+  const args = ["serve", "A", "--verbose", "--http", "0", "--http-token", file, "--config", cluster.configFile];
+  const node = new PaxosProcess(args, (line) => log.push(line));
   cluster.running.set("A", node);
   const url = await urlOf(node, /serves HTTP on/);
   const statuses = (headers: HeadersInit) =>
@@ -75,4 +77,11 @@ systemTest("--http-token protects routes that expose values, but not monitoring 
     }));
   assertEquals(await statuses({}), [401, 401, 401, 200, 200]);
   assertEquals(await statuses({ authorization: `Bearer ${token}` }), [200, 200, 200, 200, 200]);
+
+  for (const path of ["kv/k", "kv/k/%ff", "txn", "catalog/register"]) {
+    log.push(await (await fetch(`${url}/v1/${path}?token=${token}`, { method: "PUT", body: "by Consul" })).text());
+  }
+  assert(log.includes("true"), "serve mounts the Consul API");
+  await cluster.kill(["A"], "SIGTERM");
+  assertEquals(log.filter((line) => line.includes(token)), [], "no log line or response shows the token");
 });
