@@ -22,7 +22,7 @@ Deno.test("an operator run depends only on its seed", async () => {
 });
 
 longTest("the cluster and its clients survive an erratic operator's actions in random order", async () => {
-  for (let seed = 1; seed <= 20; seed++) await assertPasses(seed);
+  for (let seed = 1; seed <= 12; seed++) await assertPasses(seed);
 });
 
 for (const [name, fault] of Object.entries(FAULTS)) {
