@@ -1,4 +1,5 @@
 // The counterexample report: how to reproduce a failure, its minimized events, and the violated rule.
+import { formatProposalId } from "../../paxos/proposal_id.ts";
 import { describeDatagram, describeHost } from "./describe.ts";
 import { describeOperation } from "../checkers/history.ts";
 import { drawDiagram, PLAIN_STYLE, type Style } from "./diagram.ts";
@@ -117,6 +118,7 @@ export function tellStory(plot: Plot, style: Style = PLAIN_STYLE): string[] {
     lines.push(
       "",
       "The liveness phase follows, with no new faults. Links may stay cut if one node reaches a majority.",
+      ...(off === null ? describeStall(schedule, subject).map((line) => style.escape(line)) : []),
     );
   }
   lines.push("", style.red(style.escape(`${violation.kind}: ${violation.message}`)));
@@ -128,6 +130,21 @@ export function tellStory(plot: Plot, style: Style = PLAIN_STYLE): string[] {
     );
   }
   return lines;
+}
+
+/** Says where each node is when the liveness phase gives up, which shows the author of a strategy what it left undone. */
+function describeStall(schedule: Schedule, subject: Subject): string[] {
+  const replay = new Replay(schedule, subject);
+  for (const event of schedule.events) replay.step(event);
+  replay.finish();
+  const lines = [...replay.world.hosts.values()].map((host) => {
+    const { proposalId = null, leading } = host.node?.paxos.proposer ?? {};
+    const wait = `; proposed ${formatProposalId(proposalId)}, and still waits for a quorum to ${
+      leading ? "accept" : "promise"
+    }`;
+    return `  ${host.name}: ${describeHost(host)}${proposalId === null ? "" : wait}`;
+  });
+  return ["The nodes are stuck like this:", ...lines];
 }
 
 function describeLength({ shrunk: { schedule, cutShort }, isShortest }: Plot): string {
