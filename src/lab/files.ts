@@ -1,7 +1,8 @@
-/** The files of the page with their types. `lab.js` is built, and the others are in `src/lab/page/`. */
+/** The files of the page with their types. `lab.js` and `excerpts.json` are built, and the others are in `src/lab/page/`. */
 export const PAGE_FILES: ReadonlyMap<string, string> = new Map([
   ["index.html", "text/html; charset=utf-8"],
   ["lab.js", "text/javascript; charset=utf-8"],
+  ["excerpts.json", "application/json"],
   ["page.css", "text/css; charset=utf-8"],
   ["stage.css", "text/css; charset=utf-8"],
   ["home.css", "text/css; charset=utf-8"],

@@ -1,14 +1,17 @@
 // Student-facing descriptions of the protocol rules.
 import { BUGS } from "../sim/bugs/index.ts";
-import { CHALLENGES } from "./challenges/challenge.ts";
-import { MISSING_RULES, type MissingRule } from "./puzzles/puzzles.ts";
+import { MISSING_RULES } from "./puzzles/puzzles.ts";
 
-const MISSING: readonly MissingRule[] = Object.values(MISSING_RULES);
+/** The rules that the lab teaches, by the name of the planted bug that takes each away. */
+export const TAUGHT_RULES: ReadonlyMap<string, string> = new Map([
+  ...Object.values(MISSING_RULES).map(({ bug, rule }) => [bug, rule] as const),
+  ["speak-before-save", "A machine saves first, then answers."],
+  ["duel", "A proposer that is refused waits for a random time."],
+  ["lease-outlives-master", "A master’s lease expires on its own clock."],
+]);
 
 /** Returns the rule that this planted bug takes away, as a sentence. */
 export function ruleOf(bug: string): string {
-  const known = MISSING.find((missing) => missing.bug === bug) ?? CHALLENGES.find(({ start }) => start.rule === bug);
-  if (known !== undefined) return known.rule;
   const { rule } = BUGS.find(({ name }) => name === bug)!;
-  return `${rule[0]!.toUpperCase()}${rule.slice(1)}.`;
+  return TAUGHT_RULES.get(bug) ?? `${rule[0]!.toUpperCase()}${rule.slice(1)}.`;
 }

@@ -1,22 +1,42 @@
 /// <reference lib="dom" />
 // Plays lessons and puzzles in the browser, by touch or by keyboard.
 import type { Page } from "playwright-core";
-import { CHALLENGES } from "../../src/lab/challenges/challenge.ts";
-import { LESSONS } from "../../src/lab/lessons/index.ts";
+import type { Lesson } from "../../src/lab/lessons/lesson.ts";
 import { codesIn } from "../../src/lab/puzzles/board.ts";
 import { moveOf, receiverOf } from "../../src/lab/puzzles/moves.ts";
 import { PUZZLES } from "../../src/lab/puzzles/puzzles.ts";
 import { QUESTIONS, RIGHT_ANSWERS } from "../../src/lab/puzzles/questions.ts";
 import { assert, assertEquals } from "../assert.ts";
 
+/** What the tests keep in the page. */
+type TestGlobals = { clicked?: Promise<unknown>; timers?: Set<number> };
+
 /** Presses the button with the given label. */
 export type Press = (page: Page, label: string) => Promise<void>;
 
-export const tap: Press = (page, label) => page.getByRole("button", { name: label, exact: true }).tap();
+export const tap: Press = (page, label) => touch(page, "button", label);
+
+/** Touches the middle of an element, which must not be covered. Playwright's own `tap` waits for several frames. */
+async function touch(page: Page, selector: string, label?: string): Promise<void> {
+  const { x, y } = await page.evaluate(([selector, label]) => {
+    const all = [...document.querySelectorAll(selector!)];
+    const element = all.find(({ textContent }) => label === undefined || textContent === label);
+    if (element === undefined) throw new Error(`there is no ${label ?? selector}`);
+    element.scrollIntoView({ block: "nearest" });
+    const { left, top, width, height } = element.getBoundingClientRect();
+    const [x, y] = [left + width / 2, top + height / 2];
+    if (!element.contains(document.elementFromPoint(x, y))) throw new Error(`${label ?? selector} is covered`);
+    const clicked = new Promise((resolve) => addEventListener("click", () => resolve(null), { once: true }));
+    Object.assign(globalThis, { clicked });
+    return { x, y };
+  }, [selector, label]);
+  await page.touchscreen.tap(x, y);
+  await page.evaluate(() => (globalThis as TestGlobals).clicked);
+}
 
 /** Tabs to the button and presses Enter. */
 export const key: Press = async (page, label) => {
-  for (let tabs = 0; tabs < 30; tabs++) {
+  for (let tabs = 0; tabs < 60; tabs++) {
     if (await page.evaluate(() => document.activeElement?.textContent) === label) {
       return await page.keyboard.press("Enter");
     }
@@ -27,21 +47,67 @@ export const key: Press = async (page, label) => {
 
 /** Follows a link within the page. */
 export async function go(page: Page, hash: string): Promise<void> {
-  const before = await page.$("main");
-  await page.evaluate((hash) => void (location.hash = hash), hash);
-  await before!.waitForElementState("hidden");
+  await page.evaluate((hash) =>
+    new Promise((resolve) => {
+      new MutationObserver(() => resolve(null)).observe(document.body, { childList: true });
+      location.hash = hash;
+    }), hash);
 }
 
 export async function caption(page: Page): Promise<string> {
   return (await page.textContent(".caption .text"))!;
 }
 
-/** Skips animations until the page is idle. */
+/** Makes every pause of the page end at once, so that it draws each moment without waiting. Not for the endless start page. */
+export async function removePauses(page: Page): Promise<void> {
+  await page.emulateMedia({ reducedMotion: "reduce" });
+  await page.evaluate(() => {
+    const [timers, start, stop] = [new Set<number>(), setTimeout.bind(globalThis), clearTimeout.bind(globalThis)];
+    const setTimer = (fire: () => void) => {
+      const id = Number(start(() => timers.delete(id) && fire()));
+      timers.add(id);
+      return id;
+    };
+    const clearTimer = (id: number) => timers.delete(id) && stop(id);
+    Object.assign(globalThis, { timers, setTimeout: setTimer, clearTimeout: clearTimer, realTimeout: start });
+  });
+}
+
+/** Waits until the page is idle. Animations are skipped, unless the pauses are removed. */
 export async function settle(page: Page): Promise<void> {
-  await page.waitForFunction(() => {
-    const busy = document.querySelector<HTMLElement>(".busy button");
-    busy?.click();
-    return busy === null;
+  await page.evaluate(async () => {
+    const { timers, realTimeout = setTimeout } = globalThis as TestGlobals & { realTimeout?: typeof setTimeout };
+    for (;;) {
+      await new Promise((resolve) => realTimeout(resolve, 2));
+      const skip = document.querySelector<HTMLElement>(".busy .buttons button");
+      if (timers === undefined) skip?.click();
+      if (skip === null && !timers?.size) return;
+    }
+  });
+}
+
+/** Returns what is wrong with the layout: things that overlap, overflow or have no room. */
+export function layoutFaults(page: Page): Promise<string[]> {
+  return page.evaluate(() => {
+    const things = [
+      ...document.querySelectorAll<HTMLElement>(".card, .letter, .majority:not(.crowded), .diagram, .caption"),
+    ]
+      .filter((thing) => thing.checkVisibility());
+    const shown = things.filter((thing) => !thing.matches(".many .crowded"));
+    const faults = shown.flatMap((thing, index) => {
+      const box = thing.getBoundingClientRect();
+      const covered = shown.slice(0, index).filter((other) => {
+        const { left, right, top, bottom } = other.getBoundingClientRect();
+        return left < box.right - 1 && box.left < right - 1 && top < box.bottom - 1 && box.top < bottom - 1;
+      });
+      const overflows = thing.scrollWidth > thing.clientWidth + 1 || thing.scrollHeight > thing.clientHeight + 1;
+      return [
+        ...covered.map((other) => `"${thing.textContent}" covers "${other.textContent}"`),
+        ...overflows && thing.matches(".card, .letter") ? [`"${thing.textContent}" overflows`] : [],
+        ...thing.matches(".crowded") ? [`"${thing.textContent}" has no room`] : [],
+      ];
+    });
+    return document.documentElement.scrollWidth > innerWidth ? [...faults, "the page scrolls sideways"] : faults;
   });
 }
 
@@ -51,52 +117,45 @@ const DUEL = ["A>B prepare", "B>A promise", "C>B prepare", "B>C promise", "A>B a
 
 /** Delivers a message, such as "A>B prepare". */
 async function deliver(page: Page, name: string, press: Press): Promise<void> {
-  const letter = page.locator(`.letter[data-key^="${name}"]`);
-  if (press === tap) await letter.tap();
-  else {
-    await letter.focus();
-    await page.keyboard.press("Enter");
-  }
+  const selector = `.letter[data-key^="${name}"]`;
+  if (press === tap) await touch(page, selector);
+  else await page.press(selector, "Enter");
+  await settle(page);
 }
 
-/** Plays a lesson to its end, always picking answer number `choice`. Returns all captions. */
-export async function finishLesson(page: Page, number: number, press: Press, choice = 0): Promise<string[]> {
-  const { steps } = LESSONS[number - 1]!;
+/**
+ * Plays the open lesson to its end, always picking answer number `choice`, and checks the layout and the focus at every stop.
+ * With choice 0 the student fights the duel; otherwise an exercise is left to "Show me".
+ */
+export async function finishLesson(
+  page: Page,
+  { id, steps }: Lesson,
+  press: Press,
+  choice = 0,
+  atStop: () => Promise<void> = () => Promise.resolve(),
+): Promise<void> {
   const captions: string[] = [];
   for (let presses = 0; presses < 5 * steps.length; presses++) {
     await settle(page);
-    captions.push(await caption(page));
-    const labels = await page.locator(".buttons button").allTextContents();
-    if (labels.length === 0) {
+    const { text, labels, isExercise, hasFocus } = await page.evaluate(() => ({
+      text: document.querySelector(".caption .text")!.textContent,
+      labels: [...document.querySelectorAll(".buttons button")].map(({ textContent }) => textContent),
+      isExercise: document.querySelector(".foot")!.textContent.includes("Show me"),
+      hasFocus: document.activeElement !== document.body,
+    }));
+    captions.push(text);
+    await atStop();
+    assertEquals(await layoutFaults(page), [], text);
+    assert(hasFocus || press !== key || presses === 0, `the focus is lost at: ${text}`);
+    if (isExercise && id === "backoff" && choice === 0) {
       for (const name of DUEL) await deliver(page, name, press);
-      await page.waitForSelector(".buttons button");
-      continue;
-    }
-    const isEnd = /^(Next|Now break)/.test(labels.at(-1)!);
-    if (isEnd) {
-      for (const step of steps) assert(captions.some((text) => text.includes(step.caption)), step.caption);
-      return captions;
-    }
-    await press(page, labels.includes("Continue") ? "Continue" : labels[choice % labels.length]!);
+    } else if (isExercise) await press(page, "Show me");
+    else if (labels.at(-1)!.startsWith("Next")) {
+      for (const { caption } of steps) assert(captions.join().includes(caption.replace(/[*`]/g, "")), caption);
+      return;
+    } else await press(page, labels.includes("Continue") ? "Continue" : labels[choice % labels.length]!);
   }
-  throw new Error(`lesson ${number} does not end`);
-}
-
-/** Wins a challenge with "Show me", then replays it with the rule on. Returns both final captions. */
-export async function winChallenge(page: Page, number: number, press: Press): Promise<[string, string]> {
-  assert((await page.textContent("h1"))!.includes(CHALLENGES[number - 1]!.title));
-  for (const label of ["Hint", "Hint", "Hint", "Show me"]) await press(page, label);
-  await settle(page);
-  await page.waitForSelector(".won");
-  const won = await caption(page);
-  const isUnequal = await page.locator(".unequal").isVisible();
-  assertEquals(isUnequal, number !== 5, "the two machines are seen to disagree");
-  await press(page, "Switch the rule on and replay");
-  await settle(page);
-  if (await page.getByRole("button", { name: "Continue", exact: true }).count() > 0) await press(page, "Continue");
-  await settle(page);
-  assertEquals(await page.locator(".unequal").isVisible(), false);
-  return [won, await caption(page)];
+  throw new Error(`lesson ${id} does not end`);
 }
 
 /** Makes a move of a puzzle. */
@@ -116,13 +175,17 @@ async function move(page: Page, code: string, press: Press): Promise<void> {
   const start = { tell, again, restart, copy }[move.kind];
   const label = await page.locator(".buttons button", { hasText: start }).textContent();
   await press(page, label!);
+  await settle(page);
 }
 
-/** Solves a puzzle with its shortest attack. Returns the final caption. */
+/** Solves a puzzle with its shortest attack, on a page without pauses. Returns the final caption. */
 export async function solvePuzzle(page: Page, number: number, press: Press): Promise<string> {
-  await page.getByText("Still possible.", { exact: true }).waitFor();
-  for (const code of codesIn(PUZZLES[number - 1]!.attack)) await move(page, code, press);
-  await page.waitForSelector(".won");
+  await settle(page);
+  assert((await caption(page)).endsWith("Still possible."));
+  for (const code of codesIn(PUZZLES[number - 1]!.attack)) {
+    await move(page, code, press);
+    assertEquals(await layoutFaults(page), [], `puzzle ${number}, move ${code}`);
+  }
   assert(await page.locator(".unequal").isVisible());
   return await caption(page);
 }

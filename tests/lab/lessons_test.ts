@@ -1,17 +1,24 @@
+import { CHALLENGES } from "../../src/lab/lessons/challenges.ts";
 import { LESSONS } from "../../src/lab/lessons/index.ts";
+import type { Lesson, Scene } from "../../src/lab/lessons/lesson.ts";
 import { begin, LessonProgress } from "../../src/lab/lessons/lesson_progress.ts";
-import { disagreement, perform } from "../../src/lab/model/actions.ts";
+import { deliver, disagreement } from "../../src/lab/model/actions.ts";
+import { costOf } from "../../src/lab/model/cost.ts";
+import { isCharted } from "../../src/lab/model/visibility.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { summarize } from "./summarize.ts";
 
-/** The expected node states at the start of each step, per lesson. */
+const SEEDS = 4;
+
+/** Per lesson, the node states at the start of each step, and the counts above the diagram if a caption relies on them. */
 const EXPECTED: readonly (readonly string[])[] = [
   ["A -, B -", "A tea!, B coffee!", "A -, B -", "A -, B no power"],
   ["A -, B -, C -", "A no power, B tea!, C tea!", "A no power, B tea!, C tea!", "A tea!, B tea!, C tea!"],
   [
+    "A tea, B juice, C coffee",
     "A tea, B coffee, C coffee!",
     "A tea, B coffee, C coffee!",
-    "A tea!, B tea!, C coffee!",
+    "A tea!, B tea, C coffee!",
     "A tea, B -, C -",
     "A tea, B -, C -",
     "A tea, B coffee, C coffee!",
@@ -34,59 +41,129 @@ const EXPECTED: readonly (readonly string[])[] = [
     "A tea!, B coffee, C coffee!",
     "A tea, B -, C coffee",
     "A tea!, B coffee, C coffee!",
+    "A tea, B coffee, C coffee!",
     "A tea, B tea, C -",
     "A tea, B no power, C -",
     "A tea!, B tea!, C -",
   ],
   ["A -, B -, C -", "A tea, B -, C coffee", "A tea, B coffee, C coffee!"],
-  ["A tea!, B tea!, C tea!", "A cake!, B cake!, C tea!", "A cake!, B cake!, C cake!"],
   [
-    "A tea, B -, C coffee",
-    "A -, B master, C -",
-    "A -, B master, C -",
-    "A tea, B master, C tea",
-    "A master, B paused, C tea!",
+    "A -, B -, C -",
+    "A -, B -, C -",
+    "A tea, B -, C -",
+    "A tea, B tea, C -",
+    "A tea!, B tea!, C tea!",
+    "A tea!, B tea!, C tea!: 12 messages, 2 round trips",
   ],
+  [
+    "A tea!, B tea!, C tea!",
+    "A coffee!, B coffee!, C coffee!: 12 messages, 2 round trips",
+    "A coffee!, B coffee!, C coffee!",
+    "A juice, B coffee!, C no power",
+    "A juice, B coffee!, C no power: 7 messages, 2 round trips",
+  ],
+  [
+    "A juice, B -, C no power",
+    "A juice!, B juice!, C no power: 11 messages, 3 round trips",
+    "A tea, B coffee, C coffee!",
+    "A no power, B tea, C -",
+    "A no power, B tea!, C tea!",
+  ],
+  [
+    "A no power, B juice!, C tea!",
+    "A no power, B juice!, C tea!",
+    "A no power, B cocoa!, C cocoa!",
+    "A no power, B cocoa!, C cocoa!",
+  ],
+  [
+    "A tea!, B tea!, C tea!",
+    "A coffee!, B coffee!, C coffee!: 12 messages, 2 round trips",
+    "A coffee!, B coffee!, C coffee!",
+    "A coffee!, B coffee!, C coffee!: 8 messages, 1 round trip",
+  ],
+  [
+    "A tea!, B tea!, C tea!",
+    "A juice!, B juice!, C juice!: 12 messages, 2 round trips",
+    "A -, B master, C -",
+    "A -, B master, C -: 6 messages, 1 round trip",
+    "A tea!, B master, C tea!: 6 messages, 1 round trip",
+    "A master, B paused, C tea!",
+    "A master, B tea!, C tea!",
+  ],
+  ["A tea!, B master, C tea!", "A juice, B -, C no power"],
+  ["A -, B -, C -", "A tea!, B coffee, C coffee!", "A tea!, B tea, C tea!"],
+  ["A -, B master, C -", "A master, B master, C -", "A master, B -, C -"],
 ];
 
-/** Each prepare arrives just before the rival's accept. */
-const DUEL = [
-  ...["A>B prepare", "B>A promise", "C>B prepare", "B>C promise", "A>B accept", "B>A nack", "A>B prepare"],
-  ...["B>A promise", "C>B accept", "B>C nack", "C>B prepare", "B>C promise", "A>B accept", "B>A nack"],
-];
+/** Returns the lesson with another seed, which changes all latencies and random delays. */
+function withSeed(lesson: Lesson, seed: number): Lesson {
+  const reseed = <S extends Scene>(scene: S): S => scene.start ? { ...scene, start: { ...scene.start, seed } } : scene;
+  const steps = lesson.steps.map(({ options, ...step }) => ({
+    ...reseed(step),
+    ...(options && { options: (...given: Parameters<typeof options>) => options(...given).map(reseed) }),
+  }));
+  return { ...lesson, steps };
+}
 
-LESSONS.forEach((lesson, index) => {
-  Deno.test(`lesson ${index + 1} reaches the expected node states at every step, for any answer`, () => {
-    for (const choice of [0, 1, 2]) {
-      const progress = new LessonProgress(lesson);
+function describe({ run, chartedFrom, visibility }: LessonProgress, withCost: boolean): string {
+  const flights = run.moments.slice(chartedFrom + 1).flatMap(({ flight }) => flight ?? []);
+  return summarize(run.last) + (withCost ? `: ${costOf(flights.filter((one) => isCharted(one, visibility)))}` : "");
+}
+
+[...LESSONS, ...CHALLENGES].forEach((lesson, index) => {
+  Deno.test(`lesson "${lesson.id}" reaches the expected node states at every step, for any answer and seed`, () => {
+    const expected = EXPECTED[index]!;
+    for (let choice = 0; choice < SEEDS; choice++) {
+      const progress = new LessonProgress(withSeed(lesson, choice + 1));
       const seen: string[] = [];
+      const look = () => describe(progress, expected[progress.step]!.includes(":"));
       for (;;) {
-        const { scene: { ring = [] }, run } = progress;
-        seen.push(summarize(run.last));
-        if (ring.includes("≠")) assert(disagreement(run.last) !== null, progress.current.caption);
+        const { scene: { ring = [] }, run, current: { caption, exercise } } = progress;
+        seen.push(look());
+        if (ring.includes("≠")) assert(disagreement(run.last) !== null, caption);
+        if (run.start.rule === null) assertEquals(run.last.violation, null, caption);
+        if (exercise !== undefined) {
+          assertEquals(progress.outcome, null);
+          exercise.solve(run);
+          assertEquals(progress.outcome, "won");
+        }
         while (progress.options.length > 0) {
           const { options } = progress;
           const isQuestion = options.length > 1 && !options.every(({ play }) => play !== undefined);
           for (const { label, reply } of options) assert(!isQuestion || reply !== undefined, `"${label}" has no reply`);
           progress.take(options[choice % options.length]!);
         }
-        const { manual } = progress.current;
-        if (manual !== undefined) {
-          assertEquals(manual(progress.run.last, progress.run), null);
-          for (const line of DUEL) perform(progress.run, line);
-          assertEquals(manual(progress.run.last, progress.run), "done");
-        }
         if (progress.isLast) break;
         progress.next();
       }
       // In the second lesson the student chooses which node is off.
-      if (index !== 1 || choice === 0) assertEquals(seen, EXPECTED[index]);
+      if (index !== 1 || choice % 6 === 0) assertEquals(seen, expected, `seed ${choice + 1}`);
       for (const step of [seen.length - 1, 1, 0]) {
         progress.return(step);
-        assertEquals(summarize(progress.run.last), seen[step], "going back restores the step");
+        assertEquals(look(), seen[step], "going back restores the step");
       }
     }
   });
+});
+
+Deno.test("a lost exercise says so, and can be tried again", () => {
+  const duel = new LessonProgress(LESSONS.find(({ id }) => id === "backoff")!);
+  deliver(duel.run, "A>B prepare", "B>A promise", "A>B accept");
+  const masters = new LessonProgress(CHALLENGES[1]!);
+  masters.take(masters.options[0]!);
+  for (const progress of [duel, masters]) {
+    assertEquals([progress.outcome, progress.options], ["lost", []]);
+    progress.return(0);
+    assertEquals(progress.outcome, null);
+  }
+});
+
+Deno.test("the lessons introduce every term that Paxos Made Simple assumes", () => {
+  const text = LESSONS.flatMap(({ steps }) => steps.flatMap(({ caption, notes = [] }) => [caption, ...notes])).join();
+  const terms = ["chosen", "quorum", "proposer", "acceptor", "learner", "prepare", "promise", "stable storage"];
+  for (const term of [...terms, "backoff", "instance", "Multi-Paxos", "master", "lease"]) {
+    assert(text.includes(`*${term}*`), term);
+  }
 });
 
 Deno.test("C cannot tell the two cases of lesson 4 apart, and both end with tea", () => {

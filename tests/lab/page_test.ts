@@ -1,7 +1,8 @@
 /// <reference lib="dom" />
+import { LESSONS } from "../../src/lab/lessons/index.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { browserTest, closeBrowser } from "./browser.ts";
-import { caption, finishLesson, go, settle, tap, winChallenge } from "./learner.ts";
+import { caption, finishLesson, go, settle, tap } from "./learner.ts";
 
 Deno.test.afterAll(closeBrowser);
 
@@ -10,29 +11,53 @@ browserTest(
   async ({ open, requests, url }) => {
     const page = await open();
     assertEquals(await page.textContent("h1"), "Three machines. One answer.");
-    await page.click(".start .main");
+    assertEquals(await page.locator(".entries b").allTextContents(), ["Start the lessons", "Break Paxos", "Free play"]);
+    await page.click(".entries .main");
     await page.waitForSelector(".caption");
     await page.goBack();
-    assertEquals(await page.textContent(".start .main"), "Continue: lesson 1");
+    assertEquals(await page.textContent(".entries .main b"), "Continue: lesson 1");
     await go(page, "#lesson-4");
     assertStringIncludes((await page.textContent("h1"))!, "Finish what others began");
     await page.click("header a");
-    assertEquals(await page.textContent(".start .main"), "Continue: lesson 4");
+    assertEquals(await page.textContent(".entries .main b"), "Continue: lesson 4");
     assert(requests.includes(`${url}lab.js`));
   },
 );
 
-browserTest("a lesson and a challenge are finished at 360 pixels, by touch alone", async ({ open }) => {
-  const page = await open("#lesson-1", [360, 640]);
-  await finishLesson(page, 1, tap);
-  await go(page, "#challenge-1");
-  assertStringIncludes((await winChallenge(page, 1, tap))[0], "A says tea, and C says coffee.");
-});
+browserTest(
+  "a lesson is finished at 360 pixels, and the addresses of earlier releases keep their subjects",
+  async ({ open }) => {
+    const page = await open("#lesson-1", [360, 640]);
+    await page.emulateMedia({ reducedMotion: "reduce" });
+    await finishLesson(page, LESSONS[0]!, tap);
+    const subjects = {
+      "#lesson-6": "After you!",
+      "#lesson-7": "One value after another",
+      "#lesson-8": "One machine speaks",
+      "#challenge-1": "Nobody waits for a second yes",
+      "#challenge-2": "Proposers ignore what promises report",
+      "#challenge-3": "B forgets everything",
+      "#challenge-4": "Quick to answer",
+      "#challenge-5": "Two masters",
+      "#challenge-6": "counts its own yes again",
+      "#challenge-7": "Promises for older numbers",
+      "#challenge-8": "adopts the first report",
+      "#hold": "Hold the line",
+      "#make": "Make your own puzzle",
+      "#live": "demo --lab",
+    };
+    for (const [hash, subject] of Object.entries(subjects)) {
+      await go(page, hash);
+      await page.locator("main", { hasText: subject }).waitFor();
+    }
+  },
+);
 
 browserTest(
   "shortcuts navigate a lesson, and a losing puzzle move is reported and can be undone",
   async (lab) => {
     const page = await lab.open("#lesson-3", [1400, 900]);
+    await page.keyboard.press("1");
     await settle(page);
     await page.keyboard.press("ArrowRight");
     await page.getByText("Should B say yes again?").waitFor();
@@ -69,6 +94,7 @@ browserTest("a lesson step does not change during five idle minutes", async ({ o
   await page.clock.install();
   await go(page, "#lesson-4");
   await page.clock.runFor(1000);
+  await page.locator(".code pre").waitFor({ state: "attached" });
   const before = await page.innerHTML("main");
   assertStringIncludes(before, "nobody can see whether the message got through");
   await page.clock.fastForward("05:00");

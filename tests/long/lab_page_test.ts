@@ -1,12 +1,22 @@
 /// <reference lib="dom" />
 // Plays every lesson and puzzle in the browser at phone, laptop and projector size.
-import type { Page } from "playwright-core";
-import { CHALLENGES } from "../../src/lab/challenges/challenge.ts";
+import { CHALLENGES } from "../../src/lab/lessons/challenges.ts";
 import { LESSONS } from "../../src/lab/lessons/index.ts";
 import { PUZZLES } from "../../src/lab/puzzles/puzzles.ts";
-import { assert, assertEquals } from "../assert.ts";
-import { browserTest, closeBrowser, type LabPage } from "../lab/browser.ts";
-import { finishLesson, go, holdLine, key, solvePuzzle, switchRuleOn, tap, winChallenge } from "../lab/learner.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { browserTest, closeBrowser } from "../lab/browser.ts";
+import {
+  finishLesson,
+  go,
+  holdLine,
+  key,
+  layoutFaults,
+  removePauses,
+  settle,
+  solvePuzzle,
+  switchRuleOn,
+  tap,
+} from "../lab/learner.ts";
 
 Deno.test.afterAll(closeBrowser);
 
@@ -17,70 +27,61 @@ const DEVICES = [
   ["on a projector", [1920, 1080], key],
 ] as const;
 
-/** Waiting leaves the processor idle, so two pages can play at once. More would starve each other while they load. */
-const CONCURRENCY = 2;
-
-async function each(lab: LabPage, size: readonly [number, number], tasks: readonly Task[]): Promise<void> {
-  const waiting = [...tasks];
-  const work = async () => {
-    const page = await lab.open("", size);
-    // Disable animations for speed. `tests/lab/page_test.ts` covers them.
-    await page.emulateMedia({ reducedMotion: "reduce" });
-    for (let task = waiting.shift(); task !== undefined; task = waiting.shift()) {
-      await go(page, task.hash);
-      await task.run(page);
-    }
-  };
-  await Promise.all(Array.from({ length: CONCURRENCY }, work));
-}
-
-interface Task {
-  readonly hash: string;
-  readonly run: (page: Page) => Promise<unknown>;
-}
-
 DEVICES.forEach(([device, size, press], choice) => {
-  browserTest(`all lessons are finished ${device}`, (lab) =>
-    each(
-      lab,
-      size,
-      LESSONS.map((_, index) => (
-        { hash: `#lesson-${index + 1}`, run: (page) => finishLesson(page, index + 1, press, choice) }
-      )),
-    ));
+  browserTest(`all lessons are finished ${device}, and each shows its source code`, async ({ open }) => {
+    const page = await open("#hold", size);
+    await removePauses(page);
+    for (const lesson of LESSONS) {
+      await go(page, `#lesson-${lesson.id}`);
+      await finishLesson(page, lesson, press, choice);
+      await page.press(".code summary", "Enter");
+      assertStringIncludes(await page.locator(".code pre").first().innerText(), "this.");
+      assertEquals(await layoutFaults(page), []);
+    }
+  });
+});
 
-  browserTest(`all challenges are won ${device}, and none can be with the rule on`, (lab) =>
-    each(
-      lab,
-      size,
-      CHALLENGES.map((_, index) => ({
-        hash: `#challenge-${index + 1}`,
-        run: async (page) => {
-          const results = await winChallenge(page, index + 1, press);
-          assertEquals(
-            results.map((text) => /, and . says|at the same time/.test(text)),
-            [true, false],
-            results.join(),
-          );
-        },
-      })),
-    ));
+DEVICES.slice(0, 2).forEach(([device, size, press]) => {
+  browserTest(`all puzzles are solved ${device}, none with the rule on, and the quiz is passed`, async ({ open }) => {
+    const page = await open("#hold", size);
+    await removePauses(page);
+    await holdLine(page, press);
+    for (let number = 1; number <= PUZZLES.length; number++) {
+      await go(page, `#puzzle-${number}`);
+      const won = await solvePuzzle(page, number, press);
+      const control = await switchRuleOn(page, press);
+      assert(won.includes(", the fewest possible") && won.includes(PUZZLES[number - 1]!.missing.harm), won);
+      assert(!/, and . says/.test(control), control);
+    }
+    for (const [index, challenge] of CHALLENGES.entries()) {
+      await go(page, `#puzzle-${PUZZLES.length + index + 1}`);
+      await finishLesson(page, challenge, press);
+    }
+  });
 
   browserTest(
-    `all puzzles are solved ${device}, none of them with the rule on, and the quiz is passed`,
-    (lab) =>
-      each(lab, size, [
-        { hash: "#hold", run: (page) => holdLine(page, press) },
-        ...PUZZLES.map((_, index) => ({
-          hash: `#puzzle-${index + 1}`,
-          run: async (page: Page) => {
-            const won = await solvePuzzle(page, index + 1, press);
-            const control = await switchRuleOn(page, press);
-            assert(won.includes(", the fewest possible"), won);
-            assert(!/, and . says/.test(control), control);
-          },
-        })),
-      ]),
+    `nothing overlaps in free play with up to seven machines and a wide value ${device}`,
+    async ({ open }) => {
+      const page = await open("#play", size);
+      await removePauses(page);
+      await page.click("summary");
+      for (const count of ["3", "4", "5", "7"]) {
+        await page.getByLabel("How many").selectOption(count);
+        await press(page, "Restart");
+        for (let write = 0; write < 2; write++) {
+          await settle(page);
+          await page.fill(".tell input", "W".repeat(12));
+          await press(page, "Tell A");
+        }
+        await settle(page);
+        assertEquals(await page.textContent(".text p"), `They agree: ${"W".repeat(12)} is chosen.`);
+        const last = Number(await page.getAttribute(".time input", "max"));
+        for (let index = 0; index <= last; index += Math.ceil(last / 12)) {
+          await page.fill(".time input", String(index));
+          assertEquals(await layoutFaults(page), [], `${count} machines, moment ${index}`);
+        }
+      }
+    },
   );
 });
 
@@ -100,6 +101,6 @@ browserTest("the start page's cluster stalls without a majority and resumes when
     const label = document.querySelector(".majority");
     return label !== null && label.textContent !== text;
   }, before);
-  assertEquals(await label.textContent(), `2 yeses for ${drink}`);
+  assertEquals(await label.textContent(), `2 accepted ${drink}`);
   assert((await a!.textContent())!.includes(drink));
 });

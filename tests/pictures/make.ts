@@ -7,12 +7,12 @@ import { record } from "../../src/sim/shrink/schedule.ts";
 import { Search } from "../../src/sim/search.ts";
 import { shrink } from "../../src/sim/shrink/shrink.ts";
 import { closeBrowser, withLab } from "../lab/browser.ts";
-import { settle, solvePuzzle, tap } from "../lab/learner.ts";
+import { go, removePauses, settle, solvePuzzle, tap } from "../lab/learner.ts";
 import { drawOutcomes, runScenarios } from "./outcomes.ts";
 import { drawProposal, recordProposal } from "./proposal.ts";
 import { drawSpaceTime } from "./space_time.ts";
 
-const SIZE = [1200, 760] as const;
+const SIZE = [1280, 760] as const;
 const FOLDER = new URL("../../src/docs/pictures/", import.meta.url);
 
 /** Draws the simplest of the first ten counterexamples for a planted bug. */
@@ -51,17 +51,16 @@ export async function screenshotLab(folder: URL, page: URL): Promise<void> {
     };
     await capture(await open("", SIZE), new URL("lab-start.png", folder));
     const preview = await open("", PREVIEW_SIZE);
-    await preview.evaluate(() =>
-      document.querySelectorAll("nav, .status, .start").forEach((element) => element.remove())
-    );
+    await preview.evaluate(() => document.querySelectorAll("nav, .status").forEach((element) => element.remove()));
     await capture(preview, new URL("preview.png", page));
-    const lesson = await open("#lesson-4", SIZE);
+    const lesson = await open("#lesson-resolution", SIZE);
     await settle(lesson);
-    await lesson.click("text=Continue");
+    await tap(lesson, "Switch on Resolution");
     await settle(lesson);
     await capture(lesson, new URL("lab-lesson.png", folder));
-    const puzzle = await open("#puzzle-3", SIZE);
-    await puzzle.emulateMedia({ reducedMotion: "reduce" });
+    const puzzle = await open("#hold", SIZE);
+    await removePauses(puzzle);
+    await go(puzzle, "#puzzle-3");
     await solvePuzzle(puzzle, 3, tap);
     await capture(puzzle, new URL("lab-puzzle.png", folder));
   });

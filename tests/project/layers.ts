@@ -68,6 +68,8 @@ export const PURE: readonly string[] = [
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   "src/cli/shared/arguments.ts": ["@std/cli/parse-args"],
   "src/config/json_document.ts": ["@std/jsonc/parse"],
+  // The starter file is copied into a user's project.
+  "src/lab/page/my_strategy.ts": ["@paxos/paxos"],
   "src/platform/paths.ts": ["@std/path/posix", "@std/path/windows"],
 };
 

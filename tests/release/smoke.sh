@@ -37,6 +37,12 @@ for entry in "" /core /client /simulator /server; do echo "import '$library$entr
 sed "s|@paxos/paxos|$library|" "$(dirname "$0")/../machine/examples/stock.ts" >>"$dir/stock.ts"
 "$@" sim --node "$dir/stock.ts" --seeds 4
 
+# The lab's starter strategy stalls, and its solution does not.
+"$@" lab --starter | sed "s|@paxos/paxos|$library|" >"$dir/starter.ts"
+{ "$@" sim --node "$dir/starter.ts" --seeds 20 || true; } | grep "The nodes are stuck"
+sed -f "$(dirname "$0")/../lab/starter_solution.sed" "$dir/starter.ts" >"$dir/solution.ts"
+"$@" sim --node "$dir/solution.ts" --seeds 10
+
 # Three nodes on free ports.
 node -e '
   const servers = [0, 1, 2].map(() => net.createServer().listen(0, "127.0.0.1"));

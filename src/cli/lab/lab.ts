@@ -1,9 +1,10 @@
+import type { Excerpts } from "../../lab/excerpts.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { parseAttach } from "./live.ts";
-import { bundlePage } from "./page.ts";
+import { bundlePage, loadPage } from "./page.ts";
 import { openBrowser, serveLab } from "./serving.ts";
 
 export const lab: Command = command({
@@ -14,6 +15,7 @@ export const lab: Command = command({
     "no-open": "print the address, but do not open a browser",
     "run TEXT": "show a run printed by `paxos sim`",
     "attach URL,...": "watch real nodes started with `paxos serve --http` (read-only)",
+    starter: "print the starter file for your own strategy, and exit",
     build: "build the page into dist/lab for a web server, and exit (in a checkout only)",
     "url URL": "with --build, the public URL of the page, used for link previews",
   },
@@ -24,6 +26,7 @@ export const lab: Command = command({
     "paxos lab": "open the page",
     "paxos lab --port 8000 --no-open": "then open http://127.0.0.1:8000/",
     "paxos lab --attach http://127.0.0.1:9001,http://127.0.0.1:9002": "watch two nodes of a real cluster",
+    "paxos lab --starter > my_strategy.ts": "then run: paxos sim --node my_strategy.ts",
   },
 }, async (given, terminal) => {
   const port = given.port === undefined ? 0 : integerInRange("--port", given.port, 1, 65_535);
@@ -32,6 +35,11 @@ export const lab: Command = command({
   const published = given.url === undefined ? null : parseUrl(given.url);
   if (published !== null && !given.build) {
     throw new UsageError("--url needs --build: it is the address of the built page");
+  }
+  if (given.starter) {
+    const { starter }: Excerpts = JSON.parse(new TextDecoder().decode((await loadPage()).get("excerpts.json")));
+    for (const line of starter![0]!.text.trimEnd().split(/\r?\n/)) terminal.print(line);
+    return EXIT.done;
   }
   if (given.build) {
     await bundlePage(published);

@@ -1,6 +1,7 @@
 // The files of the page of the lab. From source, each module becomes JavaScript when the browser asks for it. A package or an executable
 // contains the built page.
 import { stripTypeScriptTypes } from "node:module";
+import { extractExcerpts } from "../../lab/excerpts.ts";
 import { PAGE_FILES } from "../../lab/files.ts";
 import { ConfigurationError, NetworkError } from "../../platform/errors.ts";
 import { fromFileUrl } from "../../platform/paths.ts";
@@ -12,6 +13,9 @@ const PAGE = new URL("../../../dist/lab/", import.meta.url).href;
 /** Whether the program runs from its source files. */
 const HAS_SOURCES = PAGE.startsWith("file:") && !Deno.build.standalone;
 
+/** The files that are not copies of those in `SOURCES`. */
+const GENERATED = ["lab.js", "excerpts.json"];
+
 export interface PageFiles {
   /** Returns `undefined` if there is no such file. */
   get(name: string): Uint8Array<ArrayBuffer> | undefined;
@@ -19,13 +23,19 @@ export interface PageFiles {
 
 export async function loadPage(): Promise<PageFiles> {
   const folder = HAS_SOURCES ? SOURCES : PAGE;
-  const names = [...PAGE_FILES.keys()].filter((name) => !HAS_SOURCES || name !== "lab.js");
+  const names = [...PAGE_FILES.keys()].filter((name) => !HAS_SOURCES || !GENERATED.includes(name));
   const files = new Map(
     await Promise.all(names.map(async (name) => [name, await load(new URL(name, folder))] as const)),
   );
   if (!HAS_SOURCES) return files;
   files.set("lab.js", new TextEncoder().encode('import "./src/lab/page/main.ts";'));
+  files.set("excerpts.json", excerpts());
   return { get: (name) => files.get(name) ?? moduleOf(name) };
+}
+
+function excerpts(): Uint8Array<ArrayBuffer> {
+  const read = (path: string) => Deno.readTextFileSync(new URL(path, ROOT));
+  return new TextEncoder().encode(JSON.stringify(extractExcerpts(read)));
 }
 
 /** Returns a module of the source as JavaScript. `name` is its path from the root of the project. */
@@ -58,8 +68,9 @@ export async function bundlePage(published: string | null = null): Promise<void>
   }
   Deno.mkdirSync(new URL(PAGE), { recursive: true });
   for (const name of PAGE_FILES.keys()) {
-    if (name !== "lab.js") Deno.copyFileSync(new URL(name, SOURCES), new URL(name, PAGE));
+    if (!GENERATED.includes(name)) Deno.copyFileSync(new URL(name, SOURCES), new URL(name, PAGE));
   }
+  Deno.writeFileSync(new URL("excerpts.json", PAGE), excerpts());
   if (published !== null) {
     const index = new URL("index.html", PAGE);
     const picture = published.replaceAll("&", "&amp;").replaceAll('"', "&quot;");

@@ -1,4 +1,4 @@
-// Lesson 4: why a proposer adopts what promises report.
+// Why a proposer adopts what promises report.
 import { arrived, cut, handle, holds, isChosen, knows, mend, submit } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
 import { ask, type Case, choose, type Lesson } from "./lesson.ts";
@@ -66,77 +66,69 @@ function retryNow(run: Run): void {
 }
 
 export const FINISH_OTHERS: Lesson = {
+  id: "adoption",
   title: "Finish what others began",
   visibility: { numbers: true, promises: true },
-  steps: [
-    {
-      caption: "B proposes tea to A. Then A’s wires break, and nobody can see whether the message got through.",
-      start: { rule: "own-value-wins" },
-      before: arrivedAtA,
-      covers: ["A"],
+  steps: [{
+    caption: "B proposes tea to A. Then A’s wires break, and nobody can see whether the message got through.",
+    start: { rule: "own-value-wins" },
+    before: arrivedAtA,
+    covers: ["A"],
+  }, {
+    caption: "C wants coffee, and asks B for a promise. B adds: “I have accepted tea.” What should C propose?",
+    play: askB,
+    ring: ["B>C"],
+    covers: ["A"],
+    options: ask(
+      ["Coffee", "Then let us lift the cover."],
+      ["Tea", "Right. Here is why."],
+    ),
+  }, {
+    caption: "C proposed coffee, and B said yes. But A had got the message: tea was already chosen.",
+    play: chooseCoffee,
+    ring: ["≠"],
+  }, {
+    caption: "Suppose that the message to A was lost. Then coffee does no harm.",
+    start: { rule: "own-value-wins" },
+    before: (run) => {
+      lost(run);
+      askB(run);
+      chooseCoffee(run);
     },
-    {
-      caption: "C wants coffee, and asks B for a promise. B adds: “I have accepted tea.” What should C propose?",
-      play: askB,
-      ring: ["B>C"],
-      covers: ["A"],
-      options: ask(
-        ["Coffee", "Then let us lift the cover."],
-        ["Tea", "See first what coffee could do."],
-      ),
-    },
-    {
-      caption: "C proposed coffee, and B said yes. But A had got the message: tea was already chosen.",
-      play: chooseCoffee,
-      ring: ["≠"],
-    },
-    {
-      caption: "Suppose that the message to A was lost. Then coffee does no harm.",
-      start: { rule: "own-value-wins" },
-      before: (run) => {
-        lost(run);
-        askB(run);
-        chooseCoffee(run);
+  }, {
+    caption: "C sees the same in both cases. Which drink is safe, whatever is under the cover?",
+    cases: bothCases(),
+    options: ask(
+      ["Coffee", "Only if A missed the message, and C cannot know that."],
+      ["Tea", "Yes: if tea was chosen, it stays; if not, C may choose it now."],
+    ),
+  }, {
+    caption: "A proposer that hears of an accepted value must propose it, because it may already be chosen.",
+    notes: ["It *adopts* the value."],
+    cases: bothCases(adopt),
+  }, {
+    caption:
+      "A alone has accepted tea, 1.A. B and C chose coffee, 1.C. A asks again, and hears of coffee. Which counts?",
+    start: {},
+    before: retryNow,
+    ring: ["B>A"],
+    options: choose(
+      {
+        label: "Tea",
+        reply: "No: A and B now choose tea, but C already says coffee.",
+        start: { rule: "first-accepted-wins" },
+        before: retryNow,
+        play: (run) => run.until(knows("A", "tea")),
+        ring: ["≠"],
+        stays: true,
       },
-    },
-    {
-      caption: "C sees the same in both cases. Which drink is safe, whatever is under the cover?",
-      cases: bothCases(),
-      options: ask(
-        ["Coffee", "Only if A missed the message, and C cannot know that."],
-        ["Tea", "Yes: if tea was chosen, it stays; if not, C may choose it now."],
-      ),
-    },
-    {
-      caption: "A proposer that hears of an accepted value must propose it, because it may already be chosen.",
-      question: "It adopts the value.",
-      cases: bothCases(adopt),
-    },
-    {
-      caption:
-        "A alone has accepted tea, 1.A. B and C chose coffee, 1.C. A asks again, and hears of coffee. Which counts?",
-      start: {},
-      before: retryNow,
-      ring: ["B>A"],
-      options: choose(
-        {
-          label: "Tea",
-          reply: "No: A and B now choose tea, but C already says coffee.",
-          start: { rule: "first-accepted-wins" },
-          before: retryNow,
-          play: (run) => run.until(knows("A", "tea")),
-          ring: ["≠"],
-          stays: true,
-        },
-        { label: "Coffee", reply: "Yes: 1.C is newer." },
-      ),
-    },
-    {
-      caption:
-        "The highest number counts. Before proposing 1.C, C asked a majority, and would have heard of a chosen tea.",
-      start: {},
-      before: retryNow,
-      play: (run) => run.until((moment) => isChosen("coffee")(moment) && knows("A", "coffee")(moment)),
-    },
-  ],
+      { label: "Coffee", reply: "Yes: 1.C is newer." },
+    ),
+  }, {
+    caption:
+      "The highest number counts. Before proposing 1.C, C asked a majority, and would have heard of a chosen tea.",
+    start: {},
+    before: retryNow,
+    play: (run) => run.until((moment) => isChosen("coffee")(moment) && knows("A", "coffee")(moment)),
+  }],
 };

@@ -1,10 +1,11 @@
-// Lesson 6: dueling proposers and randomized backoff.
+// Dueling proposers and randomized backoff.
 import { cut, deliver, handle, submit } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
 import { ask, type Lesson } from "./lesson.ts";
 
 /** Each prepare arrives just before the rival's accept. */
-const DUEL = ["A>B prepare", "B>A promise", "C>B prepare", "B>C promise", "A>B accept", "B>A nack"];
+const PREEMPT_A = ["C>B prepare", "B>C promise", "A>B accept", "B>A nack"];
+const PREEMPT_C = ["A>B prepare", "B>A promise", "C>B accept", "B>C nack"];
 
 /** A wants tea, C wants coffee, and both ask B. */
 export function proposeBoth(run: Run): void {
@@ -13,40 +14,41 @@ export function proposeBoth(run: Run): void {
   submit(run, "C", "coffee");
 }
 
-/** Plays two rounds in which each proposer preempts the other. */
-export function duel(run: Run): void {
-  for (const name of [...DUEL, "A>B prepare", "B>A promise", "C>B accept", "B>C nack"]) deliver(run, name);
-}
-
-function refusals({ events }: Run): number {
-  return events.filter(({ act }) => act.kind === "deliver" && act.letter.type === "nack").length;
+/** C preempts A, and finishes while A waits. */
+export function backOff(run: Run): void {
+  deliver(run, "A>B prepare", "B>A promise", ...PREEMPT_A, "C>B accept", "B>C accepted");
+  handle(run, "drop", "B>A accepted");
 }
 
 export const AFTER_YOU: Lesson = {
+  id: "backoff",
   title: "After you!",
   visibility: { numbers: true, promises: true },
-  steps: [
-    {
-      caption: "A wants tea, C wants coffee, and you carry the messages. Can you stop both from winning?",
-      start: { rule: "duel", byHand: true },
-      before: proposeBoth,
-      manual: ({ decided }, run) => decided.length > 0 ? "again" : refusals(run) >= 3 ? "done" : null,
-    },
-    {
-      caption: "Nothing wrong is chosen, but nothing at all is. What would help?",
-      options: ask(
-        ["Ask again at once", "That is what they do: each question cancels the other attempt."],
-        ["Wait for a random time", "Yes: then one of them has time to finish."],
-      ),
-    },
-    {
-      caption: "A waits, and C finishes. Waiting never makes Paxos safer; it only lets it finish.",
-      start: { byHand: true },
-      before: proposeBoth,
-      play: (run) => {
-        for (const name of [...DUEL, "C>B accept", "B>C accepted"]) deliver(run, name);
-        handle(run, "drop", "B>A accepted");
+  steps: [{
+    caption: "A wants tea, C wants coffee, and you carry the messages. Can you stop both from winning?",
+    notes: ["Tap a message to deliver it. You win after three refusals."],
+    start: { rule: "duel", byHand: true },
+    before: proposeBoth,
+    exercise: {
+      outcome: ({ last, moments }) => {
+        if (last.decided.length > 0) return "lost";
+        return moments.filter(({ flight }) => flight?.type === "nack").length >= 3 ? "won" : null;
       },
+      hint: "Let the other machine ask B before each “accept” arrives.",
+      solve: (run) => deliver(run, "A>B prepare", "B>A promise", ...PREEMPT_A, ...PREEMPT_C, ...PREEMPT_A),
     },
-  ],
+  }, {
+    caption: "Nothing ever gets chosen. These are *dueling proposers*. What would help?",
+    options: ask(
+      ["Ask again at once", "That is what they do: each question cancels the other attempt."],
+      ["Wait for a random time", "Yes: then one of them has time to finish."],
+    ),
+  }, {
+    caption: "Back to the start. This time A waits when it is refused, and C finishes.",
+    notes: ["The random wait is called *backoff*. It never makes Paxos safer; it only lets it finish."],
+    announces: true,
+    start: { byHand: true },
+    before: proposeBoth,
+    play: backOff,
+  }],
 };

@@ -1,5 +1,16 @@
-// Lesson 5: what must survive a crash.
-import { arrived, cut, handle, holds, isChosen, knows, submit, switchOff, switchOn } from "../model/actions.ts";
+// What must survive a crash.
+import {
+  arrived,
+  cut,
+  handle,
+  holds,
+  isChosen,
+  knows,
+  restart,
+  submit,
+  switchOff,
+  switchOn,
+} from "../model/actions.ts";
 import type { Moment } from "../model/moment.ts";
 import type { Run } from "../model/run.ts";
 import { ask, inOrder, type Lesson, type Option } from "./lesson.ts";
@@ -41,78 +52,68 @@ function isWriting({ nodes }: Moment): boolean {
 }
 
 export const SURVIVE_A_CRASH: Lesson = {
+  id: "crashes",
   title: "What must survive a crash",
   visibility: { numbers: true, promises: true },
-  steps: [
-    {
-      caption: "A and B have chosen tea, but B keeps it only in memory. Switch B off and on.",
-      start: { rule: "forget-disk" },
-      before: chooseTeaAtAB,
-      options: inOrder(OFF, ON),
+  steps: [{
+    caption: "A and B have chosen tea, but B keeps it only in memory. Switch B off and on.",
+    start: { rule: "forget-disk" },
+    before: chooseTeaAtAB,
+    options: inOrder(OFF, ON),
+  }, {
+    caption: "C asks B for a promise. What will B report?",
+    play: (run) => submit(run, "C", "coffee"),
+    ring: ["C>B"],
+    options: ask(
+      ["Tea", "No: it has forgotten tea."],
+      ["Nothing", "Yes, and so C proposes coffee."],
+    ),
+  }, {
+    caption: "Now C says coffee and A says tea. So B must write its drink to disk before it answers.",
+    play: chooseCoffee,
+    ring: ["≠"],
+  }, {
+    caption: "Is the drink enough? B has promised 1.C, and accepted nothing. Switch it off and on.",
+    start: { rule: "forget-disk" },
+    before: twoSlowAccepts,
+    options: inOrder(OFF, ON),
+  }, {
+    caption: "B forgot its promise. It accepted the old tea, then the coffee. So promises must be on disk too.",
+    play: deliverBoth,
+    ring: ["≠"],
+  }, {
+    caption: "Again, with the promise on disk. B finds it, refuses the old tea, and nobody disagrees.",
+    announces: true,
+    start: {},
+    visibility: { disks: true },
+    before: (run) => {
+      twoSlowAccepts(run);
+      restart(run, "B");
     },
-    {
-      caption: "C asks B for a promise. What will B report?",
-      play: (run) => void submit(run, "C", "coffee"),
-      ring: ["C>B"],
-      options: ask(
-        ["Tea", "No: it has forgotten tea."],
-        ["Nothing", "Yes, and so C proposes coffee."],
-      ),
+    play: deliverBoth,
+  }, {
+    caption: "B writes first, and answers later. Cut its power while it writes.",
+    start: { slowDisks: true },
+    visibility: { disks: true },
+    before: (run) => {
+      cut(run, "A", "C");
+      submit(run, "A", "tea");
+      run.until(isWriting);
     },
-    {
-      caption: "Now C says coffee and A says tea. So B must write its drink to disk before it answers.",
-      play: chooseCoffee,
-      ring: ["≠"],
+    ring: ["disk B"],
+    options: inOrder({ label: "Cut B’s power", play: (run) => switchOff(run, "B") }),
+  }, {
+    caption: "Has B misled anybody?",
+    options: ask(
+      ["Yes", "Nobody: its answer had not left."],
+      ["No", "Right: its answer had not left."],
+    ),
+  }, {
+    caption: "B returns, A asks again, and tea is chosen. A machine saves first, then speaks.",
+    notes: ["Papers call the disk *stable storage*."],
+    play: (run) => {
+      switchOn(run, "B");
+      run.until(knows("A", "tea"));
     },
-    {
-      caption: "Is the drink enough? B has promised 1.C, and accepted nothing. Switch it off and on.",
-      start: { rule: "forget-disk" },
-      before: twoSlowAccepts,
-      options: inOrder(OFF, ON),
-    },
-    {
-      caption: "B forgot its promise. It accepted the old tea, then the coffee. So promises must be on disk too.",
-      play: deliverBoth,
-      ring: ["≠"],
-      options: inOrder({
-        label: "Again, with the promise on disk",
-        reply: "B finds its promise on its disk. It refuses the old tea, and nobody disagrees.",
-        start: {},
-        visibility: { disks: true },
-        before: (run) => {
-          twoSlowAccepts(run);
-          switchOff(run, "B");
-          switchOn(run, "B");
-        },
-        play: deliverBoth,
-        stays: true,
-      }),
-    },
-    {
-      caption: "B writes first, and answers later. Cut its power while it writes.",
-      start: { slowDisks: true },
-      visibility: { disks: true },
-      before: (run) => {
-        cut(run, "A", "C");
-        submit(run, "A", "tea");
-        run.until(isWriting);
-      },
-      ring: ["disk B"],
-      options: inOrder({ label: "Cut B’s power", play: (run) => switchOff(run, "B") }),
-    },
-    {
-      caption: "Has B misled anybody?",
-      options: ask(
-        ["Yes", "Nobody: its answer had not left."],
-        ["No", "Right: its answer had not left."],
-      ),
-    },
-    {
-      caption: "B returns, A asks again, and tea is chosen. A machine saves first, then speaks.",
-      play: (run) => {
-        switchOn(run, "B");
-        run.until(knows("A", "tea"));
-      },
-    },
-  ],
+  }],
 };

@@ -1,5 +1,4 @@
 // The parts of a lesson. They are plain data and small functions on the real run, so tests can play a lesson without a page.
-import type { Moment } from "../model/moment.ts";
 import type { Run } from "../model/run.ts";
 import type { Visibility } from "../model/visibility.ts";
 import type { Start } from "../model/start.ts";
@@ -13,11 +12,13 @@ export interface Scene {
   /** Produces the events to animate. */
   readonly play?: (run: Run) => void;
   /** What becomes visible. */
-  readonly visibility?: Partial<Visibility>;
+  readonly visibility?: Visibility;
   /** What to highlight: a node, a message such as "A>B", or part of a card such as "yes A". */
   readonly ring?: readonly string[];
   /** The nodes whose state is hidden from the student. */
   readonly covers?: readonly string[];
+  /** Whether the sequence diagram and its counts start afresh, as they do for another run. */
+  readonly clears?: boolean;
 }
 
 /** A button for the student, with its effect. */
@@ -38,23 +39,35 @@ export interface Case extends Scene {
 }
 
 export interface Step extends Scene {
+  /** In captions and notes, *asterisks* introduce a standard term and `backticks` mark code. */
   readonly caption: string;
-  /** Smaller text below the caption. */
-  readonly question?: string;
+  /** Smaller paragraphs below the caption. */
+  readonly notes?: readonly string[];
   /** Whether the caption announces the events. Usually it describes their result, so it appears after them. */
   readonly announces?: boolean;
   /** Runs to compare, instead of one. */
   readonly cases?: readonly Case[];
   /** The options. Without any, there is a button to continue. */
   readonly options?: Options;
-  /** The student delivers the messages. Returns the result when it is over. */
-  readonly manual?: (moment: Moment, run: Run) => "done" | "again" | null;
+  readonly exercise?: Exercise;
+}
+
+/** A goal that the student reaches with the step's options, and by delivering messages if the run is `byHand`. */
+export interface Exercise {
+  /** Returns `null` while the attempt is still open. */
+  readonly outcome: (run: Run) => "won" | "lost" | null;
+  readonly hint: string;
+  /** Plays the solution, for “Show me”. */
+  readonly solve: (run: Run) => void;
 }
 
 export interface Lesson {
+  /** Names the lesson in links and in `EXCERPTS`. */
+  readonly id: string;
   readonly title: string;
   /** What is visible from the beginning. */
-  readonly visibility?: Partial<Visibility>;
+  readonly visibility?: Visibility;
+  readonly hasDiagram?: boolean;
   readonly steps: readonly Step[];
 }
 

@@ -1,15 +1,10 @@
 import { Run } from "../model/run.ts";
-import { MINIMAL_VISIBILITY, type Visibility } from "../model/visibility.ts";
+import type { Visibility } from "../model/visibility.ts";
 import { DEFAULT_START } from "../model/start.ts";
-import type { Lesson, Option, Scene, Step } from "./lesson.ts";
+import type { Exercise, Lesson, Option, Scene, Step } from "./lesson.ts";
 
 /** A checkpoint at the start of a step, for the Back button. */
-interface Entry {
-  readonly run: Run;
-  readonly index: number;
-  readonly visibility: Visibility;
-  readonly reply: string | null;
-}
+type Entry = Pick<LessonProgress, "run" | "playedFrom" | "chartedFrom" | "visibility" | "reply">;
 
 /** The progress of a student in a lesson. */
 export class LessonProgress {
@@ -18,6 +13,8 @@ export class LessonProgress {
   step: number = -1;
   /** The moment at which the last playback began. */
   playedFrom = 0;
+  /** The moment at which the sequence diagram begins. */
+  chartedFrom = 0;
   visibility: Visibility;
   /** What the stage shows: the step, or the option that was used last. */
   scene!: Scene;
@@ -28,7 +25,7 @@ export class LessonProgress {
   #entries: Entry[] = [];
 
   constructor(readonly lesson: Lesson) {
-    this.visibility = { ...MINIMAL_VISIBILITY, ...lesson.visibility };
+    this.visibility = lesson.visibility ?? {};
     this.#enter(0);
   }
 
@@ -37,12 +34,17 @@ export class LessonProgress {
   }
 
   get options(): readonly Option[] {
+    if (this.outcome !== null) return [];
     return this.current.options?.(this.#done.map(({ label }) => label), this.run) ?? [];
+  }
+
+  get outcome(): ReturnType<Exercise["outcome"]> {
+    return this.current.exercise?.outcome(this.run) ?? null;
   }
 
   /** Returns whether the step is finished. */
   get isReady(): boolean {
-    return this.current.manual === undefined && this.options.length === 0;
+    return this.current.exercise === undefined && this.options.length === 0;
   }
 
   /** Whether the student may continue without trying the remaining options. */
@@ -52,6 +54,7 @@ export class LessonProgress {
 
   /** Returns whether there is nothing more to see in this step, so that the next one can follow at once. */
   get isOver(): boolean {
+    if (this.outcome === "won") return true;
     return this.isReady && !this.isLast && this.#done.length > 0 && !this.#done.at(-1)!.stays;
   }
 
@@ -73,21 +76,18 @@ export class LessonProgress {
 
   /** Restarts a step. */
   return(step: number): void {
-    const { run, index, visibility, reply } = this.#entries[step]!;
-    this.run = index === run.last.index ? run : run.upTo(index);
-    this.step = step;
-    this.visibility = visibility;
-    this.reply = reply;
+    Object.assign(this, this.#entries[step], { step });
+    if (this.playedFrom < this.run.last.index) this.run = this.run.upTo(this.playedFrom);
     this.scene = this.current;
     this.#done = [];
-    this.playedFrom = index;
   }
 
   #enter(step: number): void {
     this.step = step;
     this.#done = [];
     this.#enact(this.current);
-    this.#entries[step] = { run: this.run, index: this.run.last.index, visibility: this.visibility, reply: this.reply };
+    const { run, chartedFrom, visibility, reply } = this;
+    this.#entries[step] = { run, playedFrom: run.last.index, chartedFrom, visibility, reply };
   }
 
   #enact(scene: Scene): void {
@@ -95,6 +95,7 @@ export class LessonProgress {
     this.visibility = { ...this.visibility, ...scene.visibility };
     if (scene.start !== undefined) this.run = begin(scene);
     this.playedFrom = this.run.last.index;
+    if (scene.start !== undefined || scene.clears) this.chartedFrom = this.playedFrom;
     scene.play?.(this.run);
   }
 }

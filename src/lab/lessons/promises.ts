@@ -1,5 +1,5 @@
-// Lesson 3: a node may change its mind, but never for an older number.
-import { arrived, cut, handle, holds, knows, submit } from "../model/actions.ts";
+// A node may change its mind, but never for an older number.
+import { arrived, cut, deliver, dropAll, handle, holds, knows, submit } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
 import { ask, type Lesson, once } from "./lesson.ts";
 
@@ -20,75 +20,87 @@ export function chooseCoffee(run: Run): void {
   run.until(knows("C", "coffee"));
 }
 
+/** Each node accepts its own value. All collect their promises first, so that none hears of another value. */
+function tie(run: Run): void {
+  submit(run, "A", "tea");
+  deliver(run, "A>B prepare");
+  submit(run, "B", "juice");
+  deliver(run, "B>C prepare");
+  submit(run, "C", "coffee");
+  deliver(run, "C>A prepare", "B>A promise", "C>B promise", "A>C promise");
+  dropAll(run);
+}
+
 export const CHANGE_OF_MIND: Lesson = {
+  id: "promises",
   title: "Changing your mind",
-  steps: [
-    {
-      caption: "A proposes tea, but its message to B is slow. Meanwhile C proposes coffee, and B says yes.",
-      start: { rule: "promise-ignored" },
-      play: (run) => {
-        slowTea(run);
-        submit(run, "C", "coffee");
-        chooseCoffee(run);
-      },
-      ring: ["A>B"],
+  steps: [{
+    caption: "Three machines propose at once, and each says yes to its own drink. May each say yes only once?",
+    start: { rule: "promise-ignored", byHand: true },
+    before: tie,
+    options: ask(
+      ["Only once", "Then no drink ever gets a second yes. Machines must be able to change their minds."],
+      ["More than once", "Right: nothing else can break this tie. But it has a risk."],
+    ),
+  }, {
+    caption: "A proposes tea, but its message to B is slow. Meanwhile C proposes coffee, and B says yes.",
+    start: { rule: "promise-ignored" },
+    notes: ["A machine that proposes is a *proposer*. One that says yes or no is an *acceptor*. Each is both."],
+    play: (run) => {
+      slowTea(run);
+      submit(run, "C", "coffee");
+      chooseCoffee(run);
     },
-    {
-      caption: "Now the slow message arrives. Should B say yes again?",
-      ring: ["A>B"],
-      options: ask(
-        ["Yes", "A did ask first. Watch what happens to the coffee."],
-        ["No", "Good. Watch what happens if it does."],
-      ),
+    ring: ["A>B"],
+  }, {
+    caption: "Now the slow message arrives. Should B say yes again?",
+    ring: ["A>B"],
+    options: ask(
+      ["Yes", "A did ask first. Watch what happens to the coffee."],
+      ["No", "Good. Watch what happens if it does."],
+    ),
+  }, {
+    caption: "Tea has two yeses, and so has coffee. Sharing a machine is not enough: B changed its mind.",
+    play: (run) => {
+      handle(run, "release", ...SLOW);
+      deliver(run, ...SLOW, "B>A accepted");
     },
-    {
-      caption: "Tea has two yeses, and so has coffee. Sharing a machine is not enough: B changed its mind.",
-      play: (run) => {
-        handle(run, "release", ...SLOW);
-        run.until((moment) => knows("A", "tea")(moment) && knows("B", "tea")(moment));
-      },
-      ring: ["≠"],
+    ring: ["≠"],
+  }, {
+    caption: "So every attempt gets a number, such as 1.A or 1.C. Which of these is newer?",
+    notes: ["It is the *proposal ID*. Higher is newer, and letters break ties."],
+    start: {},
+    visibility: { numbers: true },
+    before: slowTea,
+    ring: ["A>B"],
+    options: ask(
+      ["2.A", "Yes, 2 is more than 1."],
+      ["1.C", "No: letters count only between equal numbers, and 2.A has the higher one."],
+    ),
+  }, {
+    caption:
+      "Before C proposes, it asks B: “Will you refuse everything older than 1.C?” This question is called *prepare*.",
+    visibility: { questions: true },
+    play: (run) => submit(run, "C", "coffee"),
+    ring: ["C>B"],
+    options: once("Deliver the question", (run) => run.until(arrived("C>B prepare"))),
+  }, {
+    caption: "B says yes. That is a *promise*, and its card shows it. Now C proposes coffee.",
+    announces: true,
+    visibility: { promises: true },
+    play: chooseCoffee,
+  }, {
+    caption: "The slow “accept tea 1.A” arrives at last. What will B do?",
+    ring: ["A>B", "promised B"],
+    options: ask(
+      ["Say yes", "It cannot: 1.A is older than its promise."],
+      ["Refuse", "Yes: it promised 1.C."],
+    ),
+  }, {
+    caption: "B refuses, and coffee stays. A machine may change its mind, but never for an older number.",
+    play: (run) => {
+      handle(run, "release", ...SLOW);
+      run.until(arrived("B>A nack"));
     },
-    {
-      caption: "So every attempt gets a number, such as 1.A or 1.C. Higher is newer; if equal, the later letter is.",
-      question: "Which is newer?",
-      start: {},
-      visibility: { numbers: true },
-      before: slowTea,
-      ring: ["A>B"],
-      options: ask(
-        ["2.A", "Yes, 2 is more than 1."],
-        ["1.C", "No: letters count only between equal numbers, and 2.A has the higher one."],
-      ),
-    },
-    {
-      caption:
-        "Before C proposes, it asks B: “Will you refuse everything older than 1.C?” This question is called prepare.",
-      visibility: { questions: true },
-      play: (run) => void submit(run, "C", "coffee"),
-      ring: ["C>B"],
-      options: once("Deliver the question", (run) => run.until(arrived("C>B prepare"))),
-    },
-    {
-      caption: "B says yes. That is a promise, and its card shows it. Now C proposes coffee.",
-      announces: true,
-      visibility: { promises: true },
-      play: chooseCoffee,
-    },
-    {
-      caption: "The slow “accept tea 1.A” arrives at last. What will B do?",
-      ring: ["A>B", "promised B"],
-      options: ask(
-        ["Say yes", "It cannot: 1.A is older than its promise."],
-        ["Refuse", "Yes: it promised 1.C."],
-      ),
-    },
-    {
-      caption: "B refuses, and coffee stays. A machine may change its mind, but never for an older number.",
-      play: (run) => {
-        handle(run, "release", ...SLOW);
-        run.until(arrived("B>A nack"));
-      },
-    },
-  ],
+  }],
 };

@@ -1,4 +1,4 @@
-// Lessons 1 and 2: why copying is not agreeing, and why a majority is enough.
+// Why copying is not agreeing, and why a majority is enough.
 import { handle, holds, isChosen, knows, submit, switchOff, switchOn } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
 import { all, choose, inOrder, type Lesson, type Option } from "./lesson.ts";
@@ -16,44 +16,42 @@ function compare(label: string, reply: string): Option {
 }
 
 export const TWO_MACHINES: Lesson = {
+  id: "copies",
   title: "Two machines, two answers",
   visibility: { late: true },
-  steps: [
-    {
-      caption: "Two machines should remember the same drink. Tell each a different one.",
-      start: { nodes: 2, rule: "quorum-minus-one" },
-      options: all(
-        { label: "Tell A: tea", play: (run) => decide(run, "A", "tea") },
-        { label: "Tell B: coffee", play: (run) => decide(run, "B", "coffee") },
-      ),
+  steps: [{
+    caption: "Two machines should remember the same drink. Tell each a different one.",
+    notes: ["With a keyboard: → continues, ← goes back, and 1 to 9 press the buttons."],
+    start: { nodes: 2, rule: "quorum-minus-one" },
+    options: all(
+      { label: "Tell A: tea", play: (run) => decide(run, "A", "tea") },
+      { label: "Tell B: coffee", play: (run) => decide(run, "B", "coffee") },
+    ),
+  }, {
+    caption: "Each has told you “done”. Now they tell each other. What will they say?",
+    ring: ["A>B", "B>A"],
+    options: choose(
+      compare("Both tea", "No: B has already told you coffee."),
+      compare("Both coffee", "No: A has already told you tea."),
+      compare("Still different", "Yes: neither can take its answer back."),
+    ),
+  }, {
+    caption: "New rule: both must say yes. Switch B off, then tell A tea.",
+    start: { nodes: 2 },
+    visibility: { questions: true },
+    options: inOrder(
+      { label: "Switch B off", play: (run) => switchOff(run, "B") },
+      { label: "Tell A: tea", play: (run) => submit(run, "A", "tea") },
+    ),
+  }, {
+    caption: "A waits until B is back.",
+    notes: ["Machines that decide alone can disagree. If all must say yes, one crash stops them."],
+    play: (run) => {
+      let asked = 0;
+      run.until(({ flight }) => flight?.type === "prepare" && ++asked === 2);
     },
-    {
-      caption: "Each has answered “done”. Now they tell each other. What will they say?",
-      ring: ["A>B", "B>A"],
-      options: choose(
-        compare("Both tea", "No: B has already told its client coffee."),
-        compare("Both coffee", "No: A has already told its client tea."),
-        compare("Still different", "Yes: neither can take its answer back."),
-      ),
-    },
-    {
-      caption: "New rule: both must say yes. Switch B off, then tell A tea.",
-      start: { nodes: 2 },
-      visibility: { questions: true },
-      options: inOrder(
-        { label: "Switch B off", play: (run) => switchOff(run, "B") },
-        { label: "Tell A: tea", play: (run) => void submit(run, "A", "tea") },
-      ),
-    },
-    {
-      caption: "A waits until B is back. Deciding alone, they disagree; needing everybody, one crash stops them.",
-      play: (run) => {
-        let asked = 0;
-        run.until(({ flight }) => flight?.type === "prepare" && ++asked === 2);
-      },
-      ring: ["yes A"],
-    },
-  ],
+    ring: ["yes A"],
+  }],
 };
 
 const NAMES = ["A", "B", "C"];
@@ -74,38 +72,34 @@ function pair(run: Run, first: string, second: string): Option {
 }
 
 export const TWO_OF_THREE: Lesson = {
+  id: "quorums",
   title: "Two out of three",
-  steps: [
-    {
-      caption: "With a third machine, two yeses are enough. Switch one machine off, then tell another tea.",
-      start: { nodes: 3 },
-      options: (done, run) => {
-        if (done.length === 0) {
-          return NAMES.map((name) => ({ label: `Switch ${name} off`, play: (run) => switchOff(run, name) }));
-        }
-        if (done.length === 2) return [];
-        return NAMES.filter((name) => name !== offIn(run)).map((name) => (
-          { label: `Tell ${name}: tea`, play: (run: Run) => void submit(run, name, "tea") }
-        ));
-      },
+  steps: [{
+    caption: "With a third machine, two yeses are enough. Switch one machine off, then send “tea” to another.",
+    start: { nodes: 3 },
+    options: (done, run) => {
+      if (done.length === 0) {
+        return NAMES.map((name) => ({ label: `Switch ${name} off`, play: (run) => switchOff(run, name) }));
+      }
+      if (done.length === 2) return [];
+      return NAMES.filter((name) => name !== offIn(run)).map((name) => (
+        { label: `Tell ${name}: tea`, play: (run: Run) => void submit(run, name, "tea") }
+      ));
     },
-    {
-      caption: "Could another pair choose coffee? Find two machines that have not said tea.",
-      play: (run) => run.until((moment) => NAMES.every((name) => name === offIn(run) || knows(name, "tea")(moment))),
-      options: (done, run) =>
-        [pair(run, "A", "B"), pair(run, "A", "C"), pair(run, "B", "C")].filter(({ label }) => !done.includes(label)),
+  }, {
+    caption: "Could another pair choose coffee? Find two machines that have not said tea.",
+    play: (run) => run.until((moment) => NAMES.every((name) => name === offIn(run) || knows(name, "tea")(moment))),
+    options: (done, run) =>
+      [pair(run, "A", "B"), pair(run, "A", "C"), pair(run, "B", "C")].filter(({ label }) => !done.includes(label)),
+  }, {
+    caption: "Every pair contains a machine that has said tea. So tea is *chosen*.",
+    notes: ["Any two majorities share a machine. A group that is large enough to decide is called a *quorum*."],
+    options: (done, run) => {
+      const off = offIn(run);
+      return done.length > 0 ? [] : [{ label: `Switch ${off} on`, play: (run) => switchOn(run, off) }];
     },
-    {
-      caption: "Every pair contains a machine that has said tea. More than half of the machines is called a majority.",
-      options: (done, run) => {
-        const off = offIn(run);
-        return done.length > 0 ? [] : [{ label: `Switch ${off} on`, play: (run) => switchOn(run, off) }];
-      },
-    },
-    {
-      caption: "It asks the others, and learns tea. But what if the shared machine changes its mind?",
-      play: (run) =>
-        run.until((moment) => isChosen("tea")(moment) && NAMES.every((name) => knows(name, "tea")(moment))),
-    },
-  ],
+  }, {
+    caption: "It asks the others, and learns tea. But what if the machine in both majorities changes its mind?",
+    play: (run) => run.until((moment) => isChosen("tea")(moment) && NAMES.every((name) => knows(name, "tea")(moment))),
+  }],
 };

@@ -1,5 +1,5 @@
 // Helpers for scripting a run: actions, and predicates for `Run.until`.
-import type { Moment } from "./moment.ts";
+import type { Flight, Moment } from "./moment.ts";
 import type { Run } from "./run.ts";
 
 /** Submits a client write to a node. Unless `again` is set, it applies only if no value was chosen before. */
@@ -7,11 +7,12 @@ export function submit(run: Run, node: string, value: string, again = false): bo
   // Use a new client if possible, because earlier ones may still wait for an answer.
   const { clients } = run.world;
   const fresh = clients.findIndex(({ calls }) => calls === 0);
-  const client = fresh >= 0 ? fresh : clients.findIndex(({ busy }) => !busy);
+  const client = Math.max(fresh >= 0 ? fresh : clients.findIndex(({ busy }) => !busy), 0);
+  if (clients[client]?.busy) run.act({ kind: "give_up", client });
   const operation = again
     ? { type: "write", value } as const
     : { type: "compareAndSet", expected: null, value } as const;
-  return client >= 0 && run.act({ kind: "call", client, operation, node }) !== null;
+  return run.act({ kind: "call", client, operation, node }) !== null;
 }
 
 /** Simulates a power failure, which loses any unfinished save. */
@@ -21,6 +22,11 @@ export function switchOff(run: Run, node: string): void {
 
 export function switchOn(run: Run, node: string): void {
   run.act({ kind: "restart", node });
+}
+
+export function restart(run: Run, node: string): void {
+  switchOff(run, node);
+  switchOn(run, node);
 }
 
 /** Cuts the link between two nodes in both directions. */
@@ -34,11 +40,12 @@ export function mend(run: Run, a: string, b: string): void {
   run.act({ kind: "mend", from: b, to: a });
 }
 
-/** Delivers the latest message of a type, such as "A>B accept". */
-export function deliver(run: Run, name: string): boolean {
-  const [wire, type] = name.split(" ");
-  const flight = run.last.flights.findLast((flight) => `${flight.from}>${flight.to}` === wire && flight.type === type);
-  return flight !== undefined && run.act({ kind: "deliver", letter: flight, again: false }) !== null;
+/** Delivers, in order, the latest message of each type, such as "A>B accept". */
+export function deliver(run: Run, ...names: readonly string[]): void {
+  for (const name of names) {
+    const letter = run.last.flights.findLast(({ from, to, type }) => `${from}>${to} ${type}` === name);
+    if (letter !== undefined) run.act({ kind: "deliver", letter, again: false });
+  }
 }
 
 /** Advances time to the node's retransmit or backoff timer and fires it. */
@@ -52,19 +59,40 @@ export function wires(run: Run, node: string, change: typeof cut): void {
   for (const other of run.last.nodes.keys()) if (other !== node) change(run, node, other);
 }
 
-/** Performs a command: `tell A tea`, `off B`, `on B`, `again C`, `cut B`, or a message to deliver, such as `A>B accept`. */
-export function perform(run: Run, line: string): void {
-  const [verb = "", node = "", value = ""] = line.split(" ");
-  if (verb === "tell") submit(run, node, value);
-  else if (verb === "off") switchOff(run, node);
-  else if (verb === "on") switchOn(run, node);
-  else if (verb === "again") retryNow(run, node);
-  else if (verb === "cut") wires(run, node, cut);
-  else deliver(run, line);
+/** Lets virtual time pass. */
+export function wait(run: Run, ms: number): void {
+  const untilMs = run.last.atMs + ms;
+  run.until(({ atMs }) => atMs >= untilMs, 2000);
+}
+
+/** Writes a value, and runs until it is chosen and its messages have arrived. */
+export function decide(run: Run, node: string, drink: string): void {
+  submit(run, node, drink, true);
+  run.until(knows(node, drink));
+  settle(run);
+}
+
+/** Runs until no message is in flight. A master announces its decision a little later, so that is awaited too. */
+export function settle(run: Run): void {
+  const willTell = (name: string) => run.world.timers(name).has("tell");
+  run.until(({ flights, nodes }) => flights.length === 0 && ![...nodes.keys()].some(willTell));
+}
+
+/** Runs until the node is master. The election timers of its rivals are held back, so that no seed matters. */
+export function elect(run: Run, node: string): void {
+  run.network.onlyCandidate = node;
+  run.until((moment) => masters(moment).includes(node), 2000);
+  run.network.onlyCandidate = null;
+  settle(run);
+}
+
+/** Drops every message in flight that matches. */
+export function dropAll(run: Run, matches: (flight: Flight) => boolean = () => true): void {
+  for (const letter of run.last.flights.filter(matches)) run.act({ kind: "drop", letter });
 }
 
 /** Loses, holds or releases all messages of these types, such as "A>B accept". */
-export function handle(run: Run, kind: "drop" | "hold" | "release", ...names: readonly string[]): void {
+export function handle(run: Run, kind: "lose" | "drop" | "hold" | "release", ...names: readonly string[]): void {
   for (const flight of run.last.flights) {
     if (names.includes(`${flight.from}>${flight.to} ${flight.type}`)) run.act({ kind, letter: flight });
   }
@@ -91,11 +119,6 @@ export function arrived(name: string): (moment: Moment) => boolean {
 /** Whether a majority has chosen the value. */
 export function isChosen(drink: string): (moment: Moment) => boolean {
   return ({ decided }) => decided.some((decision) => decision.drink === drink);
-}
-
-/** Returns whether the node is master. */
-export function isMaster(name: string): (moment: Moment) => boolean {
-  return (moment) => masters(moment).includes(name);
 }
 
 /** Returns the nodes that believe they are master. */

@@ -48,9 +48,10 @@ export function explainFlight({ from, to, message, drink }: Flight, { nodes, cut
 
 export function explainNode({ name, state, drink, trouble, hasVote, tally, retry }: NodeView, moment: Moment): string {
   const { decided, majorities } = moment;
+  if (trouble === "disk lost") return `${name} has lost its disk, and with it every promise and vote.`;
   if (state === null) return `${name}: ${trouble}. Only what was on its disk is left.`;
   if (!hasVote) {
-    return `${name} has lost its memory, so it may not vote until the others have admitted it again under a new one.`;
+    return `${name} has lost its disk, so it may not vote until a majority has admitted it again.`;
   }
   if (retry === "backoff") return `${name} was refused. It waits for a random time, so that others can finish.`;
   const decision = decided.find(({ instanceNumber }) => instanceNumber === drink?.chosenBy);
@@ -69,6 +70,6 @@ export function explainNode({ name, state, drink, trouble, hasVote, tally, retry
       formatProposalId(acceptedId)
     }, but does not know whether it is chosen.${newer}`;
   }
-  if (tally !== null) return `${name} proposes under ${tally.id}. It has ${tally.yes.length} yes so far.`;
+  if (tally !== null) return `${name} proposes under ${tally.id}, and waits for a majority of ${tally.asksFor}.`;
   return drink === null ? `Nobody has asked ${name} to accept anything.` : `${name} was told ${drink.value}.`;
 }

@@ -11,6 +11,9 @@ import type { Flight } from "./moment.ts";
 
 type Topic = Pick<Flight, "drink" | "topic">;
 
+/** The topic of a proposal that only grants or renews a lease. */
+export const LEASE = "lease";
+
 const NO_TOPIC: Topic = { drink: null, topic: null };
 
 function about(drink: string | null): Topic {
@@ -63,7 +66,8 @@ export class Flights {
     const note = (entry: Entry | null) => {
       const drink = drinkOf(entry, this.#valueBefore(from, instanceNumber));
       const admitted = entry?.members?.[0];
-      this.#topics.set(key, drink === null && admitted ? { drink, topic: `let ${admitted.name} vote` } : about(drink));
+      const other = admitted ? `let ${admitted.name} vote` : entry?.lease ? LEASE : null;
+      this.#topics.set(key, { drink, topic: drink ?? other });
     };
     if (message.type === "accept") note(message.value);
     else if (message.type === "prepare" && !this.#topics.has(key)) {
@@ -75,7 +79,8 @@ export class Flights {
 
   /** Whether a message matters to the student. Of a node's admission, only the join request and the accept do. */
   #isRelevant({ from, to, message, drink, topic }: Omit<Flight, "isRelevant">): boolean {
-    if (message?.type === "join" || message?.type === "accept") return message.type === "join" || topic !== null;
+    if (message?.type === "join") return true;
+    if (message?.type === "accept") return topic !== null && (drink !== null || topic !== LEASE);
     if (message?.type !== "sync" || message.decidedId) return drink !== null;
     const [sender, receiver] = [from, to].map((name) => this.world.hosts.get(name)?.node);
     return (sender?.seat.hasVote ?? false) && sender!.instanceNumber < (receiver?.instanceNumber ?? 0);

@@ -85,6 +85,11 @@ export class LiveCluster {
     const snapshot = { machine: rest.state, members: { members: [], removed: [] }, sessions: [], watermark: -1 };
     const instanceNumber = rest.node_instance_number ?? 0;
     const state: NodeState = { memory: "", wasMember: true, instanceNumber, snapshot, acceptor, leaseWindowMs: 0 };
+    if (this.#nodes.get(node)?.trouble === "no answer") {
+      // The event stream may reconnect after the node has caught up.
+      const isCurrent = instanceNumber > (this.#decided.at(-1)?.instanceNumber ?? -1);
+      this.#say(`${node} is back, and ${isCurrent ? "has caught up" : "is behind"}`);
+    }
     this.#nodes.set(node, {
       ...absent(node, ""),
       trouble: null,

@@ -6,8 +6,8 @@ import type { Act, Letter } from "../../sim/shrink/schedule.ts";
 /** A simulator action, or a manual action on a message. */
 export type RunAct =
   | Act
-  /** A message is lost, held or released. */
-  | { readonly kind: "drop" | "hold" | "release"; readonly letter: Letter };
+  /** A message is lost, held or released. The stage shows `lose`, but not `drop`. */
+  | { readonly kind: "lose" | "drop" | "hold" | "release"; readonly letter: Letter };
 
 export interface RunEvent {
   /** Ascending, from 1. */
@@ -85,7 +85,7 @@ export interface Flight extends Letter {
   readonly message: PeerMessage | null;
   /** The value of the proposal that this message belongs to. */
   readonly drink: string | null;
-  /** Its subject in words: a value, or "let C vote". */
+  /** Its subject in words: a value, "lease" or "let C vote". */
   readonly topic: string | null;
   /** False for housekeeping traffic, which is hidden by default. */
   readonly isRelevant: boolean;

@@ -12,6 +12,8 @@ const SAVE_MS = 1;
 export class Network {
   /** IDs of the messages that must not be delivered yet. */
   readonly held: Set<number> = new Set();
+  /** While this is set, no other node starts an election. */
+  onlyCandidate: string | null = null;
   #savedAtMs = new Map<string, number>();
   #delaysMs = new Map<string, number>();
 
@@ -41,6 +43,7 @@ export class Network {
         offer(this.#savedAtMs.get(name) ?? 0, () => ({ kind: "saved", node: name }));
       }
       for (const [timer, { dueMs }] of this.world.timers(name)) {
+        if (timer === "election" && name !== (this.onlyCandidate ?? name)) continue;
         offer(dueMs, () => ({ kind: "timer", node: name, name: timer }));
       }
     }

@@ -7,13 +7,13 @@ import type { Host } from "../../sim/world/host.ts";
 import { leaseOf } from "../../sim/faults/targeted_faults.ts";
 import type { DiskView, Drink, LeaseBar, NodeView, Tally } from "./moment.ts";
 
-/** Returns the new value of an entry, given the state `before`; `null` if nothing changes. */
+/** Returns the new value of an entry, given the state `before`; `null` if it writes nothing. */
 export function drinkOf(entry: Entry | null, before: string | null): string | null {
-  let value = before;
-  for (const update of entry?.updates ?? []) {
-    if (update.expect === undefined || update.expect === value) value = update.value;
+  let written: string | null = null;
+  for (const { expect, value } of entry?.updates ?? []) {
+    if (expect === undefined || expect === (written ?? before)) written = value;
   }
-  return value === before ? null : value;
+  return written;
 }
 
 /** Returns the most recently written value in a snapshot of the key-value store. */

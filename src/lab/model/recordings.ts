@@ -54,7 +54,7 @@ export function openTrace(text: string): Run {
 /** Returns a run as a trace, like `paxos sim`. */
 export function traceOf(run: Run): string {
   const { start, schedule, events } = run;
-  const acts = events.filter(({ act }) => !["drop", "hold", "release"].includes(act.kind)) as ScheduledEvent[];
+  const acts = events.filter(({ act }) => !["lose", "drop", "hold", "release"].includes(act.kind)) as ScheduledEvent[];
   const lines: string[] = [];
   const head = { lab: true, seed: start.seed, bug: start.rule, shortcuts: schedule.shortcuts };
   const { violation } = run.world;

@@ -1,3 +1,4 @@
+import { stepCheckers } from "../../sim/checkers/all.ts";
 import type { TrueChain } from "../../sim/checkers/true_chain.ts";
 import { worldOf } from "../../sim/world/cluster.ts";
 import type { Letter, Schedule } from "../../sim/shrink/schedule.ts";
@@ -54,7 +55,9 @@ export class Run {
     const options = worldOf(schedule, subjectOf(start));
     this.#chain = options.chain!;
     const { clients, shortcuts } = schedule;
-    this.world = new World({ ...options, clients, scheduler, shortcuts: new Set(shortcuts), goesOn: true });
+    // Unlike the clients of a storm, a student may write the same value twice.
+    const checkers = options.apart ? options.checkers! : stepCheckers(this.#chain, true);
+    this.world = new World({ ...options, checkers, clients, scheduler, shortcuts: new Set(shortcuts), goesOn: true });
     this.#flights = new Flights(this.world, this.#chain);
     this.network = new Network(this.world, this.#flights, start.seed);
     this.world.start();
@@ -71,14 +74,15 @@ export class Run {
     const { world } = this;
     const flight = "letter" in act ? this.#flights.find(act.letter) : null;
     if ("letter" in act && flight === null) return null;
-    const isLost = flight !== null && (world.isCut(flight.from, flight.to) || !world.hosts.get(flight.to)?.up);
+    const isLost = flight !== null &&
+      (act.kind === "lose" || world.isCut(flight.from, flight.to) || !world.hosts.get(flight.to)?.up);
     if (!this.#apply(act, flight, atMs)) return null;
     this.#trackFaults(act);
     this.#nextId = Math.max(this.#nextId, id + 1);
     const happened = "letter" in act ? { ...act, letter: letterOf(flight!) } : act;
     const event = { id, atMs: world.nowMs, act: happened, ...(isAutomatic && { isAutomatic }) };
     this.events.push(event);
-    return this.#record(event, act.kind === "deliver" ? flight : null, isLost);
+    return this.#record(event, act.kind === "deliver" || act.kind === "lose" ? flight : null, isLost);
   }
 
   /** Returns whether nothing more will happen automatically. */
@@ -137,7 +141,7 @@ export class Run {
         world.step({ kind: "duplicate", datagram: id }, atMs);
         this.#flights.update(sentBy);
       }
-      return world.step({ kind: act.kind, datagram: id }, atMs);
+      return world.step({ kind: act.kind === "lose" ? "drop" : act.kind, datagram: id }, atMs);
     }
     if ("node" in act && !world.hosts.has(act.node)) return false;
     // No timer fires early.

@@ -3,7 +3,7 @@ import { planOf } from "../../check/gallery.ts";
 import { modelOf } from "../../check/model.ts";
 import { MAX_SESSIONS } from "../../node/state/limits.ts";
 import { QuorumCheck } from "../../node/peers/quorum_check.ts";
-import { FollowingNode, MasterNode } from "../../mod.ts";
+import { FollowingNode, MasterNode, PlainNode, ReplicatedValue, Resolution, SingleRoundTrip } from "../../mod.ts";
 import type { Chain } from "../../node/chain.ts";
 import { findBug } from "../../sim/bugs/index.ts";
 import type { NodeClass } from "../../sim/world/host.ts";
@@ -26,7 +26,28 @@ export interface Start {
   readonly slowDisks: boolean;
   /** The model of `paxos check` that provides the nodes. Usually there is none. */
   readonly model?: string;
+  /** The last of the `PARTS` that the nodes have, in the lessons that add them one by one. */
+  readonly upTo?: keyof typeof PARTS;
 }
+
+/** The bare chain would never propose. This one makes a single attempt per instance, like the starter file. */
+class PassiveNode extends ReplicatedValue {
+  override decisionWanted(): void {
+    if (this.paxos.proposer.proposalId !== null) return;
+    const prepare = this.paxos.prepare();
+    this.paxos.proposeValue(this.nextEntry());
+    this.broadcast(prepare);
+  }
+}
+
+/** The parts of Multi-Paxos, each with the node that has it and all earlier ones. */
+export const PARTS = {
+  Chain: PassiveNode,
+  Resolution: Resolution(ReplicatedValue),
+  Synchronization: PlainNode,
+  SingleRoundTrip: SingleRoundTrip(PlainNode),
+  MasterLease: MasterNode,
+} as const;
 
 /** Three nodes that follow all rules. */
 export const DEFAULT_START: Start = { nodes: 3, seed: 1, rule: null, master: false, byHand: false, slowDisks: false };
@@ -54,20 +75,20 @@ export function scheduleOf({ nodes, seed, slowDisks }: Start): Schedule {
   };
 }
 
-type Classes = Pick<Start, "rule" | "master" | "model" | "nodes"> & Partial<Pick<Start, "byHand">>;
+type Classes = Pick<Start, "rule" | "master" | "model" | "nodes"> & Partial<Pick<Start, "byHand" | "upTo">>;
 
 /** Returns the node and host classes to simulate. Throws a `RangeError` for an unknown bug or model. */
-export function subjectOf({ rule, master, model, nodes, byHand }: Classes): Subject {
+export function subjectOf({ rule, master, model, nodes, byHand, upTo }: Classes): Subject {
   const bug = rule === null ? undefined : findBug(rule);
   if (rule !== null && bug === undefined) throw new RangeError(`there is no rule ${JSON.stringify(rule)}`);
   const plan = model === undefined ? undefined : planOf(model);
   if (model !== undefined && plan === undefined) throw new RangeError(`there is no model ${JSON.stringify(model)}`);
   if (plan !== undefined) return modelOf(plan, nodes, bug).subject;
-  const { nodeClass = master ? MasterNode : FollowingNode, ...subject } = bug?.subject ?? {};
-  return { ...subject, nodeClass: byHand ? withoutQuorumCheck(nodeClass) : nodeClass };
+  const { nodeClass = upTo ? PARTS[upTo] : master ? MasterNode : FollowingNode, ...subject } = bug?.subject ?? {};
+  return { ...subject, nodeClass: byHand || upTo ? withoutQuorumCheck(nodeClass) : nodeClass };
 }
 
-/** Disables the quorum check, which would mistake manual delivery for a network partition. */
+/** Disables the quorum check, which would mistake manual delivery for a partition, and adds messages that no lesson explains. */
 function withoutQuorumCheck(Base: NodeClass): NodeClass {
   return class extends (Base as Constructor<Chain>) {
     override readonly reach: QuorumCheck = new DisabledQuorumCheck(this);

@@ -45,7 +45,7 @@ export function verdictOf(moment: Moment): string {
   if (holders.length === 1) return `Only ${holders[0]} is master.`;
   const waiting = [...nodes.values()].filter(({ tally }) => tally !== null).map(({ name }) => name);
   if (waiting.length === 0) return "Nothing is chosen yet.";
-  return `Nothing is chosen yet: ${waiting.join(" and ")} ${waiting.length > 1 ? "wait" : "waits"} for more yeses.`;
+  return `Nothing is chosen yet: ${waiting.join(" and ")} ${waiting.length > 1 ? "wait" : "waits"} for a majority.`;
 }
 
 function capital(text: string): string {

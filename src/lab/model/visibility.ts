@@ -1,39 +1,39 @@
 // Decides which messages are visible, and what is written on them.
 import { formatProposalId } from "../../paxos/proposal_id.ts";
+import { LEASE } from "./flights.ts";
 import { drinkOf } from "./node_views.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 
 /** Which protocol details are drawn. Lessons reveal each one after explaining it. */
 export interface Visibility {
   /** Proposal IDs. */
-  readonly numbers: boolean;
+  readonly numbers?: boolean;
   /** Prepares, promises and refusals. */
-  readonly promises: boolean;
+  readonly promises?: boolean;
   /** Prepares alone. Without numbers they are plain questions. */
-  readonly questions: boolean;
-  readonly disks: boolean;
+  readonly questions?: boolean;
+  readonly disks?: boolean;
   /** The chain of decisions. */
-  readonly chain: boolean;
+  readonly chain?: boolean;
   /** Promises that are kept for later decisions. */
-  readonly lasting: boolean;
+  readonly lasting?: boolean;
+  /** Elections and renewals of a lease. */
+  readonly leases?: boolean;
   /** Late messages, which change nothing while all rules are on. */
-  readonly late: boolean;
+  readonly late?: boolean;
   /** Messages that are not needed to understand the rules. */
-  readonly housekeeping: boolean;
+  readonly housekeeping?: boolean;
 }
 
-/** What the first lesson shows. */
-export const MINIMAL_VISIBILITY: Visibility = {
-  numbers: false,
-  promises: false,
-  questions: false,
-  disks: false,
-  chain: false,
-  lasting: false,
-  late: false,
-  housekeeping: false,
-};
+/** What is visible once the rules of Paxos are known. */
+export const PAXOS_VISIBILITY: Visibility = { numbers: true, promises: true };
 
+/** Returns whether a message belongs in the sequence diagram. */
+export function isCharted({ message, isRelevant, topic }: Flight, { housekeeping, leases }: Visibility): boolean {
+  return message !== null && (housekeeping || isRelevant || (leases === true && topic === LEASE));
+}
+
+/** Returns whether a message belongs on the stage, which omits those that change nothing. */
 export function isSeen(flight: Flight, moment: Moment, visibility: Visibility): boolean {
   const { message, from, to } = flight;
   const receiver = moment.nodes.get(to);
@@ -41,7 +41,7 @@ export function isSeen(flight: Flight, moment: Moment, visibility: Visibility): 
   if (message === null || receiver === undefined || sender === undefined) return false;
   if (visibility.housekeeping) return true;
   if (moment.cuts.has(`${from}>${to}`)) return false;
-  if (!flight.isRelevant) return false;
+  if (!isCharted(flight, visibility)) return false;
   if (message.type === "join") return !receiver.isDown && !sender.hasVote;
   if (message.type === "sync" && !message.decidedId) {
     return !visibility.late && sender.instanceNumber < receiver.instanceNumber && !receiver.isDown;
@@ -54,7 +54,7 @@ export function isSeen(flight: Flight, moment: Moment, visibility: Visibility): 
   if (!visibility.promises && !isQuestion && message.type !== "accept" && message.type !== "accepted") return false;
   // Every vote goes to all nodes. Only those to the proposer are shown.
   if (message.type === "accepted" && message.proposalId.node !== to) return false;
-  if (visibility.late) return true;
+  if (visibility.late || flight.topic === LEASE) return true;
   const isOver = ({ instanceNumber }: NodeView) => instanceNumber > message.instanceNumber;
   if (message.type === "promise" || message.type === "nack") {
     return !isOver(receiver) && receiver.tally?.id === formatProposalId(message.proposalId);
@@ -98,11 +98,11 @@ export function labelOf(
     case "accepted":
       return ["accepted", `${topic ?? "other things"}${numbers ? ` ${formatProposalId(message.proposalId)}` : ""}`];
     case "sync":
-      return message.decidedId ? ["chosen:", drink ?? "nothing"] : ["any news?", ""];
+      return message.decidedId ? ["chosen:", topic ?? "nothing"] : ["any news?", ""];
     case "join":
       return ["may I vote?", ""];
     case "snapshot":
-      return ["chosen:", drink ?? "nothing"];
+      return ["snapshot:", drink ?? "nothing"];
     default:
       return [(message?.type ?? "client").replaceAll("_", " "), ""];
   }

@@ -1,4 +1,3 @@
-/// <reference lib="dom" />
 import { button, type Child, fill, h } from "./dom.ts";
 
 /** A button below the caption. */
@@ -6,6 +5,11 @@ export interface Choice {
   readonly label: string;
   readonly act: () => void;
   readonly isMain?: boolean;
+}
+
+/** Returns the main button of a caption, which leads to another address. */
+export function goTo(label: string, hash: string): Choice {
+  return { label, act: () => void (location.hash = hash), isMain: true };
 }
 
 /** The caption and its buttons. Screen readers announce the caption. */
@@ -20,15 +24,13 @@ export class Caption {
     this.element = h("section", { class: "caption", "aria-label": label }, this.#text, this.#buttons, this.#foot);
   }
 
-  /** Shows a caption with buttons. If the keyboard was used, the first button gets the focus. */
+  /** Shows a caption with buttons. */
   say(text: readonly Child[], choices: readonly Choice[], ...foot: readonly Child[]): void {
-    const hadFocus = this.element.contains(document.activeElement);
-    replace(this.#text, text.filter((child) => child !== null && child !== false));
+    replace(this.#text, text.filter((child) => child != null && child !== false));
     const buttons = choices.map(({ label, act, isMain }) => button(label, act, { class: isMain ? "main" : null }));
     fill(this.#buttons, ...buttons);
     fill(this.#foot, ...foot);
     this.element.classList.remove("busy");
-    if (hadFocus) buttons[0]?.focus({ preventScroll: true });
   }
 
   /** Presses the button with this number, from 1, as with a key. */
@@ -43,12 +45,9 @@ export class Caption {
 
   /** Replaces the buttons with Skip during playback. The text is dimmed unless it describes that playback. */
   wait(skip: () => void, isRelevant = false): void {
-    const hadFocus = this.element.contains(document.activeElement);
-    const skipping = button("Skip", skip, { class: "quiet" });
-    fill(this.#buttons, skipping);
+    fill(this.#buttons, button("Skip", skip, { class: "quiet" }));
     this.element.classList.add("busy");
     this.element.classList.toggle("news", isRelevant);
-    if (hadFocus) skipping.focus({ preventScroll: true });
   }
 }
 

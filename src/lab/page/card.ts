@@ -1,4 +1,3 @@
-/// <reference lib="dom" />
 import type { Decided, Moment, NodeView } from "../model/moment.ts";
 import type { Visibility } from "../model/visibility.ts";
 import { saidYesToBoth } from "../model/verdict.ts";
@@ -34,7 +33,7 @@ export class Card {
 
   /** Shows the node at that moment. `isCovered` hides everything but its name. */
   render(node: NodeView, visibility: Visibility, moment: Moment, isCovered: boolean): void {
-    const key = [node, visibility, isCovered, moment.majorities];
+    const key = [node, visibility, isCovered, moment.majorities, moment.decided];
     if (key.every((part, index) => part === this.#key[index])) return;
     this.#key = key;
     const { drink, was, trouble, isDown, disk, tally, lease } = node;
@@ -65,7 +64,10 @@ export class Card {
     if (!visibility.disks) fill(this.#disk);
     else if (disk.writing !== null) fill(this.#disk, `writing ${disk.writing} …`);
     else fill(this.#disk, h("span", { class: "wide" }, "on "), `disk: ${disk.text}`);
-    this.#renderYes(tally, moment.nodes.size);
+    // After a takeover, the band shows the votes for the newer proposal.
+    const counted = moment.majorities.findLast((majority) => majority.drink === drink?.value)?.id;
+    const isStale = isChosen && tally?.asksFor === "votes" && tally.id !== counted;
+    this.#renderYes(isStale ? null : tally, moment.nodes.size, visibility);
     const links = visibility.chain ? moment.decided.filter(({ drink }) => drink !== null) : [];
     fill(this.#chain, ...links.slice(-3).map((link) => this.#link(link, node)));
   }
@@ -79,18 +81,20 @@ export class Card {
   /** A decision, or a gap if the node learned only a later result. */
   #link({ drink, instanceNumber }: Decided, { known }: NodeView): HTMLElement {
     const isKnown = known.includes(instanceNumber);
-    const text = isKnown ? `${instanceNumber} ${drink}` : "–";
-    return h("i", { "data-colour": isKnown ? colourOfValue(drink!) : null }, text);
+    const number = h("small", {}, `${instanceNumber} `);
+    return h("i", { "data-colour": isKnown ? colourOfValue(drink!) : null }, number, isKnown ? drink : "–");
   }
 
-  #renderYes(tally: NodeView["tally"], count: number): void {
+  #renderYes(tally: NodeView["tally"], count: number, { promises }: Visibility): void {
     // A proposer that has accepted a newer proposal has given up its own.
     if (tally === null || tally.yes.length === 0) return fill(this.#yes);
     const slots = Array.from(
       { length: count },
       (_, index) => h("i", { "aria-hidden": "true" }, tally.yes[index] ?? ""),
     );
-    fill(this.#yes, ...slots, ` ${tally.yes.length} of ${count}`, h("span", { class: "unseen" }, " say yes"));
+    const noun = !promises ? "yes" : tally.asksFor === "votes" ? "accepts" : "promises";
+    const voters = h("span", { class: "unseen" }, `${tally.yes.length} of ${count}: `);
+    fill(this.#yes, ...slots, voters, " ", h("small", {}, noun));
   }
 }
 

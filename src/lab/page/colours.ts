@@ -1,5 +1,5 @@
 // Colours always represent values.
-const COLOURS = new Map([["tea", 0], ["coffee", 1], ["cake", 2]]);
+const COLOURS = new Map([["tea", 0], ["coffee", 1], ["juice", 2]]);
 const COUNT = 8;
 
 /** Returns the colour number of a value. New values get the next number. */

@@ -1,47 +1,44 @@
-/// <reference lib="dom" />
+import { costOf } from "../model/cost.ts";
 import type { Moment } from "../model/moment.ts";
-import { colourOf, isSeen, labelOf, type Visibility } from "../model/visibility.ts";
+import { colourOf, isCharted, isSeen, labelOf, type Visibility } from "../model/visibility.ts";
 import { colourOfValue } from "./colours.ts";
-import { s } from "./dom.ts";
+import { fill, h, s } from "./dom.ts";
 
-const [LANE, ROW, TOP, MAX_ROWS] = [150, 26, 30, 60];
+const [WIDTH, MARGIN, ROW, TOP, MAX_ROWS] = [300, 12, 25, 30, 18];
 
-/** Draws the delivered messages as arrows between columns. Time goes down. */
-export function drawDiagram(moments: readonly Moment[], visibility: Visibility): SVGElement {
-  const names = [...moments[0]!.nodes.keys()];
-  const seen = moments.filter(({ flight, index }) =>
-    flight !== null && isSeen(flight, moments[index - 1]!, visibility)
-  );
-  const rows = seen.slice(-MAX_ROWS);
-  const height = TOP + ROW * (rows.length + 1);
-  const svg = s("svg", {
-    class: "diagram",
-    viewBox: `0 0 ${LANE * names.length} ${height}`,
-    role: "img",
-    "aria-label": `The last ${rows.length} messages, in their order`,
-  });
-  const xOf = (name: string) => LANE * (names.indexOf(name) + 0.5);
-  const write = (x: number, y: number, text: string) => {
-    const label = s("text", { x, y, "text-anchor": "middle" });
-    label.textContent = text;
-    svg.append(label);
-  };
-  for (const name of names) {
-    svg.append(s("line", { class: "lane", x1: xOf(name), x2: xOf(name), y1: TOP - 8, y2: height }));
-    write(xOf(name), 14, name);
+/** The sequence diagram: messages as arrows between columns, and what they add up to. Time goes down. */
+export class Diagram {
+  readonly element: HTMLElement = h("figure", { class: "diagram" });
+
+  /** Shows what has happened after the first of these moments. */
+  show(moments: readonly Moment[], visibility: Visibility): void {
+    const names = [...moments[0]!.nodes.keys()];
+    const charted = moments.flatMap(({ flight, isLost }, index) =>
+      index > 0 && flight && isCharted(flight, visibility) ? [{ flight, isLost, before: moments[index - 1]! }] : []
+    );
+    const rows = charted.slice(-MAX_ROWS);
+    const height = TOP + ROW * Math.max(rows.length + 0.5, 4);
+    const svg = s("svg", { viewBox: `0 0 ${WIDTH} ${height}`, role: "img" });
+    const xOf = (name: string) => MARGIN + (WIDTH - 2 * MARGIN) * names.indexOf(name) / (names.length - 1);
+    for (const name of names) {
+      const x = xOf(name);
+      svg.append(s("line", { class: "lane", x1: x, x2: x, y1: TOP - 8, y2: height }), s("text", { x, y: 14 }, name));
+    }
+    const spoken = rows.map(({ flight, isLost, before }, row) => {
+      const [x1, x2, y] = [xOf(flight.from), xOf(flight.to), TOP + ROW * (row + 0.7)];
+      const [colour, tip] = [colourOf(flight), Math.sign(x2 - x1) * 7];
+      const [kind, about] = labelOf(flight, visibility);
+      const label = isLost ? `${kind} (lost)` : `${kind} ${about}`;
+      svg.append(s(
+        "g",
+        { "data-colour": colour && colourOfValue(colour), class: isSeen(flight, before, visibility) ? null : "faint" },
+        s("line", { class: "arrow", x1, x2: x2 - (isLost ? 3 : 1) * tip, y1: y, y2: y }),
+        s("path", { d: isLost ? `M${x2 - 3 * tip - 4},${y - 4} l8,8 m0,-8 l-8,8` : `M${x2},${y} l${-tip},-3 v6z` }),
+        s("text", { x: Math.min(Math.max((x1 + x2) / 2, WIDTH / 4), WIDTH * 3 / 4), y: y - 6 }, label),
+      ));
+      return `${flight.from} to ${flight.to}: ${label}`;
+    });
+    svg.ariaLabel = `Sequence diagram. ${spoken.join(". ")}`;
+    fill(this.element, h("figcaption", {}, costOf(charted.map(({ flight }) => flight))), svg);
   }
-  rows.forEach(({ flight, isLost }, row) => {
-    const { from, to } = flight!;
-    const y = TOP + ROW * (row + 0.7);
-    const [x1, x2] = [xOf(from), xOf(to)];
-    const colour = colourOf(flight!);
-    const end = isLost ? (x1 + x2) / 2 : x2 - Math.sign(x2 - x1) * 7;
-    const group = s("g", { "data-colour": colour === null ? null : colourOfValue(colour) });
-    const [low, tip] = [y + 7, Math.sign(x2 - x1) * 7];
-    group.append(s("line", { class: "arrow", x1, x2: end, y1: y, y2: low }));
-    if (!isLost) group.append(s("path", { class: "tip", d: `M${x2},${low} l${-tip},-4 v8z` }));
-    svg.append(group);
-    write((x1 + x2) / 2, y - 1, `${labelOf(flight!, visibility).join(" ")}${isLost ? ": lost" : ""}`);
-  });
-  return svg;
 }

@@ -4,7 +4,7 @@
 /** Attributes and listeners, such as `onclick`. */
 export type Props = Readonly<Record<string, string | number | boolean | null | ((event: never) => void)>>;
 
-export type Child = Node | string | null | false;
+export type Child = Node | string | null | undefined | false;
 
 /** Creates an HTML element. */
 export function h<K extends keyof HTMLElementTagNameMap>(
@@ -19,9 +19,14 @@ export function h<K extends keyof HTMLElementTagNameMap>(
 }
 
 /** Creates an SVG element. */
-export function s<K extends keyof SVGElementTagNameMap>(tag: K, props: Props = {}): SVGElementTagNameMap[K] {
+export function s<K extends keyof SVGElementTagNameMap>(
+  tag: K,
+  props: Props = {},
+  ...children: Child[]
+): SVGElementTagNameMap[K] {
   const element = document.createElementNS("http://www.w3.org/2000/svg", tag) as SVGElementTagNameMap[K];
   set(element, props);
+  fill(element, ...children);
   return element;
 }
 
@@ -38,7 +43,21 @@ export function set(element: Element, props: Props): void {
 
 /** Replaces the content of an element. */
 export function fill(element: Element, ...children: Child[]): void {
-  element.replaceChildren(...children.filter((child) => child !== null && child !== false));
+  element.replaceChildren(...children.filter((child) => child != null && child !== false));
+}
+
+/** Positions an element on the stage. One for which there is no room is invisible. */
+export function put(element: HTMLElement, place: { readonly x: number; readonly y: number } | null): void {
+  element.classList.toggle("crowded", place === null);
+  if (place === null) return;
+  element.style.setProperty("--x", `${Math.round(place.x)}px`);
+  element.style.setProperty("--y", `${Math.round(place.y)}px`);
+}
+
+export function download(name: string, text: string): void {
+  const url = URL.createObjectURL(new Blob([text]));
+  h("a", { href: url, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(url));
 }
 
 export function button(label: string, onclick: () => void, props: Props = {}): HTMLButtonElement {

@@ -12,7 +12,10 @@ export interface Size {
   readonly height: number;
 }
 
-/** How the nodes are arranged: around the first one at the top, in a row, or as a line that bends if there is room. */
+/** A rectangle around its centre. */
+export interface Box extends Point, Size {}
+
+/** How the nodes are arranged: clockwise from the left, in a row, or as a ring that becomes a column on a phone. */
 export type Layout = "ring" | "row" | "line";
 
 /** Returns the centres of the nodes. Two are side by side. */
@@ -26,12 +29,9 @@ export function placeNodes(count: number, stage: Size, card: Size, layout: Layou
   if (layout === "line" && isTall(stage)) {
     return indexes.map((index) => ({ x: stage.width / 2, y: part(index, top, bottom) }));
   }
-  if (layout === "line") {
-    return indexes.map((index) => ({ x: part(index, left, right), y: index % 2 === 0 ? top : bottom }));
-  }
   const places = indexes.map((index) => {
-    const angle = (index / count) * 2 * Math.PI - Math.PI / 2;
-    return { x: -Math.cos(angle), y: Math.sin(angle) };
+    const angle = ((index - 1) / count) * 2 * Math.PI - Math.PI / 2;
+    return { x: Math.cos(angle), y: Math.sin(angle) };
   });
   const stretch = (values: readonly number[], from: number, to: number) => {
     const [min, max] = [Math.min(...values), Math.max(...values)];
@@ -52,14 +52,8 @@ export function middleOf(points: readonly Point[]): Point {
   return { x: mean(points.map(({ x }) => x)), y: mean(points.map(({ y }) => y)) };
 }
 
-/** Positions a band's label beside the band, away from the other nodes and inside the stage. */
-export function besideBand(
-  ends: readonly Point[],
-  all: readonly Point[],
-  band: number,
-  text: Size,
-  stage: Size,
-): Point {
+/** Positions a band's label beside the band, away from the other nodes. */
+export function besideBand(ends: readonly Point[], all: readonly Point[], band: number, text: Size): Point {
   const [middle, centre] = [middleOf(ends), middleOf(all)];
   const along = { x: ends.at(-1)!.x - ends[0]!.x, y: ends.at(-1)!.y - ends[0]!.y };
   const length = Math.hypot(along.x, along.y) || 1;
@@ -68,11 +62,7 @@ export function besideBand(
   // In a line there is no other side: below, or on the right.
   if (outward < -1 || (Math.abs(outward) <= 1 && aside.x + aside.y < 0)) aside = { x: -aside.x, y: -aside.y };
   const far = band / 2 + Math.abs(aside.x) * text.width / 2 + Math.abs(aside.y) * text.height / 2 + GAP / 2;
-  const clamp = (value: number, half: number, max: number) => Math.min(Math.max(value, half), max - half);
-  return {
-    x: clamp(middle.x + aside.x * far, text.width / 2, stage.width),
-    y: clamp(middle.y + aside.y * far, text.height / 2, stage.height),
-  };
+  return { x: middle.x + aside.x * far, y: middle.y + aside.y * far };
 }
 
 /** Returns the distance from the centre of a box to its border in this direction. */
@@ -82,9 +72,7 @@ function reach({ width, height }: Size, { x, y }: Point): number {
 
 /** The path of a message. Each direction uses its own side of the link. */
 export interface Lane {
-  /** The positions of the first, second and third waiting message. */
-  readonly place: (order: number) => Point;
-  /** The end of the path. */
+  readonly start: Point;
   readonly end: Point;
 }
 
@@ -93,19 +81,32 @@ export function laneOf(from: Point, to: Point, card: Size, message: Size): Lane 
   const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
   const along = { x: (to.x - from.x) / length, y: (to.y - from.y) / length };
   const aside = { x: -along.y, y: along.x };
-  const extent = 2 * reach(message, along) + GAP;
-  const thickness = 2 * reach(message, aside) + GAP;
-  const side = thickness / 2;
+  const side = reach(message, aside) + GAP / 2;
   const begin = clear(card, message, along, { x: aside.x * side, y: aside.y * side });
   const end = length - clear(card, message, { x: -along.x, y: -along.y }, { x: aside.x * side, y: aside.y * side });
-  const room = Math.max(Math.floor((end - begin) / extent) + 1, 1);
-  const at = (far: number, out: number) => (
-    { x: from.x + along.x * far + aside.x * out, y: from.y + along.y * far + aside.y * out }
-  );
-  return {
-    place: (order) => at(begin + extent * (order % room), side + Math.floor(order / room) * thickness),
-    end: at(Math.max(end, begin) + message.height / 2, side),
-  };
+  const at = (far: number) => ({
+    x: from.x + along.x * far + aside.x * side,
+    y: from.y + along.y * far + aside.y * side,
+  });
+  return { start: at(begin), end: at(Math.max(end, begin) + message.height / 2) };
+}
+
+export function overlap(a: Box, b: Box): boolean {
+  return 2 * Math.abs(a.x - b.x) < a.width + b.width + GAP && 2 * Math.abs(a.y - b.y) < a.height + b.height + GAP;
+}
+
+/** Returns the closest place on the stage at which the box touches no other; `null` if the stage is full. */
+export function nearestFree(wanted: Box, taken: readonly Box[], stage: Size): Box | null {
+  const [left, top] = [wanted.width / 2, wanted.height / 2];
+  // A box fits where it is wanted, at an edge of the stage, or flush with another box.
+  const beside = (at: number, size: number, half: number) => [-1, 1].map((to) => at + to * (size / 2 + half + GAP));
+  const xs = [wanted.x, left, stage.width - left, ...taken.flatMap(({ x, width }) => beside(x, width, left))];
+  const ys = [wanted.y, top, stage.height - top, ...taken.flatMap(({ y, height }) => beside(y, height, top))];
+  const distance = ({ x, y }: Point) => Math.hypot(x - wanted.x, y - wanted.y);
+  return xs.flatMap((x) => ys.map((y) => ({ ...wanted, x, y })))
+    .filter(({ x, y }) => x >= left && x <= stage.width - left && y >= top && y <= stage.height - top)
+    .sort((a, b) => distance(a) - distance(b))
+    .find((box) => !taken.some((other) => overlap(box, other))) ?? null;
 }
 
 /** The gap between two things, in pixels. */

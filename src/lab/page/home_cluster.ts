@@ -1,8 +1,6 @@
-/// <reference lib="dom" />
 import { submit, switchOff, switchOn } from "../model/actions.ts";
 import type { Moment, NodeView } from "../model/moment.ts";
 import { Run } from "../model/run.ts";
-import { MINIMAL_VISIBILITY } from "../model/visibility.ts";
 import { DEFAULT_START } from "../model/start.ts";
 import { Playback } from "./playback.ts";
 import { fill, h } from "./dom.ts";
@@ -31,9 +29,9 @@ export class HomeCluster {
   constructor() {
     this.#player.pace = 1.5;
     this.#player.shown = (moment) => this.#say(moment);
-    this.#playback = new Playback(begin(DRINKS[0]!), this.#player, MINIMAL_VISIBILITY, () => {});
+    this.#playback = new Playback(begin(DRINKS[0]!), this.#player, {}, () => {});
     this.element = h("div", { class: "cluster" }, this.#stage.element, this.#status);
-    this.#stage.show(this.#run.last, MINIMAL_VISIBILITY);
+    this.#stage.show(this.#run.last, {});
     this.#say(this.#run.last);
     void this.#live();
   }
@@ -75,8 +73,6 @@ export class HomeCluster {
     const run = this.#run;
     const up = [...run.last.nodes.values()].filter(({ isDown }) => !isDown);
     if (up.length === 0) return;
-    // Release the clients that still wait for a crashed node.
-    run.world.clients.forEach(({ busy }, client) => busy && run.act({ kind: "give_up", client }));
     this.#order = { node: up[this.#next % up.length]!.name, drink: DRINKS[this.#next % DRINKS.length]! };
     submit(run, this.#order.node, this.#order.drink, true);
     this.#next++;

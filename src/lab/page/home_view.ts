@@ -1,18 +1,10 @@
-/// <reference lib="dom" />
-import { LESSONS } from "../lessons/index.ts";
+import { COURSE, LESSONS } from "../lessons/index.ts";
 import { h } from "./dom.ts";
 import { HomeCluster } from "./home_cluster.ts";
-import { nextLesson } from "./lesson_view.ts";
-import { finished } from "./progress.ts";
+import { attachment } from "./live_view.ts";
+import { lessonHash } from "./places.ts";
+import { finished, recall } from "./progress.ts";
 import type { View } from "./view.ts";
-
-const PLACES = [
-  ["#challenge-1", "Challenges", "One rule is off. Make two machines disagree."],
-  ["#puzzle-1", "Break Paxos", "Twelve puzzles. Find the shortest attack."],
-  ["#hold", "Hold the line", "Answer for the machines."],
-  ["#play", "Free play", "Crash, cut and rewind machines of your own."],
-  ["#live", "Watch a live cluster", "See real nodes talk."],
-] as const;
 
 /** The start screen. */
 export class HomeView implements View {
@@ -21,13 +13,22 @@ export class HomeView implements View {
   #cluster = new HomeCluster();
 
   constructor() {
-    const next = nextLesson();
-    const done = finished("lesson");
-    const lessons = LESSONS.map(({ title }, index) => {
-      const isDone = done.has(index + 1);
-      const tick = isDone && h("i", {}, " ✓", h("span", { class: "unseen" }, "finished"));
-      return h("li", {}, h("a", { href: `#lesson-${index + 1}` }, h("b", {}, String(index + 1), tick), title));
-    });
+    const last = Number(recall("lesson"));
+    const [number, label] = LESSONS[last - 1] ? [last, `Continue: lesson ${last}`] : [1, "Start the lessons"];
+    const entries = h(
+      "nav",
+      { class: "entries", "aria-label": "Start" },
+      entry(lessonHash(number), label, "No background needed.", "main"),
+      entry("#puzzle-1", "Break Paxos", "One rule is off. Make machines disagree."),
+      entry("#play", "Free play", "Crash, cut and rewind your own cluster."),
+    );
+    void attachment().then(({ attached }) =>
+      attached.length > 0 && entries.append(entry("#live", "Watch the live cluster", "See your real nodes talk."))
+    );
+    const course = Object.entries(COURSE).flatMap(([title, lessons]) => [
+      h("h2", {}, title),
+      h("ol", {}, ...lessons.map((lesson) => lessonLink(LESSONS.indexOf(lesson) + 1))),
+    ]);
     this.element = h(
       "main",
       { class: "home" },
@@ -36,24 +37,23 @@ export class HomeView implements View {
         { class: "hello" },
         h("h1", {}, "Three machines. ", h("br"), "One answer."),
         h("p", {}, "Paxos lets computers agree on one answer, even when some crash and messages get lost."),
-        h(
-          "p",
-          { class: "start" },
-          h("a", { class: "main", href: `#lesson-${next ?? 1}` }, next === null ? "Start" : `Continue: lesson ${next}`),
-          h("span", {}, "Ten minutes. Nothing to know beforehand."),
-        ),
+        entries,
       ),
       this.#cluster.element,
-      h("nav", { class: "lessons", "aria-label": "Lessons" }, h("ol", {}, ...lessons)),
-      h(
-        "nav",
-        { class: "places", "aria-label": "More" },
-        ...PLACES.map(([href, title, text]) => h("p", {}, h("a", { href }, title), h("span", {}, text))),
-      ),
+      h("nav", { class: "lessons", "aria-label": "Lessons" }, ...course),
     );
   }
 
   leave(): void {
     this.#cluster.leave();
   }
+}
+
+function entry(href: string, title: string, text: string, style: string | null = null): HTMLElement {
+  return h("a", { href, class: style }, h("b", {}, title), " ", h("span", {}, text));
+}
+
+function lessonLink(number: number): HTMLElement {
+  const tick = finished("lesson").has(number) && h("i", {}, " ✓", h("span", { class: "unseen" }, "finished"));
+  return h("li", {}, h("a", { href: lessonHash(number) }, h("b", {}, `${number}`, tick), LESSONS[number - 1]!.title));
 }

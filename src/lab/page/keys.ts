@@ -22,3 +22,20 @@ export function listen({ onward, back, choose }: Keys): () => void {
   document.addEventListener("keydown", pressed);
   return () => document.removeEventListener("keydown", pressed);
 }
+
+/** Views replace their buttons and messages all the time. This passes the focus to the closest match, or it would fall to the body. */
+export function keepFocus(): void {
+  let last: Element | null = null;
+  document.addEventListener("focusin", ({ target }) => void (last = target as Element));
+  new MutationObserver(() => {
+    if (last === null || last.isConnected || document.activeElement !== document.body) return;
+    const { textContent, classList } = last;
+    const all = (selector: string) => [...document.querySelectorAll<HTMLElement>(selector)];
+    const [next] = [
+      ...all("main button, main a").filter((element) => element.textContent === textContent),
+      ...all(classList.contains("letter") ? "button.letter" : ".caption .buttons button"),
+      ...["button.letter", ".caption button", "h1"].flatMap(all),
+    ];
+    next?.focus({ preventScroll: true });
+  }).observe(document.body, { childList: true, subtree: true });
+}

@@ -1,45 +1,54 @@
-/// <reference lib="dom" />
 import { LESSONS } from "../lessons/index.ts";
-import type { Option } from "../lessons/lesson.ts";
+import type { Lesson, Option } from "../lessons/lesson.ts";
 import { begin, LessonProgress } from "../lessons/lesson_progress.ts";
 import type { Flight, Moment } from "../model/moment.ts";
+import { PARTS } from "../model/start.ts";
+import { verdictOf } from "../model/verdict.ts";
 import { Caption, type Choice } from "./caption.ts";
-import { button, fill, h } from "./dom.ts";
+import { codePanel } from "./code_panel.ts";
+import { Diagram } from "./diagram.ts";
+import { button, type Child, fill, h } from "./dom.ts";
 import { listen } from "./keys.ts";
+import { onward, PUZZLE_COUNT, puzzleIndex } from "./places.ts";
 import { Player } from "./player.ts";
-import { finish, recall, remember } from "./progress.ts";
+import { finish, remember } from "./progress.ts";
 import { scene, type View } from "./view.ts";
 import { Stage } from "./stage.ts";
 
-/** Returns the lesson to continue with, from 1; `null` for a new visitor. */
-export function nextLesson(): number | null {
-  const number = Number(recall("lesson"));
-  return number >= 1 && number <= LESSONS.length ? number : null;
-}
-
-/** One lesson, step by step. */
+/** One lesson, step by step, or a puzzle that is written as one. */
 export class LessonView implements View {
   readonly element: HTMLElement;
   readonly title: string;
   #progress: LessonProgress;
   #stage: Stage;
   #cases = h("div", { class: "cases" });
+  #parts = h("ol", { class: "parts", "aria-label": "The parts of the nodes" });
+  #diagram = new Diagram();
   #player: Player;
   #caption = new Caption("Lesson");
+  #hasHint = false;
+  #hasGivenUp = false;
   #ignoreKeys: () => void;
 
   /** `number` counts from 1. */
-  constructor(readonly number: number) {
-    const lesson = LESSONS[number - 1]!;
-    remember("lesson", String(number));
+  constructor(lesson: Lesson, readonly kind: "lesson" | "puzzle", readonly number: number) {
+    const isLesson = kind === "lesson";
+    if (isLesson) remember("lesson", String(number));
     this.#progress = new LessonProgress(lesson);
-    const isManual = lesson.steps.some(({ manual }) => manual !== undefined);
+    const isManual = lesson.steps.some(({ exercise, start }) => exercise && start?.byHand);
     this.#stage = new Stage(isManual ? { flight: (flight) => void this.#deliver(flight) } : {});
-    this.#stage.marksDisagreement = false;
+    this.#stage.marksDisagreement = !isLesson;
     this.#player = new Player(this.#stage);
-    this.title = `Lesson ${number}: ${lesson.title}`;
-    const place = `Lesson ${number} of ${LESSONS.length}`;
+    const place = isLesson ? `Lesson ${number} of ${LESSONS.length}` : `Puzzle ${number} of ${PUZZLE_COUNT}`;
+    this.title = `${place}: ${lesson.title}`;
     this.element = scene(place, lesson.title, this.#caption.element, this.#stage.element, this.#cases);
+    this.#stage.element.before(this.#parts);
+    if (lesson.hasDiagram) {
+      this.element.append(this.#diagram.element);
+      this.#player.pace = 1.4;
+      this.#player.shown = (moment) => this.#chart(moment);
+    }
+    if (isLesson) this.#caption.element.after(codePanel(lesson.id));
     this.#ignoreKeys = listen({
       onward: () => this.#caption.pressMain(),
       back: () => this.#progress.step > 0 && this.#return(this.#progress.step - 1),
@@ -55,12 +64,13 @@ export class LessonView implements View {
 
   /** Plays the events since the last action. The caption appears first if it announces them. */
   async #play(): Promise<void> {
-    const { run, playedFrom, visibility, current, scene: { covers = [] }, reply } = this.#progress;
+    const { run, playedFrom, visibility, current, scene, reply } = this.#progress;
     const moments = run.moments.slice(playedFrom);
-    this.#showCases();
-    this.#stage.show(moments[0]!, visibility, { covers });
+    this.#showSetting();
+    this.#stage.show(moments[0]!, visibility, { covers: scene.covers ?? [] });
+    this.#player.shown(moments[0]!);
     if (moments.length > 1) {
-      const isAnnounced = current.announces || (this.#progress.step === 0 && playedFrom === 0);
+      const isAnnounced = scene === current && (current.announces || this.#progress.step === 0);
       if (isAnnounced) this.#say([]);
       // The reply may ask the student to watch.
       else if (reply !== null) this.#caption.say([h("p", {}, reply)], []);
@@ -69,8 +79,16 @@ export class LessonView implements View {
     if (await this.#player.play(moments, visibility)) this.#updateCaption();
   }
 
-  #showCases(): void {
-    const { current: { cases = [] }, visibility } = this.#progress;
+  #chart({ index }: Moment): void {
+    const { run, chartedFrom, visibility } = this.#progress;
+    this.#diagram.show(run.moments.slice(chartedFrom, index + 1), visibility);
+  }
+
+  /** Shows which parts the nodes have, and the runs to compare. */
+  #showSetting(): void {
+    const { current: { cases = [] }, visibility, run: { start: { upTo } } } = this.#progress;
+    const parts = upTo === undefined ? [] : Object.keys(PARTS);
+    fill(this.#parts, ...parts.map((name, at) => h("li", {}, h(at <= parts.indexOf(upTo!) ? "b" : "s", {}, name))));
     this.#stage.element.hidden = cases.length > 0;
     this.#cases.hidden = cases.length === 0;
     fill(
@@ -86,39 +104,45 @@ export class LessonView implements View {
   #updateCaption(): void {
     const progress = this.#progress;
     if (progress.isOver) return this.#next();
-    const { run, visibility, scene: { ring = [], covers = [] }, options } = progress;
+    const { run, visibility, scene: { ring = [], covers = [] }, options, outcome, isLast } = progress;
     this.#stage.show(run.last, visibility, { ring, covers });
     const choices: Choice[] = options.map((option) => ({ label: option.label, act: () => this.#take(option) }));
+    if (outcome === "lost") choices.push({ label: "Again", act: () => this.#return(progress.step), isMain: true });
     // After seeing the effect of one option, the student may try the others.
-    if (progress.isReady || progress.canContinue) choices.push(this.#onward());
+    if (progress.isReady || progress.canContinue) {
+      const next = { label: "Continue", act: () => this.#next(), isMain: true };
+      choices.push(isLast ? onward(this.kind, this.number) : next);
+      if (isLast && !(this.#hasGivenUp && this.kind === "puzzle")) finish(this.kind, this.number);
+    }
     this.#say(choices);
   }
 
   #say(choices: readonly Choice[]): void {
-    const { reply, current: { caption, question, manual }, step, lesson: { steps }, canContinue } = this.#progress;
-    const below = question ?? (manual && "Tap a message to deliver it.");
+    const { reply, current: { caption, notes = [], exercise }, step, lesson, canContinue, outcome, run } =
+      this.#progress;
     // Emphasize the feedback, since the student has already read the question.
     const isAnswered = reply !== null && canContinue;
-    const back = button("Back", () => this.#return(step - 1), { class: "quiet" });
+    const quiet = (label: string, act: () => void) => button(label, act, { class: "quiet" });
+    const help = exercise === undefined ? [] : [
+      !this.#hasHint && quiet("Hint", () => this.#hint()),
+      quiet("Show me", () => this.#solve()),
+      quiet("Start again", () => this.#return(step)),
+    ];
     this.#caption.say(
       [
-        reply !== null && !isAnswered && h("p", { class: "reply" }, reply),
-        h("p", { class: isAnswered ? "reply" : null }, caption),
-        isAnswered && h("p", {}, reply),
-        below !== undefined && !isAnswered && h("p", { class: "question" }, below),
+        reply !== null && !isAnswered && paragraph(reply, "reply"),
+        outcome === "lost" && paragraph(`Not this time. ${verdictOf(run.last)}`, "status lost"),
+        paragraph(caption, isAnswered ? "reply" : null),
+        ...isAnswered ? [paragraph(reply, null)] : notes.map((note) => paragraph(note, "question")),
+        exercise !== undefined && (this.#hasHint || outcome === "lost") && paragraph(exercise.hint, "reply"),
       ],
       choices,
-      step > 0 && back,
-      h("span", { class: "count" }, `Step ${step + 1} of ${steps.length}`),
+      step > 0 && quiet("Back", () => this.#return(step - 1)),
+      ...help,
+      this.kind === "puzzle"
+        ? puzzleIndex(this.number)
+        : h("span", { class: "count" }, `Step ${step + 1} of ${lesson.steps.length}`),
     );
-  }
-
-  #onward(): Choice {
-    if (!this.#progress.isLast) return { label: "Continue", act: () => this.#next(), isMain: true };
-    finish("lesson", this.number);
-    const go = (label: string, hash: string) => ({ label, act: () => void (location.hash = hash), isMain: true });
-    if (this.number === LESSONS.length) return go("Now break the rules", "#challenge-1");
-    return go(`Next: lesson ${this.number + 1}`, `#lesson-${this.number + 1}`);
   }
 
   #take(option: Option): void {
@@ -136,22 +160,29 @@ export class LessonView implements View {
     void this.#play();
   }
 
-  /** The student delivers a message. */
-  async #deliver(flight: Flight): Promise<void> {
-    const progress = this.#progress;
-    const { run, current: { manual } } = progress;
-    if (manual === undefined || manual(run.last, run) !== null) return;
-    const before: Moment = run.last;
-    const moment = run.act({ kind: "deliver", letter: flight, again: false });
-    if (moment === null || !await this.#player.play([before, moment], progress.visibility)) return;
-    const outcome = manual(run.last, run);
-    if (outcome === "done") return this.#next();
-    if (outcome === null) return;
-    const { drink } = run.last.decided[0]!;
-    const again = { label: "Again", act: () => this.#return(progress.step), isMain: true };
-    const hint = "Tip: let the other machine ask B before each “accept” arrives.";
-    this.#caption.say([h("p", {}, `This time ${drink} won. Can you stop both?`), h("p", { class: "question" }, hint)], [
-      again,
-    ]);
+  #hint(): void {
+    this.#hasHint = true;
+    this.#updateCaption();
   }
+
+  #solve(): void {
+    this.#hasGivenUp = true;
+    this.#progress.return(this.#progress.step);
+    this.#take({ label: "Show me", play: this.#progress.current.exercise!.solve });
+  }
+
+  /** The student delivers a message. */
+  async #deliver(letter: Flight): Promise<void> {
+    const { run, current: { exercise }, outcome, visibility } = this.#progress;
+    if (exercise === undefined || outcome !== null) return;
+    const moments = [run.last, run.act({ kind: "deliver", letter, again: false })];
+    if (moments[1] && await this.#player.play(moments as Moment[], visibility)) this.#updateCaption();
+  }
+}
+
+/** Renders the markup of a caption or a note. */
+function paragraph(text: string, style: string | null): HTMLElement {
+  const mark = (part: string, at: number): Child =>
+    at % 2 === 0 ? part : h(part.startsWith("*") ? "dfn" : "code", {}, part.slice(1, -1));
+  return h("p", { class: style }, ...text.split(/(\*.+?\*|`.+?`)/).map(mark));
 }

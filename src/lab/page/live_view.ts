@@ -1,15 +1,14 @@
-/// <reference lib="dom" />
 import { LiveCluster } from "../model/live.ts";
 import type { Decided, Moment } from "../model/moment.ts";
 import { Replays } from "../model/replays.ts";
-import { MINIMAL_VISIBILITY } from "../model/visibility.ts";
+import { PAXOS_VISIBILITY } from "../model/visibility.ts";
 import { Caption } from "./caption.ts";
 import { button, fill, h } from "./dom.ts";
 import { Player } from "./player.ts";
 import { Stage } from "./stage.ts";
 import { scene, type View } from "./view.ts";
 
-const VISIBILITY = { ...MINIMAL_VISIBILITY, numbers: true, promises: true, late: true };
+const VISIBILITY = { ...PAXOS_VISIBILITY, late: true };
 /** With a longer backlog, messages are not animated, so that the page keeps up. */
 const MAX_BACKLOG = 12;
 
@@ -29,6 +28,11 @@ function commands(program: string): string {
   ].join("\n");
 }
 
+/** Asks the server for its attached nodes. A folder of static files has none. */
+export async function attachment(): Promise<{ readonly attached: readonly string[]; readonly program?: string }> {
+  return await fetch("live").then((response) => response.json()).catch(() => ({ attached: [] }));
+}
+
 /** Shows real nodes, without controls. */
 export class LiveView implements View {
   readonly element: HTMLElement;
@@ -39,7 +43,7 @@ export class LiveView implements View {
   #replayed: number | null = null;
   #stage = new Stage();
   #player = new Player(this.#stage);
-  #caption = new Caption("What the nodes tell");
+  #caption = new Caption("Node status");
   #side = h("div");
   #chain = h("ol", { class: "chain" });
   #lines = h("ul", { class: "lines" });
@@ -62,13 +66,7 @@ export class LiveView implements View {
 
   /** Only `paxos lab --attach` has nodes. Other pages show the command. */
   async #begin(): Promise<void> {
-    let [attached, program]: [readonly string[], string] = [[], "paxos"];
-    try {
-      const response = await fetch("live");
-      if (response.ok) ({ attached, program = program } = await response.json());
-    } catch {
-      // The page comes from a folder of static files.
-    }
+    const { attached, program = "paxos" } = await attachment();
     if (this.#isOver) return;
     if (attached.length === 0) {
       this.#caption.say([
@@ -90,6 +88,11 @@ export class LiveView implements View {
     attached.forEach((_, index) => {
       const source = new EventSource(`live/${index}`);
       source.addEventListener("message", ({ data }) => this.#take(index, data));
+      // The lab's own server has stopped. It would come back on another port, so retrying is useless.
+      source.addEventListener("error", () => {
+        source.close();
+        this.#take(index, '{"event":"gone"}');
+      });
       this.#sources.push(source);
     });
   }
@@ -154,7 +157,10 @@ export class LiveView implements View {
     if (moment.nodes.size < 2) return;
     this.#stage.show(moment, VISIBILITY);
     const silent = [...moment.nodes.values()].filter(({ isDown }) => isDown).map(({ name }) => name);
-    this.#say(silent.length === 0 ? "All nodes answer." : `No news from ${silent.join(" and ")}.`);
+    const stalled = silent.length * 2 >= moment.nodes.size ? " Without a majority, nothing new can be chosen." : "";
+    const news = silent.length === 0 ? "All nodes answer." : `No news from ${silent.join(" and ")}.${stalled}`;
+    const hasStopped = this.#sources.some(({ readyState }) => readyState === EventSource.CLOSED);
+    this.#say(hasStopped ? "The program that served this page has stopped." : news);
     // Rebuilding unchanged buttons would lose the keyboard focus.
     const key = moment.decided.map(({ instanceNumber }) => instanceNumber).join();
     if (this.#chain.dataset.key !== key) {

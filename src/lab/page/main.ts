@@ -1,17 +1,17 @@
-/// <reference lib="dom" />
 /**
- * The page. Every lesson, challenge and run has its own address.
+ * The page. Every lesson, puzzle and run has its own address.
  *
  * @module
  */
-import { CHALLENGES } from "../challenges/challenge.ts";
+import { CHALLENGES } from "../lessons/challenges.ts";
 import { LESSONS } from "../lessons/index.ts";
-import { ChallengeView } from "./challenge_view.ts";
 import { h } from "./dom.ts";
 import { HomeView } from "./home_view.ts";
+import { keepFocus } from "./keys.ts";
 import { LessonView } from "./lesson_view.ts";
 import { LiveView } from "./live_view.ts";
 import { MakeView } from "./make_view.ts";
+import { MOVED } from "./places.ts";
 import { PlayView } from "./play_view.ts";
 import { decodeMoves, decodeRun, playMoves } from "../link.ts";
 import { PUZZLES } from "../puzzles/puzzles.ts";
@@ -27,10 +27,13 @@ async function viewFor(hash: string): Promise<View> {
   if (hash === "#make") return new MakeView();
   const [, kind, text = ""] = /^#(play|run|moves|puzzle)=(.*)$/.exec(hash) ?? [];
   if (kind !== undefined) return await shared(kind, text);
-  const [, place = "", number = ""] = /^#(lesson|challenge|puzzle)-(\d+)$/.exec(hash) ?? [];
-  if (place === "puzzle" && PUZZLES[Number(number) - 1]) return new PuzzleView(Number(number));
-  if (place === "lesson" && LESSONS[Number(number) - 1]) return new LessonView(Number(number));
-  if (place === "challenge" && CHALLENGES[Number(number) - 1]) return new ChallengeView(Number(number));
+  const [, place, name] = /^#(lesson|puzzle)-(\w+)$/.exec(MOVED.get(hash) ?? hash) ?? [];
+  const number = Number(name);
+  const lesson = LESSONS.find(({ id }) => id === name) ?? LESSONS[number - 1];
+  const challenge = CHALLENGES[number - PUZZLES.length - 1];
+  if (place === "lesson" && lesson) return new LessonView(lesson, "lesson", LESSONS.indexOf(lesson) + 1);
+  if (place === "puzzle" && challenge) return new LessonView(challenge, "puzzle", number);
+  if (place === "puzzle" && PUZZLES[number - 1]) return new PuzzleView(number);
   return new HomeView();
 }
 
@@ -65,5 +68,6 @@ async function show(): Promise<void> {
   if (!isFirst) heading.focus({ preventScroll: true });
 }
 
+keepFocus();
 addEventListener("hashchange", () => void show());
 void show();

@@ -1,5 +1,3 @@
-/// <reference lib="dom" />
-import { CHALLENGES } from "../challenges/challenge.ts";
 import type { Branches } from "../model/branches.ts";
 import { openTrace, stormRun, traceOf } from "../model/recordings.ts";
 import { Run } from "../model/run.ts";
@@ -8,14 +6,13 @@ import { DEFAULT_START, type Start } from "../model/start.ts";
 import { testOf } from "../model/test_export.ts";
 import { BUGS } from "../../sim/bugs/index.ts";
 import type { Playback } from "./playback.ts";
-import { drawDiagram } from "./diagram.ts";
-import { button, type Child, fill, h } from "./dom.ts";
+import { button, type Child, download, fill, h } from "./dom.ts";
 import type { Player } from "./player.ts";
 import { encodeRun } from "../link.ts";
+import { ruleOf, TAUGHT_RULES } from "../rules.ts";
 
 /** The part of `PlayView` that the panel controls. */
 interface FreePlay {
-  again: boolean;
   visibility: Visibility;
   readonly branches: Branches;
   readonly playback: Playback;
@@ -29,12 +26,7 @@ interface FreePlay {
 /** The advanced functions of free play. */
 export class MorePanel {
   readonly element: HTMLDetailsElement;
-  #rule = h(
-    "select",
-    { onchange: () => this.#switchRule() },
-    h("option", { value: "" }, "All rules are on"),
-    ...rules(),
-  );
+  #rule = h("select", { onchange: () => this.#switchRule() });
   #nodes = h("select", {}, ...[2, 3, 4, 5, 6, 7].map((count) => h("option", { selected: count === 3 }, String(count))));
   #master = h("input", { type: "checkbox" });
   #byHand = h("input", { type: "checkbox" });
@@ -42,7 +34,6 @@ export class MorePanel {
   #seed = h("input", { type: "number", min: 0, value: 1 });
   #storm = h("input", { type: "number", min: 0, value: 0 });
   #chain = h("ol", { class: "chain" });
-  #diagram = h("div");
   #branches = h("div", { class: "buttons" });
 
   constructor(readonly view: FreePlay) {
@@ -51,29 +42,24 @@ export class MorePanel {
       "details",
       { class: "more", ontoggle: () => this.render() },
       h("summary", {}, "More"),
-      part("Rules", label("Switch a rule off; the same acts are played again", this.#rule)),
+      part("Rules", label("Switch a rule off; your moves are replayed", this.#rule)),
       part(
         "Machines",
         label("How many", this.#nodes),
         label("With a master", this.#master),
         label("I deliver the messages", this.#byHand),
         label("Slow disks", this.#slowDisks),
-        label("Chance", this.#seed),
-        button("Begin anew", () => this.#begin()),
+        label("Seed", this.#seed),
+        button("Restart", () => this.#begin()),
       ),
       part(
         "What is shown",
         this.#option("Disks", (isOn) => this.#see({ disks: isOn })),
         this.#option("Housekeeping messages", (isOn) => this.#see({ housekeeping: isOn })),
         this.#option("Faster", (isOn) => void (view.player.pace = isOn ? 5 : 1)),
-        this.#option("Later drinks replace the first", (isOn) => {
-          view.again = isOn;
-          this.#see({ chain: isOn });
-        }),
       ),
       part("Chain", this.#chain),
-      part("Messages", this.#diagram),
-      part("Futures", this.#branches),
+      part("Branches", this.#branches),
       part(
         "Storm",
         label("Number, as in paxos sim --seed", this.#storm),
@@ -82,8 +68,8 @@ export class MorePanel {
       part(
         "Keep",
         button("Copy a link to this run", () => void this.#share()),
-        button("Save as a test", () => this.#save("run_test.ts", testOf(view.playback.run, view.playback.index))),
-        button("Save as a trace", () => this.#save("run.jsonl", traceOf(view.playback.run))),
+        button("Save as a test", () => download("run_test.ts", testOf(view.playback.run, view.playback.index))),
+        button("Save as a trace", () => download("run.jsonl", traceOf(view.playback.run))),
         label("Open a trace of paxos sim or paxos check", file),
       ),
     );
@@ -91,19 +77,22 @@ export class MorePanel {
 
   render(): void {
     if (!this.element.open) return;
-    const { branches, playback: { run, index, moment }, visibility } = this.view;
+    const { branches, playback: { run, moment } } = this.view;
+    // A link or a trace may lack a rule that no lesson teaches.
+    const rules = new Set([null, ...TAUGHT_RULES.keys(), run.start.rule]);
+    const offered = new Set([...this.#rule.options].map(({ value }) => value || null));
+    this.#rule.append(...[...rules.difference(offered)].map(ruleOption));
     this.#rule.value = run.start.rule ?? "";
     const decided = moment.decided.map(({ instanceNumber, text, majority }) =>
       h("li", { value: instanceNumber }, h("b", {}, text || "nothing"), ` by ${majority.join(", ")}`)
     );
     fill(this.#chain, ...(decided.length > 0 ? decided : [h("li", { class: "none" }, "Nothing is decided yet.")]));
-    fill(this.#diagram, drawDiagram(run.moments.slice(0, index + 1), visibility));
-    const futures = branches.all.map((branch, number) =>
+    const buttons = branches.all.map((branch, number) =>
       button(`${number + 1}. ${branch.title}`, () => this.view.open(branch.run, branch.title), {
         "aria-pressed": branch === branches.current ? "true" : "false",
       })
     );
-    fill(this.#branches, ...futures);
+    fill(this.#branches, ...buttons);
   }
 
   #option(text: string, change: (isOn: boolean) => void): HTMLElement {
@@ -111,7 +100,7 @@ export class MorePanel {
     return label(text, box);
   }
 
-  #see(change: Partial<Visibility>): void {
+  #see(change: Visibility): void {
     this.view.visibility = this.view.playback.visibility = { ...this.view.visibility, ...change };
     this.view.render();
   }
@@ -144,6 +133,7 @@ export class MorePanel {
   #showStorm(): void {
     const [seed, rule] = [Number(this.#storm.value), this.#rule.value || null];
     this.view.open(stormRun(seed, rule, this.#master.checked), `storm ${seed}`, 0);
+    this.view.play();
   }
 
   async #share(): Promise<void> {
@@ -155,12 +145,6 @@ export class MorePanel {
     } catch {
       this.view.notice("The address of this page shows this moment now: copy it from there.");
     }
-  }
-
-  #save(name: string, text: string): void {
-    const url = URL.createObjectURL(new Blob([text]));
-    h("a", { href: url, download: name }).click();
-    setTimeout(() => URL.revokeObjectURL(url));
   }
 
   async #open(file: HTMLInputElement): Promise<void> {
@@ -183,13 +167,6 @@ function label(text: string, input: HTMLElement): HTMLLabelElement {
   return h("label", {}, isBox ? input : text, isBox ? text : input);
 }
 
-/** The rules from the challenges come first. */
-function rules(): HTMLElement[] {
-  const first = CHALLENGES.map(({ start }) => start.rule);
-  const group = (title: string, bugs: typeof BUGS) =>
-    h("optgroup", { label: title }, ...bugs.map(({ name, rule }) => h("option", { value: name }, `Off: ${rule}`)));
-  return [
-    group("The rules of the challenges", first.map((name) => BUGS.find((bug) => bug.name === name)!)),
-    group("Other rules", BUGS.filter(({ name }) => !first.includes(name))),
-  ];
+function ruleOption(bug: string | null): HTMLElement {
+  return h("option", { value: bug ?? "" }, bug === null ? "All rules are on" : `Off: ${ruleOf(bug)}`);
 }

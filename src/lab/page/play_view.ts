@@ -1,13 +1,13 @@
-/// <reference lib="dom" />
 import { submit } from "../model/actions.ts";
 import { Branches } from "../model/branches.ts";
 import type { Moment } from "../model/moment.ts";
 import { Run } from "../model/run.ts";
-import { MINIMAL_VISIBILITY, type Visibility } from "../model/visibility.ts";
+import { PAXOS_VISIBILITY, type Visibility } from "../model/visibility.ts";
 import { DEFAULT_START } from "../model/start.ts";
 import { verdictOf } from "../model/verdict.ts";
 import { Caption } from "./caption.ts";
 import { Playback } from "./playback.ts";
+import { Diagram } from "./diagram.ts";
 import { button, h, set } from "./dom.ts";
 import { MorePanel } from "./more_panel.ts";
 import { Player } from "./player.ts";
@@ -15,15 +15,13 @@ import { actionsFor, explain, type Selection } from "./selection.ts";
 import { Stage } from "./stage.ts";
 import { scene, type View } from "./view.ts";
 
-const DRINKS = ["tea", "coffee", "cake"];
+const DRINKS = ["tea", "coffee", "juice"];
 
 /** Free play: a cluster, a timeline, and advanced functions behind "More". */
 export class PlayView implements View {
   readonly element: HTMLElement;
   readonly title = "Free play";
-  visibility: Visibility = { ...MINIMAL_VISIBILITY, numbers: true, promises: true };
-  /** Whether a later value may replace the first one. */
-  again = false;
+  visibility: Visibility = { ...PAXOS_VISIBILITY, chain: true };
   readonly branches: Branches;
   readonly playback: Playback;
   readonly player: Player;
@@ -45,6 +43,7 @@ export class PlayView implements View {
     "aria-label": "Time",
     oninput: () => this.goTo(Number(this.#slider.value)),
   });
+  #diagram = new Diagram();
   #more = new MorePanel(this);
 
   /** Starts with this run, or with three normal nodes. */
@@ -76,7 +75,7 @@ export class PlayView implements View {
       h("div", { class: "bar" }, order, time),
     );
     this.element.classList.add("play");
-    this.element.append(this.#more.element);
+    this.element.append(this.#diagram.element, this.#more.element);
     this.render();
     if (run.last.index === 0) this.play();
   }
@@ -90,11 +89,13 @@ export class PlayView implements View {
     const { playback: { moment, run, isPlaying, index }, visibility } = this;
     const selection = this.#selection;
     this.#stage.selected = selection.kind === "node" ? selection.name : null;
-    if (!isPlaying) this.#stage.show(moment, visibility);
+    this.#submit.textContent = `Tell ${this.#stage.selected ?? "A"}`;
+    if (!isPlaying || run.isIdle) this.#stage.show(moment, visibility);
     set(this.#slider, { max: run.last.index });
     this.#slider.value = String(index);
     this.#pause.textContent = isPlaying ? "Pause" : "Play";
     this.#updateCaption(moment);
+    this.#diagram.show(run.moments.slice(0, index + 1), visibility);
     this.#more.render();
   }
 
@@ -103,7 +104,7 @@ export class PlayView implements View {
     const { playback: { run } } = this;
     const selection = this.#selection;
     const actions = actionsFor(selection, moment).map(({ label, act }) => ({ label, act: () => this.act(label, act) }));
-    const full = run.isFull ? "This run is as long as the page can show. Begin anew behind “More”." : null;
+    const full = run.isFull ? "This run is as long as the page can show. Restart it under “More”." : null;
     const key = [
       verdictOf(moment),
       this.#notice ?? full ?? explain(selection, moment),
@@ -144,6 +145,7 @@ export class PlayView implements View {
     else this.branches.current = this.branches.all.find((branch) => branch.run === run)!;
     this.playback.run = run;
     this.playback.index = index;
+    scrollTo(0, 0);
     if (this.#selection.kind !== "node" || !run.last.nodes.has(this.#selection.name)) {
       this.#selection = { kind: "node", name: "A" };
     }
@@ -181,20 +183,13 @@ export class PlayView implements View {
     if (selection.kind === "flight") this.playback.stop();
     this.#selection = selection;
     this.#notice = null;
-    if (selection.kind === "node") this.#submit.textContent = `Tell ${selection.name}`;
     this.render();
   }
 
   #order(): void {
     const name = this.#selection.kind === "node" ? this.#selection.name : "A";
     const drink = this.#drink.value.trim() || DRINKS[0]!;
-    const known = this.playback.moment.nodes.get(name)!.drink;
-    if (!this.again && known !== null && known.chosenBy !== null) {
-      return this.notice(
-        `${name} answers: ${known.value} is chosen already. “More” has a switch to let later drinks replace it.`,
-      );
-    }
-    this.act(`Tell ${name}: ${drink}`, (run) => void submit(run, name, drink, this.again));
+    this.act(`Tell ${name}: ${drink}`, (run) => void submit(run, name, drink, true));
     this.#drink.value = DRINKS[(DRINKS.indexOf(drink) + 1) % DRINKS.length]!;
   }
 }

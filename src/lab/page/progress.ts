@@ -17,7 +17,7 @@ export function remember(key: string, text: string): void {
   }
 }
 
-/** Returns the numbers of the lessons, challenges or puzzles that are finished. */
+/** Returns the numbers of the lessons or puzzles that are finished. */
 export function finished(what: string): ReadonlySet<number> {
   return new Set((recall(`${what}s-done`) ?? "").split(" ").map(Number).filter((number) => number > 0));
 }

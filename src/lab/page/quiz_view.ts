@@ -1,13 +1,12 @@
-/// <reference lib="dom" />
 import { verdictOf } from "../model/verdict.ts";
 import { Board, shownFrom } from "../puzzles/board.ts";
 import { momentOf, playOn, type Question, QUESTIONS, RIGHT_ANSWERS } from "../puzzles/questions.ts";
-import { Caption } from "./caption.ts";
+import { Caption, goTo } from "./caption.ts";
 import { h } from "./dom.ts";
 import { listen } from "./keys.ts";
 import { Player } from "./player.ts";
 import { Stage } from "./stage.ts";
-import { BOARD_VISIBILITY } from "./puzzle_view.ts";
+import { BOARD_VISIBILITY } from "./board_view.ts";
 import { scene, type View } from "./view.ts";
 
 /** The final quiz, in which the player decides what each node does. */
@@ -44,7 +43,7 @@ export class QuizView implements View {
     const answers = shuffle([right, wrong]);
     this.#caption.say(
       [
-        h("p", { class: "reply" }, "Somebody attacks these machines. You answer for them."),
+        h("p", { class: "reply" }, "Somebody attacks these machines. Decide what each machine does."),
         h("p", {}, text),
       ],
       answers.map((label) => ({ label, act: () => void this.#answer(question, label === right) })),
@@ -89,10 +88,7 @@ export class QuizView implements View {
             "No machines disagree in any. (B may restart once, and machines may ask again twice.)",
         ),
       ],
-      [
-        { label: "More puzzles", act: () => void (location.hash = "#puzzle-7"), isMain: true },
-        { label: "Make your own", act: () => void (location.hash = "#make") },
-      ],
+      [goTo("Make your own puzzle", "#make"), { ...goTo("Free play", "#play"), isMain: false }],
     );
   }
 }

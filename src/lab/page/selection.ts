@@ -37,7 +37,7 @@ export function actionsFor(selection: Selection, moment: Moment): Action[] {
   return [
     action("Deliver it now", { kind: "deliver", letter, again: false }),
     action("Deliver a copy", { kind: "deliver", letter, again: true }),
-    action("Lose it", { kind: "drop", letter }),
+    action("Lose it", { kind: "lose", letter }),
     isHeld ? action("Let it go", { kind: "release", letter }) : action("Hold it back", { kind: "hold", letter }),
   ];
 }

@@ -1,11 +1,11 @@
-/// <reference lib="dom" />
 import { disagreement } from "../model/actions.ts";
 import type { Flight, Moment } from "../model/moment.ts";
 import { colourOf, isSeen, labelOf, seenFlights, type Visibility } from "../model/visibility.ts";
 import { Card } from "./card.ts";
 import { colourOfValue } from "./colours.ts";
-import { fill, h, s } from "./dom.ts";
-import { isTall, type Lane, laneOf, type Layout, middleOf, placeNodes, type Point, type Size } from "./geometry.ts";
+import { fill, h, put, s } from "./dom.ts";
+import type { Box, Lane, Layout, Point, Size } from "./geometry.ts";
+import { isTall, laneOf, middleOf, nearestFree, overlap, placeNodes } from "./geometry.ts";
 import { Bands } from "./bands.ts";
 
 /** Click handlers. Elements without a handler are not rendered as buttons. */
@@ -24,14 +24,11 @@ export interface Emphasis {
   readonly isOver?: boolean;
 }
 
-/** How much further a message may start, in its own lengths. */
-const FURTHER = [0, 0.4, 0.8, 1.2];
-
 /** The nodes, links and messages of one moment. */
 export class Stage {
   readonly element: HTMLElement;
-  /** The selected node. */
-  selected: string | null = null;
+  /** The selected node, in a view that has a selection. */
+  selected?: string | null;
   /** Whether to show a disagreement immediately, and not only when the caption mentions it. */
   marksDisagreement = true;
   #svg = s("svg", { "aria-hidden": "true" });
@@ -107,10 +104,10 @@ export class Stage {
     const { covers = [], isOver = false } = this.#emphasis;
     const { classList } = this.element;
     classList.toggle("plain", !visibility.promises);
-    classList.toggle("disks", visibility.disks);
-    classList.toggle("has-chain", visibility.chain);
+    classList.toggle("disks", visibility.disks === true);
+    classList.toggle("has-chain", visibility.chain === true);
     classList.toggle("two", names.length === 2);
-    classList.toggle("many", names.length > 4);
+    classList.toggle("many", names.length > 3);
     const style = getComputedStyle(this.element);
     const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
     const size = (name: string) => parseFloat(style.getPropertyValue(name)) * rem;
@@ -122,11 +119,18 @@ export class Stage {
       card.render(moment.nodes.get(name)!, visibility, moment, covers.includes(name));
       put(card.element, this.#places.get(name)!);
     }
+    const cards = places.map((place) => ({ ...place, ...this.#card }));
+    const flights = (isOver ? [] : seenFlights(moment, visibility))
+      .filter(({ from, to }) => !covers.includes(from) && !covers.includes(to));
+    const messages = this.#drawMessages(flights, moment, cards, { width, height });
     const majorities = moment.majorities.filter(({ members }) => !members.some((name) => covers.includes(name)));
-    this.#bands.draw(majorities, this.#places, size("--road"), { width, height });
+    this.#bands.draw(majorities, this.#places, size("--road"), (wanted) => {
+      const box = nearestFree(wanted, cards, { width, height });
+      if (box !== null) cards.push(box);
+      // A label gives way to a message, because moving would make it jump around.
+      return box && messages.some((message) => overlap(message, box)) ? null : box;
+    });
     this.#drawWires(moment);
-    const flights = isOver ? [] : seenFlights(moment, visibility);
-    this.#drawMessages(flights.filter(({ from, to }) => !covers.includes(from) && !covers.includes(to)), moment);
     this.#drawDisagreement(moment);
     this.#drawRings();
   }
@@ -162,35 +166,23 @@ export class Stage {
     return [line, s("line", { class: "wire-hit", ...ends, onclick: () => this.taps.wire!(a, b) })];
   }
 
-  #drawMessages(flights: readonly Flight[], { held }: Moment): void {
-    const orders = new Map<string, number>();
+  /** Returns the space that the messages take. */
+  #drawMessages(flights: readonly Flight[], { held }: Moment, cards: readonly Box[], stage: Size): Box[] {
     const messages = new Map<number, HTMLElement>();
-    const places: Point[] = [];
+    const boxes: Box[] = [];
     for (const flight of flights) {
-      const wire = `${flight.from}>${flight.to}`;
-      const order = orders.get(wire) ?? 0;
-      orders.set(wire, order + 1);
-      const message = this.#messages.get(flight.id) ?? this.#createMessage(flight);
+      const message = this.#messages.get(flight.id) ?? this.element.appendChild(this.#createMessage(flight));
       messages.set(flight.id, message);
       message.classList.toggle("held", held.has(flight.id));
-      const lane = this.#lane(flight);
-      // Messages of two links may begin at the same corner.
-      const place = FURTHER.map((further) =>
-        lane.place(order + further)
-      ).find((place) => this.#isFree(place, places)) ??
-        lane.place(order);
-      places.push(place);
-      put(message, place);
-      if (message.parentElement === null) this.element.append(message);
+      const wanted = { ...this.#lane(flight).start, width: message.offsetWidth, height: message.offsetHeight };
+      const box = nearestFree(wanted, [...cards, ...boxes], stage);
+      if (box !== null) boxes.push(box);
+      put(message, wanted);
+      put(message, box);
     }
     for (const [id, message] of this.#messages) if (!messages.has(id)) message.remove();
     this.#messages = messages;
-    this.#bands.avoid(places, this.#message);
-  }
-
-  #isFree({ x, y }: Point, places: readonly Point[]): boolean {
-    const { width, height } = this.#message;
-    return places.every((place) => Math.abs(place.x - x) >= width || Math.abs(place.y - y) >= height);
+    return boxes;
   }
 
   #createMessage(flight: Flight): HTMLElement {
@@ -207,9 +199,9 @@ export class Stage {
       h("span", { class: "unseen" }, `from ${from} to ${to}: `),
       h("b", {}, kind),
       " ",
-      about !== "" && h("span", {}, about.replaceAll(" ", "\u00a0")),
+      about !== "" && h("span", {}, about),
       " ",
-      h("i", { "aria-hidden": "true" }, `→\u00a0${to}`),
+      h("i", { "aria-hidden": "true" }, `${from}\u2060→\u2060${to}`),
     ];
     const { flight: tap } = this.taps;
     if (tap === undefined) return h("div", props, ...text);
@@ -229,7 +221,7 @@ export class Stage {
   #drawRings(): void {
     const { ring = [] } = this.#emphasis;
     for (const [name, { element }] of this.#cards) {
-      element.classList.toggle("selected", name === this.selected);
+      if (this.selected !== undefined) element.ariaPressed = String(name === this.selected);
       element.classList.toggle("ring", ring.includes(name));
       for (const part of ["yes", "disk", "promised"]) {
         element.classList.toggle(`ring-${part}`, ring.includes(`${part} ${name}`));
@@ -249,9 +241,4 @@ export function isVisible(moment: Moment, before: Moment, visibility: Visibility
 
 function keyOf(flight: Flight, visibility: Visibility): string {
   return `${flight.from}>${flight.to} ${labelOf(flight, visibility).join(" ")}`;
-}
-
-function put(element: HTMLElement, { x, y }: Point): void {
-  element.style.setProperty("--x", `${Math.round(x)}px`);
-  element.style.setProperty("--y", `${Math.round(y)}px`);
 }

@@ -1,4 +1,3 @@
-/// <reference lib="dom" />
 import { type Child, h } from "./dom.ts";
 
 /** The content of the page at one address. */
@@ -11,13 +10,31 @@ export interface View {
 }
 
 /** Lays out a view with the caption on one side and the stage on the other. */
-export function scene(place: string, title: string, caption: HTMLElement, ...machines: Child[]): HTMLElement {
+export function scene(
+  place: string,
+  title: string,
+  caption: HTMLElement,
+  stage: Child,
+  ...below: Child[]
+): HTMLElement {
   const [name = "", ...rest] = place.split(/(?= of )/);
   const heading = h("h1", {}, place !== "" && h("span", {}, name, h("i", {}, ...rest)), place !== "" && " ", title);
   return h(
     "main",
     { class: "scene" },
     h("div", { class: "words" }, heading, caption),
-    h("div", { class: "side" }, ...machines),
+    h("div", { class: "side" }, stage, legend(), ...below),
+  );
+}
+
+/** Explains the three states that a card can show. */
+function legend(): HTMLElement {
+  const item = (state: string, text: string) => h("li", { class: state }, h("b", {}, state), ` ${text}`);
+  return h(
+    "ul",
+    { class: "legend", "aria-label": "Legend" },
+    item("promised", "refuses older IDs"),
+    item("accepted", "its own vote"),
+    item("chosen", "knows that a majority voted"),
   );
 }

@@ -1,8 +1,7 @@
-/// <reference lib="dom" />
 import { disagreement, masters } from "../model/actions.ts";
 import type { Moment } from "../model/moment.ts";
 import type { Run } from "../model/run.ts";
-import { MINIMAL_VISIBILITY, type Visibility } from "../model/visibility.ts";
+import { PAXOS_VISIBILITY, type Visibility } from "../model/visibility.ts";
 import { verdictOf } from "../model/verdict.ts";
 import { encodeRun } from "../link.ts";
 import { shownFrom } from "../puzzles/board.ts";
@@ -29,13 +28,7 @@ export class WatchView implements View {
   /** `isLine` arranges the nodes as in a puzzle. */
   constructor(run: Run, isLine = false) {
     this.#run = showEnd(run);
-    this.#visibility = {
-      ...MINIMAL_VISIBILITY,
-      numbers: true,
-      promises: true,
-      late: !run.isRecorded,
-      disks: run.start.slowDisks,
-    };
+    this.#visibility = { ...PAXOS_VISIBILITY, late: !run.isRecorded, disks: run.start.slowDisks };
     this.#stage = new Stage({}, isLine ? "line" : "ring");
     this.#player = new Player(this.#stage);
     this.element = scene("", this.title, this.#caption.element, this.#stage.element);

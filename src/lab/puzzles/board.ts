@@ -1,5 +1,5 @@
 // Keeps a puzzle's displayed run in step with its position in the search graph.
-import { cut, deliver, retryNow, submit, switchOff, switchOn } from "../model/actions.ts";
+import { cut, deliver, dropAll, retryNow, submit, switchOff, switchOn } from "../model/actions.ts";
 import type { Flight, Moment } from "../model/moment.ts";
 import { Run } from "../model/run.ts";
 import { DEFAULT_START, scheduleOf, subjectOf } from "../model/start.ts";
@@ -137,8 +137,5 @@ export function perform(run: Run, code: string): void {
 /** Leaves only the newest message of each kind, as in the search. */
 function dropSuperseded(run: Run): void {
   const newest = new Map(run.last.flights.map((flight) => [codeOfFlight(flight), flight.id]));
-  for (const flight of run.last.flights) {
-    const code = codeOfFlight(flight);
-    if (code === null || newest.get(code) !== flight.id) run.act({ kind: "drop", letter: flight });
-  }
+  dropAll(run, (flight) => codeOfFlight(flight) === null || newest.get(codeOfFlight(flight)) !== flight.id);
 }

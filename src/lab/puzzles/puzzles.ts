@@ -1,4 +1,4 @@
-// Break Paxos: twelve positions, each with a missing rule. `tests/lab/puzzles_test.ts` searches all their positions.
+// Break Paxos: positions, each with a missing rule. `tests/lab/puzzles_test.ts` searches all their positions.
 import type { Limits } from "./graph.ts";
 
 /** A disabled protocol rule, described for the player. */
@@ -10,6 +10,8 @@ export interface MissingRule {
   /** The correct behaviour. */
   readonly rule: string;
   readonly hint: string;
+  /** Why the attack works. */
+  readonly harm: string;
   /** The restart move that the attack needs, if any. */
   readonly restarts?: "B×" | "B∅";
 }
@@ -26,18 +28,21 @@ export interface Puzzle {
 export const MISSING_RULES = {
   duplicate: {
     bug: "duplicate-counts-twice",
+    harm: "One machine passed for a majority of promises, so nobody could report the chosen drink.",
     text: "A machine that asks again counts its own yes again.",
     rule: "Each machine has one vote.",
     hint: "A machine that asks again needs nobody else’s promise.",
   },
   stale: {
     bug: "stale-promise-counts",
+    harm: "The old promise said nothing of what B had accepted since.",
     text: "Promises for older numbers count too.",
     rule: "A promise counts for its own number only.",
     hint: "Keep a promise from before B has accepted anything, and use it for a newer number.",
   },
   forget: {
     bug: "forget-disk",
+    harm: "Two majorities shared only B, and B had forgotten its part in the first.",
     text: "B forgets everything when it restarts.",
     rule: "What a machine has promised and accepted survives a restart.",
     hint: "Look at what B knew before its restart, and who still relies on it.",
@@ -45,6 +50,7 @@ export const MISSING_RULES = {
   },
   copy: {
     bug: "starts-from-copy",
+    harm: "The copy lacked B’s vote, so the second majority knew nothing of the first.",
     text: "Without its disk, B starts from a copy of A’s.",
     rule: "A machine that has lost its disk has no vote until the others admit it again.",
     hint: "A’s disk knows nothing of coffee. So let B lose its disk after coffee is chosen.",
@@ -52,6 +58,7 @@ export const MISSING_RULES = {
   },
   unsaved: {
     bug: "accept-promise-not-saved",
+    harm: "Without its promise, B let an older proposal replace a newer one.",
     text: "After accepting, B forgets its promise when it restarts.",
     rule: "What a machine has promised and accepted survives a restart.",
     hint: "After B’s restart an older “accept” is as good as a newer one. Keep one until then.",
@@ -59,25 +66,35 @@ export const MISSING_RULES = {
   },
   ignored: {
     bug: "promise-ignored",
+    harm: "The newer proposer relied on B’s promise that the older one could no longer win.",
     text: "B accepts whatever it is asked to.",
     rule: "A machine accepts nothing older than its promise.",
     hint: "Both “accept” messages must be on their way before B has accepted anything.",
   },
   selfish: {
     bug: "own-value-wins",
+    harm: "B reported the chosen drink, and the proposer overwrote it anyway.",
     text: "Proposers ignore what promises report.",
     rule: "A proposer that hears of an accepted drink must propose that one.",
     hint: "First let one drink be chosen. Then let the other machine ask for promises.",
   },
   first: {
     bug: "first-accepted-wins",
+    harm: "The older report was a failed attempt. The newer one was the chosen drink.",
     text: "A proposer adopts the first report, not the newest.",
     rule: "Of several reports, the one with the highest number counts.",
     hint: "A hears itself first. So A must have accepted tea before B reports coffee.",
   },
+  alone: {
+    bug: "quorum-minus-one",
+    harm: "Two quorums of one need not share a machine.",
+    text: "Nobody waits for a second yes.",
+    rule: "A decision needs a majority.",
+    hint: "Deliver nothing.",
+  },
 } as const satisfies Record<string, MissingRule>;
 
-const { duplicate, stale, forget, copy, unsaved, ignored, selfish, first } = MISSING_RULES;
+const { duplicate, stale, forget, copy, unsaved, ignored, selfish, first, alone } = MISSING_RULES;
 
 export const PUZZLES: readonly Puzzle[] = [
   { missing: duplicate, before: "", attack: "A1 C1 A+ A4 A5 C+ C4 C5" },
@@ -92,6 +109,7 @@ export const PUZZLES: readonly Puzzle[] = [
   { missing: selfish, before: "A1 C1 C2 A2 C3 A! A+ A2", attack: "C4 A3 C! A4 A5 C+ C2 C3 C4 C5" },
   { missing: stale, before: "A1 A2 C1 C2", attack: "C3 C4 C5 A+ A2 A! A+ A3 A4 A5" },
   { missing: first, before: "A1 A2 A3", attack: "C1 C2 A4 C3 A! C4 C5 A+ A2 A3 A4 A5" },
+  { missing: alone, before: "", attack: "A1 C1" },
 ];
 
 /** Maximum number of retries in a puzzle. */

@@ -26,7 +26,7 @@ export interface Question {
 export const QUESTIONS: readonly Question[] = [
   {
     text: "A wants tea, and has one yes: its own. What does it do?",
-    right: "Ask on",
+    right: "Keep asking",
     wrong: "Say that tea is chosen",
     reason: "One machine is no majority.",
     before: "A1",

@@ -1,0 +1,49 @@
+// One complete round, in the terms of Paxos Made Simple.
+import { deliver, submit } from "../model/actions.ts";
+import { ask, type Lesson } from "./lesson.ts";
+
+export const WHOLE_ROUND: Lesson = {
+  id: "round",
+  title: "One complete round",
+  visibility: { numbers: true, promises: true, late: true },
+  hasDiagram: true,
+  steps: [{
+    caption: "You know all the rules. Here they work together, and nothing is lost. A client asks A for tea.",
+    notes: ["A is the proposer, and all three are acceptors. A’s messages to itself are not drawn."],
+    start: { byHand: true },
+    play: (run) => submit(run, "A", "tea"),
+  }, {
+    caption: "*Phase 1.* A sends prepare with a new proposal ID. Each acceptor saves its promise, then answers.",
+    notes: ["The sequence diagram lists the messages as they arrive. Time runs down."],
+    announces: true,
+    play: (run) => deliver(run, "A>B prepare", "A>C prepare"),
+  }, {
+    caption: "*Phase 2.* A quorum has promised, and reports no value to adopt. So A sends “accept tea”.",
+    notes: ["A’s own promise and B’s are enough. C’s changes nothing."],
+    play: (run) => deliver(run, "B>A promise", "C>A promise"),
+  }, {
+    caption: "A and B have accepted tea, but neither has heard the other’s vote. Is tea chosen?",
+    play: (run) => deliver(run, "A>B accept"),
+    options: ask(
+      ["Yes", "Right: a value is chosen once a quorum has accepted it, even if nobody knows."],
+      ["Not yet", "It is: a value is chosen once a quorum has accepted it, even if nobody knows."],
+    ),
+  }, {
+    caption: "Each acceptor sends its vote to every *learner*. A learner that counts a quorum knows the value.",
+    notes: ["Every machine is a learner too. Faint arrows are messages that the stage leaves out."],
+    announces: true,
+    play: (run) => {
+      deliver(run, "A>C accept", "B>A accepted", "C>A accepted");
+      deliver(run, "A>B accepted", "A>C accepted", "B>C accepted", "C>B accepted");
+    },
+  }, {
+    caption: "That is Paxos: two round trips choose one value.",
+    notes: [
+      "*Phase 1:* a proposer collects promises from a quorum of acceptors.",
+      "*Phase 2:* it proposes the reported value with the highest ID, or else its own.",
+      "*Safety:* quorums overlap, and acceptors keep their promises. So only one value is ever chosen.",
+      "*Liveness:* it finishes if a quorum answers and one proposer is left alone for long enough.",
+      "You can now read section 2 of Lamport’s “Paxos Made Simple”. It calls a proposal ID a proposal number.",
+    ],
+  }],
+};

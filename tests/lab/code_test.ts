@@ -1,0 +1,46 @@
+// The ways from the lab into the code: the excerpts and the starter file.
+import { extractExcerpts } from "../../src/lab/excerpts.ts";
+import { LESSONS } from "../../src/lab/lessons/index.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
+import { paxos } from "../cli/fake_terminal.ts";
+import { longTest, systemTest } from "../permissions.ts";
+
+const read = (path: string) => Deno.readTextFileSync(new URL(`../../${path}`, import.meta.url));
+
+systemTest("every lesson has excerpts, and each is a few whole lines of its file", () => {
+  const excerpts = extractExcerpts(read);
+  assertEquals(Object.keys(excerpts), LESSONS.map(({ id }) => id));
+  for (const { path, line, text } of Object.values(excerpts).flat()) {
+    const lines = text.trimEnd().split("\n").map((code) => code.trim());
+    assertEquals(lines, read(path).split("\n").slice(line - 1, line - 1 + lines.length).map((code) => code.trim()));
+    assert(lines.length >= 3 && lines.length <= 35 && lines.at(-1) === "}", `${path}:${line}`);
+  }
+  assertMatch(excerpts.promises![0]!.text, /^\/\*\* .*\nreceivePrepare\(/);
+});
+
+systemTest("a renamed method fails the build of the page", () => {
+  const renamed = (path: string) => read(path).replaceAll("safeValue", "pickValue");
+  assertThrows(() => extractExcerpts(renamed), Error, "src/paxos/proposer.ts has no method safeValue");
+});
+
+longTest("the starter file stalls in the simulator, and passes once its two gaps are filled", async () => {
+  const folder = Deno.makeTempDirSync();
+  try {
+    const starter = (await paxos(["lab", "--starter"])).printed.join("\n");
+    assertEquals(`${starter}\n`, read("src/lab/page/my_strategy.ts"));
+    // The smoke test applies the same script with sed, to an installed program.
+    const solution = read("tests/lab/starter_solution.sed").trim().split("\n").map((command) => command.split("|"))
+      .reduce((text, [, gap, code]) => text.replace(new RegExp(gap!), code!), starter);
+    Deno.writeTextFileSync(`${folder}/starter.ts`, starter);
+    Deno.writeTextFileSync(`${folder}/solution.ts`, solution);
+    const failed = await paxos(["sim", "--node", `${folder}/starter.ts`, "--seeds", "10"]);
+    assertEquals(failed.code, 1);
+    assertStringIncludes(failed.printed.join("\n"), "The nodes are stuck like this:");
+    assertMatch(failed.printed.join("\n"), /proposed \d+\.[A-G], and still waits for a quorum/);
+    assert(failed.printed.length < 60, "the story is short enough to read");
+    const passed = await paxos(["sim", "--node", `${folder}/solution.ts`, "--seeds", "10"]);
+    assertEquals(passed.code, 0, passed.printed.join("\n"));
+  } finally {
+    Deno.removeSync(folder, { recursive: true });
+  }
+});
