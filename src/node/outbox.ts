@@ -6,6 +6,12 @@ import { type ClientResponse, OPEN_ID } from "./requests.ts";
 export class Outbox {
   /** Whether the node has voted since `take` was last called. */
   hasVoted = false;
+  /**
+   * How often `take` was called. Nothing has left the node while this stays the same.
+   *
+   * @internal
+   */
+  batch = 0;
   #effects: Effect[] = [];
   #toSelf: PeerMessage[] = [];
   #last: { readonly message: PeerMessage; readonly stamped: PeerMessage } | null = null;
@@ -72,6 +78,7 @@ export class Outbox {
   /** Returns and removes all effects. */
   take(): Effect[] {
     this.hasVoted = false;
+    this.batch++;
     const effects = this.#effects;
     this.#effects = [];
     return effects;

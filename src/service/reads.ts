@@ -33,6 +33,8 @@ export class Reads {
   /** The open polls, the newest last, each with its reads. A poll serves only reads that arrived before it began. */
   #polls = new Map<Poll, Set<Read>>();
   #withoutPoll = new Set<Read>();
+  /** The latest poll. The reads of one batch of inputs have all arrived before it began, so they share it. */
+  #latest: { readonly poll: Poll; readonly batch: number } | null = null;
 
   /** `node` is the node to read from. */
   constructor(readonly node: ChainView) {}
@@ -66,10 +68,17 @@ export class Reads {
     const reads = this.#withoutPoll;
     if (reads.size === 0) return;
     if (this.node.isMaster) this.#answer(reads, null);
-    if (reads.size === 0 || this.#polls.size >= MAX_POLLS) return;
-    const poll = this.node.polls.begin(() => this.review());
-    for (const read of reads) read.poll = poll;
-    this.#polls.set(poll, reads);
+    const { batch } = this.node.out;
+    const unsent = this.#latest?.batch === batch && this.#polls.has(this.#latest.poll) ? this.#latest.poll : null;
+    if (reads.size === 0 || (unsent === null && this.#polls.size >= MAX_POLLS)) return;
+    const poll = unsent ?? this.node.polls.begin(() => this.review());
+    const served = this.#polls.get(poll) ?? new Set();
+    for (const read of reads) {
+      read.poll = poll;
+      served.add(read);
+    }
+    this.#latest = { poll, batch };
+    this.#polls.set(poll, served);
     this.#withoutPoll = new Set();
     this.#answer(reads, poll);
   }

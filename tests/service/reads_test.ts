@@ -106,6 +106,23 @@ Deno.test("reads without a quorum expire, and reads beyond the limit are refused
   assertEquals([reads[0], cluster.node("A").reads.size], [[], 0]);
 });
 
+Deno.test("reads that arrive together share one poll, and a later read gets its own", () => {
+  const cluster = new VirtualCluster();
+  cluster.run(100);
+  const node = cluster.node("A");
+  const requestsAfter = (...ids: string[]) => {
+    for (const requestId of ids) {
+      node.step({
+        kind: "request",
+        from: "client",
+        request: { operation: "get", requestId, local: false, timeoutMs: 9 },
+      });
+    }
+    return node.takeEffects().filter(({ kind }) => kind === "send").length;
+  };
+  assertEquals([requestsAfter("1", "2", "3"), requestsAfter("4"), node.reads.size], [2, 2, 4]);
+});
+
 Deno.test("concurrent reads share a bounded number of polls without returning stale values (M8)", () => {
   const cluster = new VirtualCluster();
   cluster.run(100);
