@@ -2,11 +2,10 @@ import type { Entry } from "../node/entry.ts";
 import type { Bootstrap } from "../node/membership/bootstrap.ts";
 import { Heartbeats } from "../node/peers/heartbeats.ts";
 import type { MemberChange, Members } from "../node/membership/members.ts";
-import { MemberChanges } from "../node/membership/member_changes.ts";
 import { PendingUpdates } from "../node/pending_updates.ts";
 import { QuorumCheck } from "../node/peers/quorum_check.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
-import { SingleClusterBootstrap } from "../sim/bugs/skip_admission_checks.ts";
+import { SingleClusterBootstrap, UnpolledChanges } from "../sim/bugs/skip_admission_checks.ts";
 import type { Constructor } from "../strategies/constructor.ts";
 import type { Resolving } from "../strategies/resolution.ts";
 import type { Plan } from "./model.ts";
@@ -34,17 +33,6 @@ class GeneratedUpdates extends PendingUpdates {
   }
 }
 
-/** Agreement must not depend on the check for a live quorum, whose polls would multiply the states. */
-class UncheckedChanges extends MemberChanges {
-  constructor(override readonly node: ReplicatedValue) {
-    super(node);
-  }
-
-  override admit(change: MemberChange): void {
-    this.node.proposals.addChange(change);
-  }
-}
-
 /** Heartbeats do not affect the chain and would multiply the states. */
 class NoHeartbeats extends Heartbeats {
   override greet(): void {}
@@ -63,10 +51,10 @@ export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>
   const { bootstraps = false, bounds: { numbers, instances } } = plan;
   const end = bootstraps ? instances : 1 + instances;
 
-  return class SearchDriven extends Base {
+  // Agreement must not depend on the check for a live quorum, whose polls would multiply the states.
+  return class SearchDriven extends UnpolledChanges(Base) {
     override readonly proposals: PendingUpdates = new GeneratedUpdates(this, plan);
     override readonly introductions: Heartbeats = new NoHeartbeats(this);
-    override readonly memberChanges: MemberChanges = new UncheckedChanges(this);
     override readonly reach: QuorumCheck = new AssumedQuorum(this);
     override readonly foundings: Bootstrap = new SingleClusterBootstrap(this);
 

@@ -7,7 +7,7 @@ import { Voter } from "../../node/membership/voter.ts";
 import { PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip, StableProposer } from "../../strategies/single_round_trip.ts";
 import { Host } from "../world/host.ts";
-import { SkipAdmissionChecks } from "./skip_admission_checks.ts";
+import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type Bug, PLAIN, REPLACING, SOURCES, WITH_CHURN, withChange } from "./bug.ts";
 
 /** Votes as an initial member without confirming that the cluster is still bootstrapping. */
@@ -66,7 +66,7 @@ class AdmitsStaleJoinVoter extends Voter {
   }
 }
 
-class AdmitsStaleJoinNode extends PlainNode {
+class AdmitsStaleJoinNode extends UnpolledChanges(PlainNode) {
   override readonly seat: Voter = new AdmitsStaleJoinVoter(this);
 }
 
@@ -79,7 +79,7 @@ class RetiresEarlyVoter extends Voter {
   }
 }
 
-class RetiresEarlyNode extends PlainNode {
+class RetiresEarlyNode extends UnpolledChanges(PlainNode) {
   override readonly seat: Voter = new RetiresEarlyVoter(this);
 }
 
@@ -169,7 +169,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "a join request is ignored if the member that it replaces has changed since it was sent",
     ruleRef: "M5",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: AdmitsStaleJoinNode }, WITH_CHURN),
+    ...withChange({ nodeClass: AdmitsStaleJoinNode }, { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) }),
     kinds: ["liveness"],
   },
   {
@@ -199,7 +199,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "a removed node exits only when a majority of the new members knows that it was removed",
     ruleRef: "M7",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: RetiresEarlyNode }, WITH_CHURN),
+    ...withChange({ nodeClass: RetiresEarlyNode }, { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) }),
     kinds: ["liveness"],
   },
 ];

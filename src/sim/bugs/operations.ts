@@ -1,34 +1,11 @@
 // Planted bugs that only an operator's actions reveal.
 import { MasterNode, PlainNode } from "../../mod.ts";
 import type { Entry } from "../../node/entry.ts";
-import { MemberChanges } from "../../node/membership/member_changes.ts";
-import type { MemberChange } from "../../node/membership/members.ts";
 import type { Subject } from "../subject.ts";
 import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+import { UnpolledChanges } from "./skip_admission_checks.ts";
 
 const OPERATED: Subject = { ...PLAIN, faults: ["operator"] };
-
-/** Keeps a join request until it can be chosen. */
-class KeepsJoinRequestsNode extends PlainNode {
-  override start(): void {
-    this.memberChanges.admit = (change: MemberChange) => {
-      this.proposals.addChange(change);
-      this.offerSoon();
-    };
-    super.start();
-  }
-}
-
-/** Takes every member for live. */
-class UncheckedRemovals extends MemberChanges {
-  override keepsQuorum(change: MemberChange, isLive: (name: string) => boolean): boolean {
-    return change.kind === "remove" || super.keepsQuorum(change, isLive);
-  }
-}
-
-class RemovesAnyMemberNode extends PlainNode {
-  override readonly memberChanges: MemberChanges = new UncheckedRemovals(this);
-}
 
 /** Proposes leases that do not state their duration, so that each node applies its own setting. */
 class LeaseWithoutDurationNode extends MasterNode {
@@ -55,7 +32,7 @@ export const OPERATION_BUGS: readonly Bug[] = [
     rule: "a join request counts only if its sender repeats it after a quorum has answered",
     ruleRef: "M14",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: KeepsJoinRequestsNode }, OPERATED),
+    ...withChange({ nodeClass: UnpolledChanges(PlainNode, ["admit"]) }, OPERATED),
     kinds: ["liveness"],
   },
   {
@@ -64,7 +41,7 @@ export const OPERATION_BUGS: readonly Bug[] = [
     rule: "a member is removed only if the remaining ones have a live quorum",
     ruleRef: "M14",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: RemovesAnyMemberNode }, OPERATED),
+    ...withChange({ nodeClass: UnpolledChanges(PlainNode, ["remove"]) }, OPERATED),
     kinds: ["liveness"],
   },
   {

@@ -3,7 +3,7 @@ import type { Position } from "../../node/messages.ts";
 import type { Poll } from "../../node/peers/polls.ts";
 import { Reads } from "../../service/reads.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
-import { SkipAdmissionChecks } from "./skip_admission_checks.ts";
+import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type Bug, REPLACING, SOURCES, WITH_CHURN, WITH_MASTER, withChange } from "./bug.ts";
 import { WITH_ZOMBIE } from "./zombie.ts";
 
@@ -124,7 +124,10 @@ export const READ_BUGS: readonly Bug[] = [
     rule: "a read counts the answers of the members that decide the reader's instance, and no others",
     ruleRef: "M8",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: NonMemberQuorumReadNode }, REPLACING),
+    ...withChange({ nodeClass: UnpolledChanges(NonMemberQuorumReadNode) }, {
+      ...REPLACING,
+      nodeClass: UnpolledChanges(PlainNode),
+    }),
     kinds: ["linearizability"],
   },
 ];

@@ -1,5 +1,7 @@
 import type { Chain } from "../../node/chain.ts";
 import { Bootstrap } from "../../node/membership/bootstrap.ts";
+import { MemberChanges } from "../../node/membership/member_changes.ts";
+import type { MemberChange } from "../../node/membership/members.ts";
 import { Upgrade } from "../../node/versions/upgrade.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
 
@@ -22,8 +24,31 @@ class SingleVersionUpgrade extends Upgrade {
  * that depend on the timing of an admission are then found sooner, with shorter counterexamples.
  */
 export function SkipAdmissionChecks<B extends Constructor<Chain>>(Base: B): B {
-  return class SkipAdmissionChecks extends Base {
+  return class SkipAdmissionChecks extends UnpolledChanges(Base) {
     override readonly foundings: Bootstrap = new SingleClusterBootstrap(this);
     override readonly upgrade: Upgrade = new SingleVersionUpgrade(this);
+  };
+}
+
+/** Queues these kinds of membership change at once and for good, without the poll of M14, which would lengthen other bugs' counterexamples. */
+export function UnpolledChanges<B extends Constructor<Chain>>(
+  Base: B,
+  kinds: readonly MemberChange["kind"][] = ["admit", "remove"],
+): B {
+  class Unpolled extends MemberChanges {
+    declare readonly node: Chain;
+
+    override add(change: MemberChange, untilMs: number, isForced: boolean): void {
+      if (!kinds.includes(change.kind)) return super.add(change, untilMs, isForced);
+      this.node.proposals.addChange(change);
+      this.node.offerSoon();
+    }
+
+    override keepsQuorum(change: MemberChange, isLive: (name: string) => boolean): boolean {
+      return kinds.includes(change.kind) || super.keepsQuorum(change, isLive);
+    }
+  }
+  return class UnpolledChanges extends Base {
+    override readonly memberChanges: MemberChanges = new Unpolled(this);
   };
 }
