@@ -56,7 +56,10 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
 
     /** A busy proposer has moved on before its snapshot arrives. Without the accepts in between, this node would never vote again. */
     override catchUp(from: string, message: SnapshotMessage): void {
+      const { clusterId } = this.state;
       super.catchUp(from, message);
+      // A node without a cluster ID could not tell whose accepts it kept.
+      if (clusterId !== this.state.clusterId) this.#early = [];
       for (const [proposer, accept] of this.#early.splice(0)) {
         if (accept.instanceNumber >= this.instanceNumber) this.receive(proposer, accept);
       }
