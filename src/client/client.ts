@@ -4,8 +4,8 @@
  * @module
  */
 import type { Update } from "../node/entry.ts";
-import { jsonBytes, MAX_COMMAND_BYTES, MAX_TRANSACTION_BYTES, tooLarge } from "../node/state/limits.ts";
-import type { Step } from "../node/state/steps.ts";
+import { jsonBytes, tooLarge, transactionTooLarge } from "../node/state/limits.ts";
+import { isRenewal, type Step } from "../node/state/steps.ts";
 import type { ClientResponse, ExplainedResult, StatusResult } from "../node/requests.ts";
 import { type NodeAddress, resolveAddress } from "../net/addresses.ts";
 import { currentNodes, loadConfiguration } from "../config/configuration.ts";
@@ -234,7 +234,7 @@ export class PaxosClient extends ComposedCalls {
       ...(expectInstance !== undefined && { expectInstance }),
       ...(steps && { steps }),
     };
-    const sizeError = tooLarge(jsonBytes(command), steps ? MAX_TRANSACTION_BYTES : MAX_COMMAND_BYTES);
+    const sizeError = (steps ? transactionTooLarge : tooLarge)(jsonBytes(command));
     if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
     if (!await this.#sessions.acquire(timeoutMs)) {
       const reason = `${MAX_OUTSTANDING} proposals from this client are in flight: retry when some have finished`;
@@ -245,7 +245,12 @@ export class PaxosClient extends ComposedCalls {
     let isReusable = false;
     try {
       if (session === null) {
-        const opened = await this.#ask(nodes, { operation: "open" }, untilMs, judgeOpened);
+        const opened = await this.#ask(
+          nodes,
+          { operation: "open", ...(isRenewal(steps) && { renews: true }) },
+          untilMs,
+          judgeOpened,
+        );
         if (opened === null) return timeoutOutcome(nodes, timeoutMs, MAY_BE_CHOSEN);
         const { value: tag, allRefused } = opened;
         // A node that has not answered may accept a retry.

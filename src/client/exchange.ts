@@ -70,7 +70,7 @@ interface Pending {
 }
 
 function isRead({ operation }: ClientRequest): boolean {
-  return operation === "get" || operation === "status" || operation === "watch";
+  return ["get", "list", "leases", "status", "watch"].includes(operation);
 }
 
 function asDatagram({ request }: Pending): ClientRequest {

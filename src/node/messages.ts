@@ -52,6 +52,8 @@ export interface Hello {
   readonly leaseWindowMs?: number;
   /** The sender's state machine. Absent for the default, `Values`. */
   readonly machine?: MachineIdentity;
+  /** Set if that is a subclass of `Values` without transactions. */
+  readonly customValues?: boolean;
   /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
   readonly timeMs?: number;
   /** The last checksum of its state machine. */

@@ -26,7 +26,10 @@ export interface Request<Operation extends string> {
 }
 
 /** Opens a session. Updates in a session can safely be resent, to any node. */
-export type OpenRequest = Request<"open">;
+export interface OpenRequest extends Request<"open"> {
+  /** Asks for a session even under overload, to renew or revoke key leases. Needs protocol version 3. */
+  readonly renews?: boolean;
+}
 
 /** Proposes an update. */
 export interface ProposeRequest extends Request<"propose"> {

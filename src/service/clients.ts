@@ -35,7 +35,7 @@ export class Clients implements Service {
     const asker = { address, requestId: request.requestId };
     switch (request.operation) {
       case "open":
-        return this.writes.open(asker, !node.health.isInTouch);
+        return this.writes.open(asker, !node.health.isInTouch, request.renews);
       case "propose":
         return this.writes.propose(asker, request);
       case "get":

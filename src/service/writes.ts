@@ -48,10 +48,10 @@ export class Writes {
   }
 
   /** Opens a session unless the node is overloaded. Shedding load here is cheap, and leaves no outcome unknown. */
-  open(asker: Asker, isStale = false): void {
+  open(asker: Asker, isStale = false, renews = false): void {
     const { node } = this;
-    if (!node.idleSessions.hasRoom) return refuse(node, asker, "busy", SESSIONS_FULL);
-    if (node.proposals.isCrowded) return refuse(node, asker, "busy", this.#queueFullReason);
+    if (!renews && !node.idleSessions.hasRoom) return refuse(node, asker, "busy", SESSIONS_FULL);
+    if (!renews && node.proposals.isCrowded) return refuse(node, asker, "busy", this.#queueFullReason);
     const id = Math.floor(node.env.random() * 2 ** 52).toString(36);
     respond(node, asker, { result: "opened", session: [node.instanceNumber, id], ...(isStale && { stale: true }) });
   }

@@ -24,7 +24,7 @@ const transaction = record({
 const plainOrTransaction: Shape = (json) => plain(json) ?? ("steps" in (json as object) ? transaction(json) : null);
 
 export const clientRequest: Shape = variant("operation", {
-  open: request({}),
+  open: request({}, { renews: typed("boolean") }),
   propose: request({ update: plainOrTransaction, timeoutMs }),
   // The key limit is higher here, because a state machine query encodes its argument in the key.
   get: request({ local: typed("boolean"), timeoutMs }, { key: text(4000) }),

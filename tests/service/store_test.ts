@@ -6,6 +6,8 @@ import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
 import { MAX_STATE_BYTES } from "../../src/node/state/limits.ts";
 import { storedBytes } from "../../src/node/state/sizes.ts";
 import { keyValueOf, type Step } from "../../src/node/state/steps.ts";
+import type { Applied, Command } from "../../src/node/state/state_machine.ts";
+import { Values } from "../../src/node/state/values.ts";
 import { decodeDatagram } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { Mutator } from "../fuzz/mutation.ts";
@@ -222,4 +224,88 @@ Deno.test("mutated store requests are refused or answered, and leave a state tha
     cluster.send("A", "B", { type: "snapshot", instanceNumber: 1, snapshot, lease: "none", answers: null });
   }
   assert([...cluster.chain.values()].filter(({ expired }) => expired).length > 10);
+});
+
+class Guarded extends Values {
+  protected override refusal(command: Command): string | null {
+    if (command.value === "throw") throw new Error("thrown");
+    return command.key === "fixed" && this.read("*")!.includes('"fixed"') ? "it is fixed" : super.refusal(command);
+  }
+}
+
+class Wrapped extends Values {
+  override apply(command: Command, instanceNumber: number): Applied {
+    return super.apply(command, instanceNumber);
+  }
+}
+
+function restart(cluster: VirtualCluster, name: string, machineClass: typeof Values): void {
+  cluster.crash(name);
+  cluster.start(name, { createMachine: () => new machineClass() });
+}
+
+function assertAgree(cluster: VirtualCluster): void {
+  cluster.run(2000);
+  for (const { state } of cluster.nodes) assertEquals(state.save(), cluster.node("A").state.save());
+}
+
+Deno.test("a subclass that only adds refusals can replace Values node by node, and guards transactions too", () => {
+  const cluster = new VirtualCluster();
+  for (const name of ["C", "B", "A"]) {
+    restart(cluster, name, Guarded);
+    cluster.run(2000);
+    transact(cluster, { op: "grant", lease: name }, { op: "set", key: "f", value: name, lease: name });
+    for (const value of ["1", "2"]) send(cluster, proposal({ key: "plain", value }));
+    assertAgree(cluster);
+  }
+  assertEquals(transact(cluster, { op: "set", key: "fixed", value: "v" }).outcome, "chosen");
+  const refused = [{ op: "delete", key: "f", prefix: true }, { op: "set", key: "f", value: "throw" }] as const;
+  assertEquals(refused.map((step) => transact(cluster, step).text), ["it is fixed", "thrown"]);
+  assertEquals(list(cluster, "f").rows.map(([key, value]) => key + value), ["fA", "fixedv"]);
+});
+
+Deno.test("a cluster that mixes Values with a subclass without transactions works at protocol version 2", () => {
+  const cluster = new VirtualCluster({ version: 2 });
+  for (const [index, name] of ["C", "B", "A"].entries()) {
+    restart(cluster, name, Wrapped);
+    cluster.run(10_000);
+    for (const value of ["1", name]) send(cluster, proposal({ value }));
+    assertAgree(cluster);
+    assertEquals([cluster.node("C").state.sessions.read(""), cluster.node("C").state.version], [
+      name,
+      index < 2 ? 2 : 3,
+    ]);
+  }
+  const plain = new VirtualCluster().node("A");
+  assertStringIncludes(plain.machines.refusalOf(cluster.node("A").state.save())!, "the cluster runs a subclass");
+  assertStringIncludes(cluster.node("A").machines.refusalOf(plain.state.save())!, "this node runs a subclass");
+  assertEquals(cluster.node("A").machines.refusalOf(cluster.node("B").state.save()), null);
+});
+
+Deno.test("at protocol version 3, a subclass without transactions applies no entry of a cluster of Values", () => {
+  const cluster = new VirtualCluster();
+  restart(cluster, "C", Wrapped);
+  cluster.run(2000);
+  const { instanceNumber } = cluster.node("C");
+  assertEquals(transact(cluster, { op: "set", key: "k", value: "v" }).outcome, "chosen");
+  cluster.run(5000);
+  assertEquals(cluster.node("C").instanceNumber, instanceNumber);
+});
+
+Deno.test("a full session table refuses new clients, but not the renewal of a lease", () => {
+  const cluster = new VirtualCluster();
+  register(cluster, 60_000);
+  for (const { state: { sessions } } of cluster.nodes) {
+    const rules = { ...sessions.rules, maxBytesAtWork: 1000 };
+    Object.defineProperty(sessions, "rules", { get: () => rules, set() {} });
+  }
+  while (transact(cluster, { op: "check", key: "k" }).outcome === "chosen");
+  assertEquals(expect(cluster, "refused", send(cluster, { operation: "open" })).cause, "busy");
+  const renew = () => {
+    const { session } = expect(cluster, "opened", send(cluster, { operation: "open", renews: true }));
+    const update: Update = { value: null, steps: [{ op: "renew", lease: "l" }], session: [...session, 1] };
+    return expect(cluster, "proposed", send(cluster, { operation: "propose", update, timeoutMs })).outcome;
+  };
+  const outcomes = Array.from({ length: 12 }, renew);
+  assertEquals([outcomes[0], outcomes.at(-1)], ["chosen", "unknown"], "the reserve is bounded too");
 });

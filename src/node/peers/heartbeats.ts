@@ -101,6 +101,7 @@ export class Heartbeats {
       mode,
       leaseWindowMs,
       ...(identity.name !== USUAL_MACHINE.name && { machine: identity }),
+      ...(sessions.hasCustomValues && { customValues: true }),
       ...(leaseGuard.windowMs > 0 && { follows: version }),
       ...(timeMs !== undefined && { timeMs: Math.round(timeMs) }),
       ...(checksum !== undefined && { checksum }),

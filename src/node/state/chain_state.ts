@@ -16,6 +16,8 @@ export interface Snapshot extends SessionsState {
   readonly now?: number;
   /** The state machine's name and version. Absent for the built-in `Values`. */
   readonly runs?: RunningMachine;
+  /** Set from protocol version 3 if the state machine is a subclass of `Values` without transactions. */
+  readonly customValues?: boolean;
   /** The random ID that distinguishes this cluster from others of the same name. Absent before protocol version 3. */
   readonly clusterId?: string;
   /** The duration of the last master lease, which a node must wait out if it has missed the grant. */
@@ -79,6 +81,7 @@ export class ChainState {
     if (store !== undefined) saved.store = store;
     if (now > 0) saved.now = now;
     if (runs !== undefined) saved.runs = runs;
+    if (this.sessions.rules.hasTransactions && this.sessions.hasCustomValues) saved.customValues = true;
     if (this.#clusterId !== undefined) saved.clusterId = this.#clusterId;
     if (this.#leaseWindowMs !== undefined) saved.leaseWindowMs = this.#leaseWindowMs;
     return this.#saved = saved;

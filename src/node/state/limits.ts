@@ -18,6 +18,9 @@ export const MAX_ACTIVE_SESSIONS = 10_000;
 /** Size of the session table, including cached results, at which updates are refused. */
 export const MAX_ACTIVE_SESSION_BYTES = 750_000;
 
+/** How far key lease renewals and revocations may exceed both limits of the session table, as a fraction. */
+export const RENEWAL_RESERVE = 0.2;
+
 /** Maximum size of the state machine's state as JSON. */
 export const MAX_STATE_BYTES = 300_000;
 

@@ -9,7 +9,7 @@ export class MachineContext {
 
   /** With `commits`, takes a checkpoint after the command, and rolls the command back if that fails. */
   apply(command: Update, instanceNumber: number, position: number, commits: boolean): Applied {
-    // Only a member that runs another state machine can have proposed it. As a command, it would delete the default key.
+    // No correct member proposes it. As a command, it would delete the default key.
     if (command.steps !== undefined) return { applied: false, result: "this state machine has no transactions" };
     const { rules, now } = this.chain;
     const outcome = this.runner.apply(command, { instanceNumber, position, now }, rules);

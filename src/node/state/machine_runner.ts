@@ -16,7 +16,7 @@ import {
   VERSIONS,
 } from "./state_machine.ts";
 import { describeBuiltInError, refusalOf } from "./machine_errors.ts";
-import { Values } from "./values.ts";
+import { storeOf, Values } from "./values.ts";
 
 type Call = readonly [command: Command, place: CommandPlace];
 
@@ -44,7 +44,7 @@ export class MachineRunner {
   #failedUpgrade: { readonly from: number; readonly text: string } | null = null;
 
   constructor(readonly machine: StateMachine) {
-    this.#isBuiltIn = machine.constructor === Values;
+    this.#isBuiltIn = storeOf(machine) !== null;
     this.#versions = (machine as Partial<VersionedMachine>)[VERSIONS] ?? null;
     // All nodes start at the oldest version, and upgrade only through the chain.
     if (this.#versions !== null) this.#versions.current = this.#versions.oldest;
@@ -61,7 +61,7 @@ export class MachineRunner {
     try {
       const outcome = this.#call(command, place);
       this.#catchRejection(outcome);
-      const checked = this.#isBuiltIn ? outcome : checkedResult(outcome, rules);
+      const checked = this.machine.constructor === Values ? outcome : checkedResult(outcome, rules);
       if (checked !== null) {
         this.#calls.push([command, place]);
         return checked;

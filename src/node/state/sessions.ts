@@ -1,14 +1,15 @@
 // Applies updates exactly once, for any state machine.
 import type { Draft } from "../draft.ts";
 import type { Update } from "../entry.ts";
+import { RENEWAL_RESERVE } from "./limits.ts";
 import { MachineContext } from "./machine_context.ts";
 import { MachineRunner } from "./machine_runner.ts";
 import { truncatedResult } from "./results.ts";
 import { type Rules, rulesOf } from "../versions/rules.ts";
 import type { SessionsState, SessionState, UpdateResult } from "./session_records.ts";
 import { valueBytes } from "./sizes.ts";
-import type { MachineIdentity, RunningMachine, StateMachine } from "./state_machine.ts";
-import { POSITIONS, revisionAt } from "./steps.ts";
+import { type MachineIdentity, type RunningMachine, type StateMachine, USUAL_MACHINE } from "./state_machine.ts";
+import { isRenewal, POSITIONS, revisionAt } from "./steps.ts";
 import type { Changes, Store } from "./store.ts";
 import { applyUpdate } from "./transactions.ts";
 import { storeOf } from "./values.ts";
@@ -64,6 +65,16 @@ export class Sessions {
     return this.#changes;
   }
 
+  /**
+   * Whether the machine is a subclass of `Values` without a store. It has the same identity, but from protocol version 3 it applies
+   * updates differently.
+   *
+   * @internal
+   */
+  get hasCustomValues(): boolean {
+    return this.#store === null && this.identity === USUAL_MACHINE;
+  }
+
   /** The size of the state machine's state that counts towards its limit. */
   get stateBytes(): number {
     return this.store?.bytes ?? this.#runner.bytes;
@@ -114,7 +125,7 @@ export class Sessions {
     if (known === undefined || openedAt > known[0]) {
       if (openedAt <= this.#watermark) return expired(update, instanceNumber);
       // A session above the watermark was never evicted, so none of its updates can have been applied.
-      return openedAt <= this.#closedUpTo ? refused(update, instanceNumber) : null;
+      return openedAt <= this.#closedUpTo && !isRenewal(update.steps) ? refused(update, instanceNumber) : null;
     }
     if (openedAt < known[0] || sequence < known[2]) return expired(update, instanceNumber);
     if (sequence > known[2]) return null;
@@ -153,14 +164,17 @@ export class Sessions {
     const [openedAt, id, sequence] = update.session;
     // Only a faulty client claims a future instance. A later copy could be applied, so the outcome is unknown.
     if (openedAt > instanceNumber) return { update, instanceNumber, applied: false, expired: true, isNew: true };
-    if (this.fullness >= 1 && !this.#sessions.has(id)) {
+    const capacity = isRenewal(update.steps) ? 1 + RENEWAL_RESERVE : 1;
+    if (this.fullness >= capacity && !this.#sessions.has(id)) {
+      // `closedUpTo` does not stop a later copy of a renewal, so its outcome is unknown.
+      if (capacity > 1) return expired(update, instanceNumber);
       // "Not chosen" is final, so duplicates must still be refused after space is freed.
       this.#closedUpTo = openedAt;
       return refused(update, instanceNumber);
     }
     const { store } = this;
     const revision = this.revisionAt(instanceNumber, position);
-    const { applied, result } = this.grows && this.#sessionBytes >= this.rules.maxBytesAtWork
+    const { applied, result } = this.grows && this.#sessionBytes >= capacity * this.rules.maxBytesAtWork
       ? refused(update, instanceNumber)
       : store === null
       ? this.#context.apply(update, instanceNumber, position, commits)

@@ -177,3 +177,8 @@ export function keyValueOf([key, value, instanceNumber, position, created, attri
   const revision = revisionAt(instanceNumber, position);
   return { key, value, revision, createRevision: created ?? revision, instanceNumber, ...attributes };
 }
+
+/** Returns whether a transaction only renews or revokes leases. Such a transaction may use the session table's reserve. */
+export function isRenewal(steps: readonly Step[] | undefined): boolean {
+  return steps?.every(({ op }) => op === "renew" || op === "revoke") ?? false;
+}

@@ -1,6 +1,7 @@
 import { Groups } from "../groups.ts";
 import { jsonBytes } from "./limits.ts";
 import { storedBytes, valueBytes } from "./sizes.ts";
+import type { Command } from "./state_machine.ts";
 import { instanceOf, type KeyAttributes, type KeyLease, POSITIONS, revisionOf, type Row } from "./steps.ts";
 import { Table } from "./table.ts";
 
@@ -51,6 +52,9 @@ export class Store {
   #history: Omit<StoreState, "leases"> = EMPTY;
   #changes: (string | null)[] = [];
 
+  /** `refusal` returns why the state machine refuses a write, or `null`. */
+  constructor(readonly refusal: (command: Command) => string | null) {}
+
   /** The size that counts towards the limit. */
   get bytes(): number {
     return this.rows.bytes + this.#delayedBytes;
@@ -71,15 +75,15 @@ export class Store {
     return this.#delays.has(key);
   }
 
-  keysWith(prefix: string): string[] {
-    return [...this.rows.keys()].filter((key) => key.startsWith(prefix));
+  rowsWith(prefix: string): Row[] {
+    return this.rows.list.filter((row) => row[0].startsWith(prefix));
   }
 
   /** Returns the rows of a key or prefix, unsorted, and a revision that grows whenever they change. */
   list(key: string, prefix: boolean): { rows: Row[]; revision: number } {
     const row = this.rows.get(key);
     if (!prefix && row !== undefined) return { rows: [row], revision: revisionOf(row) };
-    const rows = prefix ? this.rows.list.filter((row) => row[0].startsWith(key)) : [];
+    const rows = prefix ? this.rowsWith(key) : [];
     const { deletions, floor } = this.#history;
     const deletedAt = deletions.findLast(([deleted]) => prefix ? deleted.startsWith(key) : deleted === key)?.[1];
     return { rows, revision: rows.reduce((highest, row) => Math.max(highest, revisionOf(row)), deletedAt ?? floor) };

@@ -18,18 +18,14 @@ export class Table<Item> {
     return this.#items.size;
   }
 
-  /** The items after a commit or rollback. The same array is returned until one changes. */
+  /** The items. The same array is returned until one changes. */
   get list(): readonly Item[] {
-    return this.#list ??= [...this.#items.values()] as Item[];
+    return this.#list ??= [...this.#items.values()].filter((item) => item !== undefined);
   }
 
   /** The previous item of each key that changed since the last commit. */
   get replaced(): ReadonlyMap<string, Item | undefined> {
     return this.#replaced;
-  }
-
-  keys(): Iterable<string> {
-    return this.#items.keys();
   }
 
   get(key: string): Item | undefined {

@@ -2,7 +2,8 @@
 import type { Draft } from "../draft.ts";
 import type { Entry, Update } from "../entry.ts";
 import { LEASED_RESERVE_BYTES, MAX_LEASE_BYTES, stateTooLarge } from "./limits.ts";
-import type { Applied } from "./state_machine.ts";
+import { refusalOf } from "./machine_errors.ts";
+import type { Applied, Command } from "./state_machine.ts";
 import {
   type KeyAttributes,
   type KeyConditions,
@@ -15,7 +16,7 @@ import {
   type StepFailure,
 } from "./steps.ts";
 import type { Store } from "./store.ts";
-import { conditionError, quote } from "./values.ts";
+import { quote } from "./values.ts";
 
 type Failure = readonly [code: StepFailure, reason: string];
 
@@ -55,10 +56,20 @@ function usesLease(step: Step): boolean {
   return step.op === "set" && (step.lease !== undefined || step.ifLease !== undefined);
 }
 
+/** A subclass of `Values` may throw, or return anything. */
+function refusal(store: Store, command: Command): string | null {
+  try {
+    const reason = store.refusal(command);
+    return reason === null ? null : String(reason);
+  } catch (error) {
+    return refusalOf(error);
+  }
+}
+
 function write(store: Store, update: Update, revision: number): string | null {
   const { key = "", value } = update;
   const row = store.rows.get(key);
-  const reason = conditionError(update, row?.[5]?.binary ? undefined : row?.[1] ?? null, row?.[2] ?? null);
+  const reason = refusal(store, update);
   if (reason !== null) return reason;
   if (value !== null) {
     store.put(key, value, revision, row?.[5]?.lockIndex ? { lockIndex: row[5].lockIndex } : undefined);
@@ -71,6 +82,7 @@ function write(store: Store, update: Update, revision: number): string | null {
 function runSteps(store: Store, steps: readonly Step[], revision: number): string | null {
   for (const [index, step] of steps.entries()) {
     const failure = ("key" in step ? check(step, store.rows.get(step.key)) : null) ?? run(store, step, revision);
+    if (typeof failure === "string") return failure;
     if (failure !== null) return `step ${index + 1} failed (${failure[0]}): ${failure[1]}`;
   }
   return null;
@@ -91,14 +103,19 @@ function check(step: KeyConditions & { readonly key: string }, row: Row | undefi
   return ifLease === undefined || ifLease === row[5]?.lease ? null : mismatch(`is not attached to lease ${ifLease}`);
 }
 
-function run(store: Store, step: Step, revision: number): Failure | null {
+/** Returns text if the state machine refuses the step. */
+function run(store: Store, step: Step, revision: number): Failure | string | null {
   switch (step.op) {
     case "check":
       return null;
     case "set":
-      return set(store, step, revision);
+      return refusal(store, { key: step.key, value: step.value }) ?? set(store, step, revision);
     case "delete":
-      for (const key of step.prefix ? store.keysWith(step.key) : [step.key]) store.rows.set(key, undefined);
+      for (const [key] of step.prefix ? store.rowsWith(step.key) : [[step.key] as const]) {
+        const reason = refusal(store, { key, value: null });
+        if (reason !== null) return reason;
+        store.rows.set(key, undefined);
+      }
       return null;
     case "grant": {
       const { op: _, lease: id, ...options } = step;

@@ -1,4 +1,4 @@
-import type { Applied, Command, StateMachine } from "./state_machine.ts";
+import { type Applied, type Command, PLACE, type StateMachine } from "./state_machine.ts";
 import type { Row } from "./steps.ts";
 import { Store } from "./store.ts";
 
@@ -13,14 +13,18 @@ const MAX_QUOTED = 60;
 
 const stores = new WeakMap<StateMachine, Store>();
 
-/** Returns the store behind a plain `Values`. A subclass has none, because transactions would bypass its overrides. */
+/** The store calls `refusal`, but would bypass an override of these methods. */
+const BYPASSED = ["apply", "read", "decidedBy", "save", "restore"] as const;
+
+/** Returns the store behind `Values`, or behind a subclass that only adds refusals. */
 export function storeOf(machine: StateMachine): Store | null {
-  return machine.apply === Values.prototype.apply && machine.constructor === Values ? stores.get(machine)! : null;
+  const isPlain = BYPASSED.every((name) => machine[name] === Values.prototype[name]) && !(PLACE in machine);
+  return isPlain ? stores.get(machine) ?? null : null;
 }
 
 /** The default state machine: a small key-value store with conditional writes. */
 export class Values implements StateMachine {
-  readonly #store = new Store();
+  readonly #store = new Store((command) => this.refusal(command));
 
   /** Creates an empty store. */
   constructor() {
@@ -53,10 +57,20 @@ export class Values implements StateMachine {
     return this.#store.rows.get(key)?.[2] ?? null;
   }
 
-  /** Returns why the condition does not hold; `null` if it does. */
+  /** Returns why a write is refused, or `null`. It is also asked about each key that a transaction sets or deletes. */
   protected refusal(command: Command): string | null {
-    const { key = "" } = command;
-    return conditionError(command, key === ALL_VALUES ? null : this.read(key), this.decidedBy(key));
+    const { key = "", expect, expectInstance } = command;
+    if (key === ALL_VALUES) return `no value can be called ${quote(key)}`;
+    if (expect !== undefined) {
+      if (this.#store.rows.get(key)?.[5]?.binary) return `the value is binary, not ${quote(expect)}`;
+      const value = this.read(key);
+      if (expect !== value) return `the value is ${quote(value)}, not ${quote(expect)}`;
+    }
+    if (expectInstance === undefined) return null;
+    const decidedBy = this.decidedBy(key);
+    if (expectInstance === decidedBy) return null;
+    const actual = decidedBy === null ? "there is no value" : `instance ${decidedBy} decided the value`;
+    return `${actual}, not instance ${expectInstance}`;
   }
 
   /** Returns all values. Unchanged ones keep their identity, so that saving can skip them. */
@@ -70,21 +84,6 @@ export class Values implements StateMachine {
   restore(state: unknown): void {
     this.#store.rows.load(state as readonly Row[], ([key]) => key);
   }
-}
-
-/** Returns why a command cannot replace `value`, which is `undefined` if it is binary; `null` if it can. */
-export function conditionError(
-  { key, expect, expectInstance }: Command,
-  value: string | null | undefined,
-  decidedBy: number | null,
-): string | null {
-  if (key === ALL_VALUES) return `no value can be called ${quote(key)}`;
-  if (expect !== undefined && expect !== value) {
-    return `the value is ${value === undefined ? "binary" : quote(value)}, not ${quote(expect)}`;
-  }
-  if (expectInstance === undefined || expectInstance === decidedBy) return null;
-  const actual = decidedBy === null ? "there is no value" : `instance ${decidedBy} decided the value`;
-  return `${actual}, not instance ${expectInstance}`;
 }
 
 export function quote(value: string | null): string {

@@ -80,20 +80,31 @@ export class MachineVersions {
     if (from === self || message.type === "sync") return true;
     const hello = introductions.of(from);
     const theirs = hello === null ? null : hello.machine ?? USUAL_MACHINE;
-    const mismatch = theirs !== null && isOther(identity.name, theirs.name)
+    let mismatch = theirs !== null && isOther(identity.name, theirs.name)
       ? `node ${from} runs ${describe(theirs.name)}, and this node, ${self}, ${describe(identity.name)}: ${
         advice(theirs.name)
       }`
       : message.type === "snapshot"
       ? this.refusalOf(message.snapshot)
       : this.#refusal(identity, { name: identity.name, version: entryIn(message)?.machineVersion ?? this.#current });
+    const version = entryIn(message)?.version ?? this.node.state.version;
+    mismatch ??= hello && this.#valuesRefusal(`node ${from}`, version, hello.customValues);
     if (mismatch !== null) this.#mismatch = mismatch;
     return mismatch === null;
   }
 
   /** Returns why this node cannot use a state; `null` if it can. */
-  refusalOf({ version = 1, runs = { name: USUAL_MACHINE.name, version: 1 } }: Snapshot): string | null {
-    return rulesOf(version).namesMachine ? this.#refusal(this.node.state.sessions.identity, runs) : null;
+  refusalOf({ version = 1, runs = { name: USUAL_MACHINE.name, version: 1 }, customValues }: Snapshot): string | null {
+    if (!rulesOf(version).namesMachine) return null;
+    return this.#refusal(this.node.state.sessions.identity, runs) ??
+      this.#valuesRefusal("the cluster", version, customValues);
+  }
+
+  #valuesRefusal(other: string, version: number, isCustom = false): string | null {
+    if (!rulesOf(version).hasTransactions || isCustom === this.node.state.sessions.hasCustomValues) return null;
+    const [custom, plain] = isCustom ? [other, "this node"] : ["this node", other];
+    return `${custom} runs a subclass of Values that overrides more than refusal, and ${plain} does not: ` +
+      "start all with the same class, or move the values to a new cluster with paxos backup and restore";
   }
 
   /** Returns why this node cannot take part. */

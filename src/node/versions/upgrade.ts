@@ -44,8 +44,10 @@ export class Upgrade {
   /** Returns whether the peer supports this protocol version. A `memory` of `null` matches any storage ID. */
   knows(name: string, memory: string | null, version: number): boolean {
     const hello = this.node.introductions.of(name);
-    return version === 1 ||
-      (hello !== null && hello.version >= version && (memory === null || memory === hello.memory));
+    if (hello === null || (memory !== null && memory !== hello.memory)) return version === 1;
+    // Only before version 3 do `Values` and a subclass without transactions apply updates alike.
+    const isAlike = (hello.customValues ?? false) === this.node.state.sessions.hasCustomValues;
+    return version <= (isAlike ? hello.version : Math.min(hello.version, 2));
   }
 
   /** Adds the highest protocol version that all members support to an entry, if it is newer than the current one. */

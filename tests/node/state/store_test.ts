@@ -194,7 +194,7 @@ Deno.test("rewriting a key with a new lease does not accumulate leases", () => {
   for (const lease of ["a", "b", "c"]) {
     replica.run({ op: "grant", lease, endsWhenEmpty: true }, set("k", "", { lease }));
   }
-  assertEquals([...replica.store.leases.keys()], ["c"]);
+  assertEquals(replica.store.leases.list.map(({ id }) => id), ["c"]);
   replica.apply([{ key: "k", value: "permanent" }]);
   assertEquals([replica.store.leases.size, replica.store.rows.get("k")?.[5]], [0, undefined]);
 });
