@@ -32,8 +32,7 @@ export class Acceptor<V = string> {
     // An ID stands for one value. A second one can only come from a copy of the proposer.
     const isRepeated = sameProposalId(proposalId, this.acceptedId);
     if (isRepeated && JSON.stringify(value) !== JSON.stringify(this.acceptedValue)) return this.refuse(proposalId);
-    this.promisedId = proposalId;
-    this.acceptedId = proposalId;
+    this.promisedId = this.acceptedId = proposalId;
     this.acceptedValue = value;
     return { type: "accepted", proposalId };
   }

@@ -113,9 +113,15 @@ export class LivenessPhase implements Scheduler {
     const { world } = this;
     const slowest = Math.min(1, ...[...world.hosts.values()].map(({ clockRate }) => clockRate));
     const endMs = world.nowMs + limitMs / slowest;
-    const lastEvent = world.events + RECOVERY_LIMIT_EVENTS;
+    let lastEvent = world.events + RECOVERY_LIMIT_EVENTS;
     while (world.violation === null && !condition()) {
-      if (world.events > lastEvent) return `${RECOVERY_LIMIT_EVENTS} events`;
+      if (world.events > lastEvent) {
+        // A moved node waits until its old process counts as stopped. That is no livelock, and the time limit still applies.
+        if (![...world.hosts.values()].some(({ node }) => node?.copies.isWaiting)) {
+          return `${RECOVERY_LIMIT_EVENTS} events`;
+        }
+        lastEvent += RECOVERY_LIMIT_EVENTS;
+      }
       const next = this.#queue.nextMs;
       if (next === null || next > endMs) return `${limitMs / 1000} s`;
       const item = this.#queue.take()!;

@@ -134,8 +134,8 @@ export class CopyDetector {
   /** Processes a heartbeat. */
   hear(from: string, hello: Hello): void {
     const { name, env, out, seat, state: { members } } = this.node;
+    if (members.isVoter(from, hello.memory)) this.#record(from, hello);
     if (!this.#isEnabled) return;
-    if (members.find(from)?.memory === hello.memory) this.#record(from, hello);
     const { sighted } = hello;
     const isOwn = sighted?.memory === seat.memory;
     if (this.isWaiting) {
@@ -162,9 +162,11 @@ export class CopyDetector {
       copy !== null && env.now() - copy.atMs < this.#runningMs ? [duplicate(peer, copy.address)] : []
     );
     if (!this.isWaiting) return copies;
-    if (env.now() < this.#originalUntilMs) return [duplicate(name, address), ...copies];
+    // The last heartbeat before an ordinary move holds the node too, but not for this long.
+    const hasOriginal = this.#originalUntilMs > Math.max(env.now(), (this.#graceUntilMs ?? Infinity) + this.#runningMs);
+    if (hasOriginal) return [duplicate(name, address), ...copies];
     const text = `node ${name} has moved from ${this.#otherAddress} to ${address}, and has no vote until a quorum of ` +
-      "the other members records that: start them, or start this node at its old address";
+      "the other members records that. If it takes more than seconds, start them, or start this node at its old address";
     return [{ kind: "waiting", about: name, text }, ...copies];
   }
 

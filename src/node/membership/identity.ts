@@ -120,7 +120,7 @@ export class Identity {
   #record(from: string, id: string | undefined, hello: Hello | undefined): void {
     const nowMs = this.node.env.now();
     let peer = this.#foreign.get(from);
-    const wasReported = peer !== undefined && this.#isReported(peer);
+    const wasReported = peer !== undefined && this.#isReported(peer) && (peer.address !== "" || !hello?.address);
     if (peer === undefined || peer.id !== id || !this.#isRecent(peer)) {
       if (this.#foreign.size >= MAX_FOREIGN) this.#foreign.clear();
       this.#foreign.set(from, peer = { id, address: "", firstMs: nowMs, lastMs: nowMs });

@@ -67,7 +67,7 @@ export class RollbackDetector {
     const missing = withoutV1Peers(silent, this.#heardFrom, node.state.version);
     const hasMajority = peers.length - missing.length + 1 >= members.quorumSize;
     const isEnough = silent.length === 0 || (waitedMs >= foundingMs && hasMajority);
-    const timeoutMs = node.state.version === 1 ? ROLLBACK_CHECK_TIMEOUT * foundingMs : Infinity;
+    const timeoutMs = this.timesOut ? ROLLBACK_CHECK_TIMEOUT * foundingMs : Infinity;
     if (isEnough || waitedMs >= timeoutMs) {
       this.#restored = null;
       return node.offerSoon();
@@ -82,6 +82,11 @@ export class RollbackDetector {
     }
     const deadlineMs = waitedMs < foundingMs ? foundingMs : timeoutMs;
     node.out.setTimer("recall", Math.min(this.#askFromMs, deadlineMs) - waitedMs + 1);
+  }
+
+  /** Whether the check may end without a majority, because the peers may be too old to answer. */
+  protected get timesOut(): boolean {
+    return this.node.state.version === 1;
   }
 
   /** A peer that has lost its disk remembers nothing, so its answer does not count. */

@@ -3,7 +3,6 @@ import { PlainNode } from "../../mod.ts";
 import { CopyDetector } from "../../node/membership/copy_detector.ts";
 import { Identity } from "../../node/membership/identity.ts";
 import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
-import { ROLLBACK_CHECK_TIMEOUT } from "../../node/versions/protocol_v1.ts";
 import type { Subject } from "../subject.ts";
 import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
 
@@ -33,17 +32,12 @@ class VotesAtAnyAddressNode extends PlainNode {
   }(this);
 }
 
-/** Applies the timeout of protocol version 1 to all versions. */
-class ImpatientRollbackDetector extends RollbackDetector {
-  readonly #untilMs = this.node.env.now() + ROLLBACK_CHECK_TIMEOUT * this.node.settings.foundingMs;
-
-  override get isAsking(): boolean {
-    return super.isAsking && this.node.env.now() < this.#untilMs;
-  }
-}
-
 class RollbackCheckTimesOutNode extends PlainNode {
-  override readonly recollections: RollbackDetector = new ImpatientRollbackDetector(this);
+  override readonly recollections: RollbackDetector = new class extends RollbackDetector {
+    protected override get timesOut(): boolean {
+      return true;
+    }
+  }(this);
 }
 
 export const IDENTITY_BUGS: readonly Bug[] = [
@@ -75,7 +69,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     kinds: ["proposals", "agreement"],
   },
   {
-    // B starts from an old copy and hears nobody. When the network returns, it answers a prepare that it had refused.
+    // B starts from an old copy and hears nobody. When the network returns, it and the lagging C decide an instance again.
     name: "rollback-check-times-out",
     rule: "a restarted node waits for a majority to confirm its state file, however long that takes",
     ruleRef: "M10",

@@ -187,11 +187,11 @@ export const MEMBER_BUGS: readonly Bug[] = [
     rule: "a node that starts from a file votes only after the others have confirmed that they remember nothing newer",
     ruleRef: "M10",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: IgnoresRollbackNode, tolerates: ["promises", "chain", "exactly-once"] }, {
+    ...withChange({ nodeClass: IgnoresRollbackNode, tolerates: ["chain", "exactly-once"] }, {
       ...PLAIN,
       faults: ["copies"],
     }),
-    kinds: ["agreement"],
+    kinds: ["promises", "agreement"],
   },
   {
     // A and B choose their own removal, learn it and exit. C can no longer learn it from either.

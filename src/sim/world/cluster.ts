@@ -7,6 +7,7 @@ import { Values } from "../../node/state/values.ts";
 import { ApartChecker } from "../checkers/apart.ts";
 import { stepCheckers } from "../checkers/all.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";
+import { RollbackChecker } from "../checkers/rollback.ts";
 import { TrueChain } from "../checkers/true_chain.ts";
 import type { Program } from "./protocol_v1.ts";
 import { bootstrappedStates } from "./bootstrap.ts";
@@ -92,6 +93,7 @@ export function worldOf(
     })),
     checkers: [
       ...(apart === null ? stepCheckers(chain, createMachine !== undefined) : [apart]),
+      ...(subject.faults?.includes("copies") ? [new RollbackChecker()] : []),
       ...(subject.check ? [new InvariantChecker(subject.check)] : []),
     ],
     ...(apart && { apart }),
