@@ -42,7 +42,7 @@ export abstract class Components extends Hooks {
     new Sessions(this.options.createMachine?.() ?? new Values(), this.options.maxSessions),
   );
   /** Effects waiting for the effect loop. */
-  readonly out: Outbox = new Outbox(this.name, (to, message) => this.foundings.maySend(to, message), this.state);
+  readonly out: Outbox = new Outbox(this.name, (to, message) => this.foundings.maySend(to, message), this);
   /** Decides whether this node has a vote. */
   readonly seat: Voter = new Voter(this);
   /** Updates and membership changes waiting to be chosen. */

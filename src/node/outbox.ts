@@ -20,7 +20,8 @@ export class Outbox {
   constructor(
     readonly name: string,
     readonly maySend: (to: string, message: PeerMessage) => boolean = () => true,
-    private readonly state: { readonly clusterId?: string | undefined } = {},
+    // A subclass replaces `state` after this object is created.
+    private readonly node: { readonly state: { readonly clusterId?: string | undefined } } = { state: {} },
   ) {}
 
   /** Sends a message. A message to the node itself is delivered within the same step. */
@@ -34,7 +35,7 @@ export class Outbox {
 
   /** All recipients of a broadcast get the same object, which hosts encode only once. */
   #withClusterId(message: PeerMessage): PeerMessage {
-    const { clusterId } = this.state;
+    const { clusterId } = this.node.state;
     if (clusterId === undefined) return message;
     if (this.#last?.message !== message) this.#last = { message, stamped: Object.assign({}, message, { clusterId }) };
     return this.#last.stamped;
@@ -45,7 +46,7 @@ export class Outbox {
    * the save, unless this node has just voted: its own vote may be part of that quorum.
    */
   respond(to: ClientAddress, response: ClientResponse): void {
-    const { clusterId } = this.state;
+    const { clusterId } = this.node.state;
     if (clusterId !== undefined && response.requestId.startsWith(OPEN_ID)) response = { ...response, clusterId };
     this.put(this.hasVoted ? { kind: "respond", to, response } : { kind: "respond", to, response, beforeSave: true });
   }
