@@ -1,5 +1,6 @@
 // `paxos watch` with a command, and with a closed output pipe.
 import { selfCommand } from "../../src/cli/shared/self.ts";
+import { PaxosClient, type WatchOptions } from "../../src/client/client.ts";
 import { join } from "../../src/platform/paths.ts";
 import { assertEquals } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
@@ -33,6 +34,17 @@ systemTest("watch runs a command for the newest value, one run at a time, until 
   // The second run blocks, so that changes accumulate.
   const script = `value=$(cat); echo "$PAXOS_KEY $PAXOS_INSTANCE $value$PAXOS_DELETED" >> "${file}"
     while [ "$value" = slow ] && [ ! -e "${gate}" ]; do sleep 0.02; done; [ "$value" != end ] || exit 7`;
+  // The node that the command watches may learn of a write later than the writer does.
+  const sawDeletion = Promise.withResolvers<void>();
+  const { watch } = PaxosClient.prototype;
+  using undo = new DisposableStack();
+  undo.defer(() => void (PaxosClient.prototype.watch = watch));
+  PaxosClient.prototype.watch = async function* (this: PaxosClient, options: WatchOptions) {
+    for await (const event of watch.call(this, options)) {
+      yield event;
+      if (event.kind === "update" && event.value === null) sawDeletion.resolve();
+    }
+  } as typeof watch;
   const first = await set("first");
   const watching = paxos(["watch", "--key", "mode", "--config", config, "--", "sh", "-c", script]);
   await until(1);
@@ -40,6 +52,7 @@ systemTest("watch runs a command for the newest value, one run at a time, until 
   await until(2);
   for (const value of ["a", "b", "c"]) await set(value);
   const deleted = await set(null);
+  await sawDeletion.promise;
   Deno.writeTextFileSync(gate, "");
   await until(3);
   const end = await set("end");
