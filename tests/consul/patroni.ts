@@ -77,7 +77,8 @@ export async function patroniFaults(
       const rule = (host: number) => host === primary ? 'iifname "eth0"' : `ip saddr 10.77.0.${primary}`;
       // Vary the phase of Patroni's loop at which the partition begins.
       await sleep(round * 700 % 2000);
-      const failover = await databases.failover(() => Promise.all(SERVERS.map((host) => hosts.drop(host, rule(host)))));
+      await Promise.all(SERVERS.map((host) => hosts.drop(host, rule(host))));
+      const failover = await databases.failover(round, performance.now());
       // Patroni's own checks would demote the old primary once it can see the new one, so give it time to misbehave.
       await sleep(2000);
       await Promise.all(SERVERS.map((host) => hosts.heal(host)));
@@ -96,9 +97,9 @@ export async function patroniFaults(
     await until("the candidate accepts writes", () => databases.primary === candidate);
     await databases.replicated();
 
-    const crash = await databases.failover(() =>
-      Promise.all([databases.kill(candidate), nodes.running.get(candidate)!.kill()])
-    );
+    const crashMs = performance.now();
+    await Promise.all([databases.kill(candidate), nodes.running.get(candidate)!.kill()]);
+    const crash = await databases.failover(2 + partitions, crashMs);
     assert(crash.firstWrite > 15, "the lock outlives its holder by nearly Patroni's ttl");
     assertEquals(databases.terms.length, 3 + partitions, "never two writable primaries");
     log(`crash of the primary's host: ${format(crash)}`);
@@ -155,11 +156,10 @@ class Databases implements AsyncDisposable {
     }
   }
 
-  async failover(fault: () => Promise<unknown>): Promise<Failover> {
-    const [{ length }, faultMs] = [this.terms, performance.now()];
-    await fault();
-    await until("another database accepts writes", () => this.terms.length > length, 120_000);
-    const [old, next] = this.terms.slice(length - 1);
+  /** Waits for the end of the term with this number, counted from 1. */
+  async failover(term: number, faultMs: number): Promise<Failover> {
+    await until("another database accepts writes", () => this.terms.length > term, 120_000);
+    const [old, next] = this.terms.slice(term - 1);
     return { lastWrite: Math.max(0, old!.lastMs - faultMs) / 1000, firstWrite: (next!.firstMs - faultMs) / 1000 };
   }
 
