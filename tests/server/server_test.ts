@@ -213,22 +213,16 @@ systemTest(
   },
 );
 
-systemTest("nodes with different lease windows reject each other, and both report it", async () => {
+systemTest("from protocol version 3, a node with another lease window is admitted and reports no trouble", async () => {
   await using servers = new Servers();
-  await Promise.all(["A", "B"].map((name) => servers.start(name, { master: true })));
-  const client = await servers.client();
-  assertEquals((await client.propose("x")).outcome, "chosen");
-  const other = await servers.start("C", { master: true, config: { leaseWindowMs: 3000 } });
+  await Promise.all(["A", "B", "C"].map((name) => servers.start(name, { master: true })));
   await servers.until(
-    "C says what is different",
-    () =>
-      servers.events.some(([name, event]) =>
-        name === "C" && event.kind === "trouble" && /^node [AB] has leases of 2000 ms/.test(event.text)
-      ),
+    "all have version 3",
+    () => [...servers.running.values()].every(({ node }) => node.state.version >= 3),
   );
-  assertEquals(other.node.seat.hasVote, false);
-  const troubles = (await client.status("A"))!.troubles.map(({ text }) => text);
-  assert(troubles.some((text) => /^node C has leases of 3000 ms, so node A drops/.test(text)), `${troubles}`);
+  const other = await servers.start("D", { master: true, join: true, config: { leaseWindowMs: 3000 } });
+  await servers.until("D is a member", () => other.node.seat.isMember);
+  assertEquals(servers.events.filter(([, event]) => event.kind === "trouble" && /has leases/.test(event.text)), []);
 });
 
 systemTest("a master transfers its lease before it stops", async () => {

@@ -8,6 +8,10 @@ export function screenApplicant(node: VoterNode, from: string, message: JoinMess
   const { foundings, state: { members, version } } = node;
   const { memory, address, instead } = message;
   if (instead === null) return null;
+  // A repetition needs no second screening, which the heartbeats of a host that is being replaced would often fail.
+  if (node.memberChanges.isWaiting({ kind: "admit", name: from, address, memory, instead })) {
+    return { name: from, version };
+  }
   node.introductions.expect(from, memory);
   if (!node.upgrade.knows(from, memory, version) || !node.machines.knows(from, memory)) {
     node.out.drop("join: its sender is not known to have the version of the chain");

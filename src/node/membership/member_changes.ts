@@ -40,14 +40,19 @@ export class MemberChanges {
   /** Handles an applicant's request for a seat, or its repetition. */
   admit(change: MemberChange & { kind: "admit" }): void {
     const { env, settings, introductions, state: { members } } = this.node;
-    this.#prune();
-    const known = this.#waiting.get(`admit ${change.name}`);
-    if (known !== undefined && JSON.stringify(known.change) === JSON.stringify(change)) {
+    if (this.isWaiting(change)) {
+      const known = this.#waiting.get(`admit ${change.name}`)!;
       known.isPresent ||= members.hasQuorum((name) => this.#votes(known, name));
       return this.#review();
     }
     const validMs = JOIN_INTERVALS * Math.max(settings.syncIntervalMs, 2 * introductions.roundTrips.resendMs);
     this.add(change, env.now() + validMs, false);
+  }
+
+  /** Returns whether exactly this change has been requested, and still counts. */
+  isWaiting(change: MemberChange): boolean {
+    this.#prune();
+    return JSON.stringify(this.#waiting.get(`${change.kind} ${change.name}`)?.change) === JSON.stringify(change);
   }
 
   /** Proposes the change until `untilMs`. Unless it is forced, a poll must first show that it is safe. */

@@ -42,6 +42,8 @@ const NOTHING: LeaseState = {
 export class Lease extends LeaseGuard {
   #state: LeaseState = NOTHING;
   #memory = "";
+  /** The duration that the last lease in the chain stated. */
+  #lastWindowMs: number | undefined;
 
   /** How long a node remains master after it first proposed the lease, in milliseconds. */
   get masterWindowMs(): number {
@@ -97,7 +99,13 @@ export class Lease extends LeaseGuard {
     super.begin(memory, nowMs, savedWindowMs);
     this.#memory = memory;
     this.#state = NOTHING;
-    if (savedWindowMs > 0) this.wait(nowMs, Math.max(savedWindowMs, this.windowMs));
+    if (savedWindowMs > 0) this.wait(nowMs, Math.max(savedWindowMs, this.windowMs, this.#lastWindowMs ?? 0));
+  }
+
+  /** Returns how long to wait after a restart. A lease that states its duration supersedes the saved one. */
+  override windowToSave(nowMs: number): number {
+    const windowMs = super.windowToSave(nowMs);
+    return windowMs === 0 ? 0 : this.#lastWindowMs ?? windowMs;
   }
 
   /** Call this when the node proposes a lease for itself on its own initiative. */
@@ -130,7 +138,7 @@ export class Lease extends LeaseGuard {
     const { origin } = this.#state;
     const durationMs = this.#durationOf(holder);
     const known = { holder, untilMs: nowMs + durationMs };
-    this.savedWindowMs = holder.windowMs ?? this.savedWindowMs;
+    this.#lastWindowMs = holder.windowMs;
     this.#state = { ...NOTHING, known, origin };
     if (holder.memory !== this.#memory || !this.makesMaster(instanceNumber)) return;
     const sinceMs = this.masterSinceMs(nowMs);
@@ -150,7 +158,7 @@ export class Lease extends LeaseGuard {
     // No other lease can begin before this one ends. So a master that has only missed some instances remains master.
     const isStill = typeof view === "object" && view.memory === this.#memory && this.isMaster(nowMs) &&
       this.#durationOf(view) >= this.#durationOf(known?.holder);
-    this.savedWindowMs = lastWindowMs ?? this.savedWindowMs;
+    this.#lastWindowMs = lastWindowMs;
     this.#state = { ...NOTHING, origin, ...(isStill && { masterUntilMs, renewFromMs }) };
     this.wait(nowMs, lastWindowMs ?? this.windowMs);
     this.hear(view, nowMs);

@@ -106,6 +106,9 @@ Deno.test("a node that lost its disk has no vote until its new storage ID is adm
   world.step({ kind: "restart", node: "A" });
   const { node } = world.hosts.get("A")!;
   assertEquals([node!.instanceNumber, node!.seat.hasVote], [1, false]);
+  deliver(world, "C", "B", "position_request");
+  deliver(world, "B", "C", "position");
+  world.step({ kind: "timer", node: "A", name: "join" });
   deliver(world, "C", "B", "prepare");
   deliver(world, "B", "C", "promise");
   deliver(world, "C", "B", "accept");
@@ -116,6 +119,11 @@ Deno.test("a node that lost its disk has no vote until its new storage ID is adm
 Deno.test("a removed member exits once the others know, and returns only through a join", () => {
   const world = manualWorld({ shortcuts: [...IMMEDIATE, "saves"] });
   world.step({ kind: "remove", node: "A", member: "C" });
+  // One poll decides whether to refuse, and one whether to propose.
+  for (const _poll of [1, 2]) {
+    deliver(world, "A", "B", "position_request");
+    deliver(world, "B", "A", "position");
+  }
   deliver(world, "A", "B", "prepare");
   deliver(world, "B", "A", "promise");
   deliver(world, "A", "C", "accept");
