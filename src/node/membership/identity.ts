@@ -112,8 +112,11 @@ export class Identity {
       `If that cluster is obsolete, stop its nodes and move their state files away, also that of node ${name}`;
     return [
       ...this.isSearching ? [{ kind: "waiting", about: name, text } as const] : [],
-      ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer))
-        .map(([about, peer]) => ({ kind: "other_configuration", about, text: this.#describe(about, peer) } as const)),
+      ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer)).map(([about, peer]): Diagnostic => {
+        // If a second host has a member's name, nothing is wrong with that member's configuration.
+        const kind = this.node.introductions.of(about) === null ? "other_configuration" : "other";
+        return { kind, about, text: this.#describe(about, peer) };
+      }),
     ];
   }
 

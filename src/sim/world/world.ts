@@ -1,8 +1,7 @@
-import { decodeState, type NodeState } from "../../node/node_state.ts";
+import type { NodeState } from "../../node/node_state.ts";
 import type { PeerMessage } from "../../node/messages.ts";
-import type { Announcement, Input, Outside } from "../../node/ports.ts";
+import type { Input, Outside } from "../../node/ports.ts";
 import type { ClientRequest } from "../../node/requests.ts";
-import type { Checker } from "../checkers/checker.ts";
 import type { History } from "../checkers/history.ts";
 import { historyViolation } from "../checkers/linearizability.ts";
 import { SimClient } from "./client.ts";
@@ -10,8 +9,10 @@ import { type Content, Datagram } from "./datagram.ts";
 import type { Violation, WorldEvent } from "./events.ts";
 import { CLUSTER, Host } from "./host.ts";
 import { applyToHost } from "./host_events.ts";
+import { Observer } from "./observer.ts";
 import type { Timer } from "./scheduler.ts";
-import { EARLIER_CLUSTER, Twin } from "./twin.ts";
+import { Timers } from "./timers.ts";
+import { Twin } from "./twin.ts";
 import { shortcutFor, typeOf, type WorldOptions } from "./world_options.ts";
 
 /** Maximum number of immediate deliveries after one event. More indicate a message loop. */
@@ -37,19 +38,21 @@ export class World {
   readonly clients: readonly SimClient[];
   /** The datagrams in flight, by number. */
   readonly inFlight: Map<number, Datagram> = new Map();
-  #timers = new Map<string, Map<string, Timer>>();
+  readonly #timers: Timers;
+  readonly #observer: Observer;
   #cuts = new Set<string>();
   #immediate: Datagram[] = [];
   #nextId = 0;
 
   /** Creates the hosts. `start` starts them. */
   constructor(readonly options: WorldOptions) {
+    this.#timers = new Timers(options.scheduler, () => this.#nextId++);
+    this.#observer = new Observer(options.checkers, this.hosts, (violation) => this.blame(violation));
     const hostClass = options.hostClass ?? Host;
     for (const host of options.hosts) {
       const { name } = host;
-      this.#timers.set(name, new Map());
       const saving = () => this.#saving(name);
-      const saved = (state: NodeState) => this.#check((checker) => checker.saved?.(name, state));
+      const saved = (state: NodeState) => this.#observer.check((checker) => checker.saved?.(name, state));
       this.hosts.set(
         name,
         new hostClass({ ...host, trueNow: () => this.nowMs, saving, saved }, this.#outside(name, true)),
@@ -80,7 +83,7 @@ export class World {
 
   /** Returns the pending timers of a node, by name. */
   timers(name: string): ReadonlyMap<string, Timer> {
-    return this.#timers.get(name)!;
+    return this.#timers.of(name);
   }
 
   /** Returns whether this connection is cut. */
@@ -97,7 +100,9 @@ export class World {
       happened = this.#apply(event);
       this.#deliverImmediate();
       const copies = this.twins.size === 0 ? null : [...this.twins.values()].map(({ host }) => host);
-      this.#check((checker) => checker.moment?.(copies ? [...this.hosts.values(), ...copies] : this.hosts.values()));
+      this.#observer.check((checker) =>
+        checker.moment?.(copies ? [...this.hosts.values(), ...copies] : this.hosts.values())
+      );
     });
     if (happened) this.events++;
     return happened;
@@ -117,10 +122,6 @@ export class World {
     if (violation !== null && !this.options.tolerates?.includes(violation.kind)) this.violation ??= violation;
   }
 
-  #check(check: (checker: Checker) => Violation | null | void): void {
-    for (const checker of this.options.checkers) this.blame(check(checker) ?? null);
-  }
-
   #apply(event: WorldEvent): boolean {
     switch (event.kind) {
       case "deliver":
@@ -128,7 +129,7 @@ export class World {
       case "drop":
         return this.#applyNetworkEvent(event.kind, event.datagram);
       case "timer":
-        return this.#fire(event.node, event.name);
+        return !this.hosts.get(event.node)!.paused && this.#timers.fire(event.node, event.name);
       case "cut":
         this.#cuts.add(`${event.from}>${event.to}`);
         return true;
@@ -156,7 +157,7 @@ export class World {
         if (!host.isCloned) return false;
         this.twins.get(host.name)!.host.crash();
         this.twins.delete(host.name);
-        this.#check((checker) => checker.lost?.(host.name));
+        this.#observer.check((checker) => checker.lost?.(host.name));
         return applyToHost(host, event);
       case "wipe":
       case "put_back":
@@ -164,7 +165,7 @@ export class World {
       case "mount":
       case "join":
         if (!applyToHost(host, event)) return false;
-        this.#check((checker) => checker.lost?.(host.name));
+        this.#observer.check((checker) => checker.lost?.(host.name));
         return true;
       case "remove": {
         const { member } = event;
@@ -181,12 +182,12 @@ export class World {
         return true;
       }
       case "request":
-        this.#check((checker) => checker.requested?.(event.request, this.nowMs));
+        this.#observer.check((checker) => checker.requested?.(event.request, this.nowMs));
         this.#transmit("application", host.name, "requests", requests(event.request));
         return true;
       case "resume":
         if (!host.paused) return false;
-        this.#delayTimers(host.name, host.wake());
+        this.#timers.delay(host.name, host.wake());
         host.resume();
         this.#rescheduleOverdue(host);
         return true;
@@ -203,40 +204,22 @@ export class World {
   #startTwin(event: Twin["event"], original: Host): boolean {
     const { name, disk } = original;
     if (this.twins.has(name) || (event.kind === "clone" && (disk.durable === null || disk.rotten))) return false;
-    const twin: Twin = new Twin(event, original, this.#outside(name), (effect) => this.#announce(twin.host, effect));
+    const twin: Twin = new Twin(
+      event,
+      original,
+      this.#outside(name),
+      (effect) => this.#observer.announced(twin.host, effect, this.nowMs),
+    );
     this.twins.set(name, twin);
     original.isCloned = event.kind === "clone";
     twin.host.start();
     return true;
   }
 
-  /** The checkers know one disk per name. The two of a cloned node differ in their promises and instances, so these are forgotten. */
-  #checkNode(name: string, check: (checker: Checker) => Violation | null | void): void {
-    if (this.hosts.get(name)!.isCloned) this.#check((checker) => checker.lost?.(name));
-    this.#check(check);
-  }
-
-  #announce(host: Host, effect: Announcement): void {
-    const { name } = host;
-    const { instanceNumber, state, seat } = host.node!;
-    // A new node may follow the earlier cluster for a while. A member of the live one must not.
-    if (state.clusterId === EARLIER_CLUSTER && (!seat.wasMember || host !== this.hosts.get(name))) return;
-    const witness = { name, instanceNumber, snapshot: state.save() };
-    this.#checkNode(name, (checker) => checker.announced?.(witness, effect, this.nowMs));
-    if (effect.kind !== "retired") return;
-    if (effect.isReplaced && !this.hosts.get(name)!.isCloned) {
-      this.blame({ kind: "liveness", message: `node ${name} ends, though no other machine has its name` });
-    }
-    host.crash(true);
-    host.retired = true;
-  }
-
   #crash(host: Host, saved: boolean | undefined): void {
     const { durable } = host.disk;
     host.crash(saved);
-    if (host.disk.durable === durable || host.disk.durable === null) return;
-    const state = decodeState(host.disk.durable, host.owner);
-    if (state.snapshot.clusterId !== EARLIER_CLUSTER) this.#check((checker) => checker.survived?.(host.name, state));
+    if (host.disk.durable !== durable && host.disk.durable !== null) this.#observer.survived(host, host.disk.durable);
   }
 
   #applyNetworkEvent(kind: "deliver" | "duplicate" | "drop", id: number): boolean {
@@ -273,36 +256,15 @@ export class World {
     if (!twin?.displaces(from)) this.hosts.get(to)?.push(...inputs);
   }
 
-  #fire(node: string, name: string): boolean {
-    const timer = this.timers(node).get(name);
-    if (timer === undefined || this.hosts.get(node)!.paused) return false;
-    this.#timers.get(node)!.delete(name);
-    timer.fire();
-    return true;
-  }
-
   #saving(name: string): void {
     if (this.options.shortcuts?.has("saves")) this.hosts.get(name)!.disk.complete();
     else this.options.scheduler.saving(name);
   }
 
-  /** Timers use the monotonic clock, which stands still while the host is suspended. */
-  #delayTimers(node: string, sleptMs: number): void {
-    if (sleptMs === 0) return;
-    const timers = this.#timers.get(node)!;
-    for (const [name, { dueMs, fire }] of timers) {
-      const timer = { dueMs: dueMs + sleptMs, ticket: this.#nextId++, fire };
-      timers.set(name, timer);
-      this.options.scheduler.timer(node, name, timer.dueMs, timer.ticket);
-    }
-  }
-
   /** Reschedules the save and the timers that were blocked by a pause or a hung disk. */
   #rescheduleOverdue({ name: node, disk }: Host): void {
     if (disk.writing !== null) this.#saving(node);
-    for (const [name, { dueMs, ticket }] of this.timers(node)) {
-      if (dueMs <= this.nowMs) this.options.scheduler.timer(node, name, this.nowMs, ticket);
-    }
+    this.#timers.rescheduleOverdue(node, this.nowMs);
   }
 
   #applyClientEvent(event: Extract<WorldEvent, { client: number }>): boolean {
@@ -310,7 +272,7 @@ export class World {
     if (event.kind === "call") {
       if (client.busy) return false;
       const { operation, node } = event;
-      if (operation.type !== "read") this.#check((checker) => checker.proposed?.(operation.value));
+      if (operation.type !== "read") this.#observer.check((checker) => checker.proposed?.(operation.value));
       this.#transmit(client.address, node, "requests", requests(client.call(operation, this.events)));
       return true;
     }
@@ -347,7 +309,7 @@ export class World {
       send: (to, message) => {
         // A message to all nodes is one object, so it is checked only once.
         if (last?.message !== message) {
-          if (message.clusterId !== EARLIER_CLUSTER) this.#checkNode(node, (checker) => checker.sent?.(node, message));
+          this.#observer.sent(node, message);
           const content: Content = { kind: "peer", ...sender, message };
           // A user-defined state machine may later mutate the state that it returned, so copy it.
           const isCustom = this.hosts.get(node)!.options.createMachine !== undefined;
@@ -357,17 +319,13 @@ export class World {
         this.#transmit(node, to, typeOf(message), last.content);
       },
       respond: (to, response) => {
-        this.#check((checker) => checker.answered?.(response));
+        this.#observer.check((checker) => checker.answered?.(response));
         this.#transmit(node, to, "responses", { kind: "responses", cluster: CLUSTER, responses: [response] });
       },
-      setTimer: (name, delayMs, fire) => {
-        const dueMs = this.nowMs + delayMs / this.hosts.get(node)!.clockRate;
-        const timer = { dueMs, ticket: this.#nextId++, fire };
-        this.#timers.get(node)!.set(name, timer);
-        this.options.scheduler.timer(node, name, dueMs, timer.ticket);
-      },
-      cancelTimer: (name) => void this.#timers.get(node)!.delete(name),
-      announce: (effect) => this.#announce(this.hosts.get(node)!, effect),
+      setTimer: (name, delayMs, fire) =>
+        this.#timers.set(node, name, this.nowMs + delayMs / this.hosts.get(node)!.clockRate, fire),
+      cancelTimer: (name) => void this.#timers.of(node).delete(name),
+      announce: (effect) => this.#observer.announced(this.hosts.get(node)!, effect, this.nowMs),
       stopped: (error) => this.blame({ kind: "error", message: `node ${node} has stopped: ${error.message}` }),
     };
   }

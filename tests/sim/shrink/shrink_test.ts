@@ -35,7 +35,7 @@ Deno.test("a replay returns a schedule with payloads that replays identically, a
   const texts = first.schedule.events.flatMap(({ act }) => act.kind === "deliver" ? [act.letter.text] : []);
   assertEquals(
     JSON.parse(texts[0]!).message,
-    { type: "prepare", proposalId: { number: 1, node: "A" }, instanceNumber: 1 },
+    { type: "prepare", proposalId: { number: 1, node: "A" }, instanceNumber: 1, clusterId: "first" },
   );
   assertEquals(replay(first.schedule, subject), first);
   const json = JSON.parse(JSON.stringify(first.schedule));

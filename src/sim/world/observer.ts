@@ -1,0 +1,54 @@
+import type { PeerMessage } from "../../node/messages.ts";
+import { decodeState } from "../../node/node_state.ts";
+import type { Announcement } from "../../node/ports.ts";
+import type { Checker } from "../checkers/checker.ts";
+import type { Violation } from "./events.ts";
+import type { Host } from "./host.ts";
+import { EARLIER_CLUSTER } from "./twin.ts";
+
+type Check = (checker: Checker) => Violation | null | void;
+
+/** Shows the checkers what the hosts of the live cluster do. */
+export class Observer {
+  constructor(
+    private readonly checkers: readonly Checker[],
+    private readonly hosts: ReadonlyMap<string, Host>,
+    private readonly blame: (violation: Violation | null) => void,
+  ) {}
+
+  check(check: Check): void {
+    for (const checker of this.checkers) this.blame(check(checker) ?? null);
+  }
+
+  sent(name: string, message: PeerMessage): void {
+    if (message.clusterId !== EARLIER_CLUSTER) this.#checkNode(name, (checker) => checker.sent?.(name, message));
+  }
+
+  /** Checks a state whose save completed in a crash. */
+  survived({ name, owner }: Host, text: string): void {
+    const state = decodeState(text, owner);
+    if (state.snapshot.clusterId !== EARLIER_CLUSTER) this.check((checker) => checker.survived?.(name, state));
+  }
+
+  /** Checks an announcement of a host or its twin, and stops a node that retires. */
+  announced(host: Host, effect: Announcement, nowMs: number): void {
+    const { name } = host;
+    const { instanceNumber, state, seat } = host.node!;
+    // A new node may follow the earlier cluster for a while. A member of the live one must not.
+    if (state.clusterId === EARLIER_CLUSTER && (!seat.wasMember || host !== this.hosts.get(name))) return;
+    const witness = { name, instanceNumber, snapshot: state.save() };
+    this.#checkNode(name, (checker) => checker.announced?.(witness, effect, nowMs));
+    if (effect.kind !== "retired") return;
+    if (effect.isReplaced && !this.hosts.get(name)!.isCloned) {
+      this.blame({ kind: "liveness", message: `node ${name} ends, though no other machine has its name` });
+    }
+    host.crash(true);
+    host.retired = true;
+  }
+
+  /** The checkers know one disk per name. The two of a cloned node differ in their promises and instances, so these are forgotten. */
+  #checkNode(name: string, check: Check): void {
+    if (this.hosts.get(name)!.isCloned) this.check((checker) => checker.lost?.(name));
+    this.check(check);
+  }
+}
