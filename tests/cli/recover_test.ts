@@ -123,3 +123,13 @@ longTest(
     await servers.until("B is removed", () => servers.running.get("A")!.node.state.members.find("B") === undefined);
   },
 );
+
+systemTest("restore warns when it cannot move the instance number forward", async () => {
+  await using servers = new Servers();
+  await bootstrap(servers);
+  const file = `${servers.directory}/values.json`;
+  Deno.writeTextFileSync(file, JSON.stringify({ instance: 2 ** 41, values: { k: "v" } }));
+  const { code, noted } = await paxos(["restore", file, "--timeout", "20", ...configure(servers)]);
+  assertEquals(code, 0);
+  assertStringIncludes(noted.join(), "warning: fencing tokens and ETags may repeat");
+});

@@ -81,3 +81,15 @@ Deno.test("recovery refuses a clock that would exhaust the instance numbers", ()
     "clock",
   );
 });
+
+Deno.test("a recovered key keeps its lease for a full ttl, and then expires", () => {
+  const cluster = new VirtualCluster({ nodeClass: FollowingNode });
+  const steps = [{ op: "grant", lease: "l", ttlMs: 5000 }, { op: "set", key: "", value: "held", lease: "l" }] as const;
+  cluster.propose("A", null, { steps });
+  cluster.run(3000);
+  recover(cluster, "A");
+  cluster.run(4900);
+  assertEquals(read(cluster, "A"), "held");
+  cluster.run(3000);
+  assertEquals(read(cluster, "A"), null);
+});
