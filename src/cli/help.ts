@@ -1,4 +1,5 @@
 import { UsageError } from "../platform/errors.ts";
+import { editDistance } from "../platform/spelling.ts";
 import { type Command, command, type CommandRegistry, EXIT, type ListedCommand, select } from "./shared/command.ts";
 import { kvCommandFor } from "./shared/hints.ts";
 import { asTyped, ENVIRONMENT_VARIABLES } from "./shared/self.ts";
@@ -96,17 +97,4 @@ export function refuseCommand(name: string, names: readonly string[]): never {
   const meant = kvCommandFor(name) ?? (distance > 2 || distance >= known.length ? null : known);
   const hint = meant === null ? "`paxos help` lists all commands" : `did you mean ${meant}?`;
   throw new UsageError(`there is no command ${JSON.stringify(name)}: ${hint}`);
-}
-
-/** Levenshtein distance. */
-function editDistance(typed: string, meant: string): number {
-  let row = Array.from({ length: meant.length + 1 }, (_, index) => index);
-  for (const [i, character] of [...typed].entries()) {
-    const next = [i + 1];
-    for (let j = 1; j < row.length; j++) {
-      next.push(Math.min(row[j - 1]! + Number(character !== meant[j - 1]), row[j]! + 1, next[j - 1]! + 1));
-    }
-    row = next;
-  }
-  return row.at(-1)!;
 }

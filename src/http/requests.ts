@@ -56,18 +56,6 @@ export function validate<T>(name: string, shape: Shape, data: unknown): T {
   return data as T;
 }
 
-/** Parameters that change what a request means. Others, such as cache busters, have always been ignored. */
-const STORE_PARAMETERS = ["prefix", "cas", "ttl", "lease", "binary", "json", "recurse"];
-
-/** Throws if the query has a parameter that this route would ignore. */
-export function allowOnly(query: URLSearchParams, ...allowed: string[]): void {
-  const name = STORE_PARAMETERS.find((name) => query.getAll(name).length > Number(allowed.includes(name)));
-  if (name === undefined) return;
-  if (allowed.includes(name)) throw new RequestError(`?${name} is repeated: give it once`);
-  const advice = allowed.length === 0 ? "remove it" : `it takes ${allowed.map((name) => `?${name}`).join(", ")}`;
-  throw new RequestError(`this request does not support ?${name}: ${advice}`);
-}
-
 /** Parses a revision or index, which may be quoted like an ETag. */
 export function parseNumber(name: string, text: string): number {
   const digits = /^("?)(\d{1,20})\1$/.exec(text)?.[2];

@@ -1,6 +1,7 @@
 // What the routes of the key-value store share: reads that can wait for a change, and the status of each outcome.
 import { maySpanRecovery } from "../node/instance_skip.ts";
 import type { GetOutcome, KvListing, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
+import { excerptOf } from "../node/state/limits.ts";
 import { revisionAt } from "../node/state/steps.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";
@@ -99,7 +100,9 @@ export function writeResponse(
   value: string | null = null,
   headers: Readonly<Record<string, string>> = {},
 ): Response {
-  const body = { ...outcomeToJson(value, outcome), ...storeOutcomeToJson(outcome) };
+  // A value that does not fit is usually long, and would bury the reason.
+  const isBulky = value !== null && value.length > 200 && "cause" in outcome && outcome.cause === "no_room";
+  const body = { ...outcomeToJson(isBulky ? excerptOf(value) : value, outcome), ...storeOutcomeToJson(outcome) };
   if (outcome.outcome === "chosen") return json(200, body, headers);
   if (outcome.outcome === "unknown") {
     const reason = "this node was stopped; the value may still be chosen";

@@ -2,7 +2,8 @@
 import type { Step } from "../node/state/steps.ts";
 import { leaseId, steps } from "../wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
-import { allowOnly, bodyOf, parseDuration, parseJson, parseNumber, RequestError, validate } from "./requests.ts";
+import { allowOnly } from "./parameters.ts";
+import { bodyOf, parseDuration, parseJson, parseNumber, RequestError, validate } from "./requests.ts";
 import { notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import {
   LONG_POLL_MS,
@@ -27,7 +28,7 @@ export type Route = (
 
 /** Handles `/values?prefix=`. The ETag of a listing is its revision. */
 export const prefixRoute: Route = async (options, { method, headers, signal }, { searchParams: query }, refusal) => {
-  allowOnly(query, "prefix");
+  allowOnly(query, "prefix", ...method === "DELETE" ? [] : ["keys", "after", "local"]);
   const key = query.get("prefix")!;
   if (method === "DELETE") {
     if (key === "") throw new RequestError("the prefix is empty, which would delete every key: use /txn for that");
@@ -35,9 +36,10 @@ export const prefixRoute: Route = async (options, { method, headers, signal }, {
   }
   if (method !== "GET" && method !== "HEAD") return notAllowed("GET, HEAD, DELETE");
   const after = query.has("after") ? parseNumber("?after", query.get("after")!) : null;
+  const keysOnly = query.has("keys");
   const found = await readKeys(options, {
-    ...{ key, prefix: true, local: query.has("local"), viewId: "entries" },
-    render: ({ entries }) => `${JSON.stringify(entries.map(entryToJson))}\n`,
+    ...{ key, prefix: true, keysOnly, local: query.has("local"), viewId: "entries" },
+    render: ({ entries }) => `${JSON.stringify(entries.map((entry) => keysOnly ? entry.key : entryToJson(entry)))}\n`,
   }, after === null ? null : { after, timeoutMs: LONG_POLL_MS, signal });
   if (found === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
   if (found === "timeout") return notModified(tagOf(after!));
@@ -83,8 +85,9 @@ export const leaseRoute: Route = async (options, { method }, { pathname, searchP
 
 const NO_LEASE = "there is no such lease: it has expired or was revoked";
 
+/** As on the command line, a bare number counts seconds. */
 export function ttlOf(query: URLSearchParams): number {
-  const ttlMs = parseDuration("?ttl", query.get("ttl") ?? "");
+  const ttlMs = parseDuration("?ttl", (query.get("ttl") ?? "").replace(/^[\d.]+$/, "$&s"));
   if (ttlMs === 0) throw new RequestError("?ttl must be positive, such as 30s");
   return ttlMs;
 }

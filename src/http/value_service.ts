@@ -2,6 +2,7 @@ import type { GetOutcome, KvPutOptions, ProposeOutcome } from "../client/client.
 import { encodeValue } from "../client/kv/encoding.ts";
 import { maySpanRecovery } from "../node/instance_skip.ts";
 import { jsonBytes, keyError, tooLarge } from "../node/state/limits.ts";
+import { instanceOf } from "../node/state/steps.ts";
 import { ALL_VALUES } from "../node/state/values.ts";
 import { leaseId } from "../wire/store_shapes.ts";
 import {
@@ -15,7 +16,8 @@ import {
   tagOf,
   tagOfWrite,
 } from "./entity_tags.ts";
-import { allowOnly, bodyOf, decodeKey, parseNumber, RequestError, validate } from "./requests.ts";
+import { allowHarmless } from "./parameters.ts";
+import { bodyOf, decodeKey, parseNumber, RequestError, validate } from "./requests.ts";
 import { type Body, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import {
   LONG_POLL_MS,
@@ -72,14 +74,26 @@ export class ValueService {
 
   async #read(key: string, query: URLSearchParams, request: Request): Promise<Response> {
     const format = query.has("binary") ? "binary" : query.has("json") ? "json" : "text";
-    allowOnly(query, ...key === ALL_VALUES ? ["prefix"] : format === "text" ? ["binary", "json"] : [format]);
+    allowHarmless(
+      query,
+      "read",
+      "after",
+      "local",
+      ...key === ALL_VALUES ? ["prefix"] : format === "text" ? ["binary", "json"] : [format],
+    );
     const after = query.has("after") ? instanceSeen(query.get("after")!) : undefined;
     if (after === null) return text(400, "use the number of an instance, as in ?after=7");
     const isLocal = query.has("local");
     const source = { readId: `get ${format} ${isLocal} ${key}`, read: () => this.#get(key, format, isLocal) };
-    const found = after === undefined
+    let found = after === undefined
       ? await this.options.polls.read(source.readId, source.read)
       : await this.#waitForChange(key, after, isLocal, source, request.signal);
+    const writtenAt = after === undefined ? null : await this.#instanceOfRevision(key, after, found, isLocal);
+    if (writtenAt !== null) {
+      found = await this.#waitForChange(key, writtenAt, isLocal, source, request.signal);
+      // A replaced cluster's ETag may equal the revision by chance. A 304 would keep that client on its old value.
+      if (found === "timeout") found = await this.options.polls.read(source.readId, source.read);
+    }
     if (found === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
     if (found === "timeout") return notModified(tagOf(after!));
     if (found.outcome !== "value") return readFailureResponse(found);
@@ -92,6 +106,23 @@ export class ValueService {
     }
     if (key === ALL_VALUES) return readResponse(request.headers, this.#tagOfAll(value, latest), value, TYPES.json);
     return readResponse(request.headers, latest, value, TYPES[format]);
+  }
+
+  /** Returns the instance of the value if `after` is its revision instead of an ETag; otherwise `null`. */
+  async #instanceOfRevision(
+    key: string,
+    after: number,
+    found: Found | string,
+    isLocal: boolean,
+  ): Promise<number | null> {
+    if (typeof found === "string" || found.outcome !== "value" || found.instanceNumber !== instanceOf(after)) {
+      return null;
+    }
+    const exact = await this.options.polls.read(
+      `get binary ${isLocal} ${key}`,
+      () => this.#get(key, "binary", isLocal),
+    );
+    return exact.outcome === "value" && exact.revision === after ? found.instanceNumber : null;
   }
 
   /** Keeps the ETag of `/values` stable while its content is unchanged. */
@@ -207,7 +238,8 @@ function conditionsOf(headers: Headers): Conditions {
 
 async function writeOf(request: Request, query: URLSearchParams): Promise<Write> {
   const isDelete = request.method === "DELETE";
-  allowOnly(query, "cas", ...isDelete ? [] : ["binary", query.has("lease") ? "lease" : "ttl"]);
+  allowHarmless(query, "write", "cas", ...isDelete ? [] : ["binary", "ttl", "lease"]);
+  if (query.has("ttl") && query.has("lease")) throw new RequestError("use only one of ?ttl and ?lease");
   const store = {
     ...(query.has("cas") && { ifRevision: parseNumber("?cas", query.get("cas")!) }),
     ...(query.has("ttl") && { ttlMs: ttlOf(query) }),

@@ -50,6 +50,7 @@ systemTest("a prefix is listed in order, watched through writes and deletions, a
   await http.ask("PUT", "/values/app/a", { body: "1" });
   const both = await list();
   assertEquals(keysOf(both), ["app/a", "app/b"]);
+  assertEquals((await call(http, "GET", "/values?prefix=app/&keys")).json, ["app/a", "app/b"]);
   assertEquals((await http.ask("GET", "/values?prefix=app/", { "if-none-match": both.etag }))[0], 304);
   assertEquals(await list("999999999999"), both, "a revision from another cluster ends the wait");
 
@@ -71,6 +72,8 @@ systemTest("?cas and /txn write all or nothing", async () => {
   };
   const { status, json } = await move(revision + 1);
   assertEquals([status, json.failed_step, json.failure], [412, 1, "mismatch"]);
+  assert(json.reason.startsWith("steps[1] failed"), json.reason);
+  assertEquals((await put(0)).json.reason, 'the key "a" exists');
   assertEquals((await call(http, "GET", "/values")).json, { a: "1" });
   assertEquals((await move(revision)).status, 200);
   assertEquals((await call(http, "GET", "/values")).json, { b: "1" });
@@ -78,7 +81,7 @@ systemTest("?cas and /txn write all or nothing", async () => {
 
 systemTest("keys expire with their lease, which can be renewed and revoked", async () => {
   await using http = await HttpCluster.start();
-  const { json: { lease } } = await call(http, "POST", "/leases?ttl=1h");
+  const { json: { lease } } = await call(http, "POST", "/leases?ttl=3600");
   await http.ask("PUT", `/values/shared?lease=${lease}`, { body: "x" });
   assertEquals((await call(http, "GET", "/leases")).json, [{ lease, ttl_ms: 3_600_000 }]);
   const metrics = readMetrics((await http.ask("GET", "/metrics", { accept: "application/openmetrics-text" }))[2]);
@@ -114,8 +117,19 @@ systemTest("misplaced parameters and malformed transactions are refused, never i
   await using http = await HttpCluster.start();
   await http.ask("PUT", "/values/k", { body: "kept" });
   const cases: [request: string, status: number, more?: Record<string, string>][] = [
-    ...["ttl=30", "ttl=0s", "ttl=", "ttl=1s&ttl=2s", "ttl=1s&lease=x", "cas=x", "cas=", "prefix=k", "lease=a b", "json"]
+    ...["ttl=0", "ttl=0s", "ttl=", "ttl=1s&ttl=2s", "ttl=1s&lease=x", "cas=x", "cas=", "prefix=k", "lease=a b", "json"]
       .map((query): [string, number] => [`PUT /values/k?${query}`, 400]),
+    ...["ifRevision=1", "revision=1", "expect=zz", "if-match=1", "CAS=1", "TTL=30s", "tll=30s", "expires=30", "laese=x"]
+      .map((query): [string, number] => [`PUT /values/k?${query}`, 400]),
+    ...["prefx=k", "perfix=k", "keys", "prefix=k&limit=1", "afer=1"]
+      .map((query): [string, number] => [`GET /values?${query}`, 400]),
+    ["DELETE /values/k?prevValue=x", 400],
+    ["DELETE /values?prefix=k&dry", 400],
+    ["GET /leases?_=1", 400],
+    ["GET /values/k?_=1&_=2&t=1&v=2&rev=3&cache=no&nocache&expires=4", 200],
+    ["PUT /values/k?_=1&t=1&ts=1&cb=2&cache=no&local", 200, { body: "kept" }],
+    ["PUT /kv/k", 404],
+    ["PUT /status", 405],
     ["PUT /values/k?cas=0", 400, { "if-match": "*" }],
     ["DELETE /values/k?ttl=1s", 400],
     ["DELETE /values/k?recurse", 400],
@@ -150,4 +164,21 @@ Deno.test("durations need units, and may combine them", () => {
   for (const text of ["", "5", "-1s", "s", "1s ", "x1s", "1e3s", "400d"]) {
     assertThrows(() => parseDuration("it", text), RequestError, "must be a duration");
   }
+});
+
+systemTest("?after= waits for the current revision of a key, but not for the ETag of another cluster", async () => {
+  await using http = await HttpCluster.start();
+  const { json: { revision } } = await call(http, "PUT", "/values/k", { body: "old" });
+  const waiting = ["", "&json"].map((format) => call(http, "GET", `/values/k?after=${revision}${format}`));
+  for (let i = 1; i <= 3; i++) assertEquals((await call(http, "GET", `/values/k?after=${revision + i}`)).json, "old");
+  await http.ask("PUT", "/values/k", { body: "new" });
+  assertEquals((await Promise.all(waiting)).map(({ json }) => json.value ?? json), ["new", "new"]);
+});
+
+systemTest("a full store's refusal does not repeat the whole value", async () => {
+  await using http = await HttpCluster.start();
+  const body = "x".repeat(160_000);
+  await http.ask("PUT", "/values/a", { body });
+  const { status, json } = await call(http, "PUT", "/values/b", { body });
+  assertEquals([status, json.value], [507, `${"x".repeat(100)}...`]);
 });

@@ -13,6 +13,6 @@ export function causeOfResult(result: string): "condition" | "no_room" | "refuse
 
 /** Returns which step made a transaction fail, and why; `null` for any other result. */
 export function failedStepOf(result: string): { failedStep: number; failure: StepFailure } | null {
-  const match = /^step (\d+) failed \((missing|mismatch|locked|no_lease|lease_exists)\): /.exec(result);
-  return match && { failedStep: Number(match[1]) - 1, failure: match[2] as StepFailure };
+  const match = /^steps\[(\d+)\] failed \((missing|mismatch|locked|no_lease|lease_exists)\): /.exec(result);
+  return match && { failedStep: Number(match[1]), failure: match[2] as StepFailure };
 }

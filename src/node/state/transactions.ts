@@ -83,7 +83,7 @@ function runSteps(store: Store, steps: readonly Step[], revision: number): strin
   for (const [index, step] of steps.entries()) {
     const failure = ("key" in step ? check(step, store.rows.get(step.key)) : null) ?? run(store, step, revision);
     if (typeof failure === "string") return failure;
-    if (failure !== null) return `step ${index + 1} failed (${failure[0]}): ${failure[1]}`;
+    if (failure !== null) return `steps[${index}] failed (${failure[0]}): ${failure[1]}`;
   }
   return null;
 }
