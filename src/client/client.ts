@@ -22,7 +22,6 @@ import {
   judgeProposed,
   judgeValue,
   localAddress,
-  noAnswer,
   nodeTimeoutMs,
   outcomeOf,
   timeoutOutcome,
@@ -34,9 +33,10 @@ import { Exchange, type ExchangeOptions, type Question } from "./exchange.ts";
 import { createKvClient, type KvClient } from "./kv/kv.ts";
 import { NodeList } from "./node_list.ts";
 import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
-import { DEFAULT_TIMEOUT_MS } from "./options.ts";
+import { DEFAULT_TIMEOUT_MS, refuseIgnored } from "./options.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
 import { WatchRefusedError } from "./outcomes.ts";
+import { RollCall } from "./roll_call.ts";
 import { OTHER_CLUSTER } from "./same_cluster.ts";
 import { MAX_OUTSTANDING, SessionPool } from "./sessions.ts";
 import { askWithFailover, type BestResponse, type Verdict } from "./failover.ts";
@@ -134,14 +134,12 @@ export class PaxosClient extends ComposedCalls {
   readonly #exchange: Exchange;
   readonly #tracker: ClusterTracker;
   readonly #sessions: SessionPool = new SessionPool();
+  readonly #rollCall: RollCall = new RollCall(async (node, timeoutMs) =>
+    await this.status(node, { timeoutMs }) !== null
+  );
   /** Prefixes, transactions, expiring keys and binary values of the built-in store. */
   readonly kv: KvClient = createKvClient({
-    ask: async (request, { node, timeoutMs = DEFAULT_TIMEOUT_MS, signal }, judge) => {
-      const untilMs = performance.now() + timeoutMs;
-      const nodes = await this.#candidates(node);
-      const found = await this.#ask(nodes, request, untilMs, judge, signal);
-      return found ? found.value : this.#withAuthFailure({ outcome: "unknown", reason: noAnswer(nodes, timeoutMs) });
-    },
+    ask: (request, options, judge) => this.#read(request, options, judge),
     propose: async (steps, options) => this.#withAuthFailure(await this.#propose(null, options, steps)),
     watch: (options) => this.watch(options),
     isClosed: () => this.#exchange.closed,
@@ -214,6 +212,13 @@ export class PaxosClient extends ComposedCalls {
     ...args: [string | null, (string | ProposeOptions)?, ConditionOptions?]
   ): Promise<ProposeOutcome> {
     const [value, options] = proposeArguments(...args);
+    refuseIgnored(
+      "propose",
+      options,
+      "use expect, expectInstance, or kv.put and kv.delete",
+      "expect",
+      "expectInstance",
+    );
     const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     const outcome = this.#withAuthFailure(await this.#propose(value, options));
     if (!options.current || outcome.outcome !== "not_chosen") return outcome;
@@ -275,13 +280,25 @@ export class PaxosClient extends ComposedCalls {
   /** Reads a value. */
   override get(options?: GetOptions): Promise<GetOutcome>;
   override async get(first?: string | null | GetOptions, second?: GetOptions): Promise<GetOutcome> {
-    const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false } = optionsOf(first, second);
-    const untilMs = performance.now() + timeoutMs;
-    const nodes = await this.#candidates(node, typeof first === "string" ? KEY_HINT : "");
+    const options: GetOptions & WatchOptions = optionsOf(first, second);
+    const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false, prefix } = options;
+    refuseIgnored("get", { prefix }, "use kv.list");
     const named = key !== undefined && { key };
     const request: Question = { operation: "get", local, timeoutMs: nodeTimeoutMs(timeoutMs), ...named };
-    const found = await this.#ask(nodes, request, untilMs, judgeValue);
-    return found?.value ?? this.#withAuthFailure({ outcome: "unknown", reason: noAnswer(nodes, timeoutMs) });
+    const call = { timeoutMs, ...(node !== undefined && { node }) };
+    return await this.#read(request, call, judgeValue, typeof first === "string" ? KEY_HINT : "");
+  }
+
+  async #read<T>(
+    request: Question,
+    { node, timeoutMs = DEFAULT_TIMEOUT_MS, signal }: CallOptions & WatchOptions,
+    judge: (response: ClientResponse) => Verdict<T>,
+    hint?: string,
+  ): Promise<T | Extract<GetOutcome, { outcome: "unknown" }>> {
+    const untilMs = performance.now() + timeoutMs;
+    const nodes = await this.#candidates(node, hint);
+    const found = await this.#rollCall.explain(this.#ask(nodes, request, untilMs, judge, signal), nodes, timeoutMs);
+    return typeof found === "string" ? this.#withAuthFailure({ outcome: "unknown", reason: found }) : found.value;
   }
 
   /** @deprecated Use `watch({ node })`. */

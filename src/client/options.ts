@@ -77,3 +77,14 @@ export interface WatchOptions {
   /** Cancels the watch. */
   readonly signal?: AbortSignal;
 }
+
+/** Names of conditions, expiry and filters. Other unknown options are harmless, and have always been ignored. */
+const MEANINGFUL = /^(if[A-Z_]|ttl|TTL|expir|expect|(cas|condition|revision|lease|prefix)$)/;
+
+/** Throws a `TypeError` if a method would ignore an option that the caller relies on. JavaScript has no compiler to tell. */
+export function refuseIgnored(method: string, options: object, advice: string, ...supported: string[]): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined || supported.includes(name) || !MEANINGFUL.test(name)) continue;
+    throw new TypeError(`${method} does not support the option ${name}: ${advice}`);
+  }
+}

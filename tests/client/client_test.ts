@@ -165,6 +165,26 @@ Deno.test("the client refuses an oversized value or key without sending it", asy
   assertEquals(network.tags("A"), []);
 });
 
+Deno.test("an option that would be ignored is refused if it means a condition, an expiry or a prefix", async () => {
+  using network = new VirtualNetwork({ A: () => value("hello") });
+  const client = await network.client();
+  const calls = [
+    ...["ifRevision", "ifExists", "ttl", "ttlMs", "lease", "expected", "prefix"]
+      .map((name) => () => client.propose("x", { [name]: 1 })),
+    () => client.update(() => "x", { ttlMs: 1 } as never),
+    () => client.get({ prefix: true } as never),
+    () => client.kv.get("l/", { prefix: true } as never),
+    () => client.kv.txn([], { ifRevision: 1 } as never),
+    () => client.kv.renew("l", { ttlMs: 1 } as never),
+  ];
+  for (const call of calls) {
+    const error = await network.run(call().catch((error) => error));
+    assertEquals(error instanceof TypeError && /does not support the option/.test(error.message), true, `${error}`);
+  }
+  assertEquals((await network.run(client.get({ label: "harmless" } as never))).outcome, "value");
+  client.close();
+});
+
 Deno.test("a read fails over until a node responds, and reports refusals and timeouts", async () => {
   using network = new VirtualNetwork({ A: silent, B: () => REFUSED, C: () => value("hello") });
   const client = await network.client();

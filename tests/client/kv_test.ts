@@ -116,3 +116,13 @@ systemTest("kv is refused clearly while a member is not known to support it", as
   assert(outcome.outcome === "not_chosen" && outcome.unsupported, JSON.stringify(outcome));
   assertMatch(outcome.reason, /needs protocol version 3.*start C/);
 });
+
+systemTest("a read without a quorum does not blame the node that is running", async () => {
+  await using servers = await startStore();
+  const client = await servers.client();
+  await Promise.all(["B", "C"].map((name) => servers.stop(name)));
+  const reason = "no quorum has answered in time; no answer from B, C in";
+  for (const found of await Promise.all([client.get({ timeoutMs: 1500 }), client.kv.get("k", { timeoutMs: 1500 })])) {
+    assert(found.outcome === "unknown" && found.reason.startsWith(reason), JSON.stringify(found));
+  }
+});

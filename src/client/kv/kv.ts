@@ -4,7 +4,14 @@ import { platform } from "../../platform/platform.ts";
 import { nodeTimeoutMs, refusedRead } from "../answers.ts";
 import type { Question } from "../exchange.ts";
 import type { Verdict } from "../failover.ts";
-import { type CallOptions, CLUSTER_LOST, CLUSTER_LOST_MS, DEFAULT_TIMEOUT_MS, type WatchOptions } from "../options.ts";
+import {
+  type CallOptions,
+  CLUSTER_LOST,
+  CLUSTER_LOST_MS,
+  DEFAULT_TIMEOUT_MS,
+  refuseIgnored,
+  type WatchOptions,
+} from "../options.ts";
 import { type GetOutcome, type ProposeOutcome, type WatchEvent, WatchRefusedError } from "../outcomes.ts";
 import { encodeValue, entryOf } from "./encoding.ts";
 import type * as Kv from "./types.ts";
@@ -105,36 +112,45 @@ export function createKvClient(transport: Transport): KvClient {
   }
 
   async function txn(steps: readonly Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
+    refuseIgnored("this method", options, "conditions and ttlMs belong to kv.put, kv.grant or a step");
     const encoded = steps.map((step) => step.op === "set" ? { ...step, ...encodeValue(step.value) } : step);
     const outcome = await ifSupported(options, (timeoutMs) => transport.propose(encoded, { ...options, timeoutMs }));
     if (outcome.outcome === "refused") return { ...outcome, outcome: "not_chosen", node: null };
     return { node: null, ...outcome } as Kv.KvWriteOutcome;
   }
 
+  /** Runs a transaction whose steps the caller has not written, so a failure does not name one. */
+  async function write(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome> {
+    const outcome = await txn(steps, options);
+    if (outcome.outcome !== "not_chosen") return outcome;
+    const { failedStep: _, reason, ...rest } = outcome;
+    return { ...rest, reason: reason.replace(/^steps\[\d+\] failed \(\w+\): /, "") };
+  }
+
   async function withNewLease(settings: LeaseOptions, steps: (lease: string) => Kv.KvStep[], options?: CallOptions) {
     const lease = crypto.randomUUID();
-    const outcome = await txn([{ ...settings, op: "grant", lease }, ...steps(lease)], options);
+    const outcome = await write([{ ...settings, op: "grant", lease }, ...steps(lease)], options);
     return outcome.outcome === "chosen" ? { ...outcome, lease } : outcome;
   }
 
   return {
     txn,
     put(key, value, options = {}) {
-      // Whatever is left must be a field of the step, so that a misspelled condition is refused rather than ignored.
-      const { node: _node, timeoutMs: _timeoutMs, ttlMs, ...fields } = options;
+      const [call, { ttlMs, ...fields }] = split(options);
       const step = { ...fields, op: "set", key, value } as const;
-      if (ttlMs === undefined) return txn([step], options);
+      if (ttlMs === undefined) return write([step], call);
       if (fields.lease !== undefined) return Promise.reject(new TypeError("use only one of ttlMs and lease"));
-      return withNewLease({ ttlMs, endsWhenEmpty: true }, (lease) => [{ ...step, lease }], options);
+      return withNewLease({ ttlMs, endsWhenEmpty: true }, (lease) => [{ ...step, lease }], call);
     },
     async get(key, options = {}) {
+      refuseIgnored("kv.get", options, "it reads one key; for a prefix, use kv.list");
       const found = await read(key, false, options);
       return found.outcome === "value" ? { ...found, entry: found.entries[0] ?? null } : found;
     },
     list: (prefix = "", options = {}) => read(prefix, true, options),
     delete(key, options = {}) {
-      const { node: _node, timeoutMs: _timeoutMs, ...fields } = options;
-      return txn([{ ...fields, op: "delete", key }], options);
+      const [call, fields] = split(options);
+      return write([{ ...fields, op: "delete", key }], call);
     },
     async *watch(key, options = {}) {
       let last: Kv.KvListing | null = null;
@@ -166,8 +182,8 @@ export function createKvClient(transport: Transport): KvClient {
       }
     },
     grant: (settings, options) => withNewLease(settings, () => [], options),
-    renew: (lease, options) => txn([{ op: "renew", lease }], options),
-    revoke: (lease, options) => txn([{ op: "revoke", lease }], options),
+    renew: (lease, options) => write([{ op: "renew", lease }], options),
+    revoke: (lease, options) => write([{ op: "revoke", lease }], options),
     leases: ({ lease, ...options } = {}) =>
       ifSupported(options, (timeoutMs) => {
         const request = {
@@ -184,6 +200,13 @@ export function createKvClient(transport: Transport): KvClient {
   };
 }
 
+/** Separates the options of the call. The rest go into the step, so that a misspelled condition is refused, not ignored. */
+function split<Options extends CallOptions>(
+  { node, timeoutMs = DEFAULT_TIMEOUT_MS, ...fields }: Options,
+): [CallOptions, Omit<Options, keyof CallOptions>] {
+  return [{ timeoutMs, ...(node !== undefined && { node }) }, fields];
+}
+
 /** Returns `null` if the cluster supports the store's operations, and the cause `busy` if it may soon. */
 function judgeSupport(response: ClientResponse, isLocal: boolean): Verdict<Failure | null> {
   if (response.result !== "status") return refusedRead(response);
@@ -192,8 +215,10 @@ function judgeSupport(response: ClientResponse, isLocal: boolean): Verdict<Failu
   // Only programs that support the version report their usage.
   const isOld = usage === undefined;
   const behind = isOld ? [node] : lacking;
-  const reason = `this needs protocol version ${MIN_VERSION}, and node ${node} uses version ${version}: ` +
-    (behind.length === 0 ? "try again" : `start ${behind.join(" and ")} with this release, or use propose and get`);
+  const reason = !votes && !isOld
+    ? `no quorum has admitted node ${node} yet: start the other nodes, or see paxos status`
+    : `this needs protocol version ${MIN_VERSION}, and node ${node} uses version ${version}: ` +
+      (behind.length === 0 ? "try again" : `start ${behind.join(" and ")} with this release, or use propose and get`);
   const cause = isOld || isLocal || (votes && behind.length > 0)
     ? { cause: "refused", unsupported: true } as const
     : { cause: "busy" } as const;
