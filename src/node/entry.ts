@@ -65,7 +65,8 @@ export function describeEntry(
   return parts.length === 1 ? parts[0]! : parts.join(", ");
 }
 
-function describeSteps(steps: readonly Step[]): string {
+/** Describes a transaction in words. */
+export function describeSteps(steps: readonly Step[]): string {
   const shown = steps.slice(0, 4).map((step) => `${step.op} ${"key" in step ? step.key : step.lease}`);
   return `transaction (${shown.join("; ")}${steps.length > shown.length ? "; ..." : ""})`;
 }

@@ -86,7 +86,9 @@ function busyLog(style: Partial<LogStyle>) {
   const system = new FakeSystem();
   const log = nodeLog({ name: "A", format: "text", quiet: false, print: (line) => lines.push(line), ...style }, system);
   const send = (count: number) => {
-    for (let i = 0; i < count; i++) log.sent("B", { type: "position_request", poll: i + 1 });
+    for (let i = 0; i < count; i++) {
+      log.sent("B", { type: "prepare", instanceNumber: i, proposalId: { number: 1, node: "A" } });
+    }
   };
   return { lines, system, log, send };
 }
@@ -138,6 +140,21 @@ Deno.test("the text log hides heartbeats, lease renewals and routine drops, and 
     return lines.length;
   };
   assertEquals([linesOf({}), linesOf({ verbose: true }), linesOf({ format: "json" })], [2, 7, 7]);
+});
+
+Deno.test("the text log hides start-up and polls, and summarizes a proposal's messages", () => {
+  const { lines, log, send } = busyLog({ isReady: () => false });
+  const update = { key: "k", value: "x".repeat(1000), session: [0, "s", 1] } as const;
+  send(1);
+  log.received("client", { operation: "status", reach: true, requestId: "r" });
+  log.received("client", { operation: "propose", update, timeoutMs: 1, requestId: "r" });
+  log.sent("B", { type: "join", memory: "m", address: "A", instead: null });
+  log.sent("B", { type: "position_request", poll: 1 });
+  send(1);
+  const value = { updates: Array.from({ length: 50 }, () => update) };
+  log.sent("B", { type: "accept", instanceNumber: 0, proposalId: { number: 1, node: "A" }, value });
+  assertEquals(lines.slice(0, -1), [`<- client request to set k = "${"x".repeat(24)}"...`, "-> B prepare 1.A @0"]);
+  assert(lines[2]!.startsWith('-> B accept 1.A @0 k = "x') && lines[2]!.length < 110, lines[2]);
 });
 
 Deno.test("the JSON log omits no decision", () => {

@@ -4,16 +4,28 @@ import type { Message, NodeEvent } from "../../server/log.ts";
 /** Drops that are normal while nodes start or a master changes. The sender retries. */
 const ROUTINE_DROP = /\byet\b|may not vote for its sender now|not known to have the version/;
 
-/** Recognizes what a node does even when it is idle: heartbeats, probes and lease renewals. */
+/** Requests and responses that a client repeats while nothing happens, or that only prepare another one. */
+const ROUTINE_CALLS: readonly string[] = ["status", "open", "opened", "watch"];
+
+/** Recognizes what is neither Paxos nor a client's work: start-up, heartbeats, polls and lease renewals. */
 export class IdleFilter {
   #master: string | null = null;
   /** The last instance in which the master proposed nothing but its lease. */
   #renewal = -1;
+  #hasProposal = false;
+
+  constructor(private readonly isReady: () => boolean = () => true) {}
 
   hides(message: Message): boolean {
-    if (!("type" in message)) return false;
+    if ("operation" in message) {
+      this.#hasProposal ||= message.operation === "propose";
+      return ROUTINE_CALLS.includes(message.operation);
+    }
+    if ("result" in message) {
+      return message.result === "updates" ? message.updates.length === 0 : ROUTINE_CALLS.includes(message.result);
+    }
     if (message.type === "sync") return message.updates === undefined;
-    if ("poll" in message && message.poll === 0) return true;
+    if (!("proposalId" in message) || !(this.#hasProposal || this.isReady())) return true;
     if (message.type === "accept") this.#renewal = this.#isRenewal(message.value) ? message.instanceNumber : -1;
     return (message.type === "accept" || message.type === "accepted") && message.instanceNumber === this.#renewal;
   }

@@ -3,6 +3,7 @@ import { describeEntry } from "../../node/entry.ts";
 import type { LeaseEvent } from "../../node/ports.ts";
 import type { Message, NodeEvent, NodeLog } from "../../server/log.ts";
 import { eventFields, logLine } from "../../http/event_json.ts";
+import { describeMessage, describeRequest, describeResult } from "../../sim/report/describe.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { SYSTEM_TIMERS, type SystemTimers } from "../../platform/timers.ts";
 import { LogBudget } from "./log_budget.ts";
@@ -13,12 +14,16 @@ export interface LogStyle {
   readonly format: "text" | "json";
   /** Whether to leave out messages and chosen instances. */
   readonly quiet: boolean;
-  /** Disables rate limiting, and shows idle traffic. */
+  /** Disables rate limiting, and shows all messages in full. */
   readonly verbose?: boolean;
   /** Whether the output may be written to disk, which tightens the rate limit. */
   readonly isPersistent?: boolean;
+  /** Whether the node has joined a quorum since it started. Until then, only a client makes peer traffic worth showing. */
+  readonly isReady?: () => boolean;
   readonly print: (line: string) => void;
 }
+
+const MAX_SUMMARY_LENGTH = 100;
 
 /** Creates the printing log. Saves are omitted, because the next message shows their effect. */
 export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): NodeLog {
@@ -36,7 +41,8 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   // Separate budgets keep message traffic from crowding out decisions.
   const [messages, decisions] = [budgetOf("messages"), budgetOf("decisions")];
   // Programs read the JSON log, and may rely on every event and decision.
-  const idle = format === "text" && !verbose ? new IdleFilter() : null;
+  const idle = format === "text" && !verbose ? new IdleFilter(style.isReady) : null;
+  const messageText = verbose ? fullText : summaryOf;
   const shows = (message: Message) => !idle?.hides(message) && messages.allows();
   return {
     showsMessages: !quiet,
@@ -62,8 +68,20 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   };
 }
 
-/** Formats a message, such as `accept {"instanceNumber":3,...}`. */
-function messageText(message: Message): string {
+/** Example: `accept 4.A @3 "x"`, for proposal 4.A in instance 3. */
+function summaryOf(message: Message): string {
+  const text = "type" in message
+    ? describeMessage(message)
+    : "result" in message
+    ? describeResult(message)
+    : message.operation === "get"
+    ? `request to get ${message.key ?? "the value"}`
+    : describeRequest(message);
+  return text.length > MAX_SUMMARY_LENGTH ? `${text.slice(0, MAX_SUMMARY_LENGTH).toWellFormed()}...` : text;
+}
+
+/** Example: `accept {"instanceNumber":3,...}`. */
+function fullText(message: Message): string {
   const fields: Record<string, unknown> = { ...message };
   const kind = ["type", "operation", "result"].find((key) => key in fields)!;
   const { [kind]: name, ...rest } = fields;

@@ -46,7 +46,7 @@ const DESCRIPTION = {
     insecure: "without a secret, listen on an address that other hosts can reach; all of them may then write",
     "node FILE.ts": "run your own state machine or node class, which this file exports",
     quiet: "print only start, stop, problems, and changes of quorum, members and master",
-    verbose: "also print heartbeats and lease renewals, without a rate limit; this slows a busy node down",
+    verbose: "print every message in full, even heartbeats, without a rate limit; this slows a busy node down",
     "log text|json": "print text, or one JSON object per line (default: text)",
     rejoin: "has no effect; older versions needed it after a node had lost its state",
   },
@@ -116,12 +116,14 @@ async function runNode(
   const hasTimestamps = format === "text" && !terminal.isInteractive;
   const print = (line: string) => output.print(hasTimestamps ? `${new Date().toISOString()} ${line}` : line);
   const feed = new EventFeed(name);
+  let clusterLog: ClusterLog | null = null;
   const log = nodeLog({
     name,
     format,
     quiet: given.quiet,
     verbose: given.verbose,
     isPersistent: !terminal.isInteractive,
+    isReady: () => clusterLog?.isReady ?? false,
     print,
   });
   const server = await Server.start({
@@ -155,7 +157,7 @@ async function runNode(
     throw error;
   }
   secretWarnings(configuration.secretFile).forEach(warn);
-  const clusterLog = new ClusterLog(
+  clusterLog = new ClusterLog(
     server.node,
     (change, text) => print(format === "json" ? logLine(name, "cluster", { change, text }) : escapeForTerminal(text)),
   );

@@ -1,5 +1,5 @@
 // Describes events, messages and nodes in words.
-import type { Entry } from "../../node/entry.ts";
+import { describeSteps, type Entry } from "../../node/entry.ts";
 import type { LeaseView, PeerMessage, Place } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { ClientRequest, ClientResult } from "../../node/requests.ts";
@@ -156,7 +156,7 @@ export function describeEntry({ members = [], lease, updates = [], version, mach
   return [
     ...members.map(({ kind, name }) => `${kind} ${name}`),
     ...(lease ? [`lease for ${lease.node}`] : []),
-    ...updates.map(describeWrite),
+    ...updates.map((update) => update.steps ? describeSteps(update.steps) : describeWrite(update)),
     ...(version ? [`version ${version}`] : []),
     ...(machineVersion ? [`machine version ${machineVersion}`] : []),
   ].join(", ");
@@ -166,7 +166,7 @@ function describeDecided({ instanceNumber, decidedId }: Place): string {
   return decidedId ? `; ${formatProposalId(decidedId)} decided @${instanceNumber - 1}` : "";
 }
 
-function describeMessage(message: PeerMessage): string {
+export function describeMessage(message: PeerMessage): string {
   switch (message.type) {
     case "prepare":
     case "accepted":
@@ -208,7 +208,7 @@ function describeLease(view: LeaseView): string {
   return view === "unknown" ? ", master unknown" : "";
 }
 
-function describeRequest(request: ClientRequest): string {
+export function describeRequest(request: ClientRequest): string {
   switch (request.operation) {
     case "propose":
       if (request.update.steps) return describeEntry({ updates: [request.update] });
@@ -222,7 +222,7 @@ function describeRequest(request: ClientRequest): string {
   }
 }
 
-function describeResult(result: ClientResult): string {
+export function describeResult(result: ClientResult): string {
   switch (result.result) {
     case "proposed":
       return result.outcome.replace("_", " ") + (result.instanceNumber === null ? "" : ` @${result.instanceNumber}`);
