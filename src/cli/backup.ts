@@ -3,6 +3,7 @@ import { osReason } from "../platform/errors.ts";
 import { type Backup, backupOf } from "./backup_file.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
+import { counted } from "./shared/counted.ts";
 import { commandLine } from "./shared/findings.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { asTyped, quoted } from "./shared/self.ts";
@@ -57,7 +58,9 @@ export const backup: Command = command({
       return EXIT.no;
     }
     const from = local ? `node ${node}, which may lack the last changes` : "the cluster";
-    terminal.print(escapeForTerminal(`saved ${items.length} values of instance ${instance} from ${from}: ${file}`));
+    terminal.print(
+      escapeForTerminal(`saved ${counted(items.length, "value")} of instance ${instance} from ${from}: ${file}`),
+    );
     return EXIT.done;
   });
 });

@@ -3,11 +3,16 @@ import { ALL_VALUES } from "../node/state/values.ts";
 import { UsageError } from "../platform/errors.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
+import { counted } from "./shared/counted.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
 import { hintKey, hintPrefix } from "./shared/hints.ts";
 import { reportFailedRead } from "./shared/requests.ts";
+import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
+
+/** How long `--all` may take to look for binary values. */
+const NOTE_MS = 1000;
 
 export const get: Command = command({
   name: "get",
@@ -15,7 +20,7 @@ export const get: Command = command({
   parameters: ["NODE?"],
   options: {
     "key KEY": "the key to read (default: the unnamed value)",
-    all: "print all keys, one per line: KEY VALUE",
+    all: "print all keys with text, one per line: KEY VALUE",
     local: "read the node's local copy, which may be stale",
     raw: "print no newline after the value",
     ...TIMEOUT,
@@ -41,7 +46,15 @@ export const get: Command = command({
     const options = { local, timeoutMs: waitMs, ...(node && { node }), ...(wanted !== undefined && { key: wanted }) };
     const found = await explainWait(client, configuration, terminal, client.get(options)).catch(hintKey("get", node));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
-    if (all) return printAll(found.value, json, terminal);
+    if (all) {
+      const code = printAll(found.value, json, terminal);
+      const listing = await client.kv.list("", { node: found.node, local: true, keysOnly: true, timeoutMs: NOTE_MS });
+      const count = listing.outcome === "value" ? listing.entries.filter(({ text }) => text === null).length : 0;
+      if (count > 0) {
+        terminal.note(asTyped(`left out ${counted(count, "binary value")}; to see all keys: paxos kv list`));
+      }
+      return code;
+    }
     if (found.value === null) {
       terminal.note("there is no value");
       hintPrefix("list", key, terminal);

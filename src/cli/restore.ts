@@ -67,7 +67,11 @@ export const restore: Command = command({
         if (reason !== null && fail(key, reason, WRITE_EXIT[outcome.outcome]) === EXIT.unknown) break;
       }
       if (code === EXIT.done) {
-        terminal.print(escapeForTerminal(`the cluster has all ${items.length} values of ${source}`));
+        terminal.print(
+          escapeForTerminal(
+            `the cluster has ${items.length === 1 ? "the value" : `all ${items.length} values`} of ${source}`,
+          ),
+        );
       }
       return code;
     }

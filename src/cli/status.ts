@@ -41,7 +41,7 @@ export const status: Command = command({
       return EXIT.no;
     }
     if (given.json) terminal.print(await toJson(reports, client));
-    else for (const line of table(reports)) terminal.print(line);
+    else for (const line of table(reports, names !== undefined)) terminal.print(line);
     for (const sentence of summaryOf(reports)) print(sentence, isHealthy ? colour.green : colour.red);
     for (const { text } of findings) print(text, colour.red);
     if (names === undefined) { for (const advice of adviceOf(reports, configuration)) print(advice); }
@@ -64,11 +64,15 @@ async function toJson(reports: readonly NodeReport[], client: PaxosClient): Prom
 const HEADER = ["NODE", "STATE", "INSTANCE", "PROMISED", "ACCEPTED", "MASTER", "PID", "UP", "VALUE"];
 const MAX_VALUE_LENGTH = 40;
 
-function table(reports: readonly NodeReport[]): string[] {
+function table(reports: readonly NodeReport[], areNamed: boolean): string[] {
   const members = membersOf(reports).map(({ name }) => name);
+  // `serve --dev` runs one node of a configuration that lists more.
+  const shown = areNamed || members.length !== 1
+    ? reports
+    : reports.filter(({ name, status }) => status || members.includes(name));
   const rows = [
     HEADER,
-    ...reports.map(({ name, status }) => {
+    ...shown.map(({ name, status }) => {
       if (status !== null) return cells({ ...status, name });
       return [name, members.length > 0 && !members.includes(name) ? "not a member" : "unreachable"];
     }),

@@ -29,6 +29,7 @@ systemTest("kv refuses bad arguments before it contacts a node", async () => {
     "kv put * v": /reserved/,
     "kv put k v --ttl soon": /use a time/,
     "kv put k v --keep-alive": /needs --ttl/,
+    "kv get flags/ --prefix": /paxos kv list PREFIX/,
     "kv del  --prefix": /KEY is empty/,
     "kv del k --prefix --expect v": /no condition/,
   };
@@ -57,7 +58,8 @@ longTest("the kv commands work while the first node is down", async (t) => {
     assertEquals(JSON.parse((await run("kv get f/b --json")).printed[0]!).revision, revision);
     assertMatch((await run(`kv put f/b 2 --expect-revision ${revision}`)).printed[0]!, /^chosen revision \d+$/);
     for (const condition of [`--expect-revision ${revision}`, "--expect-none", "--expect 1"]) {
-      assertEquals((await run(`kv put f/b 3 ${condition}`)).code, 1, condition);
+      const { code, printed } = await run(`kv put f/b 3 ${condition}`);
+      assertMatch(`${code} ${printed}`, /^1 not chosen: the key "f\/b" /);
     }
     assertEquals(await run("kv get f/b"), { code: 0, printed: ["2"], noted: [] });
   });
@@ -68,7 +70,9 @@ longTest("the kv commands work while the first node is down", async (t) => {
     await run("propose B unnamed");
     assertEquals((await run("kv list")).printed, ["f/a x\\ny", "f/b 2", "f/c (4 bytes)"]);
     assertEquals((await run("kv list f/ --keys")).printed, ["f/a", "f/b", "f/c"]);
-    assertEquals((await run("get --all")).printed, ["f/b 2", "f/a x\\ny"]);
+    const all = await run("get --all");
+    assertEquals(all.printed, ["f/b 2", "f/a x\\ny"]);
+    assertMatch(all.noted[0]!, /^left out 1 binary value; .* kv list$/);
     assertEquals<unknown>((await run("kv get f/c")).printed, [BYTES]);
     assertEquals((await run("get B --key f/c")).code, 1);
   });

@@ -53,6 +53,9 @@ systemTest("serve --dev serves alone, with HTTP, and deletes its state at exit",
     const [listens] = await Promise.all([node.line(/listens on/), node.line(/is ready/)]);
     assertEquals((await paxos(["propose", "v", "--key", "k", ...config])).code, 0);
     assertEquals(await (await fetch(`http://127.0.0.1:${port}/values/k`)).text(), "v");
+    const { printed } = await paxos(["status", ...config]);
+    assertEquals(printed[2], "quorum: yes, the only member votes", "the table lists only A");
+    assertMatch(printed[3]!, /, 1 key, 0 leases$/);
     assertEquals(await node.kill("SIGTERM"), 0);
     await assertRejects(() => Deno.stat(/state in (\S+paxos-dev-\w+)/.exec(listens)![1]!), Deno.errors.NotFound);
   } finally {

@@ -1,4 +1,5 @@
 import type { KvChange, KvEntry } from "../../client/client.ts";
+import { entryToJson } from "../../http/store_json.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { runWithInput, warnIfInit } from "../shared/child.ts";
 import { timeoutMs, withClient } from "../shared/cluster.ts";
@@ -9,7 +10,7 @@ import { hintPrefix } from "../shared/hints.ts";
 import { reportFailedRead } from "../shared/requests.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { onStdoutClosed } from "../watch/reader.ts";
-import { checkKey, COMMON, entryLine, entryToJson } from "./shared.ts";
+import { checkKey, COMMON, entryLine } from "./shared.ts";
 
 const LOCAL = { local: "read a node's local copy, which may be stale; needs no quorum" } as const;
 
@@ -97,7 +98,7 @@ export const watch: Command = command({
   async function run(change: KvChange): Promise<number> {
     const entries = change.entries.filter(isNamed).map(entryToJson);
     // Writing the same value again, as a periodic `put --ttl` does, is no reason to reload.
-    const values = JSON.stringify(entries, ["key", "value", "value_base64"]);
+    const values = JSON.stringify(entries, ["key", "value", "base64"]);
     if (values === lastValues) return EXIT.done;
     lastValues = values;
     const input = prefix ? JSON.stringify({ revision: change.revision, entries }) : change.entries[0]?.bytes ?? "";

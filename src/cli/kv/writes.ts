@@ -130,8 +130,7 @@ function write(
       lease: isChosen && outcome.lease || null,
       node: outcome.node,
       reason: isChosen ? null : outcome.reason,
-      // The steps of the other commands are an implementation detail.
-      failed_step: "FILE" in given && "failedStep" in outcome ? outcome.failedStep : null,
+      failed_step: "failedStep" in outcome ? outcome.failedStep : null,
     };
     terminal.print(
       given.json ? JSON.stringify(json) : isChosen ? `chosen revision ${outcome.revision}` : failureText(outcome),

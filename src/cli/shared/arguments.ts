@@ -119,6 +119,9 @@ function valueAfter(word: string, value: string | undefined): string {
 }
 
 function refuseUnknown(arg: string, known: readonly string[]): never {
+  if (/^--(prefix|recurs\w+)(=|$)/.test(arg) && !known.includes("--prefix")) {
+    throw new UsageError(`${arg} is not an option of this command; to read several keys: paxos kv list PREFIX`);
+  }
   const options = known.length === 0 ? "it has none" : `it has ${known.join(", ")}`;
   throw new UsageError(
     `${

@@ -1,6 +1,7 @@
 // Summarizes the status of a cluster in a few sentences.
 import { writeAddress } from "../../net/addresses.ts";
 import { builtInConfiguration, type ClusterConfiguration } from "../../config/configuration.ts";
+import { counted } from "./counted.ts";
 import { secretUses } from "./secret_uses.ts";
 import { fullness, usageOf } from "./usage.ts";
 import { type Answer, answersOf, membersOf, type NodeReport, protocolOf, votersOf } from "./reports.ts";
@@ -28,6 +29,7 @@ function quorum(reports: readonly NodeReport[]): string {
   const reached = Math.max(
     ...answers.map((answer) => votersOf(answer, answers).filter((name) => members.includes(name)).length),
   );
+  if (reached === 1 && needed === 1) return "quorum: yes, the only member votes";
   if (reached >= needed) return `quorum: yes, ${count(reached, members)} and ${needed} are needed`;
   const unasked = members.filter((name) => !reports.some((report) => report.name === name));
   if (unasked.length > 0) {
@@ -46,7 +48,9 @@ function quorum(reports: readonly NodeReport[]): string {
 function usage(answers: readonly Answer[]): string[] {
   const usage = usageOf(answers);
   if (usage === undefined || usage.bytes + usage.leases === 0) return [];
-  return [`store: ${fullness(usage.bytes, usage.maxBytes)}, ${usage.keys} keys, ${usage.leases} leases`];
+  return [
+    `store: ${fullness(usage.bytes, usage.maxBytes)}, ${counted(usage.keys, "key")}, ${counted(usage.leases, "lease")}`,
+  ];
 }
 
 function count(voting: number, members: readonly string[]): string {
@@ -72,7 +76,7 @@ function lags(answers: readonly Answer[]): string[] {
   const newest = Math.max(...answers.map(({ nodeInstanceNumber }) => nodeInstanceNumber));
   return answers.flatMap(({ name, nodeInstanceNumber }) => {
     const behind = newest - nodeInstanceNumber;
-    return behind === 0 ? [] : [`${name} is ${behind} ${behind === 1 ? "instance" : "instances"} behind`];
+    return behind === 0 ? [] : [`${name} is ${counted(behind, "instance")} behind`];
   });
 }
 

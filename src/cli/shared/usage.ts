@@ -20,7 +20,7 @@ export function nearLimits(answers: readonly Answer[]): { readonly text: string;
   return [
     ...bytes < WARN_FROM * maxBytes ? [] : [{
       text: `the store holds ${fullness(bytes, maxBytes)}; when it is full, new values and jobs are refused`,
-      next: "delete what you no longer need; to see all keys: paxos get --all",
+      next: "delete what you no longer need; to see all keys: paxos kv list",
     }],
     ...leaseBytes < WARN_FROM * maxLeaseBytes ? [] : [{
       text: `key leases take ${fullness(leaseBytes, maxLeaseBytes)}; at the limit, new ones are refused`,
