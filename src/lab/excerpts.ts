@@ -24,7 +24,7 @@ const SOURCES: Readonly<Record<string, readonly [file: string, ...methods: strin
   resolution: ["strategies/resolution.ts", "timerFired", "#sendAgain"],
   synchronization: ["strategies/synchronization.ts", "peerIsAhead", "peerIsBehind"],
   skipping: ["strategies/single_round_trip.ts", "continueFrom"],
-  leases: ["strategies/lease/master_lease.ts", "nextEntry"],
+  leases: ["node/lease_guard.ts", "allowsVoteFor"],
   starter: ["lab/page/my_strategy.ts"],
 };
 

@@ -2,7 +2,7 @@
 import { LESSONS } from "../../src/lab/lessons/index.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { browserTest, closeBrowser } from "./browser.ts";
-import { caption, finishLesson, go, settle, tap } from "./learner.ts";
+import { caption, finishLesson, go, removePauses, settle, tap } from "./learner.ts";
 
 Deno.test.afterAll(closeBrowser);
 
@@ -77,9 +77,14 @@ browserTest(
 );
 
 browserTest("a link plays the run from its first event, and names the missing rule", async ({ open }) => {
-  const page = await open("#moves=forget-disk.C1C2BrC3A1A2A3A4C4A5C5", [390, 844]);
+  const page = await open("#hold", [390, 844]);
+  // The run must not reach its end before the test has looked at its beginning.
+  await page.clock.install({ time: 0 });
+  await page.clock.pauseAt(3_600_000);
+  await go(page, "#moves=forget-disk.C1C2BrC3A1A2A3A4C4A5C5");
   assertStringIncludes(await caption(page), "What a machine has promised and accepted survives a restart.");
   assertEquals(await page.locator(".unequal").isVisible(), false);
+  await page.clock.resume();
   await settle(page);
   await page.getByText("B said yes to both.").waitFor();
   await tap(page, "Change something");
@@ -105,9 +110,10 @@ browserTest(
   "acting after a rewind in free play creates a branch that a link can share",
   async ({ open, url }) => {
     const page = await open("#play");
-    await page.click("text=Tell A");
+    await removePauses(page);
     await page.click("summary");
     await page.check("text=Faster");
+    await page.click("text=Tell A");
     await page.waitForFunction(() =>
       document.querySelector(".text")?.textContent?.startsWith("They agree: tea is chosen.")
     );
@@ -115,6 +121,7 @@ browserTest(
     await page.fill('input[type="range"]', "0");
     assertStringIncludes(await caption(page), "Nothing is chosen yet.");
     await page.click("text=Switch A off");
+    await settle(page);
     await page.getByRole("button", { name: "Pause", exact: true }).click();
     assertEquals(await page.locator('.more [aria-pressed="true"]').textContent(), "2. Switch A off");
     const seen = await page.locator(".card").allTextContents();

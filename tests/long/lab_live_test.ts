@@ -1,6 +1,7 @@
 /// <reference lib="dom" />
 import { assertEquals } from "../assert.ts";
 import { browserTest, closeBrowser } from "../lab/browser.ts";
+import { go } from "../lab/learner.ts";
 import { Cluster } from "../support/cluster.ts";
 
 Deno.test.afterAll(closeBrowser);
@@ -18,7 +19,8 @@ browserTest("the live view shows a decision, a crash and a catch-up of real proc
   await using cluster = await Cluster.create({ serveArgs: (name) => ["--http", String(ports["ABC".indexOf(name)])] });
   await cluster.start();
   lab.attached.push(...ports.map((port) => `http://127.0.0.1:${port}`));
-  const page = await lab.open("#live");
+  const page = await lab.open();
+  await page.getByText("Watch the live cluster").click();
   const shows = (name: string, what: string) =>
     page.waitForFunction(([name, what]) => {
       const card = document.querySelector(`.card[aria-label="Machine ${name}"] .value`);
@@ -32,8 +34,24 @@ browserTest("the live view shows a decision, a crash and a catch-up of real proc
   assertEquals((await cluster.client.propose("cake")).outcome, "chosen");
   await cluster.start("C");
   await shows("C", "cake, knows");
+  await page.getByText("C is back, and").waitFor();
   await page.getByRole("button", { name: "tea", exact: true }).click();
   await page.getByText("This is how instance").waitFor();
   await shows("C", "nothing yet");
   await shows("C", "cake, knows");
+  await cluster.kill(["B", "C"]);
+  await page.getByText("Without a majority, nothing new can be chosen.").waitFor();
+});
+
+browserTest("the live view says when its server has stopped", async (lab) => {
+  lab.attached.push(lab.url, lab.url);
+  const page = await lab.open("#hold");
+  // Each stream ends after one event, as it does when `paxos demo` quits.
+  await page.route("**/live/*", (route) => {
+    const state = { event: "state", node: "AB"[Number(route.request().url().at(-1))], nodes: ["A", "B"] };
+    return route.fulfill({ contentType: "text/event-stream", body: `data: ${JSON.stringify(state)}\n\n` });
+  });
+  await go(page, "#live");
+  await page.getByText("The program that served this page has stopped.").waitFor();
+  await page.waitForFunction(() => document.querySelectorAll(".card[data-down]").length === 2);
 });

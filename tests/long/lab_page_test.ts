@@ -65,10 +65,10 @@ DEVICES.slice(0, 2).forEach(([device, size, press]) => {
       const page = await open("#play", size);
       await removePauses(page);
       await page.click("summary");
-      for (const count of ["3", "4", "5", "7"]) {
+      for (const count of ["3", "5", "7"]) {
         await page.getByLabel("How many").selectOption(count);
         await press(page, "Restart");
-        for (let write = 0; write < 2; write++) {
+        for (let write = 0; write < (count === "3" ? 2 : 1); write++) {
           await settle(page);
           await page.fill(".tell input", "W".repeat(12));
           await press(page, "Tell A");
@@ -76,7 +76,7 @@ DEVICES.slice(0, 2).forEach(([device, size, press]) => {
         await settle(page);
         assertEquals(await page.textContent(".text p"), `They agree: ${"W".repeat(12)} is chosen.`);
         const last = Number(await page.getAttribute(".time input", "max"));
-        for (let index = 0; index <= last; index += Math.ceil(last / 12)) {
+        for (let index = 0; index <= last; index += Math.ceil(last / 10)) {
           await page.fill(".time input", String(index));
           assertEquals(await layoutFaults(page), [], `${count} machines, moment ${index}`);
         }

@@ -55,8 +55,9 @@ export class Run {
     const options = worldOf(schedule, subjectOf(start));
     this.#chain = options.chain!;
     const { clients, shortcuts } = schedule;
-    // Unlike the clients of a storm, a student may write the same value twice.
-    const checkers = options.apart ? options.checkers! : stepCheckers(this.#chain, true);
+    // A student may write the same value twice. Only a recorded failure needs the checkers of its storm.
+    const isFailure = this.isRecorded && start.rule !== null;
+    const checkers = isFailure || options.apart ? options.checkers! : stepCheckers(this.#chain, true);
     this.world = new World({ ...options, checkers, clients, scheduler, shortcuts: new Set(shortcuts), goesOn: true });
     this.#flights = new Flights(this.world, this.#chain);
     this.network = new Network(this.world, this.#flights, start.seed);

@@ -29,7 +29,8 @@ export class Votes {
     const shown = chosen.filter(({ instanceNumber }) => instanceNumber === latest).map((majority) => {
       const tally = nodes.get(majority.id.split(".")[1]!)?.tally;
       const counted = tally?.id === majority.id && tally.asksFor === "votes" ? tally.yes : [];
-      const members = counted.length >= quorumSize ? counted : majority.members;
+      const before = this.majorities.find(({ instanceNumber, id }) => instanceNumber === latest && id === majority.id);
+      const members = counted.length >= quorumSize ? counted : (before ?? majority).members;
       return { ...majority, members: members.slice(0, quorumSize) };
     });
     if (JSON.stringify(shown) !== JSON.stringify(this.majorities)) this.majorities = shown;

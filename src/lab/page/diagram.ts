@@ -9,6 +9,8 @@ const [WIDTH, MARGIN, ROW, TOP, MAX_ROWS] = [300, 12, 25, 30, 18];
 /** The sequence diagram: messages as arrows between columns, and what they add up to. Time goes down. */
 export class Diagram {
   readonly element: HTMLElement = h("figure", { class: "diagram" });
+  /** Identifies what is drawn, because most moments add no row. */
+  #drawn: readonly unknown[] = [];
 
   /** Shows what has happened after the first of these moments. */
   show(moments: readonly Moment[], visibility: Visibility): void {
@@ -16,6 +18,9 @@ export class Diagram {
     const charted = moments.flatMap(({ flight, isLost }, index) =>
       index > 0 && flight && isCharted(flight, visibility) ? [{ flight, isLost, before: moments[index - 1]! }] : []
     );
+    const key = [moments[0], charted.at(-1)?.flight, charted.length, visibility];
+    if (key.every((part, index) => part === this.#drawn[index])) return;
+    this.#drawn = key;
     const rows = charted.slice(-MAX_ROWS);
     const height = TOP + ROW * Math.max(rows.length + 0.5, 4);
     const svg = s("svg", { viewBox: `0 0 ${WIDTH} ${height}`, role: "img" });

@@ -102,11 +102,15 @@ export function nearestFree(wanted: Box, taken: readonly Box[], stage: Size): Bo
   const beside = (at: number, size: number, half: number) => [-1, 1].map((to) => at + to * (size / 2 + half + GAP));
   const xs = [wanted.x, left, stage.width - left, ...taken.flatMap(({ x, width }) => beside(x, width, left))];
   const ys = [wanted.y, top, stage.height - top, ...taken.flatMap(({ y, height }) => beside(y, height, top))];
-  const distance = ({ x, y }: Point) => Math.hypot(x - wanted.x, y - wanted.y);
-  return xs.flatMap((x) => ys.map((y) => ({ ...wanted, x, y })))
-    .filter(({ x, y }) => x >= left && x <= stage.width - left && y >= top && y <= stage.height - top)
-    .sort((a, b) => distance(a) - distance(b))
-    .find((box) => !taken.some((other) => overlap(box, other))) ?? null;
+  const distance = ({ x, y }: Point) => (x - wanted.x) ** 2 + (y - wanted.y) ** 2;
+  let best: Box | null = null;
+  for (const x of xs.filter((x) => x >= left && x <= stage.width - left)) {
+    for (const y of ys.filter((y) => y >= top && y <= stage.height - top)) {
+      const box = { ...wanted, x, y };
+      if ((!best || distance(box) < distance(best)) && !taken.some((other) => overlap(box, other))) best = box;
+    }
+  }
+  return best;
 }
 
 /** The gap between two things, in pixels. */

@@ -7,13 +7,15 @@ import { verdictOf } from "../model/verdict.ts";
 import { Caption, type Choice } from "./caption.ts";
 import { codePanel } from "./code_panel.ts";
 import { Diagram } from "./diagram.ts";
-import { button, type Child, fill, h } from "./dom.ts";
+import { button, fill, h } from "./dom.ts";
 import { listen } from "./keys.ts";
 import { onward, PUZZLE_COUNT, puzzleIndex } from "./places.ts";
 import { Player } from "./player.ts";
 import { finish, remember } from "./progress.ts";
 import { scene, type View } from "./view.ts";
 import { Stage } from "./stage.ts";
+
+const PAPER = "https://lamport.azurewebsites.net/pubs/paxos-simple.pdf";
 
 /** One lesson, step by step, or a puzzle that is written as one. */
 export class LessonView implements View {
@@ -180,9 +182,12 @@ export class LessonView implements View {
   }
 }
 
-/** Renders the markup of a caption or a note. */
+/** Renders the markup of a caption or a note, and links the paper. */
 function paragraph(text: string, style: string | null): HTMLElement {
-  const mark = (part: string, at: number): Child =>
-    at % 2 === 0 ? part : h(part.startsWith("*") ? "dfn" : "code", {}, part.slice(1, -1));
-  return h("p", { class: style }, ...text.split(/(\*.+?\*|`.+?`)/).map(mark));
+  const parts = text.split(/(\*.+?\*|`.+?`|Paxos Made Simple)/).map((part, at) => {
+    if (at % 2 === 0) return part;
+    if (/^\w/.test(part)) return h("a", { href: PAPER, target: "_blank" }, part);
+    return h(part.startsWith("*") ? "dfn" : "code", {}, part.slice(1, -1));
+  });
+  return h("p", { class: style }, ...parts);
 }

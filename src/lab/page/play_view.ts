@@ -53,12 +53,8 @@ export class PlayView implements View {
     this.player = new Player(this.#stage);
     this.playback = new Playback(run, this.player, this.visibility, () => this.render());
     this.player.shown = (moment) => this.#updateCaption(moment);
-    const order = h(
-      "form",
-      { class: "tell", onsubmit: (event: Event) => event.preventDefault() },
-      this.#submit,
-      this.#drink,
-    );
+    const onsubmit = (event: Event) => event.preventDefault();
+    const order = h("form", { class: "tell", onsubmit }, this.#submit, this.#drink);
     const time = h(
       "div",
       { class: "time" },
@@ -67,13 +63,8 @@ export class PlayView implements View {
       button("Step ›", () => this.#step(), { "aria-label": "One step forward" }),
       this.#slider,
     );
-    this.element = scene(
-      "",
-      this.title,
-      this.#caption.element,
-      this.#stage.element,
-      h("div", { class: "bar" }, order, time),
-    );
+    const bar = h("div", { class: "bar" }, order, time);
+    this.element = scene("", this.title, this.#caption.element, this.#stage.element, bar);
     this.element.classList.add("play");
     this.element.append(this.#diagram.element, this.#more.element);
     this.render();

@@ -59,8 +59,9 @@ export class Stage {
 
   /** Shows another moment. Covers stay and highlights are cleared. */
   update(moment: Moment, visibility: Visibility): void {
-    const { covers = [] } = this.#emphasis;
-    this.show(moment, visibility, { covers });
+    const { covers = [], ring, isOver } = this.#emphasis;
+    const isShown = moment === this.#moment && visibility === this.#visibility && !ring && !isOver;
+    if (!isShown) this.show(moment, visibility, { covers });
   }
 
   /** Animates a message to its receiver, or half the way if it gets lost. Resolves at the end. */
