@@ -5,9 +5,10 @@ import { withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { colours, escapeForTerminal } from "./shared/escape.ts";
 import { commandLine, findingsOf } from "./shared/findings.ts";
-import { type Answer, askNodes, membersOf, type NodeReport } from "./shared/reports.ts";
+import { type Answer, answersOf, askNodes, membersOf, type NodeReport } from "./shared/reports.ts";
 import { asTyped } from "./shared/self.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "./shared/summary.ts";
+import { usageSummary } from "./shared/usage.ts";
 
 const TIMEOUT_MS = 1000;
 
@@ -42,8 +43,12 @@ export const status: Command = command({
     }
     if (given.json) terminal.print(await toJson(reports, client));
     else for (const line of table(reports, names !== undefined)) terminal.print(line);
-    for (const sentence of summaryOf(reports)) print(sentence, isHealthy ? colour.green : colour.red);
-    for (const { text } of findings) print(text, colour.red);
+    for (const sentence of [...summaryOf(reports), ...usageSummary(answersOf(reports))]) {
+      print(sentence, isHealthy ? colour.green : colour.red);
+    }
+    for (const { text } of findings) {
+      print(text, colour.red);
+    }
     if (names === undefined) { for (const advice of adviceOf(reports, configuration)) print(advice); }
     // `doctor` cannot help a cluster that has permanently lost its majority.
     const next = findings.find(({ kind }) => kind === "majority_lost")?.next ??

@@ -68,7 +68,7 @@ export interface HttpOptions {
   readonly warn?: (text: string) => void;
 }
 
-const PATHS = "/value /values /values/NAME /txn /leases /metrics /healthz /livez /readyz /status /events".split(" ");
+const PATHS = "/value, /values, /values/NAME, /txn, /leases, /metrics, /healthz, /livez, /readyz, /status, /events";
 
 /** Serves `/metrics`, `/healthz`, `/status`, `/events` and the values. */
 export class HttpService {
@@ -162,7 +162,7 @@ export class HttpService {
     const { pathname } = url;
     const route = adapter?.route ?? this.#storeRoute(url);
     if (route !== null) return this.#answer(route, request, url, adapter?.tokenOf(request.headers, url) ?? null);
-    if (request.method !== "GET" && request.method !== "HEAD" && PATHS.includes(pathname)) {
+    if (request.method !== "GET" && request.method !== "HEAD" && PATHS.split(", ").includes(pathname)) {
       return text(405, `${pathname} is read-only: use GET`, { allow: "GET, HEAD" });
     }
     const showsValues = pathname === "/status" || pathname === "/events";
@@ -182,7 +182,7 @@ export class HttpService {
       case "/events":
         return this.#events(request.method);
       default:
-        return text(404, `there is no ${pathname} here, but ${PATHS.join(", ")}`);
+        return text(404, `there is no ${pathname} here, but ${PATHS}`);
     }
   }
 

@@ -25,8 +25,8 @@ export function allowOnly(query: URLSearchParams, ...allowed: string[]): void {
 }
 
 /** Like `allowOnly`, but ignores parameters that resemble none of ours. Released programs may send cache busters. */
-export function allowHarmless(query: URLSearchParams, method: "read" | "write", ...allowed: string[]): void {
-  const synonyms = Object.entries(method === "read" ? READ_SYNONYMS : WRITE_SYNONYMS);
+export function allowHarmless(query: URLSearchParams, access: "read" | "write", ...allowed: string[]): void {
+  const synonyms = Object.entries(access === "read" ? READ_SYNONYMS : WRITE_SYNONYMS);
   for (const name of query.keys()) {
     const word = name.toLowerCase().replace(/[-_]/g, "");
     const meant = synonyms.find(([known, pattern]) => pattern.test(word) || isTypo(word, known))?.[0] ??

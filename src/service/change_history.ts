@@ -8,7 +8,7 @@ export const MAX_RECENT = 1024;
 export const MAX_RECENT_UNITS = 100_000;
 
 /** Maximum number of keys whose last change is remembered beyond the history. */
-export const MAX_TRACKED_KEYS = 10_000;
+const MAX_TRACKED_KEYS = 10_000;
 
 /** Soft limit on the total length of the values in one response, in UTF-16 units. */
 const MAX_RESPONSE_UNITS = 8_000;

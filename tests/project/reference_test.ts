@@ -2,6 +2,8 @@
 import { reportToJson } from "../../src/cli/bench/report.ts";
 import { ELECT_EXIT } from "../../src/cli/elect/contender.ts";
 import { EXIT } from "../../src/cli/shared/command.ts";
+import { entryOf } from "../../src/client/kv/encoding.ts";
+import { entryToJson } from "../../src/http/store_json.ts";
 import { outcomeToJson, statusToJson } from "../../src/http/json.ts";
 import { eventFields, logLine } from "../../src/http/event_json.ts";
 import type { Diagnostic } from "../../src/node/diagnostic.ts";
@@ -64,7 +66,12 @@ systemTest("json.md lists the fields of every command's JSON output", async () =
     status: [await ask("status"), withSecrets, {
       troubles: [{ kind: "slow_disk", about: "A", text: "" } satisfies Diagnostic],
     }],
-    kv: [await ask("kv", "put", "k", "v"), await ask("kv", "list"), await ask("kv", "watch", "k")],
+    kv: [
+      await ask("kv", "put", "k", "v"),
+      entryToJson(entryOf(["k", "/w==", 1, 0, 1, { binary: true }])),
+      await ask("kv", "list"),
+      await ask("kv", "watch", "k"),
+    ],
     explain: explained,
     doctor: [healthy, { findings: [{ kind: "other", node: "A", text: "", next: "" }] }],
     sim: await json("sim", "--bug", "own-value-wins", "--seed", "0"),

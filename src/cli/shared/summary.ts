@@ -3,7 +3,6 @@ import { writeAddress } from "../../net/addresses.ts";
 import { builtInConfiguration, type ClusterConfiguration } from "../../config/configuration.ts";
 import { counted } from "./counted.ts";
 import { secretUses } from "./secret_uses.ts";
-import { fullness, usageOf } from "./usage.ts";
 import { type Answer, answersOf, membersOf, type NodeReport, protocolOf, votersOf } from "./reports.ts";
 
 /** Describes the quorum, the master, lagging nodes, versions and secrets. */
@@ -16,7 +15,6 @@ export function summaryOf(reports: readonly NodeReport[]): string[] {
     ...protocolUpgrade(reports),
     ...secretUses(reports),
     ...machine(answers),
-    ...usage(answers),
   ];
 }
 
@@ -43,14 +41,6 @@ function quorum(reports: readonly NodeReport[]): string {
   return answers.length < reports.length
     ? `quorum: no, as far as ${answers.map(({ name }) => name).join(" and ")} can see: ${why}`
     : `quorum: no, ${why}, so no value can be chosen`;
-}
-
-function usage(answers: readonly Answer[]): string[] {
-  const usage = usageOf(answers);
-  if (usage === undefined || usage.bytes + usage.leases === 0) return [];
-  return [
-    `store: ${fullness(usage.bytes, usage.maxBytes)}, ${counted(usage.keys, "key")}, ${counted(usage.leases, "lease")}`,
-  ];
 }
 
 function count(voting: number, members: readonly string[]): string {

@@ -1,17 +1,25 @@
 // Reports how full the store is, for `status` and `doctor`.
 import type { StoreUsage } from "../../node/requests.ts";
+import { counted } from "./counted.ts";
 import type { Answer } from "./reports.ts";
 
 /** The fraction of a limit from which it is reported as a problem. */
 const WARN_FROM = 0.8;
 
 /** Returns the usage according to the node that is furthest ahead. */
-export function usageOf(answers: readonly Answer[]): StoreUsage | undefined {
+function usageOf(answers: readonly Answer[]): StoreUsage | undefined {
   return answers.toSorted((a, b) => b.nodeInstanceNumber - a.nodeInstanceNumber).find(({ usage }) => usage)?.usage;
 }
 
-export function fullness(bytes: number, maxBytes: number): string {
+function fullness(bytes: number, maxBytes: number): string {
   return `${bytes} of ${maxBytes} bytes (${Math.floor(100 * bytes / maxBytes)} %)`;
+}
+
+/** Describes the store, unless it is empty. A custom state machine has no keys to count. */
+export function usageSummary(answers: readonly Answer[]): string[] {
+  const { bytes = 0, maxBytes = 1, keys = 0, leases = 0 } = usageOf(answers) ?? {};
+  const counts = keys + leases === 0 ? "" : `, ${counted(keys, "key")}, ${counted(leases, "lease")}`;
+  return bytes + leases === 0 ? [] : [`store: ${fullness(bytes, maxBytes)}${counts}`];
 }
 
 /** Describes each limit that is nearly reached. */
