@@ -6,7 +6,7 @@ import type { Fault, Plan, Span } from "./fault_profile.ts";
 import { chainOf, mayCopyDisk } from "./losses.ts";
 
 /** Fraction of ordinary storms with these faults. */
-export const HOST_FAULT_RATE = 0.3;
+export const HOST_FAULT_RATE = 0.15;
 
 export function drawHostFaults(random: Random, nodes: readonly string[], { fromMs, stormMs }: Span): Plan["faults"] {
   return Array.from({ length: 1 + random.below(2) }, () => {
@@ -15,9 +15,10 @@ export function drawHostFaults(random: Random, nodes: readonly string[], { fromM
     const clients = kind === "clone" ? ["client0", "client2"] : [];
     const names = [...random.shuffled(nodes).slice(0, count), ...clients];
     // Nothing is chosen without a majority, so it is lost late.
-    const share = kind === "lose_majority" ? random.between(0.6, 0.9) : random.unit() ** 3;
+    const earlyMs = fromMs + random.unit() ** 3 * (stormMs - fromMs);
+    const atMs = kind === "lose_majority" ? Math.max(earlyMs, stormMs - random.between(500, 3000)) : earlyMs;
     const forMs = random.pick(kind === "clone" ? [500, 4000, 25_000] : [5, 500]) * random.between(0.5, 1.5);
-    return { atMs: fromMs + share * (stormMs - fromMs), fault: { kind, names, forMs } };
+    return { atMs, fault: { kind, names, forMs } };
   });
 }
 
