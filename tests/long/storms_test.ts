@@ -17,6 +17,7 @@ const SUBJECTS: Readonly<Record<string, Subject>> = {
   "members that replace each other": REPLACING,
   "membership changes during bootstrap": { ...WITH_CHURN, founded: false },
   "replaced hosts that keep running": WITH_ZOMBIE,
+  "clones, moves, old nodes and lost majorities": { faults: ["hosts"], nodes: 3, stormMs: MASTER_STORM_MS },
   "a custom state machine": { createMachine: () => new Counter() },
   "a custom state machine with a master": {
     createMachine: () => new Counter(),

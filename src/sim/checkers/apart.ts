@@ -85,7 +85,9 @@ export class ApartChecker implements Checker {
   announced(witness: Witness, effect: Effect, nowMs?: number): Violation | null {
     const { name } = witness;
     if (effect.kind === "caught_up") {
-      const [own, other] = [this.#entered.get(name), this.#clusters.get(effect.from)!];
+      // The sender may have lost its disk since.
+      const other = this.#origins.get(textOf(witness.snapshot.members)) ?? this.#clusters.get(effect.from)!;
+      const own = this.#entered.get(name);
       if (own !== undefined && own !== other) {
         return {
           kind: "chain",

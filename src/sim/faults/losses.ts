@@ -121,10 +121,10 @@ export function mayCopyDisk(name: string, world: World, leaving: ReadonlySet<str
   return isSettled(host) && durableState(host)!.snapshot.clusterId !== undefined && mayLoseDisk(name, world, leaving);
 }
 
-/** Whether the host still uses the storage ID of a restored backup. */
+/** Whether the disk still has the storage ID of a restored backup. A new one counts only once it is saved. */
 function isRolledBack(host: Host): boolean {
   const { forgetfulMemory } = host.disk;
-  return forgetfulMemory !== null && currentState(host)?.memory === forgetfulMemory;
+  return forgetfulMemory !== null && durableState(host)?.memory === forgetfulMemory;
 }
 
 /**

@@ -1,0 +1,33 @@
+import { Storm } from "../../../src/sim/storm.ts";
+import type { Subject } from "../../../src/sim/subject.ts";
+import { assert, assertEquals } from "../../assert.ts";
+
+/** Runs storms, which must pass, and returns the kinds of their events. */
+function kindsIn(subject: Subject, seeds: number): Set<string> {
+  const kinds = new Set<string>();
+  for (let seed = 0; seed < seeds; seed++) {
+    const storm = new Storm(
+      { seed, forks: [] },
+      { nodes: 3, stormMs: 4000, ...subject },
+      ({ kind }) => kinds.add(kind),
+    );
+    assertEquals(storm.run().violation, null, `seed ${seed}`);
+  }
+  return kinds;
+}
+
+Deno.test("storms clone disks, move nodes, bring back old nodes and lose majorities", () => {
+  const kinds = kindsIn({ faults: ["hosts"], founded: true }, 30);
+  assertEquals(["clone", "end_clone", "move", "stray", "unmount"].filter((kind) => !kinds.has(kind)), []);
+});
+
+Deno.test("storms with differing configurations still lose disks and remove members", () => {
+  const kinds = kindsIn({ faults: ["files"], restless: true }, 20);
+  assertEquals(["wipe", "remove"].filter((kind) => !kinds.has(kind)), []);
+});
+
+Deno.test("storms run nodes with the server's rollback check and, mostly, its session table", () => {
+  const nodes = Array.from({ length: 30 }, (_, seed) => new Storm({ seed, forks: [] }).world.hosts.get("A")!.node!);
+  assert(nodes.every(({ options }) => options.recalls));
+  assert(nodes.filter(({ options }) => options.maxSessions === undefined).length > 15);
+});
