@@ -121,11 +121,12 @@ async function deliver(page: Page, name: string, press: Press): Promise<void> {
   if (press === tap) await touch(page, selector);
   else await page.press(selector, "Enter");
   await settle(page);
+  if (press === key) assert(await page.evaluate(() => document.activeElement !== document.body), `focus after ${name}`);
 }
 
 /**
  * Plays the open lesson to its end, always picking answer number `choice`, and checks the layout and the focus at every stop.
- * With choice 0 the student fights the duel; otherwise an exercise is left to "Show me".
+ * With choice 0 or 1 the student fights the duel; otherwise an exercise is left to "Show me".
  */
 export async function finishLesson(
   page: Page,
@@ -147,7 +148,7 @@ export async function finishLesson(
     await atStop();
     assertEquals(await layoutFaults(page), [], text);
     assert(hasFocus || press !== key || presses === 0, `the focus is lost at: ${text}`);
-    if (isExercise && id === "backoff" && choice === 0) {
+    if (isExercise && id === "backoff" && choice < 2) {
       for (const name of DUEL) await deliver(page, name, press);
     } else if (isExercise) await press(page, "Show me");
     else if (labels.at(-1)!.startsWith("Next")) {

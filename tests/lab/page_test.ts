@@ -131,6 +131,12 @@ browserTest(
     assertEquals(await fresh.locator(".card").allTextContents(), seen);
     await go(fresh, "#play=AAAA");
     assertStringIncludes(await caption(fresh), "This link cannot be shown");
+    assertEquals(await fresh.locator('.card[aria-pressed="true"] .name').textContent(), "A");
+    await fresh.click("summary");
+    await fresh.click("text=Show this storm");
+    await fresh.waitForFunction(() =>
+      scrollY === 0 && document.querySelector<HTMLInputElement>(".time input")!.value !== "0"
+    );
   },
 );
 
