@@ -23,6 +23,13 @@ Deno.test("writing the same value twice decides twice, and raises no alarm", () 
   assertEquals(verdictOf(run.last), "They agree: coffee is chosen.");
 });
 
+Deno.test("free play does not offer to lose a disk that the majority needs", () => {
+  const run = new Run(DEFAULT_START);
+  const wipeOf = (name: string) => actionsFor({ kind: "node", name }, run.last).find(({ label }) => /disk/.test(label));
+  wipeOf("A")!.act(run);
+  assertEquals([wipeOf("B"), wipeOf("C")], [undefined, undefined]);
+});
+
 Deno.test("random moves in free play never raise an alarm while all rules are on", () => {
   let decisions = 0;
   for (let seed = 0; seed < SEEDS; seed++) {

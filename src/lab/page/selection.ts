@@ -45,6 +45,8 @@ export function actionsFor(selection: Selection, moment: Moment): Action[] {
 function nodeActions(name: string, { nodes, cuts }: Moment): Action[] {
   const { isDown, trouble, retry } = nodes.get(name)!;
   const isCut = [...nodes.keys()].some((other) => cuts.has(`${name}>${other}`));
+  // No rule protects a cluster whose majority has lost its disks.
+  const mayWipe = 2 * [...nodes.values()].filter((node) => node.hasVote && node.name !== name).length > nodes.size;
   const isPaused = trouble === "paused";
   return [
     isDown
@@ -58,7 +60,7 @@ function nodeActions(name: string, { nodes, cuts }: Moment): Action[] {
       label: isCut ? `Repair ${name}’s wires` : `Cut ${name}’s wires`,
       act: (run) => wires(run, name, isCut ? mend : cut),
     },
-    { label: `Lose ${name}’s disk`, act: (run) => void run.act({ kind: "wipe", node: name }) },
+    ...mayWipe ? [{ label: `Lose ${name}’s disk`, act: (run: Run) => run.act({ kind: "wipe", node: name }) }] : [],
     ...retry === null || isPaused
       ? []
       : [{ label: `Let ${name} ask again`, act: (run: Run) => void retryNow(run, name) }],
@@ -67,10 +69,7 @@ function nodeActions(name: string, { nodes, cuts }: Moment): Action[] {
 
 function wireActions(a: string, b: string, { cuts }: Moment): Action[] {
   if (cuts.has(`${a}>${b}`) || cuts.has(`${b}>${a}`)) {
-    return [{
-      label: "Repair the wire",
-      act: (run) => mend(run, a, b),
-    }];
+    return [{ label: "Repair the wire", act: (run) => mend(run, a, b) }];
   }
   return [
     { label: "Cut the wire", act: (run) => cut(run, a, b) },
