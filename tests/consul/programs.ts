@@ -106,6 +106,8 @@ export async function ask(url: string, method: string, path: string, body?: unkn
   const response = await fetch(`${url}/v1/${path}`, { method, body: isRaw ? body as BodyInit : JSON.stringify(body) });
   const { status, headers } = response;
   const text = await response.text();
+  // On a loaded host, a node can refuse a write as possibly stale. It has had no effect then.
+  if (text.startsWith("this node was paused")) return await sleep(100).then(() => ask(url, method, path, body));
   const json = headers.get("content-type") === "application/json" ? JSON.parse(text) : undefined;
   return { status, index: Number(headers.get("x-consul-index")), text, json };
 }

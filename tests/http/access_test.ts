@@ -11,8 +11,9 @@ systemTest("remote access to values requires both TLS and a token", async () => 
     Deno.readTextFileSync(new URL("key.pem", folder)),
   ];
   const secure = { host: "0.0.0.0", mayWrite: false, token: TOKEN };
-  await using http = await HttpCluster.start({ ...secure, certificate: { cert, key } });
+  // First, because this blocks the process, and a node that notices a pause refuses writes for a moment.
   using client = Deno.createHttpClient({ caCerts: [cert] });
+  await using http = await HttpCluster.start({ ...secure, certificate: { cert, key } });
   const ask = async (method: string, headers = {}) => {
     const body = method === "PUT" ? { body: "x" } : {};
     const response = await fetch(http.url("/values/x"), { method, headers, client, ...body });
