@@ -28,3 +28,6 @@ export interface Diagnostic {
   /** A description, without a full stop. */
   readonly text: string;
 }
+
+/** How long a foreign or incompatible peer counts as such after its last message, in units of `syncIntervalMs`. */
+export const DIAGNOSTIC_INTERVALS = 8;

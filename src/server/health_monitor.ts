@@ -2,6 +2,7 @@ import type { Diagnostic, DiagnosticKind } from "../node/diagnostic.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../platform/clock.ts";
 import type { Refused } from "../security/message_security.ts";
 import { isClientName } from "../security/secret.ts";
+import { setBounded } from "../node/bounded_map.ts";
 
 export const CHECK_INTERVAL_MS = 1000;
 // Thresholds at which a diagnostic is raised.
@@ -131,7 +132,7 @@ export class HealthMonitor {
   }
 
   #recordDrop(sender: string, kind: DiagnosticKind, about: string | null, text: string, isQuiet = false): void {
-    setBounded(this.#dropped, sender, { kind, about, text, atMs: this.#clocks.monotonicMs() });
+    setBounded(this.#dropped, sender, { kind, about, text, atMs: this.#clocks.monotonicMs() }, MAX_RECORDS);
     if (!isQuiet) this.#record(kind, about, text);
   }
 
@@ -140,7 +141,7 @@ export class HealthMonitor {
     const atMs = this.#clocks.monotonicMs();
     const before = this.#seen.get(key);
     const isNew = before === undefined || atMs - before.atMs > (RETENTION_MS[kind] ?? 0);
-    setBounded(this.#seen, key, { kind, about, text, atMs });
+    setBounded(this.#seen, key, { kind, about, text, atMs }, MAX_RECORDS);
     if (isNew) this.#warn(text);
   }
 }
@@ -163,13 +164,6 @@ function describeAuthFailure({ refused, fingerprint }: Refused): [DiagnosticKind
         ? ["wrong_secret", "carry a tag of another secret"]
         : ["other_configuration", "name the right secret, but are damaged or meant for another node"];
   }
-}
-
-function setBounded(all: Map<string, Occurrence>, key: string, seen: Occurrence): void {
-  all.delete(key);
-  all.set(key, seen);
-  const [oldest] = all.keys();
-  if (all.size > MAX_RECORDS) all.delete(oldest!);
 }
 
 function seconds(ms: number): string {

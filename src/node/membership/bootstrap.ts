@@ -3,12 +3,11 @@ import { type MemberList, NO_SEAT, OPEN_SEAT } from "./members.ts";
 import type { PeerMessage, SnapshotMessage } from "../messages.ts";
 import type { NodeState } from "../node_state.ts";
 import type { NodeView } from "../node_view.ts";
-import type { Diagnostic } from "../diagnostic.ts";
+import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
+import { setBounded } from "../bounded_map.ts";
 
 /** Minimum interval between requests for a peer's member list. */
 const ASK_PAUSE_MS = 50;
-/** How long a peer stays marked as foreign, in units of `syncIntervalMs`. */
-const VALID_INTERVALS = 8;
 /** Maximum number of tracked peers. Without a secret, senders can invent names. */
 const MAX_KNOWN = 256;
 /** Maximum number of messages held for unverified senders. */
@@ -147,7 +146,12 @@ export class Bootstrap {
       (isFounding ? names !== members.names.join(", ") : !haveCommon() && !this.#wereAllReplaced(theirs));
 
     const isNew = isForeign && this.#foreignPeers.get(from)?.names !== names;
-    setBounded(this.#foreignPeers, from, isForeign ? { names, isFounding, atMs: this.node.env.now() } : null);
+    setBounded(
+      this.#foreignPeers,
+      from,
+      isForeign ? { names, isFounding, atMs: this.node.env.now() } : null,
+      MAX_KNOWN,
+    );
     if (isNew && (!isFounding || (!options.join && this.rivals.includes(from)))) {
       this.node.out.put({ kind: "trouble", text: this.troubles.find(({ about }) => about === from)!.text });
     }
@@ -157,7 +161,7 @@ export class Bootstrap {
       this.#proofs.clear();
       seat.leaveFounding();
     }
-    setBounded(this.#proofs, from, isForeign ? null : { memory, applicant, isFounding: areFounding });
+    setBounded(this.#proofs, from, isForeign ? null : { memory, applicant, isFounding: areFounding }, MAX_KNOWN);
     return !isForeign || isFounding;
   }
 
@@ -213,23 +217,16 @@ export class Bootstrap {
 
   get #recentForeignPeers(): [string, ForeignPeer][] {
     const { env, settings: { syncIntervalMs } } = this.node;
-    return [...this.#foreignPeers].filter(([, { atMs }]) => env.now() - atMs < VALID_INTERVALS * syncIntervalMs);
+    return [...this.#foreignPeers].filter(([, { atMs }]) => env.now() - atMs < DIAGNOSTIC_INTERVALS * syncIntervalMs);
   }
 
   /** Asks a peer for its snapshot, at a limited rate. */
   requestMembers(name: string): void {
     const { env, out, seat: { memory } } = this.node;
     if (env.now() - (this.#askedAtMs.get(name) ?? -Infinity) < ASK_PAUSE_MS) return;
-    setBounded(this.#askedAtMs, name, env.now());
+    setBounded(this.#askedAtMs, name, env.now(), MAX_KNOWN);
     out.send(name, { type: "join", memory, address: "", instead: null });
   }
-}
-
-function setBounded<T>(map: Map<string, T>, name: string, value: T | null, maxSize = MAX_KNOWN): void {
-  map.delete(name);
-  if (value !== null) map.set(name, value);
-  const [oldest] = map.keys();
-  if (map.size > maxSize) map.delete(oldest!);
 }
 
 function areOpen({ members }: MemberList): boolean {

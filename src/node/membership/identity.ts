@@ -1,4 +1,4 @@
-import type { Diagnostic } from "../diagnostic.ts";
+import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
 import type { Entry } from "../entry.ts";
 import type { Hello, PeerMessage } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
@@ -6,8 +6,6 @@ import type { ClientAddress, Env } from "../ports.ts";
 import type { ClientRequest } from "../requests.ts";
 import { rulesOf } from "../versions/rules.ts";
 
-/** How long a foreign peer is reported after its last sync message, in units of `syncIntervalMs`. */
-const VALID_INTERVALS = 8;
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
 const MAX_FOREIGN = 16;
 /** How long a new node waits for a majority of one cluster before it looks for another, in units of `syncIntervalMs`. */
@@ -136,7 +134,7 @@ export class Identity {
   }
 
   #isRecent({ lastMs }: ForeignPeer): boolean {
-    return this.node.env.now() - lastMs < VALID_INTERVALS * this.node.settings.syncIntervalMs;
+    return this.node.env.now() - lastMs < DIAGNOSTIC_INTERVALS * this.node.settings.syncIntervalMs;
   }
 
   /** A peer without an ID may only have missed that entry. It counts as foreign once it has had time to catch up. */

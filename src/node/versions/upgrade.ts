@@ -5,7 +5,7 @@ import type { PeerMessage } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
 import type { VersionReport } from "../requests.ts";
 import { NEWEST_VERSION } from "./rules.ts";
-import type { Diagnostic } from "../diagnostic.ts";
+import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
 
 /** The parts of a node that `Upgrade` uses. */
 export interface UpgradingNode extends NodeView {
@@ -14,9 +14,6 @@ export interface UpgradingNode extends NodeView {
   /** Schedules a proposal for the end of the current batch of inputs. */
   offerSoon(): void;
 }
-
-/** How long an unsupported version is reported after it was last seen, in units of `syncIntervalMs`. */
-const VALID_INTERVALS = 8;
 
 /**
  * Upgrades the protocol version once every member is known to support the next one. Until then any node can be downgraded.
@@ -91,7 +88,7 @@ export class Upgrade {
   /** Returns why this node cannot take part. */
   get troubles(): Diagnostic[] {
     const { name, env, settings: { syncIntervalMs } } = this.node;
-    if (this.#unknown === null || env.now() - this.#unknown.atMs > VALID_INTERVALS * syncIntervalMs) return [];
+    if (this.#unknown === null || env.now() - this.#unknown.atMs > DIAGNOSTIC_INTERVALS * syncIntervalMs) return [];
     const text = `the cluster follows version ${this.#unknown.version} of the rules, and the program of node ${name} ` +
       `knows ${this.#newest}: install the program of the other nodes`;
     return [{ kind: "other", about: name, text }];
