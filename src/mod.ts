@@ -145,13 +145,9 @@ export type {
   /** @deprecated */ MAX_DECISIONS,
   PromiseRecord,
 } from "./node/decisions.ts";
-export type { LeaseExpiry } from "./service/lease_expiry.ts";
-export type { StoredLease, StoreState } from "./node/state/store.ts";
 export type { Steppable } from "./node/effect_loop.ts";
 export type { Entry, Holder, SessionTag, Update } from "./node/entry.ts";
 export type { Bootstrap, BootstrapNode } from "./node/membership/bootstrap.ts";
-export type { CopyDetector, CopyDetectorNode } from "./node/membership/copy_detector.ts";
-export type { Identity, IdentityNode } from "./node/membership/identity.ts";
 export type { Hooks } from "./node/hooks.ts";
 export type { HeartbeatNode, Heartbeats } from "./node/peers/heartbeats.ts";
 export type { LeaseGuard } from "./node/lease_guard.ts";
@@ -214,8 +210,6 @@ export type {
   Proposal,
   /** @deprecated */ SHORT_QUEUE,
 } from "./node/pending_updates.ts";
-export type { InstanceSkip } from "./node/instance_skip.ts";
-export type { ChangingNode, MemberChanges } from "./node/membership/member_changes.ts";
 export type { QuorumCheck, QuorumCheckNode } from "./node/peers/quorum_check.ts";
 export type { RoundTrips } from "./node/peers/round_trips.ts";
 
@@ -264,7 +258,7 @@ export type {
   KeyAttributes,
   KeyConditions,
   KeyLease,
-  LeaseOptions,
+  KeyLeaseOptions,
   RenewStep,
   RevokeStep,
   Row,

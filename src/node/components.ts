@@ -47,9 +47,17 @@ export abstract class Components extends Hooks {
   readonly seat: Voter = new Voter(this);
   /** Updates and membership changes waiting to be chosen. */
   readonly proposals: PendingUpdates = new PendingUpdates(this.options.createMachine === undefined);
-  /** Admissions and removals that wait for a live quorum. */
+  /**
+   * Admissions and removals that wait for a live quorum.
+   *
+   * @internal
+   */
   readonly memberChanges: MemberChanges = new MemberChanges(this);
-  /** Moves the instance number forward on request. */
+  /**
+   * Moves the instance number forward on request.
+   *
+   * @internal
+   */
   readonly instanceSkip: InstanceSkip = new InstanceSkip(this);
   /** Answers clients. */
   readonly clients: Service = NO_SERVICE;
@@ -59,7 +67,11 @@ export abstract class Components extends Hooks {
   readonly introductions: Heartbeats = new Heartbeats(this);
   /** Rejects peers from a separately bootstrapped cluster. */
   readonly foundings: Bootstrap = new Bootstrap(this);
-  /** Chooses and checks the cluster ID. */
+  /**
+   * Chooses and checks the cluster ID.
+   *
+   * @internal
+   */
   readonly identity: Identity = new Identity(this);
   /** Upgrades the protocol version. */
   readonly upgrade: Upgrade = new Upgrade(this);
@@ -73,7 +85,11 @@ export abstract class Components extends Hooks {
   readonly idleSessions: IdleSessions = new IdleSessions(this);
   /** Detects a restart from an outdated state file. */
   readonly recollections: RollbackDetector = new RollbackDetector(this);
-  /** Keeps a copy of the state file from voting beside the original. */
+  /**
+   * Keeps a copy of the state file from voting beside the original.
+   *
+   * @internal
+   */
   readonly copies: CopyDetector = new CopyDetector(this);
   /** Tracks whether a majority is reachable. */
   readonly reach: QuorumCheck = new QuorumCheck(this);

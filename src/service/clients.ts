@@ -20,7 +20,11 @@ export interface ServingNode extends ChainView {
   readonly watchers: Watchers;
   /** Reports the status of the node. */
   readonly health: Health;
-  /** Ends overdue key leases. */
+  /**
+   * Ends overdue key leases.
+   *
+   * @internal
+   */
   readonly leaseExpiry?: LeaseExpiry;
 }
 

@@ -14,7 +14,11 @@ export class ReplicatedValue extends Chain {
   readonly watchers: Watchers = new Watchers(this);
   /** Reports the status of this node. */
   readonly health: Health = new Health(this);
-  /** Ends overdue key leases. */
+  /**
+   * Ends overdue key leases.
+   *
+   * @internal
+   */
   readonly leaseExpiry: LeaseExpiry = new LeaseExpiry(this);
   /** Routes client requests to their handlers. */
   override readonly clients: Clients = new Clients(this);

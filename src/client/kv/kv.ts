@@ -1,5 +1,5 @@
 import type { ClientResponse } from "../../node/requests.ts";
-import type { LeaseOptions, Step } from "../../node/state/steps.ts";
+import type { KeyLeaseOptions, Step } from "../../node/state/steps.ts";
 import { platform } from "../../platform/platform.ts";
 import { nodeTimeoutMs, refusedRead } from "../answers.ts";
 import type { Question } from "../exchange.ts";
@@ -57,7 +57,7 @@ export interface KvClient {
    */
   watch(key: string, options?: Kv.KvWatchOptions): AsyncGenerator<Kv.KvChange, void, void>;
   /** Creates a lease for keys to share. The outcome has its ID as `lease`. */
-  grant(settings: LeaseOptions, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
+  grant(settings: KeyLeaseOptions, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
   /** Restarts a lease's lifetime, which counts from before this call. `failure` is `no_lease` if it has ended. */
   renew(lease: string, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
   /** Ends a lease, which deletes its keys. */
@@ -127,7 +127,7 @@ export function createKvClient(transport: Transport): KvClient {
     return { ...rest, reason: reason.replace(/^steps\[\d+\] failed \(\w+\): /, "") };
   }
 
-  async function withNewLease(settings: LeaseOptions, steps: (lease: string) => Kv.KvStep[], options?: CallOptions) {
+  async function withNewLease(settings: KeyLeaseOptions, steps: (lease: string) => Kv.KvStep[], options?: CallOptions) {
     const lease = crypto.randomUUID();
     const outcome = await write([{ ...settings, op: "grant", lease }, ...steps(lease)], options);
     return outcome.outcome === "chosen" ? { ...outcome, lease } : outcome;

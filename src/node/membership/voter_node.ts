@@ -13,7 +13,11 @@ import type { Upgrade } from "../versions/upgrade.ts";
 export interface VoterNode extends NodeView {
   /** Queues membership changes. */
   readonly proposals: PendingUpdates;
-  /** Proposes admissions once they are safe. */
+  /**
+   * Proposes admissions once they are safe.
+   *
+   * @internal
+   */
   readonly memberChanges: MemberChanges;
   /** Asks peers for their position. */
   readonly polls: Polls;

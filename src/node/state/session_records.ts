@@ -23,7 +23,11 @@ export interface SessionsState {
   readonly closedUpTo?: number;
   /** The state of the state machine. */
   readonly machine: unknown;
-  /** The leases and recent deletions of the built-in store. Absent until there are any. */
+  /**
+   * The leases and recent deletions of the built-in store. Absent until there are any.
+   *
+   * @internal
+   */
   readonly store?: StoreState;
 }
 

@@ -55,7 +55,7 @@ export interface CheckStep extends KeyConditions {
 }
 
 /** The settings of a lease. */
-export interface LeaseOptions {
+export interface KeyLeaseOptions {
   /** The minimum lifetime after the grant or a renewal was sent, in milliseconds. Without it, the lease never expires. */
   readonly ttlMs?: number;
   /** What happens to its keys when the lease ends. Defaults to `delete`; `release` only detaches them. */
@@ -71,7 +71,7 @@ export interface LeaseOptions {
 }
 
 /** Creates a lease. Later steps of the transaction can use it. */
-export interface GrantStep extends LeaseOptions {
+export interface GrantStep extends KeyLeaseOptions {
   /** The operation. */
   readonly op: "grant";
   /** A new random ID of up to 40 letters, digits, `-` and `_`, such as a UUID. */
@@ -109,7 +109,7 @@ export type Step = SetStep | DeleteStep | CheckStep | GrantStep | RenewStep | Re
 export type StepFailure = "missing" | "mismatch" | "locked" | "no_lease" | "lease_exists";
 
 /** A lease that has not ended. */
-export interface KeyLease extends LeaseOptions {
+export interface KeyLease extends KeyLeaseOptions {
   /** Its ID. */
   readonly id: string;
   /** The revision of its grant. */
