@@ -1,0 +1,106 @@
+import type { ClientResponse, StatusResult } from "../node/requests.ts";
+import { resolveAddress } from "../net/addresses.ts";
+import { openSocket } from "../net/datagram_socket.ts";
+import { MessageSecurity } from "../security/message_security.ts";
+import { randomClientName } from "../security/secret.ts";
+import { SecretFile } from "../security/secret_file.ts";
+import { ANY_CLUSTER } from "../wire/datagram.ts";
+import { localAddress } from "./answers.ts";
+import { ClusterTracker, SURVEY_MS } from "./cluster_tracker.ts";
+import type { FormerOptions } from "./deprecated.ts";
+import { Exchange, type ExchangeOptions, type Question } from "./exchange.ts";
+import { askWithFailover, type BestResponse, type Verdict } from "./failover.ts";
+import { NodeList } from "./node_list.ts";
+import type { ClientOptions } from "./options.ts";
+import { SessionPool } from "./sessions.ts";
+
+/** How long to look for a node that is not in the configuration, in milliseconds. */
+const DISCOVERY_MS = 1000;
+const STATUS: Question = { operation: "status", reach: false };
+const SURVEY: Question = { operation: "status", reach: true };
+
+/** A client's connection to one cluster. It chooses the nodes for each request, and follows them when they move. */
+export class Router {
+  readonly exchange: Exchange;
+  readonly tracker: ClusterTracker;
+  /** Discarded when the cluster is replaced. */
+  readonly sessions: SessionPool = new SessionPool();
+
+  static async open({ cluster = ANY_CLUSTER, nodes, secretFile, locate }: FormerOptions): Promise<Router> {
+    const list = new NodeList(nodes);
+    const { book, names } = list;
+    for (const name of names) book.addressesOf(name);
+    await book.settled();
+    const addresses = names.flatMap((name) => book.addressesOf(name).slice(0, 1));
+    const [first] = Object.values(nodes);
+    // An unresolvable host is treated as a node that is down. If none resolves, throw the lookup error.
+    if (addresses.length === 0 && first !== undefined) await resolveAddress(first);
+    const security = secretFile === undefined
+      ? null
+      : await MessageSecurity.create(randomClientName(), await SecretFile.open(secretFile));
+    book.from = localAddress(addresses);
+    const socket = openSocket({ hostname: book.from, port: 0 });
+    return new Router(list, locate, { socket, cluster, book, security });
+  }
+
+  constructor(readonly nodes: NodeList, locate: ClientOptions["locate"], options: Omit<ExchangeOptions, "tracker">) {
+    this.tracker = new ClusterTracker({
+      nodes,
+      locate,
+      ask: (nodes, judge) =>
+        askWithFailover(this.exchange, SURVEY, { nodes, timeoutMs: SURVEY_MS, redirected: () => {} }, judge),
+      isWaiting: () => this.exchange.isWaiting,
+      replaced: () => {
+        this.sessions.clear();
+        this.exchange.endClusterRequests();
+      },
+    });
+    this.exchange = new Exchange({ ...options, tracker: this.tracker });
+  }
+
+  close(): void {
+    this.tracker.close();
+    this.exchange.close();
+  }
+
+  /** Returns the nodes to ask. If the name is unknown, looks for it in the list of members. */
+  async candidates(node?: string, hint?: string): Promise<readonly string[]> {
+    if (node !== undefined && !this.nodes.has(node)) {
+      const judge = (response: ClientResponse): Verdict<null> => {
+        this.learnMembers(response);
+        return { kind: this.nodes.has(node) ? "final" : "refusal", value: null };
+      };
+      await this.ask(this.nodes.candidates(), STATUS, performance.now() + DISCOVERY_MS, judge);
+    }
+    return this.nodes.candidates(node, hint);
+  }
+
+  /** Returns the response if it is a status, and records the addresses of its members. */
+  learnMembers(response: ClientResponse): StatusResult | null {
+    if (response.result !== "status") return null;
+    if (!this.tracker.accepts(response)) return response;
+    for (const { name, address } of response.members) this.nodes.learn(name, address);
+    return response;
+  }
+
+  /** Asks the nodes with failover. The one that gives a final response is asked first next time. */
+  async ask<T>(
+    nodes: readonly string[],
+    request: Question,
+    untilMs: number,
+    judge: (response: ClientResponse) => Verdict<T>,
+    signal?: AbortSignal,
+  ): Promise<BestResponse<T> | null> {
+    const failover = {
+      nodes,
+      timeoutMs: untilMs - performance.now(),
+      redirected: ({ master, address }: { master: string; address: string }) => this.nodes.learn(master, address),
+      ...(signal && { signal }),
+    };
+    const found = await askWithFailover(this.exchange, request, failover, judge);
+    if (found?.kind === "final" && this.nodes.has(found.node)) this.nodes.preferred = found.node;
+    if (request.operation !== "watch" && found?.node !== nodes[0]) this.tracker.doubt();
+    else this.tracker.refresh();
+    return found;
+  }
+}

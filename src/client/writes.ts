@@ -1,0 +1,114 @@
+// The requests that change the cluster: updates, removals of members, and moves of the instance number.
+import type { Update } from "../node/entry.ts";
+import type { ClientResponse, StatusResult } from "../node/requests.ts";
+import { jsonBytes, tooLarge, transactionTooLarge } from "../node/state/limits.ts";
+import { isRenewal, type Step } from "../node/state/steps.ts";
+import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "./answers.ts";
+import type { Verdict } from "./failover.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, type ProposeOptions } from "./options.ts";
+import type { ProposeOutcome } from "./outcomes.ts";
+import type { Router } from "./router.ts";
+import { OTHER_CLUSTER } from "./same_cluster.ts";
+import { MAX_OUTSTANDING } from "./sessions.ts";
+
+const MAY_BE_CHOSEN = "the value may still be chosen";
+const MAY_BE_REMOVED = "the member may still be removed";
+
+/** Proposes one update in a session, so that it is applied only once however often it is sent. */
+export async function proposeUpdate(
+  router: Router,
+  value: string | null,
+  options: ProposeOptions,
+  steps?: readonly Step[],
+): Promise<ProposeOutcome> {
+  const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, expect, expectInstance } = options;
+  const untilMs = performance.now() + timeoutMs;
+  const { epoch } = router.tracker;
+  const nodes = await router.candidates(node);
+  const command = {
+    value,
+    ...(key !== undefined && { key }),
+    ...(expect !== undefined && { expect }),
+    ...(expectInstance !== undefined && { expectInstance }),
+    ...(steps && { steps }),
+  };
+  const sizeError = (steps ? transactionTooLarge : tooLarge)(jsonBytes(command));
+  if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
+  if (!await router.sessions.acquire(timeoutMs)) {
+    const reason = `${MAX_OUTSTANDING} proposals from this client are in flight: retry when some have finished`;
+    return { outcome: "not_chosen", reason, cause: "busy", node: null };
+  }
+  const enteredMs = performance.now();
+  let session = router.sessions.next();
+  let isReusable = false;
+  try {
+    if (session === null) {
+      const opened = await router.ask(
+        nodes,
+        { operation: "open", ...(isRenewal(steps) && { renews: true }) },
+        untilMs,
+        judgeOpened,
+      );
+      if (opened === null) return timeoutOutcome(nodes, timeoutMs, MAY_BE_CHOSEN);
+      const { value: tag, allRefused } = opened;
+      // A node that has not answered may accept a retry.
+      if ("outcome" in tag) return allRefused ? tag : { ...tag, cause: "busy" };
+      session = [...tag, 1];
+    }
+    if (expectInstance !== undefined && epoch !== router.tracker.epoch) return OTHER_CLUSTER;
+    const update: Update = { ...command, session };
+    const request = { operation: "propose", update, timeoutMs: nodeTimeoutMs(untilMs - performance.now()) } as const;
+    const result = await router.ask(nodes, request, untilMs, judgeProposed);
+    const outcome = outcomeOf(result, nodes, timeoutMs, MAY_BE_CHOSEN);
+    // Discard the session after "unknown" (it may have expired) and after "busy" (it may be permanently refused).
+    isReusable = outcome.outcome === "chosen" || (outcome.outcome === "not_chosen" && outcome.cause !== "busy");
+    return outcome;
+  } finally {
+    router.sessions.release(isReusable ? session : null, performance.now() - enteredMs);
+  }
+}
+
+export async function removeMember(
+  router: Router,
+  member: string,
+  options: CallOptions & { readonly force?: boolean },
+): Promise<ProposeOutcome> {
+  const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const untilMs = performance.now() + timeoutMs;
+  const nodes = await router.candidates(node);
+  const judge = (response: ClientResponse): Verdict<StatusResult | null> => {
+    const status = router.learnMembers(response);
+    if (status === null) return { value: null, kind: "refusal" };
+    const hasQuorum = status.votes && 2 * (status.voters ?? status.members).length > status.members.length;
+    return { value: status, kind: hasQuorum ? "final" : "inconclusive" };
+  };
+  const asked = await router.ask(nodes, { operation: "status", reach: true }, untilMs, judge);
+  if (!asked?.value) return timeoutOutcome(nodes, timeoutMs, MAY_BE_REMOVED);
+  const found = asked.value.members.find(({ name }) => name === member);
+  if (found === undefined) {
+    const names = asked.value.members.map(({ name }) => name).join(", ");
+    return { outcome: "not_chosen", reason: `${member} is no member: the members are ${names}`, node: asked.node };
+  }
+  const nodeMs = nodeTimeoutMs(untilMs - performance.now());
+  const request = { operation: "remove", member, memory: found.memory, timeoutMs: nodeMs } as const;
+  // Only one node is asked, because a refusal is final only if no other node works on the request.
+  const answer = await router.ask(
+    [asked.node],
+    { ...request, ...(options.force && { force: true }) },
+    untilMs,
+    judgeProposed,
+  );
+  return outcomeOf(answer, [asked.node], timeoutMs, MAY_BE_REMOVED);
+}
+
+export async function advanceInstance(
+  router: Router,
+  instanceNumber: number,
+  options: CallOptions,
+): Promise<ProposeOutcome> {
+  const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const nodes = await router.candidates(node);
+  const request = { operation: "advance", instanceNumber, timeoutMs: nodeTimeoutMs(timeoutMs) } as const;
+  const answer = await router.ask(nodes, request, performance.now() + timeoutMs, judgeProposed);
+  return outcomeOf(answer, nodes, timeoutMs, "the instance number may still move");
+}
