@@ -1,0 +1,182 @@
+// The responses of nodes to clients, as plain data.
+import type { ProposalId } from "../paxos/proposal_id.ts";
+import type { Decision } from "./decisions.ts";
+import type { Member } from "./membership/members.ts";
+import type { Diagnostic } from "./diagnostic.ts";
+import type { KeyLease, Row, StepFailure } from "./state/steps.ts";
+import type { PeerReport, SecretsReport, StoreUsage, VersionReport } from "./status_reports.ts";
+
+/** What every answer contains. */
+export interface Result<Name extends string> {
+  /** The kind of answer. */
+  readonly result: Name;
+}
+
+/** Answers `open`. */
+export interface OpenedResult extends Result<"opened"> {
+  /** The instance in which the session was opened, and its random ID. */
+  readonly session: readonly [openedAt: number, id: string];
+  /** Whether the node is out of touch with a quorum. It may be so far behind that the session has already expired. */
+  readonly stale?: boolean;
+}
+
+/** Answers `propose`. "Not chosen" is final. "Unknown" means that the update may still be chosen. */
+export interface ProposedResult extends Result<"proposed"> {
+  /** The outcome of the update. */
+  readonly outcome: "chosen" | "not_chosen" | "unknown";
+  /** The instance that chose it. */
+  readonly instanceNumber: number | null;
+  /** The result from the state machine, or the reason for the outcome. */
+  readonly text: string | null;
+  /** The error code of `not_chosen`. Older nodes omit it, and newer ones may add codes. */
+  readonly cause?: string;
+  /** The revision of a chosen update, also after a retry. Absent before protocol version 3 and for custom state machines. */
+  readonly revision?: number;
+  /** Whether a later write in the same instance replaced this one's value. Only `revision` is a safe condition then. */
+  readonly replaced?: boolean;
+  /** The index of the step that made a transaction fail, counted from 0. `cause` is then `condition`. */
+  readonly failedStep?: number;
+  /** Why that step failed. */
+  readonly failure?: StepFailure;
+}
+
+/** Answers `get`. */
+export interface ValueResult extends Result<"value"> {
+  /** The value; `null` if there is none. */
+  readonly value: string | null;
+  /** The instance that decided it, if that is known. */
+  readonly instanceNumber: number | null;
+  /** The current instance of the node. */
+  readonly nodeInstanceNumber: number;
+  /** How the value was read. */
+  readonly read: "linearizable" | "local";
+}
+
+/** Answers `list`. To follow changes, watch from `nodeInstanceNumber`, and list again after an update or a gap. */
+export interface ListedResult extends Result<"listed"> {
+  /** The matching keys, in the order of their UTF-8 bytes. */
+  readonly rows: readonly Row[];
+  /**
+   * A positive number that grows whenever the answer changes, also by a deletion. It is the revision of a single key
+   * that exists. Otherwise, deletions of many other keys can raise it too.
+   */
+  readonly revision: number;
+  /** The current instance of the node. The answer reflects all earlier ones. */
+  readonly nodeInstanceNumber: number;
+  /** How the keys were read. */
+  readonly read: "linearizable" | "local";
+}
+
+/** Answers `leases`. */
+export interface LeasesResult extends Result<"leases"> {
+  /** The leases, oldest first. */
+  readonly leases: readonly KeyLease[];
+  /** A positive number that grows whenever a lease is granted or ends. */
+  readonly revision: number;
+}
+
+/** Answers `watch`. */
+export interface UpdatesResult extends Result<"updates"> {
+  /** The first instance covered. It is later than requested if the node has forgotten the earlier ones. */
+  readonly from: number;
+  /** The `from` of the next request. */
+  readonly next: number;
+  /** The new values, each with its instance; `null` if the value was deleted. */
+  readonly updates: readonly (readonly [instanceNumber: number, value: string | null])[];
+}
+
+/** Answers `status`. */
+export interface StatusResult extends Result<"status"> {
+  /** The current instance of the node. */
+  readonly nodeInstanceNumber: number;
+  /** The local value of the default key. Above 60,000 characters, it is cut to the first 100 and `...`. */
+  readonly value: string | null;
+  /** The highest ID that its acceptor has promised. */
+  readonly promisedId: ProposalId | null;
+  /** The proposal that its acceptor has accepted in the current instance. */
+  readonly acceptedId: ProposalId | null;
+  /** The master. */
+  readonly master: string | null;
+  /** The remaining time of the lease, in milliseconds. */
+  readonly leaseRemainingMs: number | null;
+  /** How much longer the node will not vote, because an unknown lease may be valid, in milliseconds. */
+  readonly leaseWaitMs: number;
+  /** Whether the cluster has a master. */
+  readonly mode: "plain" | "master";
+  /** The ID of its process. */
+  readonly pid: number;
+  /** The time since the process started, in milliseconds. */
+  readonly uptimeMs: number;
+  /** Whether it has a vote. */
+  readonly votes: boolean;
+  /** The node's storage ID. Absent from protocol version 1 nodes. */
+  readonly memory?: string;
+  /** The members that decide the current instance. */
+  readonly members: readonly Member[];
+  /** The connections to its peers. */
+  readonly peers: readonly PeerReport[];
+  /** The members confirmed as voting, including this node. Peers appear only with `reach`. Absent from protocol version 1 nodes. */
+  readonly voters?: readonly string[];
+  /** The problems that this node knows of. */
+  readonly troubles: readonly Diagnostic[];
+  /** The chain's protocol version. Absent from protocol version 1 nodes. */
+  readonly rules?: VersionReport;
+  /** Its secrets, if it has any. Absent from protocol version 1 nodes. */
+  readonly secrets?: SecretsReport;
+  /** The state machine's name and version. Absent for the default, `Values`. */
+  readonly machine?: VersionReport & { readonly name: string };
+  /** How full the store is. Absent from nodes that do not support protocol version 3. */
+  readonly usage?: StoreUsage;
+}
+
+/** Answers `explain`. */
+export interface ExplainedResult extends Result<"explained"> {
+  /** The current instance of the node. */
+  readonly nodeInstanceNumber: number;
+  /** How the instance was decided; `null` if the node has not seen it, or has forgotten. */
+  readonly decision: Decision | null;
+  /** The members that decided the instance, if the node remembers it. Absent from protocol version 1 nodes. */
+  readonly members?: readonly string[];
+}
+
+/** Says why the request was refused. It has no effect, now or later. */
+export interface RefusedResult extends Result<"refused"> {
+  /** The problem, and what to do. */
+  readonly reason: string;
+  /**
+   * The error code, if the refusal has one. Older nodes omit it, and newer ones may add codes. `unsupported` means that
+   * the operation needs a newer protocol version or the built-in store.
+   */
+  readonly cause?: string;
+}
+
+/** Names the master, which the client should ask instead. */
+export interface RedirectedResult extends Result<"redirected"> {
+  /** The master. */
+  readonly master: string;
+  /** Its address. */
+  readonly address: string;
+}
+
+/** Any result. */
+export type ClientResult =
+  | OpenedResult
+  | ProposedResult
+  | ValueResult
+  | ListedResult
+  | LeasesResult
+  | UpdatesResult
+  | StatusResult
+  | ExplainedResult
+  | RefusedResult
+  | RedirectedResult;
+
+/** A node's answer. */
+export type ClientResponse = ClientResult & {
+  /** The request that it answers. */
+  readonly requestId: string;
+  /** The node that answers. */
+  readonly node: string;
+  /** The ID of the node's cluster, once it has one. Sent only to clients that ignore unknown keys. */
+  readonly clusterId?: string;
+};
