@@ -41,7 +41,7 @@ export function checkStorageIds(before: readonly Member[], after: readonly Membe
     before.some((one) => one.name === name && one.memory !== null && memory !== null && one.memory > memory);
   const dead = after.find(isDead);
   if (dead === undefined) return null;
-  return { kind: "liveness", message: `node ${dead.name} has its seat for ${dead.memory}, a disk that was lost` };
+  return { kind: "liveness", message: `node ${dead.name} is listed with storage ID ${dead.memory}, which was lost` };
 }
 
 /** Validity: only a value that was proposed for an instance is chosen there. */

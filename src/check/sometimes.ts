@@ -80,7 +80,7 @@ const added: Sometimes = {
 };
 
 const lost: Sometimes = {
-  name: "a founder loses its disk when the cluster is founded",
+  name: "an initial member loses its disk during bootstrap",
   holds: (nodes, { decisions }) => decisions.size > 0 && nodes.some(({ losses }) => losses > 0),
 };
 
@@ -90,12 +90,12 @@ const readmitted: Sometimes = {
 };
 
 const admitted: Sometimes = {
-  name: "the first of two new disks gets the seat",
+  name: "the first of two new disks is admitted",
   holds: (nodes) => nodes.some((facts) => listsStorageId(facts, storageIdOf("B", 1))),
 };
 
 const admittedLast: Sometimes = {
-  name: "the second of two new disks gets the seat",
+  name: "the second of two new disks is admitted",
   holds: (nodes) => nodes.some((facts) => listsStorageId(facts, storageIdOf("B", 2))),
 };
 

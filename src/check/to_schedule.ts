@@ -20,7 +20,7 @@ export function scheduleOf({ path, violation }: Counterexample, model: Model): S
 }
 
 /** Returns a schedule with the model's hosts and no events. */
-export function emptySchedule(
+function emptySchedule(
   { cluster }: Model,
   shortcuts: readonly Shortcut[],
   judge: Violation["kind"],

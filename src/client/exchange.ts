@@ -50,7 +50,7 @@ export interface ExchangeOptions {
   readonly book: AddressBook;
   /** Protects messages, if there is a secret. */
   readonly security: MessageSecurity | null;
-  /** Tells the cluster that the client follows from others with the same name. */
+  /** Distinguishes the cluster that the client follows from others with the same name. */
   readonly tracker: { readonly id: string | undefined; accepts(response: ClientResponse): boolean; doubt(): void };
 }
 

@@ -81,7 +81,7 @@ export interface WatchOptions {
 /** Names of conditions, expiry and filters. Other unknown options are harmless, and have always been ignored. */
 const MEANINGFUL = /^(if[A-Z_]|ttl|TTL|expir|expect|(cas|condition|revision|lease|prefix)$)/;
 
-/** Throws a `TypeError` if a method would ignore an option that the caller relies on. JavaScript has no compiler to tell. */
+/** Throws a `TypeError` if a method would ignore an option that the caller relies on. JavaScript callers get no type error. */
 export function refuseIgnored(method: string, options: object, advice: string, ...supported: string[]): void {
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || supported.includes(name) || !MEANINGFUL.test(name)) continue;

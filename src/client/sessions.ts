@@ -9,7 +9,7 @@ export const MAX_OUTSTANDING = 64;
  * Maximum idle time of a reusable session. After that the nodes may have evicted it, which would make the outcome of
  * its next update unknown.
  */
-export const MAX_IDLE_MS = 10_000;
+const MAX_IDLE_MS = 10_000;
 
 export class SessionPool {
   /** The most recently used session is last. */

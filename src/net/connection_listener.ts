@@ -6,7 +6,7 @@ import { ReadPacer } from "./read_pacer.ts";
 
 /** Maximum number of connections that have not sent a valid message yet. Beyond it, the oldest is evicted. */
 export const MAX_UNVERIFIED = 32;
-export const MAX_CONNECTIONS = 10_000;
+const MAX_CONNECTIONS = 10_000;
 /** Total size of partial lines and unsent responses. Beyond it, the clients that hold the most are disconnected. */
 export const MAX_BUFFERED_BYTES = 16_000_000;
 /** Length of the kernel's accept queue. */
@@ -21,7 +21,7 @@ const ACCEPTS_PER_TURN = 16;
 /** File descriptors to keep free after hitting the process limit. */
 const RESERVED_DESCRIPTORS = 64;
 /** Timeout for a connection's first valid line, and for completing a partial line. */
-export const LINE_TIMEOUT_MS = 10_000;
+const LINE_TIMEOUT_MS = 10_000;
 
 export interface ConnectionListenerOptions extends ConnectionEvents {
   /** Returns whether loopback connections count as verified from the start, because no secret is required. */

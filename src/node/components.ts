@@ -126,12 +126,12 @@ export abstract class Components extends Hooks {
     return this.seat.hasVote && this.leaseGuard.allowsVoteFor(name, this.env.now());
   }
 
-  /** Returns what this node tells peers about the lease. */
+  /** Returns the lease as this node reports it to peers. */
   override leaseView(): LeaseView {
     return this.leaseGuard.view(this.env.now());
   }
 
-  /** Returns what this node tells clients about the lease. */
+  /** Returns the lease as this node reports it to clients. */
   override leaseStatus(): ReturnType<Hooks["leaseStatus"]> {
     return { ...super.leaseStatus(), leaseWaitMs: this.leaseGuard.waitMs(this.env.now()) };
   }

@@ -49,12 +49,12 @@ export class Hooks {
     return false;
   }
 
-  /** Returns what this node tells peers about the lease. */
+  /** Returns the lease as this node reports it to peers. */
   leaseView(): LeaseView {
     return "none";
   }
 
-  /** Returns what this node tells clients about the lease. */
+  /** Returns the lease as this node reports it to clients. */
   leaseStatus(): Pick<StatusResult, "master" | "leaseRemainingMs" | "leaseWaitMs" | "mode"> {
     return { master: null, leaseRemainingMs: null, leaseWaitMs: 0, mode: "plain" };
   }

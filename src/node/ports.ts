@@ -20,7 +20,7 @@ export interface Env {
 
 /** Timing settings, in milliseconds. */
 export interface Settings {
-  /** How often a node tells a random peer its position. */
+  /** How often a node sends its position to a random peer. */
   readonly syncIntervalMs: number;
   /** The first delay before a message is resent. It doubles up to `retransmitMaxMs`. */
   readonly retransmitMinMs: number;

@@ -27,7 +27,7 @@
  * // hello is chosen under 1.A
  * ```
  *
- * You can also use each role alone. An acceptor refuses IDs below its promise. A proposer that hears of an accepted value proposes that
+ * You can also use each role alone. An acceptor refuses IDs below its promise. A proposer that learns of an accepted value proposes that
  * value:
  *
  * ```ts

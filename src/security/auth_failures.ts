@@ -17,7 +17,7 @@ export interface AuthFailure {
 /** Formats the reason, which clients parse. It omits the node's own fingerprint, which would allow offline guessing. */
 export function authFailureReason(node: string, { refused, fingerprint }: Refused): string {
   const theirs = fingerprint === null ? refused : `${refused}, ${fingerprint}`;
-  const next = refused === "only a signature" ? "seal it" : "copy the secret file of the node";
+  const next = refused === "only a signature" ? "encrypt it" : "copy the secret file of the node";
   return `node ${node} has a secret, and this message has ${theirs}: ${next}`;
 }
 

@@ -16,12 +16,12 @@ export const SECRET_FILE = "paxos.secret";
 export type SecretFiles = Pick<Platform, "readFileSync" | "statSync">;
 
 /** The header of a key ring file, which has one secret per line. Any other file is a single secret. */
-export const KEY_RING_HEADER = "paxos-secrets";
+const KEY_RING_HEADER = "paxos-secrets";
 /** A key ring line that allows unauthenticated messages while a cluster's first secret is rolled out. */
 export const NONE = "none";
 /** A key ring line that rejects signed but unencrypted messages. */
-export const ENCRYPTED_ONLY = "sealed-only";
-export const MAX_SECRETS = 8;
+const ENCRYPTED_ONLY = "sealed-only";
+const MAX_SECRETS = 8;
 /** Prefix of a base64-encoded secret, used for binary or multi-line ones. */
 const BASE64 = "base64:";
 

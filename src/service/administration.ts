@@ -88,7 +88,7 @@ export class Administration {
     if (task.isProposed) return null;
     const cannot = (reason: string) => refused(`node ${member} cannot be removed: ${reason}`);
     if (isListed && !members.allows(change)) {
-      return cannot(members.names.length === 1 ? "it is the only member" : "another memory has its seat by now");
+      return cannot(members.names.length === 1 ? "it is the only member" : "it has another storage ID by now");
     }
     const redirect = isListed ? redirection(node, node.delegate) : null;
     if (redirect !== null) return redirect;

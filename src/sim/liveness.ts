@@ -14,7 +14,7 @@ import type { Subject } from "./subject.ts";
 import type { World } from "./world/world.ts";
 
 /** Time limit for recovery after the last fault, measured on the slowest clock. */
-export const RECOVERY_LIMIT_MS = 30_000;
+const RECOVERY_LIMIT_MS = 30_000;
 
 /** Event limit for recovery, which detects a livelock early. Recovery usually takes a few hundred events. */
 const RECOVERY_LIMIT_EVENTS = 10_000;

@@ -116,7 +116,7 @@ function fork({ seed, forks }: Genes, chance: number): Genes {
 }
 
 /** Hashes the cluster's abstract state, and scores how close it is to a safety violation. */
-export function abstractState(hosts: readonly Host[]): { readonly state: number; readonly score: number } {
+function abstractState(hosts: readonly Host[]): { readonly state: number; readonly score: number } {
   const instances = hosts.map(({ node }) => node?.instanceNumber ?? -1);
   const top = Math.max(...instances);
   const values: string[] = [];

@@ -5,7 +5,7 @@ import type { ChainMessage, PeerMessage, SnapshotMessage } from "../node/message
 import type { Constructor } from "./constructor.ts";
 
 /** How long the proposer waits to piggyback a decision on its next proposal before it sends a separate message. */
-export const TELL_MS = 10;
+const ANNOUNCE_MS = 10;
 
 const MAX_EARLY_ACCEPTS = 64;
 
@@ -22,7 +22,7 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
     #repliesToProposer = !onlyWithoutPrepare;
     /** The last instance in which votes may have come to this node only. */
     #countsAt = -1;
-    #isUntold = false;
+    #isUnannounced = false;
     /** The latest accepts for instances that this node has not reached. */
     #early: (readonly [from: string, accept: ChainMessage])[] = [];
 
@@ -41,14 +41,14 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
     }
 
     override learn(entry: Entry): void {
-      this.#isUntold = this.#countsAt === this.instanceNumber;
+      this.#isUnannounced = this.#countsAt === this.instanceNumber;
       super.learn(entry);
-      if (this.#isUntold) this.out.setTimer("tell", TELL_MS);
+      if (this.#isUnannounced) this.out.setTimer("tell", ANNOUNCE_MS);
     }
 
     override receive(from: string, message: PeerMessage): void {
       // Otherwise a peer that serves a read would find itself behind, and fetch a snapshot.
-      if (message.type === "position_request" && this.#isUntold) this.timerFired("tell");
+      if (message.type === "position_request" && this.#isUnannounced) this.timerFired("tell");
       super.receive(from, message);
       if (message.type !== "accept" || message.instanceNumber <= this.instanceNumber) return;
       if (this.#early.push([from, message]) > MAX_EARLY_ACCEPTS) this.#early.shift();
@@ -71,7 +71,7 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       if (name !== "tell" || decidedId === null) return;
       // An accept in flight already carries the decision.
       if (this.paxos.proposer.accept !== null) return;
-      this.#isUntold = false;
+      this.#isUnannounced = false;
       this.out.cancelTimer("tell");
       for (const peer of this.peers) this.out.send(peer, { type: "sync", instanceNumber, decidedId });
     }

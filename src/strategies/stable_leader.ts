@@ -144,7 +144,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (entry.updates !== undefined) this.#countEntry();
       super.learn(entry);
       this.#wasAwaited ||= proposals.forwarded < forwarded;
-      // Decisions that contain nothing of this node's are no progress: the leader may not hear it.
+      // Decisions that contain nothing of this node's are no progress: its messages may not reach the leader.
       if (proposals.size < size || size === 0) this.#stopWaiting();
     }
 

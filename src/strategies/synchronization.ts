@@ -84,7 +84,7 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
       return this.env.now() < (this.#inStepUntilMs.get(name) ?? -Infinity) && this.leaseView() !== "unknown";
     }
 
-    /** Tells the peer the position of this node. If the peer is ahead, it answers with a snapshot. */
+    /** Sends this node's position to the peer. If the peer is ahead, it answers with a snapshot. */
     #ask(name: string): void {
       if (!this.#passesRateLimit(this.#askedAtMs, name)) return;
       this.#askedAt = this.instanceNumber;

@@ -36,7 +36,7 @@ try {
     else runs.push({ now: await measure(now), first: await measure(first) });
   }
   printTable([
-    ["what", "this version", "first release", "ratio", "lowest", "highest"],
+    ["what", "this version", "ed101d4", "ratio", "lowest", "highest"],
     ...Object.keys(runs[0]!.now).map((what) => {
       const [ours, theirs] = [runs.map((run) => run.now[what]!), runs.map((run) => run.first[what]!)];
       const ratios = ours.map((figure, round) => figure / theirs[round]!);

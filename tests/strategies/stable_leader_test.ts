@@ -53,7 +53,7 @@ Deno.test("once the cluster is idle, the former leader and the others run both p
   }
 });
 
-Deno.test("under load a node forwards its update, and hears of the decision without delay", () => {
+Deno.test("under load a node forwards its update, and learns the decision without delay", () => {
   const { cluster, sent } = loaded();
   assertEquals(write(cluster, "B"), 4);
   assertEquals([...new Set(sent)], ["B forward", "A accept", "B accepted", "C accepted", "A sync"]);

@@ -19,7 +19,7 @@ export async function resourceUsage(pids: readonly number[]): Promise<ResourceUs
 }
 
 /** Parses each process's `stat` and `status`. The parenthesized name in `stat` may contain any character. */
-export function parseUsage(text: string): ResourceUsage[] {
+function parseUsage(text: string): ResourceUsage[] {
   const times = [...text.matchAll(/^\d+ \(.*\) [A-Z](?: -?\d+){10} (\d+) (\d+) /gm)];
   const sizes = [...text.matchAll(/^VmRSS:\s+(\d+) kB$/gm)];
   return times.map(([, user, system], i) => ({

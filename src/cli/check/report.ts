@@ -66,7 +66,7 @@ function violationsOf(job: CheckJob, report: Report): unknown[] {
 }
 
 /** Returns the command that reproduces the violation. */
-export function commandOf({ plan, nodes, bug }: CheckJob): string {
+function commandOf({ plan, nodes, bug }: CheckJob): string {
   const what = bug === null ? plan : `--bug ${bug}`;
   return `paxos check ${what}${bug === null && nodes !== 3 ? ` --nodes ${nodes}` : ""}`;
 }

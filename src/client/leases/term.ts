@@ -24,7 +24,7 @@ export class Term {
   readonly #calls: ValueCalls;
   readonly #election: Election;
   readonly #deadline: Deadline;
-  /** Tells the program to stop waiting or working. */
+  /** Signals the program to stop waiting or working. */
   readonly #stop = new AbortController();
   #watching: AbortController | null = null;
   #wasDeleted = false;

@@ -74,8 +74,8 @@ export function decide(run: Run, node: string, drink: string): void {
 
 /** Runs until no message is in flight. A master announces its decision a little later, so that is awaited too. */
 export function settle(run: Run): void {
-  const willTell = (name: string) => run.world.timers(name).has("tell");
-  run.until(({ flights, nodes }) => flights.length === 0 && ![...nodes.keys()].some(willTell));
+  const willAnnounce = (name: string) => run.world.timers(name).has("tell");
+  run.until(({ flights, nodes }) => flights.length === 0 && ![...nodes.keys()].some(willAnnounce));
 }
 
 /** Runs until the node is master. The election timers of its rivals are held back, so that no seed matters. */

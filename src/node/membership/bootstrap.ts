@@ -199,7 +199,7 @@ export class Bootstrap {
         : isFounding
         ? `node ${peer} is configured to found a cluster of ${names}, and node ${name} a cluster of ${mine}`
         : `node ${peer} belongs to another cluster of the same name, with the members ${names}, and node ${name} to one ` +
-          `with the members ${mine}: they were founded apart, so give one of them another "cluster" name`;
+          `with the members ${mine}: they were bootstrapped separately, so give one of them another "cluster" name`;
       return [{ kind: "other_configuration", about: peer, text }];
     });
   }

@@ -33,10 +33,10 @@ interface Sightings {
  * Keeps a copy of a state file from voting beside the original.
  *
  * A storage ID votes only at the address in the member list, so every instance has one voter per seat. A node at another address waits until
- * a quorum of its peers no longer hears the original, and then asks them to record the move. It votes without that record only if so many members are
+ * a quorum of its peers no longer receives messages from the original, and then asks them to record the move. It votes without that record only if so many members are
  * away that the others cannot form a quorum.
  *
- * Copies with the same address are told apart by a start number: a process that hears of a later start of its file gives up the storage ID.
+ * Copies with the same address are told apart by a start number: a process that learns of a later start of its file gives up the storage ID.
  */
 export class CopyDetector {
   #start = 0;
@@ -45,7 +45,7 @@ export class CopyDetector {
   /** Until when the original may still show up; `null` while this node is at its listed address. */
   #graceUntilMs: number | null = null;
   #originalUntilMs = -Infinity;
-  /** When each peer last said that it does not hear the original. */
+  /** When each peer last reported that the original is silent. */
   readonly #missedAtMs = new Map<string, number>();
   readonly #sightings = new Map<string, Sightings>();
 

@@ -71,7 +71,7 @@ export class Identity {
     } else {
       // Only a live cluster invites applicants away, because they give up a seat that they may just have been given.
       if (type === "join" && this.#hearsMajority) node.sendSnapshot(from, message.memory);
-      // A peer that is not a member would never hear of the conflict. Instance 0 marks a reply, which gets none.
+      // A peer that is not a member would never learn of the conflict. Instance 0 marks a reply, which gets none.
       const isUninformed = type === "sync" && message.instanceNumber > 0 && !node.peers.includes(from);
       if (isUninformed) node.out.send(from, { type: "sync", instanceNumber: 0 });
       node.out.drop(`${type}: of a cluster with another ID`);
@@ -81,7 +81,7 @@ export class Identity {
     return false;
   }
 
-  /** Whether this storage ID was never admitted, and hears no majority of its cluster. The first peer that it met may be left from an earlier one. */
+  /** Whether this storage ID was never admitted, and reaches no majority of its cluster. The first peer that it met may be left from an earlier one. */
   get isSearching(): boolean {
     return this.#intervalsAlone >= PATIENCE_INTERVALS && this.#isAlone;
   }
@@ -148,8 +148,8 @@ export class Identity {
     return `node ${peer}${address && ` at ${address}`} has ${
       id ? `the cluster ID ${id}` : "no cluster ID"
     }, and node ` +
-      `${name} has ${clusterId}: they were founded apart, so stop the nodes of the obsolete cluster and move their ` +
-      `state files away${id ? "" : `, unless node ${peer} only needs the program of the other nodes`}`;
+      `${name} has ${clusterId}: they were bootstrapped separately, so stop the nodes of the obsolete cluster ` +
+      `and move their state files away${id ? "" : `, unless node ${peer} only needs the program of the other nodes`}`;
   }
 
   /** Adds a candidate for the cluster ID to an entry, until one is chosen. */

@@ -89,8 +89,8 @@ export class Upgrade {
   get troubles(): Diagnostic[] {
     const { name, env, settings: { syncIntervalMs } } = this.node;
     if (this.#unknown === null || env.now() - this.#unknown.atMs > DIAGNOSTIC_INTERVALS * syncIntervalMs) return [];
-    const text = `the cluster follows version ${this.#unknown.version} of the rules, and the program of node ${name} ` +
-      `knows ${this.#newest}: install the program of the other nodes`;
+    const text = `the cluster uses protocol version ${this.#unknown.version}, and node ${name} ` +
+      `supports up to ${this.#newest}: install the program of the other nodes`;
     return [{ kind: "other", about: name, text }];
   }
 }

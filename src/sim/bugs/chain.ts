@@ -107,7 +107,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
     // A proposes x, and only B accepts it. C becomes master instead of A, gets a lease chosen with A, and tells B. B learns x.
     name: "takes-own-vote",
     rule:
-      "a node that hears which proposal was chosen takes the value of that one, not of another that it has accepted",
+      "a node that learns which proposal was chosen takes the value of that one, not of another that it has accepted",
     ruleRef: "S9",
     source: SOURCES.learning,
     ...withChange({ nodeClass: LearnsOwnVoteNode }, WITH_MASTER),
@@ -141,7 +141,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
     kinds: ["agreement"],
   },
   {
-    // C prepares 1.C, and nobody hears of it. A gets x chosen with B under 1.A, and then y. A snapshot moves C to the instance of y, and C
+    // C prepares 1.C, and the prepare is lost. A gets x chosen with B under 1.A, and then y. A snapshot moves C to the instance of y, and C
     // sends an accept under 1.C, which B may accept: it is above 1.A.
     name: "catchup-then-leads",
     rule: "a node that a snapshot has moved goes on under its ID only if a quorum has promised it",

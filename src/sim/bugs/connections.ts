@@ -47,7 +47,7 @@ export const CONNECTION_BUGS: readonly Bug[] = [
     kinds: ["liveness"],
   },
   {
-    // All three nodes run and answer the operator, but A and B do not hear each other.
+    // All three nodes run and answer the operator, but A and B cannot reach each other.
     name: "status-counts-unreached",
     rule: "the status of a node counts only members that have answered this node",
     ruleRef: "section 4",

@@ -53,7 +53,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   {
     // B loses its disk. The first snapshot that it gets is from a node of an earlier cluster, which can admit nobody.
     name: "keeps-first-cluster",
-    rule: "a node that was never admitted looks for another cluster while it hears no majority of its own",
+    rule: "a node that was never admitted looks for another cluster while it reaches no majority of its own",
     ruleRef: "M13",
     source: SOURCES.safety,
     ...withChange({ nodeClass: KeepsFirstClusterNode }, { ...WITH_TWINS, restless: true }),
@@ -69,7 +69,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     kinds: ["proposals", "agreement"],
   },
   {
-    // B starts from an old copy and hears nobody. When the network returns, it and the lagging C decide an instance again.
+    // B starts from an old copy and is cut off. When the network returns, it and the lagging C decide an instance again.
     name: "rollback-check-times-out",
     rule: "a restarted node waits for a majority to confirm its state file, however long that takes",
     ruleRef: "M10",

@@ -164,7 +164,7 @@ export const LEASE_BUGS: readonly Bug[] = [
   {
     // A is master and is cut off, or paused. B and C elect C, and a client writes. A answers reads with the old value.
     name: "lease-outlives-master",
-    rule: "a master stops being one when its time is over, whether it hears of another or not",
+    rule: "a master stops being one when its time is over, whether it learns of another or not",
     ruleRef: "L4",
     source: "https://github.com/tikv/tikv/issues/964",
     ...withLease(NeverExpiringLease),

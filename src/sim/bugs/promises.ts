@@ -147,7 +147,7 @@ export const PROMISE_BUGS: readonly Bug[] = [
   },
   {
     // B is at instance 1 and accepts C's y for instance 2, so B and C choose y there. Then B learns instance 1, moves on and clears what it
-    // has accepted. A prepares at A and B, and hears of nothing.
+    // has accepted. A prepares at A and B, and finds no accepted value.
     name: "accepts-newer",
     rule: "an acceptor that is behind neither promises nor accepts",
     ruleRef: "S5",

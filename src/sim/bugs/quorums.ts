@@ -72,7 +72,7 @@ export const QUORUM_BUGS: readonly Bug[] = [
     kinds: ["agreement"],
   },
   {
-    // A and B accept x. C prepares 2.C, hears its own promise twice and takes that for a quorum: it proposes y, and B and C accept it.
+    // A and B accept x. C prepares 2.C, receives its own promise twice and takes that for a quorum: it proposes y, and B and C accept it.
     name: "duplicate-counts-twice",
     rule: "each acceptor has one vote, however often its answer arrives",
     ruleRef: "S8",
@@ -91,7 +91,7 @@ export const QUORUM_BUGS: readonly Bug[] = [
     kinds: ["agreement"],
   },
   {
-    // A alone has accepted x under 1.A; B and C have accepted y under 2.C. A prepares 3.A at A and B, and hears of x first.
+    // A alone has accepted x under 1.A; B and C have accepted y under 2.C. A prepares 3.A at A and B, and learns of x first.
     name: "first-accepted-wins",
     rule: "a proposer adopts the accepted value with the highest ID that its promises report",
     ruleRef: "P2c",

@@ -76,8 +76,8 @@ export function drawConfigurations(seed: number, founders: readonly string[]): r
 function drawCorrections(seed: number, nodes: readonly string[], fromMs: number, stormMs: number): Plan["faults"] {
   const random = new Random(seed, 84);
   const files = drawConfigurations(seed, nodes);
-  const hears = (a: string, b: string) => files[nodes.indexOf(a)] === files[nodes.indexOf(b)];
-  const cut = { kind: "cut", connections: linksExcept(nodes, hears), forMs: random.pick([500, 2000]) } as const;
+  const sameFile = (a: string, b: string) => files[nodes.indexOf(a)] === files[nodes.indexOf(b)];
+  const cut = { kind: "cut", connections: linksExcept(nodes, sameFile), forMs: random.pick([500, 2000]) } as const;
   return [
     ...(fromMs === 0 && random.chance(0.5) ? [{ atMs: 0, fault: cut }] : []),
     ...random.shuffled(nodes).slice(random.below(nodes.length)).map((name) => ({

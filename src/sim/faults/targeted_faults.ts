@@ -101,7 +101,7 @@ export class LeaseTargeting {
 /** Draws outages of the master, and crashes of the node that has just learned its lease. */
 function drawFaults(random: Random, master: string, learner: string, names: readonly string[]): Fault[] {
   if (master !== learner && random.chance(0.2)) {
-    // The master restarts before it has learned of its lease, and hears of it from others.
+    // The master restarts before it has learned of its lease, which others then report to it.
     const forMs = drawMs(random, [1, 1.5, 2.5]);
     return [
       { kind: "cut", forMs, connections: [[master, learner], [learner, master]] },
@@ -121,13 +121,13 @@ function drawOutage(random: Random, name: string, names: readonly string[]): Fau
   const forMs = drawMs(random, [0.5, 1, 1.5, 2.5]);
   const kind = random.pick(["crash", "pause", "cut", "cut"] as const);
   if (kind !== "cut") return { kind, names: [name], forMs };
-  // Cut the master off from some of the nodes. Those that still hear it may tell others.
+  // Cut the master off from some of the nodes. Those that still receive its messages may relay them.
   const others = random.shuffled(names.filter((other) => other !== name)).slice(random.below(names.length - 1));
-  const hears = random.chance(0.5);
+  const isOneWay = random.chance(0.5);
   return {
     kind,
     forMs,
-    connections: others.flatMap((other) => [[name, other], ...(hears ? [] : [[other, name]])] as [string, string][]),
+    connections: others.flatMap((other) => [[name, other], ...(isOneWay ? [] : [[other, name]])] as [string, string][]),
   };
 }
 

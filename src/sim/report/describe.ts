@@ -84,7 +84,7 @@ export function describeAct(act: Act): string {
       return `${act.node}'s wall clock is set ${act.byMs < 0 ? "back" : "forward"} by ${Math.abs(act.byMs) / 1000} s`;
     case "install":
       return `${act.node} starts with the ${
-        act.program === "first" ? "program of the first release" : "newest program"
+        act.program === "first" ? "program of protocol version 1" : "newest program"
       }`;
     case "configure":
       return `${act.node} starts with a file that names ${act.founders.join(", ")}`;

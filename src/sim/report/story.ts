@@ -186,7 +186,9 @@ function legend({ shortcuts, founded, hosts }: Schedule): string {
   return [
     "@1 is instance 1; what is not delivered is lost",
     ...(founded ? ["instance 0 bootstrapped the cluster"] : []),
-    ...hosts.flatMap(({ name, file }) => file ? [`the file of ${name} names ${file.join(", ")} as founders`] : []),
+    ...hosts.flatMap(({ name, file }) =>
+      file ? [`the file of ${name} names ${file.join(", ")} as initial members`] : []
+    ),
     ...(old.length > 0 ? [`protocol version 1 initially runs on ${old.join(", ")}`] : []),
     ...(silent.length > 0 ? [`not shown: ${silent.map(([, what]) => what).join(", ")}`] : []),
   ].join("; ") + ".";

@@ -82,7 +82,7 @@ Deno.test("separately bootstrapped clusters never merge, and report each other (
   assertEquals(["A", "B", "C", "D", "E"].map((name) => valueAt(cluster, name)), ["6", "6", "3", "3", "3"]);
   cluster.run(5000);
   for (const [name, about] of [["A", "D"], ["D", "A"]] as const) {
-    assertStringIncludes(diagnosticAbout(cluster, name, about), "they were founded apart");
+    assertStringIncludes(diagnosticAbout(cluster, name, about), "they were bootstrapped separately");
   }
 });
 

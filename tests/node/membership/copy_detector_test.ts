@@ -51,7 +51,7 @@ Deno.test("a copy at another address has no vote while the original runs, and th
   }
 });
 
-Deno.test("copies of all disks do not vote while they hear the originals (M16)", () => {
+Deno.test("copies of all disks do not vote while the originals are reachable (M16)", () => {
   const cluster = running();
   const originals = cluster.nodes;
   for (const name of "ABC") cluster.startBeside(name, cluster.disks.get(name)!, { address: `copy of ${name}` });

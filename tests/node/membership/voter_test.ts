@@ -151,7 +151,7 @@ Deno.test("a replaced storage ID does not vote, never requests readmission, and 
   cluster.start("A");
   const told = [cluster.get("C"), cluster.propose("C", "x")];
   cluster.run(1000);
-  assertEquals(told, [[], []], "C and the old memory are no majority");
+  assertEquals(told, [[], []], "C and the old storage ID are no majority");
   cluster.start("B");
   assert(cluster.runUntil(() => !cluster.isUp("A"), 5000));
   assertStringIncludes(cluster.retired.get("A")!, "the state file of node A is an older copy");
