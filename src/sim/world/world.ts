@@ -32,7 +32,11 @@ export class World {
   violation: Violation | null = null;
   /** The hosts, by name. */
   readonly hosts: Map<string, Host> = new Map();
-  /** The second hosts that run under the name of a node. */
+  /**
+   * The second hosts that run under the name of a node.
+   *
+   * @internal
+   */
   readonly twins: Map<string, Twin> = new Map();
   /** The clients. */
   readonly clients: readonly SimClient[];
