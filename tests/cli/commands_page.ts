@@ -10,7 +10,7 @@ export async function commandsPage(): Promise<string> {
   const sections = all.map((command) => `## ${command.name}\n\n${block(commandHelp(command, asWritten))}`);
   return [
     "# Commands",
-    "`deno task commands` makes this page from `paxos help`. In a checkout, type `deno task paxos` for `paxos`.",
+    "`deno task commands` generates this page from `paxos help`. In a checkout, type `deno task paxos` for `paxos`.",
     block(generalHelp(commands, asWritten)),
     ...sections,
   ].join("\n\n") + "\n";

@@ -8,7 +8,7 @@ const subcommands = { put, get, del, list, watch, txn };
 
 export const kv: Command = {
   name: "kv",
-  summary: "keep keys, with prefixes, transactions and expiry",
+  summary: "store keys, with prefixes, transactions and expiry",
   usage: "kv <COMMAND> [ARGUMENTS]",
   examples: { "paxos kv put flags/dark on": "set a key" },
   help: ["Any node may answer. All members must support protocol version 3. `paxos help kv put` explains a command."],

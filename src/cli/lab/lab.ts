@@ -26,7 +26,7 @@ export const lab: Command = command({
     "paxos lab": "open the page",
     "paxos lab --port 8000 --no-open": "then open http://127.0.0.1:8000/",
     "paxos lab --attach http://127.0.0.1:9001,http://127.0.0.1:9002": "watch two nodes of a real cluster",
-    "paxos lab --starter > my_strategy.ts": "then run: paxos sim --node my_strategy.ts",
+    "paxos lab --starter > my_strategy.ts": "then complete it, and test it with `paxos sim`",
   },
 }, async (given, terminal) => {
   const port = given.port === undefined ? 0 : integerInRange("--port", given.port, 1, 65_535);
