@@ -8,11 +8,12 @@ import { ANY_CLUSTER } from "../wire/datagram.ts";
 import { localAddress } from "./answers.ts";
 import { ClusterTracker, SURVEY_MS } from "./cluster_tracker.ts";
 import type { FormerOptions } from "./deprecated.ts";
-import { Exchange, type ExchangeOptions, type Question } from "./exchange.ts";
+import { Exchange, type Question } from "./exchange.ts";
 import { askWithFailover, type BestResponse, type Verdict } from "./failover.ts";
 import { NodeList } from "./node_list.ts";
 import type { ClientOptions } from "./options.ts";
 import { SessionPool } from "./sessions.ts";
+import type { ExchangeOptions } from "./transmitter.ts";
 
 /** How long to look for a node that is not in the configuration, in milliseconds. */
 const DISCOVERY_MS = 1000;

@@ -1,0 +1,184 @@
+// Sends a client's requests, over UDP first and then over TCP.
+import type { ClientRequest, ClientResponse } from "../node/requests.ts";
+import type { AddressBook } from "../net/address_book.ts";
+import { isLoopback } from "../net/addresses.ts";
+import type { Connection } from "../net/connection.ts";
+import { Connections } from "../net/connections.ts";
+import { type DatagramSocket, maxDatagramBytes } from "../net/datagram_socket.ts";
+import { encodeText } from "../platform/bytes.ts";
+import { isNamed } from "../platform/errors.ts";
+import type { MessageSecurity } from "../security/message_security.ts";
+import { CipherNegotiation, type OutgoingMessage } from "../security/version_1_negotiation.ts";
+import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
+
+/** Number of unanswered datagrams before TCP is tried. */
+const MAX_UNANSWERED = 2;
+/**
+ * Appended to the ID of a read sent over TCP. A node answers duplicates of a pending request only once, possibly by a
+ * datagram that cannot get through, so the TCP copy needs its own ID.
+ */
+export const TCP_ID_SUFFIX = "~";
+/** Other requests keep their ID to avoid being queued twice. Every nth retry repeats them over TCP to fetch the result. */
+const TCP_RESEND_EVERY = 5;
+/** A node cannot tell when a UDP client has left, so a watch by datagram expires soon unless it is retransmitted. */
+const UDP_WATCH_MS = 2000;
+/** How long to assume that a node only signs (protocol version 1) before checking for an upgrade. */
+const SIGNED_MS = 10_000;
+
+export interface ExchangeOptions {
+  /** The socket. `close` closes it. */
+  readonly socket: DatagramSocket;
+  readonly cluster: string;
+  readonly book: AddressBook;
+  /** Protects messages, if there is a secret. */
+  readonly security: MessageSecurity | null;
+  /** Distinguishes the cluster that the client follows from others with the same name. */
+  readonly tracker: { readonly id: string | undefined; accepts(response: ClientResponse): boolean; doubt(): void };
+}
+
+/** A request that waits for its response. */
+export interface Pending {
+  readonly node: string;
+  readonly request: ClientRequest;
+  readonly finish: (response: ClientResponse | null) => void;
+  readonly fail: (error: unknown) => void;
+  /** Set while a watch waits on its connection without retransmissions. Resumes them. */
+  resume?: (() => void) | undefined;
+  /** Number of transmissions so far. */
+  sent: number;
+  /** Whether it waits for a connection that is being opened. */
+  isConnecting?: boolean;
+  /** The last connection that carried it. */
+  connection: Connection | null;
+}
+
+function isRead({ operation }: ClientRequest): boolean {
+  return ["get", "list", "leases", "status", "watch"].includes(operation);
+}
+
+function asDatagram({ request }: Pending): ClientRequest {
+  return request.operation === "watch" ? { ...request, timeoutMs: Math.min(request.timeoutMs, UDP_WATCH_MS) } : request;
+}
+
+/** Guards against queueing a large request repeatedly on a slow connection. */
+function isInFlightOverTcp({ isConnecting = false, connection }: Pending): boolean {
+  return isConnecting || (connection !== null && !connection.isClosed);
+}
+
+interface Listener {
+  /** Called before a batch is encoded, so that it uses the newest secret. */
+  sending(batch: readonly Pending[]): void;
+  received(line: Uint8Array, connection: Connection): void;
+  closed(connection: Connection): void;
+}
+
+/** Batches requests, and chooses UDP or TCP for each transmission. */
+export class Transmitter {
+  readonly connections: Connections;
+  readonly negotiation: CipherNegotiation | null;
+  /** Requests to send in the next microtask, by node. */
+  #outbox = new Map<string, Pending[]>();
+  /** Nodes whose datagrams probably do not get through. Requests to them use TCP immediately. */
+  readonly #prefersTcp = new Set<string>();
+
+  constructor(readonly options: ExchangeOptions, readonly listener: Listener) {
+    this.connections = new Connections(listener.received, listener.closed);
+    this.negotiation = options.security && new CipherNegotiation(options.security, SIGNED_MS);
+  }
+
+  /** Requests to the same node share a datagram. */
+  sendSoon(pending: Pending): void {
+    const others = this.#outbox.get(pending.node);
+    if (others !== undefined) return void others.push(pending);
+    if (this.#outbox.size === 0) queueMicrotask(() => this.#sendAll());
+    this.#outbox.set(pending.node, [pending]);
+  }
+
+  /** Repeats a request whose response does not fit into a datagram. Calls `fallback` if no connection can be established. */
+  switchToTcp(pending: Pending, fallback: () => void): void {
+    if (!isRead(pending.request)) pending.connection = null;
+    this.connections.clearReconnectDelay(pending.node);
+    if (!isInFlightOverTcp(pending)) this.#sendOverTcp(pending.node, [pending], fallback);
+  }
+
+  /** Learns from a response which transport reaches the node. */
+  answered(node: string, bytes: Uint8Array, from: Deno.NetAddr, isConnected: boolean): void {
+    const { book } = this.options;
+    const isLarge = bytes.length > maxDatagramBytes(from);
+    if (!isConnected) {
+      book.heard(node, from);
+      if (isLarge) this.#prefersTcp.delete(node);
+    } else if (isLarge || !book.isHeard(node)) this.#prefersTcp.add(node);
+  }
+
+  #sendAll(): void {
+    for (const [node, batch] of this.#outbox) {
+      this.listener.sending(batch);
+      for (const pending of batch) pending.sent++;
+      const addresses = this.options.book.addressesOf(node);
+      const maxUnits = addresses.every(({ hostname }) => isLoopback(hostname)) ? MAX_PACKED_UNITS : MAX_REMOTE_UNITS;
+      const large: Uint8Array[] = [];
+      if (batch.some(({ sent }) => sent > MAX_UNANSWERED)) this.negotiation?.doubt(node);
+      for (const { bytes, question } of this.#encode(node, batch.map(asDatagram), maxUnits)) {
+        const datagram = question ?? bytes;
+        const isSmall = addresses.every((address) => datagram.length <= maxDatagramBytes(address));
+        if (!isSmall) large.push(bytes);
+        if (isSmall) this.#send(addresses, datagram, batch);
+        else if (question !== null) this.#send(addresses, this.negotiation!.ask(node), batch);
+      }
+      const prefersTcp = this.#prefersTcp.has(node) && this.connections.to(node) !== null;
+      for (const pending of large.length === 0 ? batch : []) {
+        if (pending.sent % TCP_RESEND_EVERY === 0 && !isRead(pending.request)) pending.connection = null;
+      }
+      const overTcp = batch.filter((pending) =>
+        (large.length > 0 || prefersTcp ||
+          pending.sent > (pending.request.operation === "watch" ? 1 : MAX_UNANSWERED)) &&
+        !isInFlightOverTcp(pending)
+      );
+      this.#sendOverTcp(node, overTcp, () => {
+        for (const bytes of large) this.#send(addresses, bytes, batch);
+      });
+    }
+    this.#outbox.clear();
+  }
+
+  /** Calls `fallback` once if no connection can be established. */
+  #sendOverTcp(node: string, batch: readonly Pending[], fallback: () => void): void {
+    let isRefused = false;
+    const settle = (connection: Connection | null) => {
+      for (const pending of batch) Object.assign(pending, { connection, isConnecting: false });
+    };
+    for (const pending of batch) pending.isConnecting = true;
+    const requests = batch.map(({ request }) =>
+      isRead(request) ? { ...request, requestId: request.requestId + TCP_ID_SUFFIX } : request
+    );
+    for (const { bytes } of this.#encode(node, requests, MAX_PACKED_UNITS)) {
+      const line = this.options.security?.toLine(bytes) ?? bytes;
+      this.connections.send(node, () => this.options.book.allAddressesOf(node), line, () => {
+        settle(null);
+        if (!isRefused) fallback();
+        isRefused = true;
+      }, settle);
+    }
+  }
+
+  #encode(node: string, requests: readonly ClientRequest[], maxUnits: number): OutgoingMessage[] {
+    const { cluster, tracker: { id: clusterId } } = this.options;
+    const named = clusterId === undefined
+      ? requests
+      : requests.map((request) => request.operation === "status" ? request : { ...request, clusterId });
+    return encodeRequests(named, cluster, maxUnits).map((text) => {
+      const bytes = encodeText(text);
+      return this.negotiation?.write(node, bytes) ?? { bytes, question: null };
+    });
+  }
+
+  #send(addresses: readonly Deno.NetAddr[], bytes: Uint8Array, batch: readonly Pending[]): void {
+    for (const address of addresses) {
+      this.options.socket.send(bytes, address).catch((error) => {
+        // A datagram that cannot be sent counts as lost, unless the program has no permission to send.
+        if (isNamed(error, "NotCapable")) { for (const { fail } of batch) fail(error); }
+      });
+    }
+  }
+}
