@@ -38,8 +38,8 @@ export async function runWithInput(
 }
 
 /** PID 1 inherits orphaned processes, and Deno can only reap the children that it has spawned. */
-export function warnIfInit(terminal: Terminal, pid: number = Deno.pid): void {
-  if (pid !== 1) return;
+export function warnIfInit(terminal: Terminal): void {
+  if (Deno.pid !== 1) return;
   terminal.note(
     "warning: paxos runs as PID 1 and cannot reap orphaned processes: use an init, such as `docker run --init`",
   );
