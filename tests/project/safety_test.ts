@@ -43,12 +43,14 @@ systemTest("every safety rule links to identifiers that exist in the linked file
   }
 });
 
-systemTest("every safety rule links to an existing test by its title", () => {
+systemTest("every safety rule links to an existing test by its title or the rule's label", () => {
   for (const rule of rules()) {
     const tests = linked(rule, "Test");
     assert(tests.length > 0, rule.title);
-    for (const { label, target, title } of tests) {
-      assertStringIncludes(read(target).text, `"${title ?? label}"`, rule.title);
+    const labelled = new RegExp(`\\((\\w+, )*${rule.title.split(":")[0]}(, \\w+)*\\)"`);
+    for (const { target, title } of tests) {
+      if (title === undefined) assert(labelled.test(read(target).text), `${target} has no test for ${rule.title}`);
+      else assertStringIncludes(read(target).text, `"${title}"`, rule.title);
     }
   }
 });
