@@ -115,13 +115,11 @@ export class LivenessPhase implements Scheduler {
     const endMs = world.nowMs + limitMs / slowest;
     let lastEvent = world.events + RECOVERY_LIMIT_EVENTS;
     while (world.violation === null && !condition()) {
-      if (world.events > lastEvent) {
-        // A moved node waits until its old process counts as stopped. That is no livelock, and the time limit still applies.
-        if (![...world.hosts.values()].some(({ node }) => node?.copies.isWaiting)) {
-          return `${RECOVERY_LIMIT_EVENTS} events`;
-        }
-        lastEvent += RECOVERY_LIMIT_EVENTS;
+      // A moved node waits until its old process counts as stopped. That is no livelock, and the time limit still applies.
+      for (const { node } of world.hosts.values()) {
+        if (node?.copies.isWaiting) lastEvent = world.events + RECOVERY_LIMIT_EVENTS;
       }
+      if (world.events > lastEvent) return `${RECOVERY_LIMIT_EVENTS} events`;
       const next = this.#queue.nextMs;
       if (next === null || next > endMs) return `${limitMs / 1000} s`;
       const item = this.#queue.take()!;

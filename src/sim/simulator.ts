@@ -94,6 +94,7 @@ export type { Genes, /** @deprecated */ runStorm, Storm, StormResult, Subject } 
 export type { ExtraFault } from "./faults/extra_faults.ts";
 export type { Program } from "./world/protocol_v1.ts";
 export type { Clocks } from "../node/clock.ts";
+export type { Twin } from "./world/twin.ts";
 export type { World } from "./world/world.ts";
 export type {
   Shortcut,

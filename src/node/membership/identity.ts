@@ -60,17 +60,19 @@ export class Identity {
     } else if (theirs === undefined) {
       if (type === "join" && message.for === undefined) node.sendSnapshot(from, message.memory);
       if (type === "sync" || type === "prepare" || type === "accept") node.peerIsBehind(from);
-    } else if (
-      type === "snapshot" && message.answers === node.seat.memory && this.isSearching
-    ) {
+    } else if (type === "snapshot" && message.answers === node.seat.memory && this.isSearching) {
       this.#intervalsAlone = 0;
       this.#foreign.clear();
-      node.seat.leaveFounding();
+      // An initial member may have been admitted to that cluster just before it met a node of an earlier one.
+      if (!message.snapshot.members.members.some(({ memory }) => memory === node.seat.memory)) {
+        node.seat.leaveFounding();
+      }
       node.instanceNumber = 0;
       return true;
     } else {
-      // Only a live cluster invites applicants away, because they give up a seat that they may just have been given.
-      if (type === "join" && this.#hearsMajority) node.sendSnapshot(from, message.memory);
+      // An applicant that leaves gives up a seat that it may just have been given, so it needs a good prospect of one here.
+      const invites = type === "join" && (this.#hearsMajority || node.state.members.isVoter(from, message.memory));
+      if (invites) node.sendSnapshot(from, message.memory);
       // A peer that is not a member would never learn of the conflict. Instance 0 marks a reply, which gets none.
       const isUninformed = type === "sync" && message.instanceNumber > 0 && !node.peers.includes(from);
       if (isUninformed) node.out.send(from, { type: "sync", instanceNumber: 0 });

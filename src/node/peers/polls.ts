@@ -3,6 +3,9 @@ import type { Heartbeats } from "./heartbeats.ts";
 import type { NodeView } from "../node_view.ts";
 import type { QuorumCheck } from "./quorum_check.ts";
 
+/** After this many retransmissions, a poll is repeated only this rarely: its peers are down, or wait for admission. */
+const FAST_ROUNDS = 8;
+
 /** The parts of a node that `Polls` uses. */
 export interface PollingNode extends NodeView {
   /** Provides peer versions and round-trip times. */
@@ -28,6 +31,8 @@ export interface Poll {
 /** Asks all members for their position, and repeats the request until they answer. */
 export class Polls {
   #open = new Map<number, Poll>();
+  /** How often the timer has fired for each open poll. */
+  #rounds = new WeakMap<Poll, number>();
   #lastNumber = 0;
 
   /** `node` is the node that asks. */
@@ -76,7 +81,10 @@ export class Polls {
   /** Retransmits open polls. Called by the `poll` timer. */
   askAgain(): void {
     for (const poll of this.#open.values()) {
-      this.#ask(poll);
+      const round = (this.#rounds.get(poll) ?? 0) + 1;
+      this.#rounds.set(poll, round);
+      if (round < FAST_ROUNDS || round % FAST_ROUNDS === 0) this.#ask(poll);
+      else poll.answers.set(this.node.name, this.position);
       // This node's own position may have changed too.
       poll.answered();
     }

@@ -41,6 +41,8 @@ export function hostEvents(
   if (kind === "stray") {
     // Two of them could be a quorum of their own.
     if (world.twins.size > 0) return null;
+    // A node with other initial members would make those that still bootstrap give up their storage IDs (M12).
+    if (!world.hosts.get(node)!.founders.has(node)) return null;
     return { now: [{ kind, node, instanceNumber: latest.instanceNumber + alone.length }], later: [] };
   }
   if (!mayCopyDisk(node, world, leaving)) return null;

@@ -108,3 +108,30 @@ Deno.test("quiet replicas that differ report each other within seconds, until on
     assert(cluster.runUntil(() => [..."ABC"].every((name) => reports(name).length === 0), 15_000));
   }
 });
+
+Deno.test("initial members that meet a node of an earlier cluster keep the seats that they were just given (M13)", () => {
+  const { oldDisk } = recreated();
+  const cluster = new VirtualCluster({ founded: false });
+  // Only A learns the first decision.
+  cluster.isLost = (_from, to, { type, clusterId }) => to !== "A" && (type === "accepted" || clusterId !== undefined);
+  for (const name of "ABC") cluster.start(name);
+  assert(cluster.runUntil(() => cluster.node("A").state.clusterId !== undefined, 1000));
+  const { snapshot, instanceNumber } = JSON.parse(oldDisk);
+  const message = {
+    type: "snapshot",
+    snapshot,
+    instanceNumber,
+    lease: "none",
+    answers: null,
+    clusterId: "first",
+  } as const;
+  const { isLost } = cluster;
+  cluster.heal();
+  for (const name of "BC") cluster.send("D", name, message);
+  cluster.isLost = isLost;
+  cluster.run(10_000);
+  assertEquals(cluster.node("B").state.clusterId, "first");
+  cluster.heal();
+  assert(cluster.runUntil(() => cluster.nodes.every(({ seat }) => seat.isMember), 10_000));
+  choose(cluster, "B", "x");
+});
