@@ -16,6 +16,7 @@ import type { Verdict } from "./failover.ts";
 import { createKvClient, type KvClient } from "./kv/kv.ts";
 import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
 import { DEFAULT_TIMEOUT_MS, refuseIgnored } from "./options.ts";
+import { OutageMonitor } from "./outages.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
 import { WatchRefusedError } from "./outcomes.ts";
 import { RollCall } from "./roll_call.ts";
@@ -110,35 +111,47 @@ export class PaxosClient extends ComposedCalls {
     await this.status(node, { timeoutMs }) !== null
   );
   /** Prefixes, transactions, expiring keys and binary values of the built-in store. */
-  readonly kv: KvClient = createKvClient({
-    ask: (request, options, judge) => this.#read(request, options, judge),
-    propose: async (steps, options) => this.#withAuthFailure(await proposeUpdate(this.#router, null, options, steps)),
-    watch: (options) => this.watch(options),
-    isClosed: () => this.#router.exchange.closed,
-  });
+  readonly kv: KvClient;
+  /**
+   * Lets the commands report and limit outages.
+   *
+   * @internal
+   */
+  readonly outages: OutageMonitor;
 
   /** @deprecated Name the cluster too. */
   static open(options: FormerOptions): Promise<PaxosClient>;
   /** Opens a client. Rejects with a `ConfigurationError` if no host can be found or the secret cannot be used. */
   static open(options: ClientOptions): Promise<PaxosClient>;
   static async open(options: FormerOptions): Promise<PaxosClient> {
-    return new PaxosClient(await Router.open(options));
+    const { maxOutageMs = Infinity } = options;
+    if (!(maxOutageMs > 0)) throw new RangeError(`maxOutageMs is ${maxOutageMs}: use a positive number, or omit it`);
+    return new PaxosClient(await Router.open(options), maxOutageMs);
   }
 
   /**
    * Opens a client for the cluster in a configuration file. It finds the file like the command `paxos`: the given path, `$PAXOS_CONFIG`,
    * `paxos.json` in the current directory, or the built-in configuration. It reads the addresses again while the cluster cannot be reached.
    */
-  static fromConfig(path?: string): Promise<PaxosClient> {
+  static fromConfig(path?: string, options: Pick<ClientOptions, "maxOutageMs"> = {}): Promise<PaxosClient> {
     const configuration = loadConfiguration({ configFile: path });
     const { cluster, nodes, secretFile } = configuration;
     const locate = () => currentNodes(configuration);
-    return PaxosClient.open({ cluster, nodes: Object.fromEntries(nodes), secretFile, locate });
+    return PaxosClient.open({ ...options, cluster, nodes: Object.fromEntries(nodes), secretFile, locate });
   }
 
-  private constructor(router: Router) {
-    super();
+  private constructor(router: Router, maxOutageMs: number) {
+    const outages = new OutageMonitor((node) => router.tracker.survey(node), maxOutageMs);
+    super((giveUp) => outages.limit(undefined, giveUp));
     this.#router = router;
+    this.outages = outages;
+    this.kv = createKvClient({
+      ask: (request, options, judge) => this.#read(request, options, judge),
+      propose: async (steps, options) => this.#withAuthFailure(await proposeUpdate(router, null, options, steps)),
+      watch: (options) => this.watch(options),
+      isClosed: () => router.exchange.closed,
+      outages,
+    });
   }
 
   /** The ID of the cluster that answers, if it is known. It changes when the cluster is recovered or re-created. */
@@ -210,20 +223,21 @@ export class PaxosClient extends ComposedCalls {
    * Returns each update once and in order, as soon as the node has applied it. Missed updates are reported as a gap. Nodes remember the
    * last 1,024 instances since they started. If the cluster is recovered or re-created, a gap from instance 0 follows.
    *
-   * It ends with `signal`, with `close`, or when you leave the loop. Throws a `WatchRefusedError` if no node allows it, or if no node with
-   * a quorum has answered for five minutes.
+   * It ends with `signal`, with `close`, or when you leave the loop. Throws a `WatchRefusedError` if no node allows it, or after
+   * `maxOutageMs` without a quorum.
    */
   watch(options?: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   watch(first?: string | null | WatchOptions, second?: WatchOptions): AsyncGenerator<WatchEvent, void, void> {
-    const options = optionsOf(first, second);
-    const { node, signal } = options;
-    return watchEvents({
-      tracker: this.#router.tracker,
-      ready: () => this.#router.candidates(node, typeof first === "string" ? KEY_HINT : ""),
-      isClosed: () => this.#router.exchange.closed,
-      ask: (request, untilMs, judge) =>
-        this.#router.ask(this.#router.nodes.candidates(node), request, untilMs, judge, signal),
-    }, options);
+    const router = this.#router;
+    return this.outages.limitWatch(optionsOf(first, second), (options) => {
+      const { node, signal } = options;
+      return watchEvents({
+        tracker: router.tracker,
+        ready: () => router.candidates(node, typeof first === "string" ? KEY_HINT : ""),
+        isClosed: () => router.exchange.closed,
+        ask: (request, untilMs, judge) => router.ask(router.nodes.candidates(node), request, untilMs, judge, signal),
+      }, options);
+    });
   }
 
   /** Returns the status of a node; `null` if it does not answer in time. */

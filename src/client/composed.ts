@@ -44,7 +44,14 @@ export interface MachineClient<Machine extends MachineType> {
 export abstract class ComposedCalls extends DeprecatedCalls {
   readonly #terms = new Set<Term>();
   readonly #updates: UpdateQueues = new UpdateQueues(this);
+  readonly #limitOutage: (giveUp: (reason: string) => void) => () => void;
   #isClosed = false;
+
+  /** `limitOutage` calls `giveUp` if an outage lasts too long, until the function that it returns is called. */
+  constructor(limitOutage: (giveUp: (reason: string) => void) => () => void = () => () => {}) {
+    super();
+    this.#limitOutage = limitOutage;
+  }
 
   /** Reads a value. */
   abstract get(options?: GetOptions): Promise<GetOutcome>;
@@ -66,7 +73,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    */
   async acquire(key: string, options: LeaseOptions = {}): Promise<HeldLease> {
     const [term, removeListener] = this.#startTerm(key, options);
-    return await term.acquire().finally(removeListener);
+    return await this.#waitFor(term).finally(removeListener);
   }
 
   /**
@@ -80,7 +87,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
     while (!isOver()) {
       const [term, removeListener] = this.#startTerm(key, options);
       try {
-        yield await term.acquire();
+        yield await this.#waitFor(term);
       } catch (error) {
         if (!isOver()) throw error;
       } finally {
@@ -88,6 +95,10 @@ export abstract class ComposedCalls extends DeprecatedCalls {
         await term.release();
       }
     }
+  }
+
+  #waitFor(term: Term): Promise<HeldLease> {
+    return term.acquire().finally(this.#limitOutage((reason) => term.abandon(reason)));
   }
 
   #startTerm(key: string, options: LeaseOptions): [term: Term, removeListener: () => void] {

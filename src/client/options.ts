@@ -3,10 +3,6 @@ import type { NodeAddress } from "../net/addresses.ts";
 
 export const DEFAULT_TIMEOUT_MS = 5000;
 
-/** A call without a deadline fails after this long without a quorum. It is long enough for all hosts to reboot. */
-export const CLUSTER_LOST_MS = 300_000;
-export const CLUSTER_LOST = "no node with a quorum has answered for 5 minutes; check the addresses with paxos doctor";
-
 /** The options of a client. */
 export interface ClientOptions {
   /** The name of the cluster, as in `paxos.json`. */
@@ -17,6 +13,11 @@ export interface ClientOptions {
   readonly secretFile?: string | undefined;
   /** Returns the current `nodes`. It is called while the cluster cannot be reached, and its errors are ignored. */
   readonly locate?: () => Readonly<Record<string, NodeAddress>>;
+  /**
+   * Watches, `acquire` and `terms` fail once they have waited this many milliseconds without a quorum. They check every
+   * five seconds. By default they outlast any outage.
+   */
+  readonly maxOutageMs?: number;
 }
 
 /** The options of every call. */

@@ -4,7 +4,7 @@ import { judgeUpdates } from "./answers.ts";
 import type { ClusterTracker } from "./cluster_tracker.ts";
 import type { Question } from "./exchange.ts";
 import type { BestResponse, Verdict } from "./failover.ts";
-import { CLUSTER_LOST, CLUSTER_LOST_MS, type WatchOptions } from "./options.ts";
+import type { WatchOptions } from "./options.ts";
 import { type WatchEvent, WatchRefusedError } from "./outcomes.ts";
 
 /** Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has silently died. */
@@ -25,13 +25,12 @@ export interface WatchSource {
 /** `epoch` is evaluated by the call, not by the first `next`, because `from` belongs to the cluster that the caller has read. */
 export async function* watchEvents(
   { tracker, ready, isClosed, ask }: WatchSource,
-  { node, key, prefix, signal, from: start }: WatchOptions,
+  { key, prefix, signal, from: start }: WatchOptions,
   epoch: number = tracker.epoch,
 ): AsyncGenerator<WatchEvent, void, void> {
   const target = { ...(key !== undefined && { key }), ...(prefix && { prefix }) };
   let from = start ?? null;
   let isReplaced = false;
-  let silentPolls = 0;
   await ready();
   // The first node to answer may be left over from an earlier cluster.
   if (!tracker.hasSurveyed) tracker.doubt();
@@ -39,16 +38,7 @@ export async function* watchEvents(
     if (epoch !== tracker.epoch) [epoch, isReplaced, from] = [tracker.epoch, isReplaced || from !== null, null];
     const request = { operation: "watch", from, timeoutMs: WATCH_MS, ...target } as const;
     const found = await ask(request, performance.now() + WATCH_MS, (response) => judgeUpdates(response, from));
-    if (epoch !== tracker.epoch) continue;
-    if (found === null) {
-      if (++silentPolls * WATCH_MS > CLUSTER_LOST_MS) {
-        throw new WatchRefusedError(`The watch has ended: ${CLUSTER_LOST}.`);
-      }
-      // An idle key and a lost cluster are equally silent.
-      if (!signal?.aborted) tracker.survey(node).then((isLive) => isLive && (silentPolls = 0), () => {});
-      continue;
-    }
-    silentPolls = 0;
+    if (found === null || epoch !== tracker.epoch) continue;
     const batch = found.value;
     if (typeof batch === "string") throw new WatchRefusedError(`The value cannot be watched: ${batch}.`);
     if (isReplaced) yield { kind: "gap", from: 0, to: Math.max(batch.from - 1, 0) };

@@ -4,16 +4,23 @@ import { withinOneCluster } from "../../src/client/same_cluster.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { CLUSTER, Site } from "../operator/site.ts";
 import { Volume } from "../operator/volume.ts";
+import { longTest } from "../permissions.ts";
 
-function siteTest(name: string, scenario: (site: Site, client: PaxosClient) => Promise<void>): void {
-  Deno.test(name, async () => {
+type Scenario = (site: Site, client: PaxosClient) => Promise<void>;
+
+function siteTest(name: string, scenario: Scenario): void {
+  Deno.test(name, onSite(scenario));
+}
+
+function onSite(scenario: Scenario): () => Promise<void> {
+  return async () => {
     using site = new Site({ seed: 1 });
     await site.run(async () => {
       await site.bootstrap();
       using client = await site.client();
       await scenario(site, client);
     });
-  });
+  };
 }
 
 /** Collects the events of a watch in the background. */
@@ -135,22 +142,57 @@ siteTest(
   },
 );
 
-siteTest("calls without a deadline fail after five minutes without a quorum, and not before", async (site, client) => {
-  await site.stopAll(["B", "C"]);
-  const startMs = performance.now();
+for (const stopped of [["B", "C"], ["A", "B", "C"]]) {
+  longTest(
+    `watches and lease calls continue after 20 minutes without ${stopped.join(", ")}`,
+    onSite(async (site, client) => {
+      const events = await watched(site, client, "primary");
+      const changes = client.kv.watch("primary");
+      await changes.next();
+      await site.stopAll(stopped);
+      const waiting = Promise.all([client.acquire("x"), client.terms("y").next(), client.kv.watch("z").next()]);
+      const changed = changes.next();
+      await Promise.race([site.sleep(1_200_000), waiting, changed]);
+      for (const name of stopped) await site.start(name);
+      const [lease, term, listing] = await waiting;
+      assert(!lease.signal.aborted && term.value?.signal.aborted === false && !listing.done);
+      await write(site, "primary", "new");
+      assertEquals((await changed).value?.written.map(({ text }) => text), ["new"]);
+      await site.until("the update", () => summary(events).includes("new"), 35_000);
+      assertEquals(summary(events), ["new"]);
+    }),
+  );
+}
+
+siteTest("watches and lease calls fail after maxOutageMs, and shorter outages do not add up", async (site) => {
+  using client = await site.client({ maxOutageMs: 60_000 });
+  using holder = await site.client();
+  await holder.acquire("x", { ttlMs: 3_600_000 });
+  let startMs = Infinity;
   const fails = async (call: () => Promise<unknown>, type: typeof LeaseError) => {
-    assertMatch((await assertRejects(call, type)).message, /no node with a quorum has answered for 5 minutes/);
-    const minutes = (performance.now() - startMs) / 60_000;
-    assert(minutes >= 5 && minutes < 6.5, `${minutes} minutes`);
+    assertMatch((await assertRejects(call, type)).message, /no node with a quorum has answered for 6\d s; check/);
+    const seconds = (performance.now() - startMs) / 1000;
+    assert(seconds >= 60 && seconds < 80, `${seconds} s`);
   };
-  await Promise.all([
+  const changes = client.kv.watch("idle");
+  await changes.next();
+  const failures = Promise.all([
     fails(() => client.watch().next(), WatchRefusedError),
-    fails(() => client.kv.watch("x").next(), WatchRefusedError),
-    fails(() => client.acquire("x"), LeaseError),
-  ]);
+    fails(() => changes.next(), WatchRefusedError),
+    fails(() => client.acquire("x", { ttlMs: 3_600_000 }), LeaseError),
+    fails(() => client.terms("x", { ttlMs: 3_600_000 }).next(), LeaseError),
+  ]).catch(site.fail);
+  await site.stopAll(["B", "C"]);
+  await site.sleep(50_000);
+  await site.start("B");
+  await site.sleep(20_000);
+  await site.stopAll(["B"]);
+  startMs = performance.now();
+  await Promise.all([failures, fails(() => client.kv.watch("x").next(), WatchRefusedError)]);
 });
 
-siteTest("an idle watch fails only on a node that is cut off", async (site, client) => {
+siteTest("with maxOutageMs, an idle watch fails only on a node that is cut off", async (site) => {
+  using client = await site.client({ maxOutageMs: 30_000 });
   const events = await watched(site, client, "idle");
   site.partition([site.node("A")]);
   await assertRejects(() => client.watch({ node: "A" }).next(), WatchRefusedError);
@@ -158,4 +200,16 @@ siteTest("an idle watch fails only on a node that is cut off", async (site, clie
   await write(site, "idle", "at last");
   await site.sleep(1000);
   assertEquals(summary(events), ["at last"]);
+});
+
+siteTest("with maxOutageMs, a watch still ends with its signal and with close", async (site) => {
+  using client = await site.client({ maxOutageMs: 30_000 });
+  const end = new AbortController();
+  const [cancelled, closed] = [client.watch({ signal: end.signal }).next(), client.watch().next()];
+  await site.sleep(1000);
+  end.abort();
+  assert((await cancelled).done);
+  client.close();
+  assert((await closed).done);
+  for (const maxOutageMs of [0, -1, NaN]) await assertRejects(() => site.client({ maxOutageMs }), RangeError);
 });

@@ -173,8 +173,13 @@ export class Site implements Disposable {
   }
 
   /** Opens a client that can read the configuration file again. */
-  client(): Promise<PaxosClient> {
-    return PaxosClient.open({ cluster: CLUSTER, nodes: this.config.nodes, locate: () => this.config.nodes });
+  client(options: { readonly maxOutageMs?: number } = {}): Promise<PaxosClient> {
+    return PaxosClient.open({
+      ...options,
+      cluster: CLUSTER,
+      nodes: this.config.nodes,
+      locate: () => this.config.nodes,
+    });
   }
 
   /** Waits until all nodes vote in one cluster. As the manual says, a node that was removed or replaced joins with an empty volume. */

@@ -85,6 +85,11 @@ export class Candidacy {
     this.#command?.signal(this.#wasInterrupted ? "SIGKILL" : "SIGTERM");
     this.#wasInterrupted = true;
     this.#signals.push(signal);
+    this.wake();
+  }
+
+  /** Cuts the current step short, so that the contender is asked for the next one. */
+  wake(): void {
     this.#wakeup.resolve(null);
   }
 

@@ -7,6 +7,7 @@ import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { commandLine } from "../shared/findings.ts";
+import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { missingConfiguration } from "../shared/summary.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { Candidacy } from "./candidacy.ts";
@@ -33,10 +34,11 @@ export const elect: Command = command({
     "once TIME": "run a job: hosts that start within this time of each other share one run",
     "no-retry": "never run a job twice, even if it fails or its host dies",
     "wait TIME":
-      "start COMMAND within this time or not at all; 0 tries once (default for jobs: --once, at most 10m, at least twice --ttl; for services: until no quorum has answered for 5m)",
+      "start COMMAND within this time or not at all; 0 tries once (default for jobs: --once, at most 10m, at least twice --ttl; for services: no limit)",
     "ttl TIME":
       "another host takes over if the lease is not renewed for this long (default: 60 for jobs, 10 for services); the same on all hosts",
     "value TEXT": "what `paxos get` shows while this host holds the lease (default: NAME)",
+    ...MAX_OUTAGE,
     ...CONFIG,
   },
   help: [
@@ -61,6 +63,8 @@ export const elect: Command = command({
   const isJob = given.once !== undefined;
   const onceMs = isJob ? duration("--once", given.once!, 0.001, MAX_ONCE_SECONDS) : 0;
   if (given["no-retry"] && !isJob) throw new UsageError("--no-retry is for jobs: add --once");
+  const limit = outageLimit(given["max-outage"]);
+  if (isJob && "maxOutageMs" in limit) throw new UsageError("--max-outage is for services: for a job, use --wait");
   const ttlMs = given.ttl === undefined
     ? isJob ? JOB_TTL_MS : TTL_MS.usual
     : duration("--ttl", given.ttl, TTL_MS.least / 1000, TTL_MS.most / 1000);
@@ -112,8 +116,10 @@ export const elect: Command = command({
         }),
     });
     onStopSignal((signal) => candidacy.interrupt(signal));
-    return await candidacy.run();
-  });
+    const giveUp = (reason: string) => contender instanceof Service && contender.giveUp(reason) && candidacy.wake();
+    using _notes = noteOutages(client, terminal);
+    return await candidacy.run().finally(client.outages.limit(undefined, giveUp));
+  }, limit);
 });
 
 /** Without `--key` the lease shares the unnamed value with `paxos propose`, so what is stored there may be somebody's data. */

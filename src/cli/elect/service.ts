@@ -1,6 +1,5 @@
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
 import { type Contender, ELECT_EXIT, type Log, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
-import { CLUSTER_LOST } from "../../client/options.ts";
 import { Election, type Lease, RELEASE_MS } from "../../client/leases/election.ts";
 
 export interface ServiceOptions {
@@ -54,10 +53,6 @@ export class Service implements Contender {
           this.options.log(`elected: running the command, fencing token ${lease.fence}`, false);
           return { kind: "start", lease, run: null };
         }
-        if (this.options.waitMs === Infinity && this.#election.isClusterLost(nowMs)) {
-          this.options.log(`giving up: ${CLUSTER_LOST}; ${this.options.configHint}`, true);
-          return { kind: "exit", code: ELECT_EXIT.notStarted };
-        }
         if (lease === null && step.kind !== "try" && this.#hasRead && nowMs >= this.options.waitMs) {
           this.options.log(`the command was not started in time: ${this.#reason}`, true);
           return { kind: "exit", code: ELECT_EXIT.notStarted };
@@ -106,6 +101,15 @@ export class Service implements Contender {
     }
     this.#phase = "releasing";
     this.#code = this.#isInterrupted ? 0 : code!;
+  }
+
+  /** Withdraws from the election, and returns whether it did. A running command is left to its lease. */
+  giveUp(reason: string): boolean {
+    if (this.#phase !== "candidate") return false;
+    this.options.log(`giving up: ${reason}; ${this.options.configHint}`, true);
+    this.#phase = "over";
+    this.#code = ELECT_EXIT.notStarted;
+    return true;
   }
 
   onSignal(_signal: number): void {

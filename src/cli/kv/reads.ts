@@ -7,6 +7,7 @@ import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { hintPrefix } from "../shared/hints.ts";
+import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { reportFailedRead } from "../shared/requests.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { onStdoutClosed } from "../watch/reader.ts";
@@ -73,13 +74,18 @@ export const watch: Command = command({
   name: "kv watch",
   summary: "follow a key or a prefix, or run a command for it",
   parameters: ["KEY", "-- COMMAND...?"],
-  options: { prefix: "watch all keys that begin with KEY", json: "print one JSON object per change", ...CONFIG },
+  options: {
+    prefix: "watch all keys that begin with KEY",
+    json: "print one JSON object per change",
+    ...MAX_OUTAGE,
+    ...CONFIG,
+  },
   help: [
     "Prints `put KEY VALUE` or `del KEY`, first for the existing keys and then for each change. It may skip a value, but never the latest.",
     "COMMAND runs now and whenever the values differ, as with `paxos watch`. With --prefix, its input is the output of `paxos kv list --json`.",
   ],
   examples: { "paxos kv watch flags/ --prefix -- ./reload": "reload when any flag changes" },
-}, async ({ KEY: key, COMMAND: program, prefix, json, config }, terminal) => {
+}, async ({ KEY: key, COMMAND: program, prefix, json, config, "max-outage": maxOutage }, terminal) => {
   if (!prefix) hintPrefix("watch", checkKey(key), terminal);
   if (program.length > 0 && json) throw new UsageError("use only one of --json and COMMAND");
   const end = new AbortController();
@@ -106,11 +112,13 @@ export const watch: Command = command({
     return await runWithInput(program, env, input, signal, terminal);
   }
 
+  const limit = outageLimit(maxOutage);
   if (program.length > 0) warnIfInit(terminal);
   using cleanUp = new DisposableStack();
   cleanUp.defer(onStopSignal(() => end.abort()));
   if (program.length === 0) cleanUp.defer(onStdoutClosed(() => end.abort()));
   return await withClient(terminal, config, async (client, configuration) => {
+    using _ = noteOutages(client, terminal);
     const changes = client.kv.watch(key, { prefix, signal });
     let next = await explainWait(client, configuration, terminal, changes.next());
     for (; !next.done; next = await changes.next()) {
@@ -118,7 +126,7 @@ export const watch: Command = command({
       if (code !== EXIT.done && !signal.aborted) return code;
     }
     return EXIT.done;
-  });
+  }, limit);
 });
 
 /** The unnamed value is not a key of the `kv` commands. */

@@ -1,5 +1,5 @@
 // Functions for commands that talk to a cluster.
-import { PaxosClient } from "../../client/client.ts";
+import { type ClientOptions, PaxosClient } from "../../client/client.ts";
 import { type ClusterConfiguration, currentNodes, loadConfiguration } from "../../config/configuration.ts";
 import { duration } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
@@ -15,10 +15,12 @@ export async function withClient<T>(
   terminal: Terminal,
   configFile: string | undefined,
   use: (client: PaxosClient, configuration: ClusterConfiguration) => Promise<T>,
+  options: Pick<ClientOptions, "maxOutageMs"> = {},
 ): Promise<T> {
   const configuration = loadConfiguration({ configFile, env: (name) => terminal.env(name) });
   const { cluster, nodes, secretFile } = configuration;
   const client = await PaxosClient.open({
+    ...options,
     cluster,
     nodes: Object.fromEntries(nodes),
     ...(secretFile !== undefined && { secretFile }),

@@ -1,5 +1,4 @@
 import type { GetOutcome, PaxosClient } from "../../client/client.ts";
-import { CLUSTER_LOST, CLUSTER_LOST_MS } from "../../client/options.ts";
 import { runWithInput } from "../shared/child.ts";
 import { EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
@@ -13,7 +12,7 @@ interface Version {
 }
 
 export interface RunnerOptions {
-  readonly client: Pick<PaxosClient, "get" | "watch">;
+  readonly client: Pick<PaxosClient, "get" | "watch" | "outages">;
   readonly command: readonly string[];
   readonly node: string | undefined;
   readonly key: string | undefined;
@@ -79,18 +78,20 @@ export class Runner {
   async #read(): Promise<GetOutcome & { readonly outcome: "value" } | null> {
     const { client, node, key, signal, terminal } = this.options;
     const options = { timeoutMs: TIMEOUT_MS, ...(node !== undefined && { node }), ...(key !== undefined && { key }) };
-    const { promise: interrupted, resolve } = Promise.withResolvers<null>();
+    const { promise: interrupted, resolve, reject } = Promise.withResolvers<null>();
     signal.addEventListener("abort", () => resolve(null));
-    const untilMs = performance.now() + CLUSTER_LOST_MS;
+    const giveUp = (reason: string) => reject(new ReportedError(`The value cannot be read: ${reason}.`));
+    using _ = { [Symbol.dispose]: client.outages.limit(node, giveUp) };
+    let noted = "";
     while (!signal.aborted) {
-      if (performance.now() > untilMs) throw new ReportedError(`The value cannot be read: ${CLUSTER_LOST}.`);
       const found = await Promise.race([client.get(options), interrupted]);
       if (found?.outcome === "value") return found;
       if (found === null) break;
       if (found.outcome === "refused" && (found.cause === "refused" || found.cause === "too_large")) {
         throw new ReportedError(`The value cannot be read: ${found.reason}.`);
       }
-      terminal.note(escapeForTerminal(`cannot read the value: ${found.reason}`));
+      if (found.reason !== noted) terminal.note(escapeForTerminal(`cannot read the value: ${found.reason}`));
+      noted = found.reason;
       if (found.outcome === "refused") await Promise.race([new Promise((wake) => setTimeout(wake, 1000)), interrupted]);
     }
     return null;

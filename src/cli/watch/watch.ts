@@ -6,6 +6,7 @@ import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { hintKey, hintPrefix } from "../shared/hints.ts";
+import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { onStdoutClosed } from "./reader.ts";
@@ -20,6 +21,7 @@ export const watch: Command = command({
     "key KEY": "the key to watch (default: the unnamed value)",
     "from INSTANCE": "start at this instance (default: the next one)",
     json: "print one JSON object per line",
+    ...MAX_OUTAGE,
     ...CONFIG,
   },
   help: [
@@ -41,6 +43,7 @@ export const watch: Command = command({
   if (program.length > 0 && json) {
     throw new UsageError("use only one of --json and COMMAND");
   }
+  const limit = outageLimit(given["max-outage"]);
   if (program.length > 0) warnIfInit(terminal);
   hintPrefix("watch", key, terminal);
   const end = new AbortController();
@@ -48,6 +51,7 @@ export const watch: Command = command({
   const removeListeners = onStopSignal(() => end.abort());
   try {
     return await withClient(terminal, given.config, async (client, configuration) => {
+      using _ = noteOutages(client, terminal, node);
       if (program.length > 0) {
         return await new Runner({ client, command: program, node, key, from: from ?? 0, signal, terminal }).run();
       }
@@ -61,7 +65,7 @@ export const watch: Command = command({
         stop();
       }
       return EXIT.done;
-    }).catch(hintKey("watch", node));
+    }, limit).catch(hintKey("watch", node));
   } finally {
     removeListeners();
   }

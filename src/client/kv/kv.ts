@@ -4,14 +4,8 @@ import { platform } from "../../platform/platform.ts";
 import { nodeTimeoutMs, refusedRead } from "../answers.ts";
 import type { Question } from "../exchange.ts";
 import type { Verdict } from "../failover.ts";
-import {
-  type CallOptions,
-  CLUSTER_LOST,
-  CLUSTER_LOST_MS,
-  DEFAULT_TIMEOUT_MS,
-  refuseIgnored,
-  type WatchOptions,
-} from "../options.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored, type WatchOptions } from "../options.ts";
+import type { OutageMonitor } from "../outages.ts";
 import { type GetOutcome, type ProposeOutcome, type WatchEvent, WatchRefusedError } from "../outcomes.ts";
 import { encodeValue, entryOf } from "./encoding.ts";
 import type * as Kv from "./types.ts";
@@ -34,6 +28,7 @@ export interface Transport {
   propose(steps: readonly Step[], options: CallOptions): Promise<ProposeOutcome>;
   watch(options: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   isClosed(): boolean;
+  readonly outages: OutageMonitor;
 }
 
 /** The methods of `client.kv`. They are refused as `unsupported` until all members run protocol version 3. */
@@ -53,7 +48,7 @@ export interface KvClient {
   txn(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome>;
   /**
    * Yields the current state, and then the latest one after each change. It may skip intermediate states, but never
-   * shows half a transaction. Throws a `WatchRefusedError` if no node allows it.
+   * shows half a transaction. Throws a `WatchRefusedError` if no node allows it, or after `maxOutageMs`.
    */
   watch(key: string, options?: Kv.KvWatchOptions): AsyncGenerator<Kv.KvChange, void, void>;
   /** Creates a lease for keys to share. The outcome has its ID as `lease`. */
@@ -133,6 +128,31 @@ export function createKvClient(transport: Transport): KvClient {
     return outcome.outcome === "chosen" ? { ...outcome, lease } : outcome;
   }
 
+  async function* changes(key: string, options: Kv.KvWatchOptions): AsyncGenerator<Kv.KvChange, void, void> {
+    let last: Kv.KvListing | null = null;
+    while (true) {
+      const found = await read(key, options.prefix ?? false, options);
+      if (options.signal?.aborted || transport.isClosed()) return;
+      if (found.outcome !== "value") {
+        const isFinal = found.outcome === "refused" && found.cause !== undefined && found.cause !== "busy";
+        if (isFinal) throw new WatchRefusedError(`The keys cannot be watched: ${found.reason}.`);
+        await pause(RETRY_MS);
+        continue;
+      }
+      const { entries, revision, nodeInstanceNumber } = found;
+      // Created before the yield, so that it notices if the cluster is replaced while the caller is busy.
+      const events = transport.watch({ ...options, key, from: nodeInstanceNumber });
+      const { written, deleted } = difference(last?.entries ?? [], entries);
+      if (last === null || written.length + deleted.length > 0) {
+        yield { entries, revision, nodeInstanceNumber, written, deleted };
+      }
+      last = found;
+      // An update and a gap both mean that the listing may be out of date.
+      await events.next();
+      await events.return();
+    }
+  }
+
   return {
     txn,
     put(key, value, options = {}) {
@@ -152,35 +172,7 @@ export function createKvClient(transport: Transport): KvClient {
       const [call, fields] = split(options);
       return write([{ ...fields, op: "delete", key }], call);
     },
-    async *watch(key, options = {}) {
-      let last: Kv.KvListing | null = null;
-      let readAtMs = performance.now();
-      while (true) {
-        const found = await read(key, options.prefix ?? false, options);
-        if (options.signal?.aborted || transport.isClosed()) return;
-        if (found.outcome !== "value") {
-          const isFinal = found.outcome === "refused" && found.cause !== undefined && found.cause !== "busy";
-          if (isFinal) throw new WatchRefusedError(`The keys cannot be watched: ${found.reason}.`);
-          if (performance.now() - readAtMs > CLUSTER_LOST_MS) {
-            throw new WatchRefusedError(`The watch has ended: ${CLUSTER_LOST}.`);
-          }
-          await pause(RETRY_MS);
-          continue;
-        }
-        const { entries, revision, nodeInstanceNumber } = found;
-        // Created before the yield, so that it notices if the cluster is replaced while the caller is busy.
-        const events = transport.watch({ ...options, key, from: nodeInstanceNumber });
-        const { written, deleted } = difference(last?.entries ?? [], entries);
-        if (last === null || written.length + deleted.length > 0) {
-          yield { entries, revision, nodeInstanceNumber, written, deleted };
-        }
-        last = found;
-        // An update and a gap both mean that the listing may be out of date.
-        await events.next();
-        await events.return();
-        readAtMs = performance.now();
-      }
-    },
+    watch: (key, options = {}) => transport.outages.limitWatch(options, (options) => changes(key, options)),
     grant: (settings, options) => withNewLease(settings, () => [], options),
     renew: (lease, options) => write([{ op: "renew", lease }], options),
     revoke: (lease, options) => write([{ op: "revoke", lease }], options),

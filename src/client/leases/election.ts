@@ -1,5 +1,5 @@
 // Lease election logic without I/O. Its inputs are read results, write outcomes and the local clock.
-import { CLUSTER_LOST_MS, type ProposeOptions } from "../options.ts";
+import type { ProposeOptions } from "../options.ts";
 import type { ProposeOutcome } from "../outcomes.ts";
 
 // The holder measures all times from before it sent its last successful write. A contender measures a full ttl from when it has read that
@@ -67,8 +67,6 @@ export class Election {
   /** The last observed write, and when the lease may be claimed if no other follows. */
   #seen: { readonly instanceNumber: number | null; readonly takeAtMs: number } | null = null;
   #nextAtMs = -Infinity;
-  /** When the current run of unanswered calls began. */
-  #unreadSinceMs = Infinity;
   /** Latencies of the current run of slow writes. */
   #slowMs: number[] = [];
   #hasAdvised = false;
@@ -101,7 +99,6 @@ export class Election {
 
   /** Call this with the instance that set the current value; `null` if there is none. `isFree` means that nobody holds the lease. */
   observed(instanceNumber: number | null, nowMs: number, isFree: boolean = instanceNumber === null): void {
-    this.#unreadSinceMs = Infinity;
     if (isFree) this.#seen = { instanceNumber, takeAtMs: nowMs };
     else if (this.#seen === null || this.#seen.instanceNumber !== instanceNumber) {
       this.#seen = { instanceNumber, takeAtMs: nowMs + this.ttlMs };
@@ -112,12 +109,6 @@ export class Election {
   /** Call this if the value could not be read. It may be unchanged, and the condition of the next write will show that. */
   notObserved(nowMs: number): void {
     this.#nextAtMs = nowMs + this.#pollMs;
-    this.#unreadSinceMs = Math.min(this.#unreadSinceMs, nowMs);
-  }
-
-  /** Whether the cluster has not answered for so long that a contender without a deadline should give up. */
-  isClusterLost(nowMs: number): boolean {
-    return nowMs - this.#unreadSinceMs >= CLUSTER_LOST_MS;
   }
 
   /** Postpones takeover after a long gap between reads, since a slow cluster may have delayed the holder too. */
@@ -158,7 +149,6 @@ export class Election {
   tried(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void {
     const { stopMs, killMs } = leaseMs(this.ttlMs);
     const hasExpired = this.#lease !== null && nowMs >= this.#lease.stopAtMs;
-    if (outcome.outcome !== "unknown") this.#unreadSinceMs = Infinity;
     switch (outcome.outcome) {
       case "chosen": {
         const { instanceNumber } = outcome;

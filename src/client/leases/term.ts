@@ -2,7 +2,7 @@
 import { platform } from "../../platform/platform.ts";
 import { MAX_KEY_UNITS } from "../../wire/peer_shapes.ts";
 import { isRefusedByMachine } from "../answers.ts";
-import { CLUSTER_LOST, type WatchOptions } from "../options.ts";
+import type { WatchOptions } from "../options.ts";
 import type { WatchEvent } from "../outcomes.ts";
 import { type ValueCalls, withinOneCluster } from "../same_cluster.ts";
 import { within } from "../within.ts";
@@ -104,7 +104,6 @@ export class Term {
       const step = election.next(nowMs);
       const lease = this.#deadline.leftMs() > 0 ? election.lease : null;
       if (this.#isHeld && lease === null) return this.#expire();
-      if (!this.#isHeld && election.isClusterLost(nowMs)) return this.abandon(CLUSTER_LOST);
       if (!this.#isHeld && lease !== null && election.isFresh(nowMs)) grant(this.#hold(lease.fence));
       if (step.kind === "look") await this.#poll();
       else if (step.kind === "try") await (this.#writing = this.#write(step.condition, step.timeoutMs));

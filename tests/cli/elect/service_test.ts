@@ -8,13 +8,13 @@ Deno.test("a service gives up on an unresponsive cluster after --wait, even if i
   assertEquals(service.next(20_000), { kind: "exit", code: 124 });
 });
 
-Deno.test("a service without --wait gives up after five minutes without an answer", () => {
+Deno.test("a service gives up during an outage only while its command is not running", () => {
   const service = new Service({ ttlMs: 10_000, waitMs: Infinity, value: "a", configHint: "", log: () => {} });
-  const silence = { outcome: "unknown", reason: "no node answers" } as const;
-  service.onRead(silence, 0);
-  const held = { value: "b", instanceNumber: 1, nodeInstanceNumber: 2, node: "A", read: "linearizable" } as const;
-  service.onRead({ outcome: "value", ...held }, 100_000);
-  service.onRead(silence, 101_000);
-  assertEquals(service.next(400_000).kind, "write");
-  assertEquals(service.next(401_000), { kind: "exit", code: 124 });
+  service.onWrite({ outcome: "chosen", instanceNumber: 1, result: null, node: "A" }, 0, 0);
+  assertEquals(service.next(0).kind, "start");
+  assertEquals(service.giveUp("no quorum"), false);
+  assertEquals(service.next(7000).kind, "stop");
+  service.onExit(null, 7000);
+  assertEquals(service.giveUp("no quorum"), true);
+  assertEquals(service.next(7000), { kind: "exit", code: 124 });
 });

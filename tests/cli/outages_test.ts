@@ -1,0 +1,97 @@
+// Long-running commands during an outage, against real servers in virtual time.
+import { elect } from "../../src/cli/elect/elect.ts";
+import { watch as kvWatch } from "../../src/cli/kv/reads.ts";
+import type { Command } from "../../src/cli/shared/command.ts";
+import { watch } from "../../src/cli/watch/watch.ts";
+import { ReportedError, UsageError } from "../../src/platform/errors.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
+import { CLUSTER, Site } from "../operator/site.ts";
+import { longTest, systemTest } from "../permissions.ts";
+import { FakeTerminal } from "./fake_terminal.ts";
+
+type Start = (
+  command: Command,
+  ...args: string[]
+) => { readonly terminal: FakeTerminal; readonly ended: Promise<number> };
+
+function onSite(scenario: (site: Site, start: Start, terminate: () => void) => Promise<void>): () => Promise<void> {
+  return async () => {
+    using cleanUp = new DisposableStack();
+    const config = cleanUp.adopt(Deno.makeTempFileSync(), Deno.removeSync);
+    using site = new Site({ seed: 1 });
+    Deno.writeTextFileSync(config, JSON.stringify({ cluster: CLUSTER, nodes: site.config.nodes }));
+    const listeners: (() => void)[] = [];
+    site.scheduler.replace(Deno, {
+      addSignalListener: (signal: string, listener: () => void) => signal === "SIGTERM" && listeners.push(listener),
+      removeSignalListener: () => {},
+    });
+    // Keeps the watches from spawning a process that monitors standard output.
+    site.scheduler.replace(Deno.permissions, { querySync: () => ({ state: "denied" }) });
+    const start: Start = (command, ...args) => {
+      const terminal = new FakeTerminal();
+      return { terminal, ended: Promise.resolve(command.run(["--config", config, ...args], terminal)) };
+    };
+    await site.run(async () => {
+      await site.bootstrap();
+      await scenario(site, start, () => listeners.forEach((listener) => listener()));
+    });
+  };
+}
+
+longTest(
+  "watch, kv watch and elect report a long outage, and then continue",
+  onSite(async (site, start, terminate) => {
+    using client = await site.client();
+    await client.acquire("web", { ttlMs: 3_600_000, value: "other" });
+    const runs = [
+      start(watch, "--key", "mode", "--json"),
+      start(kvWatch, "mode"),
+      start(elect, "me", "--key", "web", "--ttl", "1h", "--", "true"),
+    ] as const;
+    const expectNotes = (...expected: string[]) => {
+      for (const { terminal } of runs) {
+        const notes = terminal.noted.filter((note) => /^(still waiting|a quorum)/.test(note));
+        assertEquals(notes.map((note) => note.replace(/\d+ s;/, "N s;")), expected);
+      }
+    };
+    const waiting = (time: string) =>
+      `still waiting: no node with a quorum has answered for ${time}; check the addresses with paxos doctor`;
+    await site.sleep(40_000);
+    expectNotes();
+    await site.stopAll(["B", "C"]);
+    await site.sleep(20_000);
+    expectNotes(waiting("N s"));
+    await site.sleep(900_000);
+    for (const name of ["B", "C"]) await site.start(name);
+    await site.healthy();
+    await client.propose("next", { key: "web" });
+    const written = await client.propose("on", { key: "mode" });
+    assert(written.outcome === "chosen");
+    await site.sleep(10_000);
+    expectNotes(waiting("N s"), waiting("10 minutes"), "a quorum answers again");
+    assertEquals(runs[0].terminal.printed, [`{"instance_number":${written.instanceNumber},"value":"on"}`]);
+    assertEquals(runs[1].terminal.printed, ["put mode on"]);
+    assert(runs[2].terminal.noted.includes("candidate: next holds the lease"));
+    terminate();
+    assertEquals(await Promise.all(runs.map(({ ended }) => ended)), [0, 0, 0]);
+  }),
+);
+
+systemTest(
+  "--max-outage ends watch, kv watch and an elect service",
+  onSite(async (site, start) => {
+    await site.stopAll();
+    const limit = ["--max-outage", "1m"];
+    const reason = /no node with a quorum has answered for 6\d s; check the addresses with paxos doctor/;
+    const fails = async (command: Command, ...args: string[]) =>
+      assertMatch((await assertRejects(() => start(command, ...limit, ...args).ended, ReportedError)).message, reason);
+    const service = start(elect, "me", "--ttl", "1h", ...limit, "--", "true");
+    const startMs = performance.now();
+    await Promise.all([fails(watch), fails(watch, "--", "true"), fails(kvWatch, "mode"), service.ended]);
+    assert(performance.now() - startMs < 80_000);
+    assertEquals(await service.ended, 124);
+    assertMatch(service.terminal.noted.at(-1)!, reason);
+    await assertRejects(() => start(elect, "me", "--once", "1h", ...limit, "--", "true").ended, UsageError);
+    await assertRejects(() => start(watch, "--max-outage", "soon").ended, UsageError);
+  }),
+);
