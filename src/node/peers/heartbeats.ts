@@ -137,10 +137,11 @@ export class Heartbeats {
 
   /** Requests a heartbeat from an applicant. After a long partition, backoff could otherwise delay its admission by a minute. */
   expect(name: string, memory: string): void {
-    const { env, settings: { syncIntervalMs } } = this.node;
+    const { env, settings: { syncIntervalMs }, state: { version } } = this.node;
     const sent = this.#sent.get(name);
-    if (sent === undefined || this.of(name)?.memory === memory) return;
-    if (env.now() - sent.atMs > REPEAT_INTERVALS * syncIntervalMs) this.ask(name);
+    // Under protocol version 1, a stranger may be a program that logs every heartbeat.
+    if ((sent === undefined && version === 1) || this.of(name)?.memory === memory) return;
+    if (env.now() - (sent?.atMs ?? -Infinity) > REPEAT_INTERVALS * syncIntervalMs) this.ask(name);
   }
 
   /** Records a peer's heartbeat, and replies if needed. */

@@ -1,5 +1,5 @@
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
-import { assertEquals } from "../../assert.ts";
+import { assert, assertEquals } from "../../assert.ts";
 
 const isHello = (message: { readonly type: string }) => "hello" in message;
 
@@ -38,4 +38,16 @@ Deno.test("a downgraded peer's heartbeat expires, and heartbeats to it back off"
   cluster.start("C");
   cluster.run(10);
   assertEquals(cluster.node("A").introductions.of("C") === null, false, "a new program says so at its start");
+});
+
+Deno.test("members that have restarted ask a long-waiting applicant for its heartbeat", () => {
+  const cluster = new VirtualCluster();
+  cluster.isLost = (from, _to, message) => from === "D" && message.type === "join" && message.instead !== null;
+  cluster.start("D", { join: true });
+  cluster.run(1000);
+  for (const name of "ABC") cluster.crash(name);
+  cluster.run(80_000);
+  cluster.heal();
+  for (const name of "ABC") cluster.start(name);
+  assert(cluster.runUntil(() => cluster.node("D").seat.hasVote, 5000));
 });
