@@ -87,7 +87,14 @@ export async function settle(page: Page): Promise<void> {
 }
 
 /** Returns what is wrong with the layout: things that overlap, overflow or have no room. */
-export function layoutFaults(page: Page): Promise<string[]> {
+export async function layoutFaults(page: Page): Promise<string[]> {
+  if ((await measureFaults(page)).length === 0) return [];
+  // A stage adapts to a new size only just before the next frame is painted.
+  await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))));
+  return await measureFaults(page);
+}
+
+function measureFaults(page: Page): Promise<string[]> {
   return page.evaluate(() => {
     const things = [
       ...document.querySelectorAll<HTMLElement>(".card, .letter, .majority:not(.crowded), .diagram, .caption"),
