@@ -105,11 +105,13 @@ export class QuorumCheck {
     this.#pauseMs = roundTrips.nextPauseMs(this.#pauseMs);
   }
 
-  /** A peer that has lost its disk replies to probes, but cannot vote until it is readmitted. */
+  /** A peer that has lost its disk replies to probes, but cannot vote until it is readmitted. Nor can one whose file is unconfirmed. */
   #hasLostSeat(name: string): boolean {
     const listed = this.node.state.members.find(name)?.memory ?? null;
     if (listed === null) return false;
-    return this.#requestedSeats.get(name) === listed || (this.node.introductions.of(name)?.memory ?? listed) !== listed;
+    const hello = this.node.introductions.of(name);
+    const isUnconfirmed = hello?.recalls !== undefined && hello.progress === undefined;
+    return this.#requestedSeats.get(name) === listed || (hello?.memory ?? listed) !== listed || isUnconfirmed;
   }
 
   #isReachable(name: string): boolean {

@@ -3,7 +3,7 @@ import type { Random } from "../../machine/random.ts";
 import type { WorldEvent } from "../world/events.ts";
 import type { World } from "../world/world.ts";
 import type { Fault, Plan, Span } from "./fault_profile.ts";
-import { chainOf, mayCopyDisk } from "./losses.ts";
+import { chainOf, hasHealthyQuorum, mayCopyDisk } from "./losses.ts";
 
 /** Fraction of ordinary storms with these faults. */
 export const HOST_FAULT_RATE = 0.15;
@@ -41,8 +41,8 @@ export function hostEvents(
   if (kind === "stray") {
     // Two of them could be a quorum of their own.
     if (world.twins.size > 0) return null;
-    // A node with other initial members would make those that still bootstrap give up their storage IDs (M12).
-    if (!world.hosts.get(node)!.founders.has(node)) return null;
+    // Nodes that still bootstrap follow it, so a majority must be past that.
+    if (!hasHealthyQuorum(world)) return null;
     return { now: [{ kind, node, instanceNumber: latest.instanceNumber + alone.length }], later: [] };
   }
   if (!mayCopyDisk(node, world, leaving)) return null;
