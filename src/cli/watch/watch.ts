@@ -9,6 +9,7 @@ import { hintKey, hintPrefix } from "../shared/hints.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
+import { watchAcrossRecovery } from "./current_value.ts";
 import { onStdoutClosed } from "./reader.ts";
 import { Runner } from "./runner.ts";
 import { warnIfInit } from "../shared/child.ts";
@@ -56,7 +57,7 @@ export const watch: Command = command({
         return await new Runner({ client, command: program, node, key, from: from ?? 0, signal, terminal }).run();
       }
       const options = { ...(node && { node }), ...(key !== undefined && { key }), ...(from !== undefined && { from }) };
-      const watched = client.watch({ ...options, signal });
+      const watched = watchAcrossRecovery(client, { ...options, signal });
       const stop = onStdoutClosed(() => end.abort());
       try {
         let next = await explainWait(client, configuration, terminal, watched.next());

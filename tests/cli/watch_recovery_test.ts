@@ -1,0 +1,37 @@
+// What plain `paxos watch` prints after a gap.
+import { watchAcrossRecovery } from "../../src/cli/watch/current_value.ts";
+import type { GetOutcome, WatchEvent } from "../../src/client/client.ts";
+import { assertEquals } from "../assert.ts";
+
+const update = (instanceNumber: number, value: string | null): WatchEvent => ({
+  kind: "update",
+  instanceNumber,
+  value,
+});
+const gap = (from: number, to: number): WatchEvent => ({ kind: "gap", from, to });
+const FAR = 30_000_000;
+
+function watched(events: WatchEvent[], value: string | null, instanceNumber: number | null, from?: number) {
+  const client = {
+    async *watch() {
+      yield* events;
+    },
+    get: () => Promise.resolve({ outcome: "value", value, instanceNumber } as GetOutcome),
+  };
+  const { signal } = new AbortController();
+  return Array.fromAsync(watchAcrossRecovery(client, { signal, ...(from !== undefined && { from }) }));
+}
+
+Deno.test("watch follows the gap of a replaced cluster with the current value, or its absence", async () => {
+  for (const events of [[update(9, "lost"), gap(0, FAR)], [update(9, "lost"), gap(10, FAR)]]) {
+    assertEquals(await watched(events, "kept", 5), [...events, update(5, "kept")]);
+    assertEquals(await watched(events, null, null), [...events, update(FAR, null)]);
+  }
+});
+
+Deno.test("watch adds nothing to an ordinary gap, a replay, or a value that it delivers anyway", async () => {
+  assertEquals(await watched([gap(3, 2000)], "x", 5), [gap(3, 2000)]);
+  assertEquals(await watched([gap(0, FAR)], "x", 5, 0), [gap(0, FAR)]);
+  const events = [gap(0, FAR), update(FAR + 1, "new")];
+  assertEquals(await watched(events, "new", FAR + 1), events);
+});
