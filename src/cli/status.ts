@@ -50,8 +50,8 @@ export const status: Command = command({
       print(text, colour.red);
     }
     if (names === undefined) { for (const advice of adviceOf(reports, configuration)) print(advice); }
-    // `doctor` cannot help a cluster that has permanently lost its majority.
-    const next = findings.find(({ kind }) => kind === "majority_lost")?.next ??
+    // `doctor` has nothing to add to these findings.
+    const next = findings.find(({ kind }) => kind === "majority_lost" || kind === "separate_clusters")?.next ??
       commandLine("doctor", { config: given.config });
     if (!isHealthy) print(`what to do: ${next}`);
     return isHealthy ? EXIT.done : EXIT.no;

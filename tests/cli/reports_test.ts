@@ -172,6 +172,8 @@ Deno.test("configuration advice reports outdated members, and how to bootstrap a
   const lost = new VirtualCluster({ founded: false });
   for (const name of NAMES) lost.start(name, { join: true });
   assertEquals(adviceOf(ask(lost), configuration({ join: true })), [
+    "no node has any data: start them with their volumes; if all disks are lost, stop all nodes and run this on the " +
+    "host of A only: paxos recover A --from BACKUP --config paxos.json",
     'all nodes wait to be admitted; to bootstrap a new cluster, give paxos.json a new "cluster" and no "join"',
   ]);
   assertEquals(

@@ -1,7 +1,7 @@
 // Diagnoses an unresponsive member from what this host can observe.
 import { formatAddress } from "../../net/addresses.ts";
 import { type Inspection, probeWrite } from "./inspection.ts";
-import { commandLine, type Finding, type StartOptions, unreachable } from "../shared/findings.ts";
+import { backupSteps, commandLine, type Finding, type StartOptions, unreachable } from "../shared/findings.ts";
 import { answersOf, membersOf, type NodeReport, reachedBy } from "../shared/reports.ts";
 
 export interface NodeProbe extends Inspection {
@@ -18,6 +18,8 @@ export interface Evidence {
   readonly stateDir: string;
   readonly options: StartOptions;
   readonly secretFile: string | undefined;
+  /** Whether the configuration forbids a bootstrap. */
+  readonly join?: boolean;
 }
 
 /** Returns the likely cause and the suggested fix. */
@@ -92,13 +94,20 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
     case "usable":
       return ["not_running", `node ${name} is not running`, start];
     case "none": {
+      const members = membersOf(reports);
+      const doctor = commandLine("doctor", { config: options.config });
       const voters = answersOf(reports).filter(({ votes }) => votes).length;
-      const next = voters > membersOf(reports).length / 2
+      const next = voters > members.length / 2
         ? `start it with the --state-dir that it had; if its state is lost, the others readmit it: ${start}`
-        : membersOf(reports).some(({ memory }) => memory !== null)
+        : members.some(({ memory }) => memory !== null)
         ? `start it with the --state-dir that it had; if its state is lost, it is readmitted once a majority is running: ${start}`
-        : `if it has run before, find its state first: ${commandLine("doctor", { config: options.config })} ` +
-          `--state-dir DIR; a new cluster starts with: ${start}`;
+        : `if it has run before, find its state first: ${doctor} --state-dir DIR; ${
+          evidence.join ? backupSteps(reports[0]?.name ?? name, options) : `a new cluster starts with: ${start}`
+        }`;
+      // An address that can be bound here does not prove that the node lives here.
+      if (probe.isNew && members.some((member) => member.name === name && member.memory !== null)) {
+        return ["not_running", `node ${name} is not running`, `on its own host, ${next}`];
+      }
       return ["not_running", `node ${name} is not running, and ${stateDir} has no state file for it`, next];
     }
     case "damaged":

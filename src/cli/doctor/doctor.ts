@@ -3,10 +3,11 @@ import { parseAddress, resolveAddress } from "../../net/addresses.ts";
 import type { ClusterConfiguration } from "../../config/configuration.ts";
 import { inspectNode } from "./inspection.ts";
 import { withClient } from "../shared/cluster.ts";
+import { splitOf } from "../shared/clusters.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
-import { findingsOf, recoverySteps, unresponsiveMembers } from "../shared/findings.ts";
+import { commandLine, findingsOf, recoverySteps, unresponsiveMembers } from "../shared/findings.ts";
 import { askNodes, membersOf, type NodeReport } from "../shared/reports.ts";
 import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
@@ -37,7 +38,7 @@ export const doctor: Command = command({
   withClient(terminal, given.config, async (client, configuration) => {
     const stateDir = stateDirectory(given["state-dir"], configuration, terminal);
     const reports = await askNodes(client, { timeoutMs: STATUS_MS, reach: true });
-    const { secretFile } = configuration;
+    const { secretFile, join } = configuration;
     const probes = await Promise.all(
       unresponsiveMembers(reports).map((name) => probeNode(name, client, configuration, stateDir, reports)),
     );
@@ -46,7 +47,7 @@ export const doctor: Command = command({
       config: given.config ?? (terminal.env("PAXOS_CONFIG") || undefined),
       "state-dir": given["state-dir"],
     };
-    const evidence = { reports, stateDir, options, secretFile };
+    const evidence = { reports, stateDir, options, secretFile, join };
     // Probe the disk only if local nodes may use it. Skip it if one hangs: a stuck disk would block the probe too.
     const mayWrite = probes.every(({ isLocked }) => !isLocked) &&
       (probes.length === 0 || probes.some(({ port }) => port !== "elsewhere"));
@@ -73,12 +74,17 @@ export const doctor: Command = command({
     }
     const silent = unresponsiveMembers(reports);
     const members = membersOf(reports);
-    if (members.some(({ memory }) => memory !== null) && 2 * silent.length >= members.length) {
+    const isOneCluster = members.some(({ memory }) => memory !== null) && splitOf(reports) === null;
+    if (isOneCluster && 2 * silent.length >= members.length) {
       print(
         asTyped(`only if the disks of ${silent.join(" and ")} are lost for good: ${recoverySteps(reports, options)}`),
       );
     }
-    for (const advice of adviceOf(reports, configuration)) print(advice);
+    for (const advice of adviceOf(reports, configuration)) print(asTyped(advice));
+    if (isHealthy && members.length === 2) {
+      const add = asTyped(commandLine("serve NODE --join", options));
+      print(`two members tolerate no failure: add a third to the configuration, and start it with: ${add}`);
+    }
     if (isHealthy) print("nothing is wrong, as far as can be seen from here", colour.green);
     return isHealthy ? EXIT.done : EXIT.no;
   }));

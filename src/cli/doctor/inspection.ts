@@ -25,6 +25,8 @@ export interface Inspection {
   readonly why: string | null;
   /** Whether the state file was written with master leases enabled. */
   readonly hasLease: boolean;
+  /** Whether the state directory has no trace of the node, not even a lock file. */
+  readonly isNew?: boolean;
 }
 
 /** Read-only: never changes the node's files. */
@@ -42,7 +44,7 @@ export async function inspectNode({ name, cluster, address, stateDir }: Inspecti
   const isNew = state.state === "none" && !exists(REAL_HOST, lockPath);
   const oldLeaseMs = isNew ? leaseWindowOfFormat1(stateDir, name) : null;
   if (oldLeaseMs !== null) return { port, isLocked, process, state: "usable", why: null, hasLease: oldLeaseMs > 0 };
-  return { port, isLocked, process, ...state };
+  return { port, isLocked, process, isNew, ...state };
 }
 
 /** Returns the directory, or its nearest existing parent. */

@@ -3,13 +3,14 @@ import type { ReplicatedValue } from "../../service/replicated_value.ts";
 /** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
 const SILENT_INTERVALS = 6;
 
-type Change = "ready" | "quorum_lost" | "quorum_regained" | "peer_unreachable" | "peer_back" | "members";
+type Change = "ready" | "quorum_lost" | "quorum_regained" | "peer_unreachable" | "peer_back" | "members" | "trouble";
 
 /** Logs changes of quorum, reachability and membership. It only observes the node, and causes no traffic. */
 export class ClusterLog {
   /** `null` until the node is ready. */
   #hasQuorum: boolean | null = null;
   #unreachable: readonly string[] = [];
+  #copies: readonly string[] = [];
   /** The storage ID of each member, and the uptime at which it was first listed. */
   #members = new Map<string, { readonly memory: string | null; readonly sinceMs: number }>();
 
@@ -25,6 +26,7 @@ export class ClusterLog {
     const { name: self, health, introductions, reach, settings, state: { members } } = this.node;
     const { peers, votes, uptimeMs } = health.status(null);
     this.#checkMembers(uptimeMs);
+    this.#checkCopies();
     const voters = votes ? [self] : [];
     const unreachable: string[] = [];
     for (const { name, heardMs } of peers) {
@@ -49,6 +51,13 @@ export class ClusterLog {
       else this.log("quorum_lost", `quorum lost: node ${self} reaches no majority of ${members.names.join(", ")}`);
     }
     this.#hasQuorum = hasQuorum;
+  }
+
+  /** A cloned node never becomes ready, and would otherwise not say why. */
+  #checkCopies(): void {
+    const copies = this.node.copies.troubles.filter(({ kind }) => kind !== "waiting").map(({ text }) => text);
+    for (const text of copies) if (!this.#copies.includes(text)) this.log("trouble", text);
+    this.#copies = copies;
   }
 
   #checkMembers(uptimeMs: number): void {

@@ -1,6 +1,7 @@
 // Derives cluster problems from the nodes' status reports, for `status` and `doctor`.
 import type { AuthFailure } from "../../client/client.ts";
 import type { Diagnostic, DiagnosticKind } from "../../node/diagnostic.ts";
+import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
 import { quoted } from "./self.ts";
 import { nearLimits } from "./usage.ts";
@@ -20,6 +21,7 @@ export interface Finding {
     | "damaged_state"
     | "agreement_broken"
     | "majority_lost"
+    | "separate_clusters"
     | "one_way_connection"
     | "cut_connection";
   /** The node to repair; `null` if it is unknown. */
@@ -46,6 +48,9 @@ export function findingsOf(
   options: StartOptions,
   diagnoseUnresponsive: (name: string) => Finding = (name) => unreachable(name, reports),
 ): Finding[] {
+  // All other findings assume one cluster, and would blame whichever side is smaller.
+  const split = splitOf(reports);
+  if (split !== null) return [{ kind: "separate_clusters", node: null, text: split.text, next: split.next }];
   const reported = reportedProblems(reports, options);
   // A node that its peers ignore also appears partitioned and waiting. Those symptoms are not reported.
   const outdated = outdatedNodes(reports, options);
@@ -164,6 +169,12 @@ export function recoverySteps(reports: readonly NodeReport[], options: StartOpti
     }\` and start ${name}; move the other nodes' state files away and start them`;
 }
 
+/** Returns how to rebuild a cluster of which no state file is left. */
+export function backupSteps(name: string, options: StartOptions): string {
+  return `if all disks are lost, stop all nodes and run this on the host of ${name} only: ` +
+    commandLine(`recover ${name} --from BACKUP`, options);
+}
+
 /** Mismatches that both sides report about each other. The smaller side is blamed. */
 const MUTUAL: readonly Finding["kind"][] = ["other_configuration", "wrong_secret"];
 
@@ -188,18 +199,27 @@ function reportedProblems(reports: readonly NodeReport[], options: StartOptions)
   return [...found.values()];
 }
 
-function nextStep({ kind }: Diagnostic, name: string, reports: readonly NodeReport[], options: StartOptions): string {
+function nextStep(
+  { kind, text }: Diagnostic,
+  name: string,
+  reports: readonly NodeReport[],
+  options: StartOptions,
+): string {
   const others = answersOf(reports).filter((answer) => answer.name !== name);
   const start = `${commandLine(`serve ${name}`, options)}${
     others.some(({ mode }) => mode === "master") ? " --master" : ""
   }`;
+  if (text.includes("bootstrapped separately")) return COMPARE_CLUSTERS;
+  const silent = unresponsiveMembers(reports);
   switch (kind) {
     case "waiting":
-      return unresponsiveMembers(reports).length > 0
+      return silent.length > 0
         ? "start the other members; a majority of them admits it"
         : `fix any other problem first, then look again: ${commandLine("doctor", options)}`;
     case "not_a_member":
-      return `to make it a member: ${start} --join`;
+      return silent.length > 0
+        ? `start ${silent.join(" and ")}, and leave ${name} running until then: the members may need its data`
+        : `to make it a member: ${start} --join`;
     case "other_configuration":
       return `make the configuration files of all nodes agree, then stop ${name} and start it again: ${start}`;
     case "wrong_secret":
@@ -211,7 +231,8 @@ function nextStep({ kind }: Diagnostic, name: string, reports: readonly NodeRepo
     case "stood_still":
       return `find out what keeps the host of ${name} busy: uptime`;
     case "other":
-      return "paxos status";
+      // These diagnostics end with their own advice.
+      return text.includes(": ") ? text.slice(text.indexOf(": ") + 2) : `read the log of node ${name}`;
   }
 }
 

@@ -1,12 +1,16 @@
 // Summarizes the status of a cluster in a few sentences.
 import { writeAddress } from "../../net/addresses.ts";
 import { builtInConfiguration, type ClusterConfiguration } from "../../config/configuration.ts";
+import { splitOf } from "./clusters.ts";
+import { backupSteps } from "./findings.ts";
 import { counted } from "./counted.ts";
 import { secretUses } from "./secret_uses.ts";
 import { type Answer, answersOf, membersOf, type NodeReport, protocolOf, votersOf } from "./reports.ts";
 
 /** Describes the quorum, the master, lagging nodes, versions and secrets. */
 export function summaryOf(reports: readonly NodeReport[]): string[] {
+  const split = splitOf(reports);
+  if (split !== null) return [...split.lines];
   const answers = answersOf(reports);
   return [
     quorum(reports),
@@ -137,14 +141,16 @@ export function adviceOf(reports: readonly NodeReport[], configuration: ClusterC
   const answers = answersOf(reports);
   const members = membersOf(reports);
   // A single member is a development cluster, which no configuration can describe.
-  if (members.length <= 1 || source === builtInConfiguration.source) return [];
+  if (members.length <= 1 || source === builtInConfiguration.source || splitOf(reports) !== null) return [];
   if (
     answers.length === reports.length &&
     answers.every(({ troubles }) => troubles.some(({ kind }) => kind === "waiting"))
   ) {
-    return join
-      ? [`all nodes wait to be admitted; to bootstrap a new cluster, give ${source} a new "cluster" and no "join"`]
-      : [];
+    if (!join || members.some(({ memory }) => memory !== null)) return [];
+    return [
+      `no node has any data: start them with their volumes; ${backupSteps(answers[0]!.name, { config: source })}`,
+      `all nodes wait to be admitted; to bootstrap a new cluster, give ${source} a new "cluster" and no "join"`,
+    ];
   }
   const differences = [
     ...members.filter(({ name }) => !nodes.has(name)).map(({ name, address }) => `${name} (${address}) is missing`),

@@ -188,6 +188,7 @@ export class Bootstrap {
 
   /** One diagnostic for each peer of another cluster. */
   get troubles(): Diagnostic[] {
+    if (this.#hasId) return [];
     const { name, state: { members } } = this.node;
     const mine = members.names.join(", ");
     return this.#recentForeignPeers.flatMap(([peer, { names, isFounding }]): Diagnostic[] => {
@@ -199,7 +200,7 @@ export class Bootstrap {
         : isFounding
         ? `node ${peer} is configured to found a cluster of ${names}, and node ${name} a cluster of ${mine}`
         : `node ${peer} belongs to another cluster of the same name, with the members ${names}, and node ${name} to one ` +
-          `with the members ${mine}: they were bootstrapped separately, so give one of them another "cluster" name`;
+          `with the members ${mine}: they were bootstrapped separately, so keep all state files until you know which has your data`;
       return [{ kind: "other_configuration", about: peer, text }];
     });
   }

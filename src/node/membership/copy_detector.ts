@@ -155,7 +155,7 @@ export class CopyDetector {
     const { name, env, seat: { address }, state: { members } } = this.node;
     const duplicate = (about: string, at: string): Diagnostic => {
       const text = `a copy of the state file of node ${about} runs at ${at}, and has no vote while the original ` +
-        `runs at ${members.find(about)?.address}: stop one of them`;
+        `runs at ${members.find(about)?.address}: stop the copy at ${at}`;
       return { kind: "other", about, text };
     };
     const copies = [...this.#sightings].flatMap(([peer, { copy }]) =>

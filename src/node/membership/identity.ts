@@ -33,6 +33,8 @@ interface ForeignPeer {
   address: string;
   readonly firstMs: number;
   lastMs: number;
+  /** `ended`: the name has since been heard with the right ID. `shared`: and then with the wrong one again, so two hosts use it. */
+  conflict: "open" | "ended" | "shared";
 }
 
 /** Returns a random storage ID or cluster ID. */
@@ -52,7 +54,11 @@ export class Identity {
   admits(from: string, message: PeerMessage): boolean {
     const { node, node: { state: { clusterId: own } } } = this;
     const { clusterId: theirs, type } = message;
-    if (own === theirs) return true;
+    if (own === theirs) {
+      const peer = this.#foreign.get(from);
+      if (peer?.conflict === "open") peer.conflict = "ended";
+      return true;
+    }
     if (own === undefined) {
       // `Bootstrap` checks the snapshot. A node that has accepted the ID just does not know yet that it was chosen.
       if (type === "snapshot" || theirs === node.paxos.acceptor.acceptedValue?.clusterId) return true;
@@ -126,8 +132,9 @@ export class Identity {
     const wasReported = peer !== undefined && this.#isReported(peer) && (peer.address !== "" || !hello?.address);
     if (peer === undefined || peer.id !== id || !this.#isRecent(peer)) {
       if (this.#foreign.size >= MAX_FOREIGN) this.#foreign.clear();
-      this.#foreign.set(from, peer = { id, address: "", firstMs: nowMs, lastMs: nowMs });
+      this.#foreign.set(from, peer = { id, address: "", firstMs: nowMs, lastMs: nowMs, conflict: "open" });
     }
+    if (peer.conflict === "ended") peer.conflict = "shared";
     peer.lastMs = nowMs;
     peer.address = hello?.address ?? peer.address;
     if (!wasReported && this.#isReported(peer)) {
@@ -142,7 +149,8 @@ export class Identity {
   /** A peer without an ID may only have missed that entry. It counts as foreign once it has had time to catch up. */
   #isReported(peer: ForeignPeer): boolean {
     const patienceMs = PATIENCE_INTERVALS * this.node.settings.syncIntervalMs;
-    return this.#isRecent(peer) && (peer.id !== undefined || peer.lastMs - peer.firstMs > patienceMs);
+    return peer.conflict !== "ended" && this.#isRecent(peer) &&
+      (peer.id !== undefined || peer.lastMs - peer.firstMs > patienceMs);
   }
 
   #describe(peer: string, { id, address }: ForeignPeer): string {
@@ -150,8 +158,8 @@ export class Identity {
     return `node ${peer}${address && ` at ${address}`} has ${
       id ? `the cluster ID ${id}` : "no cluster ID"
     }, and node ` +
-      `${name} has ${clusterId}: they were bootstrapped separately, so stop the nodes of the obsolete cluster ` +
-      `and move their state files away${id ? "" : `, unless node ${peer} only needs the program of the other nodes`}`;
+      `${name} has ${clusterId}: ${id ? "" : `either node ${peer} runs an older release and needs an upgrade, or `}` +
+      "they were bootstrapped separately or one was recovered. Keep all state files until you know which has your data";
   }
 
   /** Adds a candidate for the cluster ID to an entry, until one is chosen. */

@@ -175,6 +175,11 @@ export class Voter {
       const text = `node ${name} has no vote yet and asks the others whether its state file is the newest`;
       return [{ kind: "waiting", about: name, text }, ...foreign];
     }
+    if (this.status === "retired") {
+      const text = `node ${name} was ${members.find(name) ? "replaced" : "removed"}, and stops once a majority of ` +
+        `${members.names.join(", ")} knows that`;
+      return [{ kind: "not_a_member", about: name, text }, ...foreign];
+    }
     if (!this.#mayRequestSeat) {
       const text = `node ${name} is not a member of this cluster: start it with --join to make it one`;
       return [{ kind: "not_a_member", about: name, text }, ...foreign];

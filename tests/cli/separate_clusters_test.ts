@@ -1,0 +1,159 @@
+// What `status` and `doctor` advise when one configuration has two clusters, a clone or a removed member.
+import { ClusterLog } from "../../src/cli/serve/cluster_log.ts";
+import { COMPARE_CLUSTERS } from "../../src/cli/shared/clusters.ts";
+import { findingsOf } from "../../src/cli/shared/findings.ts";
+import type { NodeReport } from "../../src/cli/shared/reports.ts";
+import { adviceOf, summaryOf } from "../../src/cli/shared/summary.ts";
+import { parseConfiguration } from "../../src/config/configuration.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
+import { longTest, systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
+import { paxos } from "./fake_terminal.ts";
+
+function ask(cluster: VirtualCluster, names = "ABC"): NodeReport[] {
+  return [...names].map((name) => {
+    if (!cluster.isUp(name)) return { name, status: null };
+    const answers = cluster.request(name, { operation: "status", requestId: `+${name} ${cluster.nowMs}`, reach: true });
+    assert(cluster.runUntil(() => answers.length > 0) && answers[0]?.result === "status");
+    return { name, status: answers[0] };
+  });
+}
+
+function start(cluster: VirtualCluster, names: string): void {
+  for (const name of names) cluster.start(name);
+  cluster.run(10_000);
+}
+
+/** Returns a stopped cluster without disks, and the disks that it had. */
+function unmounted() {
+  const cluster = new VirtualCluster({ founded: false, recalls: true });
+  start(cluster, "ABC");
+  for (const name of "ABC") cluster.crash(name);
+  const volumes = new Map(cluster.disks);
+  cluster.disks.clear();
+  // The next bootstrap begins another chain.
+  cluster.chain.clear();
+  return { cluster, mount: (name: string) => cluster.disks.set(name, volumes.get(name)!) };
+}
+
+for (const writes of [0, 20]) {
+  Deno.test(`nodes that started empty are blamed until they have their volumes, after ${writes} writes to them`, () => {
+    const { cluster, mount } = unmounted();
+    start(cluster, "AB");
+    for (let count = 0; count < writes; count++) {
+      cluster.propose("A", "stray");
+      cluster.run(100);
+    }
+    mount("C");
+    start(cluster, "C");
+    const reports = ask(cluster);
+    const [finding, ...others] = findingsOf(reports, {});
+    assertEquals([finding?.kind, others], ["separate_clusters", []]);
+    assertStringIncludes(finding!.text, "A and B started empty");
+    assertMatch(finding!.next, /^leave C running; stop A and B, rename /);
+    const listed = summaryOf(reports).map((line) => /^cluster .*: (.*) at instance \d+;/.exec(line)?.[1]);
+    assertEquals(listed.sort(), ["A and B", "C"]);
+    const nodes = Object.fromEntries([..."ABC"].map((host) => [host, { host, port: 1 }]));
+    assertEquals(adviceOf(reports, parseConfiguration(JSON.stringify({ cluster: "test", nodes }), "paxos.json")), []);
+
+    for (const name of "AB") cluster.crash(name);
+    cluster.chain.clear();
+    for (const name of "AB") mount(name);
+    for (const name of "AB") cluster.start(name);
+    assert(cluster.runUntil(() => cluster.nodes.every(({ seat }) => seat.hasVote)));
+    assertEquals(findingsOf(ask(cluster), {}), []);
+  });
+}
+
+Deno.test("no node is blamed when nothing shows which of two clusters is the right one", () => {
+  const { cluster, mount } = unmounted();
+  start(cluster, "ABC");
+  cluster.crash("C");
+  mount("C");
+  start(cluster, "C");
+  for (const asked of ["ABC", "A", "C"]) {
+    const steps = findingsOf(ask(cluster, asked), {}).filter(({ kind }) => kind !== "waiting").map(({ next }) => next);
+    assertEquals(new Set(steps), new Set([COMPARE_CLUSTERS]));
+  }
+});
+
+Deno.test("a removed member is not said to wait for admission", () => {
+  const cluster = new VirtualCluster();
+  cluster.crash("C");
+  const { memory } = cluster.node("B").seat;
+  cluster.request("A", { operation: "remove", requestId: "+r", member: "B", memory, force: true, timeoutMs: 2000 });
+  cluster.run(5000);
+  const finding = findingsOf(ask(cluster), {}).find(({ node }) => node === "B");
+  assertEquals(finding?.text, "node B was removed, and stops once a majority of A, C knows that");
+  assertMatch(finding!.next, /^start C, and leave B running/);
+});
+
+Deno.test("a clone logs once why it has no vote, and doctor says which process to stop", () => {
+  const cluster = new VirtualCluster();
+  const node = cluster.node("A");
+  const text = "a copy of the state file of node A runs at X, and has no vote: stop the copy at X";
+  Object.defineProperty(node.copies, "troubles", { value: [{ kind: "other", about: "A", text }] });
+  const lines: string[] = [];
+  const log = new ClusterLog(node, (change, text) => change === "trouble" && lines.push(text));
+  log.check();
+  log.check();
+  assertEquals(lines, [text]);
+  assertEquals(findingsOf(ask(cluster), {}).map(({ next }) => next), ["stop the copy at X"]);
+});
+
+function configure({ cluster, nodes, directory }: Servers, stateDir = directory): string[] {
+  Deno.writeTextFileSync(`${directory}/paxos.json`, JSON.stringify({ cluster, nodes, stateDir, join: true }));
+  return ["--config", `${directory}/paxos.json`];
+}
+
+longTest("recover keeps the directory's owner, and doctor then blames the nodes with old files", async () => {
+  await using servers = new Servers();
+  await Promise.all([..."ABC"].map((name) => servers.start(name)));
+  await servers.until(
+    "the cluster has an ID",
+    () => [...servers.running.values()].every(({ node }) => node.state.clusterId),
+  );
+  for (const name of "ABC") await servers.stop(name);
+  const old = [..."BC"].map((name) => [servers.stateFile(name), Deno.readFileSync(servers.stateFile(name))] as const);
+  const directory = `${servers.directory}/${servers.cluster}`;
+  const paths = () => [...Deno.readDirSync(directory)].map(({ name }) => `${directory}/${name}`);
+  // Only root can give files away.
+  if (Deno.build.os === "linux" && Deno.statSync(directory).uid === 0) {
+    for (const path of [directory, ...paths()]) Deno.chownSync(path, 4711, 4711);
+  }
+  const config = configure(servers);
+  assertEquals((await paxos(["recover", "A", ...config])).code, 0);
+  assertEquals(new Set(paths().map((path) => Deno.statSync(path).uid)), new Set([Deno.statSync(directory).uid]));
+
+  for (const [path, bytes] of old) Deno.writeFileSync(path, bytes);
+  for (const name of "ABC") await servers.start(name, { join: true });
+  const { code, printed } = await paxos(["doctor", ...config]);
+  assertEquals([code, printed.length], [1, 4]);
+  assertMatch(printed[0]!, /^cluster \w+: A at instance \d{8,};/);
+  assertMatch(printed[1]!, /^cluster \w+: B and C at instance \d+;/);
+  assertStringIncludes(printed[2]!, "the cluster of A was recovered");
+  assertStringIncludes(printed[3]!, "leave A running; stop B and C");
+});
+
+systemTest("with join and no state file, doctor names recovery from a backup instead of a bootstrap", async () => {
+  await using servers = new Servers();
+  const { findings } = JSON.parse((await paxos(["doctor", "--json", ...configure(servers)])).printed[0]!);
+  assertEquals(findings.length, 3);
+  for (const { next } of findings) assertMatch(next, /recover A --from BACKUP --config \S+$/);
+});
+
+longTest("doctor looks for no state of another host's node here, and warns about two members", async () => {
+  await using servers = new Servers();
+  await Promise.all([..."ABC"].map((name) => servers.start(name)));
+  await servers.admitted("A", "B", "C");
+  await servers.stop("C");
+  const config = configure(servers, `${servers.directory}/host-of-A`);
+  const { findings: [{ text, next }] } = JSON.parse((await paxos(["doctor", "--json", ...config])).printed[0]!);
+  assertEquals(text, "node C is not running");
+  assertMatch(next, /^on its own host, /);
+  assertEquals((await paxos(["remove", "C", "--timeout", "20", ...config])).code, 0);
+  const { code, printed } = await paxos(["doctor", ...config]);
+  assertEquals(code, 0);
+  assertStringIncludes(printed.join("\n"), "two members tolerate no failure");
+});
