@@ -117,7 +117,8 @@ export const elect: Command = command({
     });
     onStopSignal((signal) => candidacy.interrupt(signal));
     const giveUp = (reason: string) => contender instanceof Service && contender.giveUp(reason) && candidacy.wake();
-    using _notes = noteOutages(client, terminal);
+    // Cron would mail the notes of a job that succeeds, and a job reports an outage itself when --wait ends.
+    using _notes = isJob ? null : noteOutages(client, terminal);
     return await candidacy.run().finally(client.outages.limit(undefined, giveUp));
   }, limit);
 });
