@@ -22,7 +22,7 @@ Deno.test("storms clone disks, move nodes, bring back old nodes and lose majorit
 });
 
 Deno.test("storms with differing configurations still lose disks and remove members", () => {
-  const kinds = kindsIn({ faults: ["files"], restless: true }, 20);
+  const kinds = kindsIn({ faults: ["files"], restless: true, stormMs: 12_000 }, 30);
   assertEquals(["wipe", "remove"].filter((kind) => !kinds.has(kind)), []);
 });
 
