@@ -59,7 +59,8 @@ systemTest("the README's speed figures match benchmarks.md", () => {
   const speed = /^- \*\*Speed:\*\*[^\[]*/m.exec(read("README.md").text)![0];
   const figures = speed.match(/\d+[.,]\d+/g)!;
   assertEquals(figures.length, 4);
-  for (const figure of figures) assertStringIncludes(read("src/docs/reference/benchmarks.md").text, `| ${figure} `);
+  const table = read("src/docs/reference/benchmarks.md").text.replaceAll("**", "");
+  for (const figure of figures) assertStringIncludes(table, `| ${figure} `);
 });
 
 systemTest("every code excerpt in a document matches its source file", () => {
