@@ -58,12 +58,9 @@ function diffArrays(before: readonly unknown[], after: readonly unknown[]): Patc
   let patch: Record<number, unknown[]> | null = null;
   let splice = [0] as [number, ...unknown[]];
   for (let from = 0, to = 0, spliceEnd = -1;;) {
-    while (
-      from < before.length && to < after.length && (before[from] === after[to] || equal(before[from], after[to]))
-    ) {
-      from++;
-      to++;
-    }
+    const common = commonLength(before, from, after, to);
+    from += common;
+    to += common;
     if (from === before.length && to === after.length) return patch;
     const [deleted, inserted] = realign(before, from, after, to);
     // Adjacent changes share a splice.
@@ -72,6 +69,17 @@ function diffArrays(before: readonly unknown[], after: readonly unknown[]): Patc
     spliceEnd = from += deleted;
     for (const end = to + inserted; to < end; to++) splice.push(after[to]);
   }
+}
+
+/** Returns how many items are equal from these positions on. */
+function commonLength(before: readonly unknown[], from: number, after: readonly unknown[], to: number): number {
+  const limit = Math.min(before.length - from, after.length - to);
+  for (let count = 0; count < limit; count++) {
+    const old = before[from + count], item = after[to + count];
+    // `===` reads each shared item to rule out NaN, which is a cache miss per row. `Object.is` compares only the references.
+    if (!Object.is(old, item) && !equal(old, item)) return count;
+  }
+  return limit;
 }
 
 /** Returns how many items to skip on each side to reach a common one, in time proportional to that distance. */

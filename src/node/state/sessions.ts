@@ -22,8 +22,10 @@ export const NO_ROOM = "too many clients";
 
 /** Applies each update once, even if several instances contain it. */
 export class Sessions {
-  /** The sessions by their IDs, with their sizes as JSON in bytes. */
-  #sessions = new Map<string, { state: SessionState; bytes: number }>();
+  /** The sessions by their IDs, with their sizes as JSON in bytes and their positions in `#list`. */
+  #sessions = new Map<string, { state: SessionState; bytes: number; index: number }>();
+  /** The same sessions in the same order, because copying an array is far cheaper than walking a map. `null` after a removal. */
+  #list: SessionState[] | null = null;
   #sessionBytes = 0;
   readonly #maxSessions: number | undefined;
   #watermark = -1;
@@ -254,6 +256,7 @@ export class Sessions {
   #evict(state: SessionState): void {
     this.#sessionBytes -= this.#sessions.get(state[1])!.bytes;
     this.#sessions.delete(state[1]);
+    this.#list = null;
     this.#watermark = this.raise(this.#watermark, state);
     this.#oldestUse = null;
   }
@@ -262,23 +265,25 @@ export class Sessions {
     const bytes = valueBytes(state) + 1;
     const known = this.#sessions.get(state[1]);
     this.#sessionBytes += bytes - (known?.bytes ?? 0);
-    this.#oldestUse = null;
-    if (known === undefined) return void this.#sessions.set(state[1], { state, bytes });
+    if (known?.state[3] === this.#oldestUse || state[3] < (this.#oldestUse ?? 0)) this.#oldestUse = null;
+    const index = known?.index ?? this.#sessions.size;
+    if (this.#list !== null) this.#list[index] = state;
+    if (known === undefined) return void this.#sessions.set(state[1], { state, bytes, index });
     known.state = state;
     known.bytes = bytes;
   }
 
-  #states(): SessionState[] {
-    const states = new Array<SessionState>(this.#sessions.size);
-    let index = 0;
-    for (const { state } of this.#sessions.values()) states[index++] = state;
-    return states;
+  #states(): readonly SessionState[] {
+    if (this.#list !== null) return this.#list;
+    const list: SessionState[] = [];
+    for (const known of this.#sessions.values()) known.index = list.push(known.state) - 1;
+    return this.#list = list;
   }
 
   /** Returns the sessions and the state machine's state as plain data. */
   save(): SessionsState {
     const machine = this.#runner.save(this.rules);
-    const state: Draft<SessionsState> = { sessions: this.#states(), watermark: this.#watermark, machine };
+    const state: Draft<SessionsState> = { sessions: this.#states().slice(), watermark: this.#watermark, machine };
     const store = this.#store?.save();
     if (this.#closedUpTo >= 0) state.closedUpTo = this.#closedUpTo;
     if (store !== undefined) state.store = store;
@@ -294,6 +299,7 @@ export class Sessions {
 
   #restoreSessions({ sessions, watermark, closedUpTo = -1 }: SessionsState): void {
     this.#sessions.clear();
+    this.#list = this.#oldestUse = null;
     this.#sessionBytes = 0;
     this.#watermark = watermark;
     this.#closedUpTo = closedUpTo;

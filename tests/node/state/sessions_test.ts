@@ -3,6 +3,7 @@ import { MAX_SESSION_BYTES } from "../../../src/node/state/limits.ts";
 import { MAX_SESSIONS } from "../../../src/node/state/limits.ts";
 import { Sessions } from "../../../src/node/state/sessions.ts";
 import { Values } from "../../../src/node/state/values.ts";
+import { rulesOf } from "../../../src/node/versions/rules.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { copy } from "../../paxos/ids.ts";
 
@@ -124,4 +125,28 @@ Deno.test("sessions restored from a snapshot apply and evict exactly like the or
   for (const sessions of [before, after]) apply(sessions, 5, update("more", 2, 2, "s2"));
   for (const sessions of [before, after]) apply(sessions, 6, update("new", 1, 6, "s6"));
   assertEquals(after.save(), before.save());
+});
+
+Deno.test("saved sessions and the oldest use stay right through updates, evictions and restores", () => {
+  const sessions = new Sessions(new Values());
+  sessions.rules = { ...rulesOf(3), maxSessions: 3 };
+  const lastUses = new Map<string, number>();
+  const saves: [saved: unknown, copied: unknown][] = [];
+  for (let instance = 1; instance <= 200; instance++) {
+    const id = `s${instance * instance % 17}`;
+    assertEquals(apply(sessions, instance, update("x", 1, instance, id)), `applied ${instance}`);
+    lastUses.set(id, instance);
+    if (instance % 23 === 0) sessions.restore(copy(sessions.save()));
+    if (instance % 13 === 0) {
+      const [idle, lastUse] = [...lastUses].sort((a, b) => a[1] - b[1])[0]!;
+      sessions.forget(lastUse);
+      lastUses.delete(idle);
+    }
+    const saved = sessions.save().sessions;
+    saves.push([saved, copy(saved)]);
+    assertEquals(saved.map(([, id, , lastUse]) => [id, lastUse]), [...lastUses]);
+    const oldest = Math.min(...lastUses.values());
+    assertEquals([sessions.canForget(oldest - 1), sessions.canForget(oldest)], [false, lastUses.size > 3]);
+  }
+  for (const [saved, copied] of saves) assertEquals(saved, copied, "a later update changed a saved state");
 });
