@@ -3,7 +3,7 @@ import type { Update } from "../../src/node/entry.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { call, EtcdConnection, field } from "./etcd_connection.ts";
-import { startPaxos } from "./systems.ts";
+import { type PaxosOptions, startPaxos } from "./systems.ts";
 
 /** A client with one request at a time. Each method tells whether it succeeded. */
 export interface Client {
@@ -90,8 +90,8 @@ class PaxosConnection {
   }
 }
 
-export async function paxosContestant(flags: readonly string[]): Promise<Contestant> {
-  const { cluster } = await startPaxos({ serveArgs: ["--quiet", ...flags] });
+export async function paxosContestant(flags: readonly string[], options: PaxosOptions = {}): Promise<Contestant> {
+  const { cluster } = await startPaxos({ ...options, serveArgs: ["--quiet", ...flags] });
   const { names } = cluster;
   const pool = new Pool(async (node) =>
     new PaxosConnection(

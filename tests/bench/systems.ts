@@ -25,6 +25,8 @@ export interface PaxosOptions {
   readonly valueBytes?: number;
   readonly http?: boolean;
   readonly secret?: boolean;
+  /** The URL of a program to run instead of `paxos`. */
+  readonly program?: string;
 }
 
 export const VALUE: string = "v".repeat(200);
@@ -66,6 +68,7 @@ export async function startPaxos(
   const cluster = await clusters.create({
     names,
     secret: options.secret ?? false,
+    ...options.program === undefined ? {} : { program: options.program },
     serveArgs: (name) => [...serveArgs, ...http ? ["--http", `${httpPorts[names.indexOf(name)]}`] : []],
   });
   const stop = () => cluster[Symbol.asyncDispose]();

@@ -1,13 +1,16 @@
 // Measures both modes beside etcd on the work of a coordination service, on the same disk (TMPDIR). Linux only.
 //
-//   deno task workloads [--rounds 5] [--only REGEXP] [--etcd PATH] [--write]
+//   deno task workloads [--rounds 5] [--only REGEXP] [--etcd PATH] [--write | --profile]
 //
-// `--write` puts the tables and the chart into the documents.
+// `--write` puts the tables and the chart into the documents. `--profile` prints where the nodes spend their time in each
+// workload, which slows them down.
 import { setTimeout as sleep } from "node:timers/promises";
 import { resourceUsage } from "../../src/cli/bench/processes.ts";
+import { HEAP_FLAG } from "../../src/cli/shared/self.ts";
 import { drawRatios } from "../pictures/ratios.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
 import { measureLargeStates } from "./large_state.ts";
+import { Profile } from "./profile.ts";
 import { option } from "./systems.ts";
 import { formatTable, median } from "./table.ts";
 
@@ -15,6 +18,7 @@ const ROUND_MS = 1000;
 const ROUNDS = Number(option("rounds", "5"));
 const ONLY = new RegExp(option("only", ""));
 const ETCD = option("etcd", "etcd");
+const PROFILES = Deno.args.includes("--profile");
 const DOCS = new URL("../../src/docs/", import.meta.url);
 
 type Operation = "put" | "compareAndSet" | "get";
@@ -93,10 +97,13 @@ async function idle(system: Contestant): Promise<Figures> {
   };
 }
 
+const nodeOptions = PROFILES ? { program: import.meta.resolve("./profiled_node.ts") } : {};
+if (PROFILES) Deno.env.set("DENO_V8_FLAGS", HEAP_FLAG.replace("--v8-flags=", ""));
+
 await using running = new AsyncDisposableStack();
 const systems = [
-  running.use(await paxosContestant([])),
-  running.use(await paxosContestant(["--master"])),
+  running.use(await paxosContestant([], nodeOptions)),
+  running.use(await paxosContestant(["--master"], nodeOptions)),
   running.use(etcdContestant(ETCD)),
 ];
 /** The figures of all rounds, by row and system. */
@@ -113,13 +120,16 @@ function record(system: Contestant, figures: Figures): void {
 async function compete(title: string, warmUps: number, measure: (system: Contestant) => Promise<Figures>) {
   if (!ONLY.test(title)) return;
   console.error(title);
+  const profiles = new Map(PROFILES && warmUps > 0 ? systems.slice(0, 2).map((system) => [system, new Profile()]) : []);
   for (let round = -warmUps; round < ROUNDS; round++) {
     for (const turn of systems.keys()) {
       const system = systems.at((round + turn) % systems.length)!;
-      const figures = await measure(system);
+      const profile = round >= 0 ? profiles.get(system) : undefined;
+      const figures = await (profile?.record(system.pids(), () => measure(system)) ?? measure(system));
       if (round >= 0) record(system, figures);
     }
   }
+  [...profiles.values()].forEach((profile, i) => console.error(`  ${["default", "--master"][i]}\n${profile}`));
 }
 
 const race = (title: string, workload: Workload, warmUps = 1) =>
@@ -165,7 +175,7 @@ const tables = [formatTable([
 if (ONLY.test("large state")) tables.push(formatTable(measureLargeStates()));
 console.log(tables.join("\n\n"));
 
-if (Deno.args.includes("--write")) {
+if (Deno.args.includes("--write") && !PROFILES) {
   const rates = results.filter(({ title }) => isRate(title))
     .map(({ title, ratios }) => [title.replace(", per second", ""), ratios] as const);
   Deno.writeTextFileSync(new URL("pictures/workloads.svg", DOCS), drawRatios(etcd, ["default", "--master"], rates));
