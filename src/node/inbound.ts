@@ -3,6 +3,7 @@ import type { Components } from "./components.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "./messages.ts";
 import type { ClientAddress } from "./ports.ts";
 import type { ClientRequest } from "./requests.ts";
+import { isPrematureSnapshot } from "./versions/protocol_v1.ts";
 
 /** The single entry point for requests from clients. */
 export function serve(node: Components, from: ClientAddress, request: ClientRequest): void {
@@ -14,7 +15,7 @@ export function deliver(node: Components, from: string, message: PeerMessage): v
   if (!node.identity.admits(from, message)) return;
   node.clients.heard(from);
   node.recollections.heard(from);
-  node.receive(from, message);
+  if (!isPrematureSnapshot(message)) node.receive(from, message);
   node.reach.heard(from, message);
 }
 

@@ -1,6 +1,5 @@
 import type { Chain } from "../node/chain.ts";
-import type { ChainMessage, PeerMessage } from "../node/messages.ts";
-import { isPrematureSnapshot } from "../node/versions/protocol_v1.ts";
+import type { ChainMessage } from "../node/messages.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** Minimum interval between sync requests, and between snapshots, to one peer. */
@@ -55,10 +54,6 @@ export function Synchronization<B extends Constructor<Chain>>(Base: B): B {
       // A snapshot with an unknown lease would stop the peer from voting for a full lease window.
       if (this.leaseView() === "unknown") return;
       if (this.#passesRateLimit(this.#snapshotSentAtMs, name)) this.sendSnapshot(name);
-    }
-
-    override receive(from: string, message: PeerMessage): void {
-      if (!isPrematureSnapshot(message)) super.receive(from, message);
     }
 
     override timerFired(name: string): void {
