@@ -88,7 +88,7 @@ export class Storm implements Scheduler {
     const joining = subject.joining ?? Number(subject.nodes === undefined && this.#random.chance(JOIN_RATE));
     this.nodes = ["A", "B", "C", "D", "E", "F", "G", "H"].slice(0, initialCount + joining);
     this.#profile = subject.aimed ? drawMildProfile(this.#random) : drawProfile(this.#random);
-    this.#targeting = subject.aimed ? new LeaseTargeting(this.#random, this.nodes) : null;
+    this.#targeting = subject.aimed ? new LeaseTargeting(this.#random, this.nodes, subject.lateVotes) : null;
     const clocks = (subject.aimed ? drawClocksAtBound : drawClocks)(this.#random, this.nodes.length);
     const programs = subject.faults?.includes("versions") && drawReleases(genes.seed, this.nodes);
     const files = subject.faults?.includes("files") &&

@@ -48,6 +48,9 @@ export const SOURCES = {
 /** A correct cluster without a master. Three nodes and short storms are enough for most bugs, and easy to read. */
 export const PLAIN: Subject = { nodes: 3, stormMs: BRIEF_STORM_MS, founded: true };
 
+/** `PLAIN` with nodes that always run both phases, which keeps counterexamples short. */
+export const TEXTBOOK: Subject = { ...PLAIN, nodeClass: PlainNode };
+
 /** `PLAIN` with frequent membership changes and disk losses. */
 export const WITH_CHURN: Subject = { ...PLAIN, restless: true };
 

@@ -4,7 +4,7 @@ import type { Input, Outside, Store } from "../../node/ports.ts";
 import { compareProposalIds, sameProposalId } from "../../paxos/proposal_id.ts";
 import { SimDisk } from "../world/disk.ts";
 import { Host, type HostOptions } from "../world/host.ts";
-import { type Bug, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+import { type Bug, SOURCES, TEXTBOOK, WITH_MASTER, withChange } from "./bug.ts";
 
 const EMPTY_ACCEPTOR = { promisedId: null, acceptedId: null, acceptedValue: null };
 
@@ -134,7 +134,7 @@ export const DISK_BUGS: readonly Bug[] = [
     rule: "what an acceptor has promised and accepted survives a crash",
     ruleRef: "S1",
     source: "Michael, Ports, Sharma and Szekeres, Recovering Shared Objects Without Stable Storage, DISC 2017",
-    ...withChange({ hostClass: LosesAcceptorStateHost, tolerates: ["promises", "chain", "exactly-once"] }),
+    ...withChange({ hostClass: LosesAcceptorStateHost, tolerates: ["promises", "chain", "exactly-once"] }, TEXTBOOK),
     kinds: ["agreement"],
   },
   {
@@ -183,7 +183,7 @@ export const DISK_BUGS: readonly Bug[] = [
     rule: "nothing leaves a node before the state that it reveals is on stable storage",
     ruleRef: "S1",
     source: SOURCES.storage,
-    ...withChange({ hostClass: SendsBeforeSaveHost, tolerates: ["promises", "chain", "exactly-once"] }),
+    ...withChange({ hostClass: SendsBeforeSaveHost, tolerates: ["promises", "chain", "exactly-once"] }, TEXTBOOK),
     kinds: ["agreement", "proposals"],
   },
   {

@@ -8,18 +8,24 @@ import type { AcceptMessage } from "../../paxos/messages.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
 import { Lease } from "../../strategies/lease/lease.ts";
 import type { Leasing } from "../../strategies/lease/master_lease.ts";
+import type { Subject } from "../subject.ts";
 import { Host, type HostOptions } from "../world/host.ts";
 import { type Bug, type Slip, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 
+const WITH_LATE_VOTES: Subject = { ...WITH_MASTER, lateVotes: true };
+
 /** Plants a bug by replacing the node's `Lease`. */
-function withLease(leaseClass: typeof Lease): Pick<Bug, "slip" | "subject" | "control"> {
+function withLease(
+  leaseClass: typeof Lease,
+  control: Subject = WITH_MASTER,
+): Pick<Bug, "slip" | "subject" | "control"> {
   const slip: Slip = (Base) => {
     const LeasingBase = Base as unknown as Constructor<ReplicatedValue & Leasing>;
     return class extends LeasingBase {
       override readonly lease: Lease = new leaseClass(this.settings.leaseWindowMs);
     } as unknown as typeof Base;
   };
-  return { slip, ...withChange({ nodeClass: slip(MasterNode) }, WITH_MASTER) };
+  return { slip, ...withChange({ nodeClass: slip(MasterNode) }, control) };
 }
 
 /** Remains master until it learns of another one. */
@@ -194,7 +200,7 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "a master counts its time from when it first proposed the lease, not from when it learned it",
     ruleRef: "L1",
     source: SOURCES.leases,
-    ...withLease(StartsWhenLearnedLease),
+    ...withLease(StartsWhenLearnedLease, WITH_LATE_VOTES),
     kinds: ["mastership"],
   },
   {
@@ -241,7 +247,7 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "only a lease that a node proposes of its own free choice makes it master, not one that it adopts",
     ruleRef: "L8",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: MasterByAdoptedGrantNode }, WITH_MASTER),
+    ...withChange({ nodeClass: MasterByAdoptedGrantNode }, WITH_LATE_VOTES),
     kinds: ["mastership"],
   },
   {

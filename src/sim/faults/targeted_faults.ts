@@ -53,7 +53,7 @@ export class LeaseTargeting {
   #spectator: string | null;
   #known = new Map<string, string>();
 
-  constructor(random: Random, names: readonly string[]) {
+  constructor(random: Random, names: readonly string[], private readonly hasLateVotes = false) {
     this.#rate = random.pick([0.3, 0.7, 1]);
     for (let count = random.below(8); count > 0; count--) {
       const [from, to] = random.shuffled(names);
@@ -62,9 +62,10 @@ export class LeaseTargeting {
     this.#spectator = random.chance(0.3) ? random.pick(names) : null;
   }
 
-  /** Returns an additional delay, so that a snapshot may contain old information about the lease. */
+  /** Returns an additional delay, so that a snapshot or a vote may bring old information about the lease. */
   delayMs(random: Random, { type }: Datagram): number {
-    return type === "snapshot" && random.chance(0.3) ? random.wait(WINDOW_MS) : 0;
+    const mayBeLate = type === "snapshot" || (type === "accepted" && this.hasLateVotes);
+    return mayBeLate && random.chance(0.3) ? random.wait(WINDOW_MS) : 0;
   }
 
   duplicateRate({ type }: Datagram, usual: number): number {
