@@ -149,7 +149,8 @@ export class Storm implements Scheduler {
     const { lossRate, duplicateRate, lateRate, lateFactor, delayMs } = this.#profile;
     const random = this.#random;
     const meanMs = delayMs(from, to) * (random.chance(lateRate) ? lateFactor : 1);
-    const atMs = this.world.nowMs + random.wait(meanMs) + (this.#targeting?.delayMs(random, datagram) ?? 0);
+    const atMs = this.world.nowMs + random.wait(meanMs) +
+      (this.#targeting?.delayMs(random, datagram, this.world.nowMs) ?? 0);
     const isLost = random.chance(lossRate) || this.#targeting?.loses(random, datagram, this.world.nowMs);
     const kind = isLost ? "drop" : "deliver";
     if (random.chance(this.#targeting?.duplicateRate(datagram, duplicateRate) ?? duplicateRate)) {

@@ -14,8 +14,8 @@ export interface Subject {
   readonly stormMs?: number;
   /** Whether to target leases: clocks drift as far as allowed, and faults follow grants. */
   readonly aimed?: boolean;
-  /** With `aimed`: whether votes often reach the proposer late, so that others learn its lease first. */
-  readonly lateVotes?: boolean;
+  /** With `aimed`: which votes arrive late, so that others learn a lease before its proposer does. */
+  readonly lateVotes?: "at random" | "for one node";
   /** Whether every storm has many lost disks and changes of members. */
   readonly restless?: boolean;
   /** Whether to run without rollback detection and faults of whole hosts, unless `faults` asks for them. They would hide planted bugs. */

@@ -12,8 +12,6 @@ import type { Subject } from "../subject.ts";
 import { Host, type HostOptions } from "../world/host.ts";
 import { type Bug, type Slip, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 
-const WITH_LATE_VOTES: Subject = { ...WITH_MASTER, lateVotes: true };
-
 /** Plants a bug by replacing the node's `Lease`. */
 function withLease(
   leaseClass: typeof Lease,
@@ -200,7 +198,7 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "a master counts its time from when it first proposed the lease, not from when it learned it",
     ruleRef: "L1",
     source: SOURCES.leases,
-    ...withLease(StartsWhenLearnedLease, WITH_LATE_VOTES),
+    ...withLease(StartsWhenLearnedLease, { ...WITH_MASTER, lateVotes: "for one node" }),
     kinds: ["mastership"],
   },
   {
@@ -247,7 +245,7 @@ export const LEASE_BUGS: readonly Bug[] = [
     rule: "only a lease that a node proposes of its own free choice makes it master, not one that it adopts",
     ruleRef: "L8",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: MasterByAdoptedGrantNode }, WITH_LATE_VOTES),
+    ...withChange({ nodeClass: MasterByAdoptedGrantNode }, { ...WITH_MASTER, lateVotes: "at random" }),
     kinds: ["mastership"],
   },
   {

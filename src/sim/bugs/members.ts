@@ -18,7 +18,7 @@ class UnconfirmedBootstrapVoter extends Voter {
   }
 }
 
-class UnconfirmedBootstrapNode extends PlainNode {
+class UnconfirmedBootstrapNode extends UnpolledChanges(PlainNode) {
   override readonly seat: Voter = new UnconfirmedBootstrapVoter(this);
 }
 
@@ -121,6 +121,7 @@ export const MEMBER_BUGS: readonly Bug[] = [
     source: SOURCES.safety,
     ...withChange({ nodeClass: UnconfirmedBootstrapNode, tolerates: ["promises", "chain"] }, {
       ...WITH_CHURN,
+      nodeClass: UnpolledChanges(PlainNode),
       founded: false,
     }),
     kinds: ["agreement"],

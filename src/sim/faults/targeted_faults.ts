@@ -51,20 +51,26 @@ export class LeaseTargeting {
   #lossyUntilMs = new Map<string, number>();
   /** Receives no prepare or accept during the first lease window, so it learns the master from snapshots. */
   #spectator: string | null;
+  /** Receives only promises and late votes for a while, so the others complete its election and learn its lease first. */
+  readonly #laggard: { readonly name: string; readonly votesAtMs: number } | null;
   #known = new Map<string, string>();
 
-  constructor(random: Random, names: readonly string[], private readonly hasLateVotes = false) {
+  constructor(random: Random, names: readonly string[], private readonly lateVotes?: "at random" | "for one node") {
     this.#rate = random.pick([0.3, 0.7, 1]);
     for (let count = random.below(8); count > 0; count--) {
       const [from, to] = random.shuffled(names);
       this.#lossyUntilMs.set(`${from}>${to} ${random.pick(ELECTION_MESSAGES)}`, random.wait(2 * WINDOW_MS));
     }
     this.#spectator = random.chance(0.3) ? random.pick(names) : null;
+    this.#laggard = lateVotes === "for one node"
+      ? { name: random.pick(names), votesAtMs: drawMs(random, [1, 1.5, 2, 2.5]) }
+      : null;
   }
 
   /** Returns an additional delay, so that a snapshot or a vote may bring old information about the lease. */
-  delayMs(random: Random, { type }: Datagram): number {
-    const mayBeLate = type === "snapshot" || (type === "accepted" && this.hasLateVotes);
+  delayMs(random: Random, { to, type }: Datagram, nowMs: number): number {
+    if (to === this.#laggard?.name && type === "accepted") return Math.max(this.#laggard.votesAtMs - nowMs, 0);
+    const mayBeLate = type === "snapshot" || (type === "accepted" && this.lateVotes === "at random");
     return mayBeLate && random.chance(0.3) ? random.wait(WINDOW_MS) : 0;
   }
 
@@ -74,6 +80,8 @@ export class LeaseTargeting {
 
   loses(random: Random, { from, to, type }: Datagram, nowMs: number): boolean {
     if (to === this.#spectator && nowMs < WINDOW_MS && (type === "prepare" || type === "accept")) return true;
+    const isLagging = to === this.#laggard?.name && nowMs < this.#laggard.votesAtMs + WINDOW_MS;
+    if (isLagging && type !== "promise" && type !== "accepted") return true;
     const untilMs = this.#lossyUntilMs.get(`${from}>${to} ${type}`);
     return untilMs !== undefined && nowMs < untilMs && random.chance(0.9);
   }
