@@ -7,13 +7,11 @@ import { CLIENT, MultiHostCluster, SERVERS } from "./multi_host_cluster.ts";
 
 const ROUND_TRIP_MS = 200;
 const COMMITS = 12;
-/** The cost of one commit on a fast network. */
-const MODES = [
-  { name: "without a master", flags: [], prepares: 1, packets: 14 },
-  { name: "with a master", flags: ["--master"], prepares: 0, packets: 6 },
-];
+/** The packets of one commit on a fast network. Both modes skip phase 1 while a client keeps writing. */
+const PACKETS = 6;
+const MODES = [{ name: "without a master", flags: [] }, { name: "with a master", flags: ["--master"] }];
 
-for (const { name, flags, prepares, packets } of MODES) {
+for (const { name, flags } of MODES) {
   longTest(`a cluster ${name} works over high-latency links with default settings`, async (t) => {
     await using hosts = await Hosts.create(CLIENT, ROUND_TRIP_MS);
     await using cluster = new MultiHostCluster(hosts);
@@ -26,10 +24,10 @@ for (const { name, flags, prepares, packets } of MODES) {
       while (attempts.length < 4) {
         const found = await measureCommits(hosts, cluster.config, cluster.running.values(), COMMITS);
         assert(
-          found.timesMs[0]! >= ROUND_TRIP_MS && found.packets >= packets,
+          found.timesMs[0]! >= ROUND_TRIP_MS && found.packets >= PACKETS,
           "packet delay or counting is not working",
         );
-        if (found.prepares === prepares * COMMITS && found.packets <= 2 * packets) return;
+        if (found.prepares === 0 && found.packets <= 2 * PACKETS) return;
         attempts.push(found);
       }
       throw new Error(JSON.stringify(attempts));
