@@ -80,7 +80,9 @@ export class StoreChecker implements Checker {
     if (sent === undefined) return null;
     if (response.result === "proposed" && response.outcome !== "unknown") {
       const revision = this.#revisions.get(requestId);
-      if (response.outcome === "chosen") this.#revealed = Math.max(this.#revealed, response.instanceNumber! + 1);
+      // The answer to `advance` names the next instance, not a decided one.
+      const next = response.instanceNumber! + Number(sent.request.operation !== "advance");
+      if (response.outcome === "chosen") this.#revealed = Math.max(this.#revealed, next);
       if (revision === undefined || revision === response.revision) return null;
       return violation(`node ${node} reports revision ${response.revision ?? "none"} for the write at ${revision}`);
     }

@@ -217,6 +217,8 @@ export function describeRequest(request: ClientRequest): string {
       return `request to list ${request.key}`;
     case "remove":
       return `request to remove ${request.member}`;
+    case "advance":
+      return `request to skip to instance ${request.instanceNumber}`;
     default:
       return request.operation;
   }
