@@ -27,7 +27,9 @@ export class Twin {
       : earlierState(original, event.instanceNumber);
     const saving = () => this.host.disk.complete();
     const saved = event.kind === "clone" && options.saved ? options.saved : () => {};
-    const own = { founders, join, initial, saving, saved, address: `${options.name} twin`, seed: options.seed + 1 };
+    // Hosts have consecutive seeds. With a neighbour's seed, the twin would draw the same session IDs.
+    const seed = options.seed + 2 ** 40;
+    const own = { founders, join, initial, saving, saved, address: `${options.name} twin`, seed };
     this.host = new Host({ ...options, ...own, program: "newest", recalls: event.kind === "clone" }, {
       ...outside,
       send: (to, message) => this.#reaches(to) && outside.send(to, message),
