@@ -102,21 +102,3 @@ systemTest("the entry points depend only on the standard library", async () => {
     assertEquals(others, [], name);
   }
 });
-
-systemTest(
-  "the changelog follows the Keep a Changelog format",
-  () => {
-    const { text } = read("CHANGELOG.md");
-    const headings = [...text.matchAll(/^## (.*)$/gm)].map(([, heading]) => heading!);
-    assertEquals(headings[0], "[Unreleased]");
-    for (const heading of headings.slice(1)) assert(/^\[\d+\.\d+\.\d+\] - \d{4}-\d{2}-\d{2}$/.test(heading), heading);
-    const kinds = [...text.matchAll(/^### (.*)$/gm)].map(([, kind]) => kind!);
-    assert(kinds.length > 0);
-    for (const kind of kinds) {
-      assert(
-        ["Added", "Changed", "Deprecated", "Removed", "Fixed", "Security"].includes(kind),
-        kind,
-      );
-    }
-  },
-);

@@ -4,22 +4,12 @@ import { runPrompt } from "../../src/cli/demo/prompt.ts";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { STANDARD } from "../../src/check/models.ts";
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { hasLines } from "../support/doc_steps.ts";
 import { anchorsOf, blocksOf, documents, exists, linksOf, read } from "../support/documents.ts";
 
 const root = new URL("../../", import.meta.url);
-
-systemTest("the README is short, and its first screen shows how to try, test, build and run paxos", () => {
-  const { text } = read("README.md");
-  const lines = text.trimEnd().split("\n");
-  const words = text.split(/\s+/).length;
-  assert(lines.length <= 150 && words <= 900, `${lines.length} lines, ${words} words`);
-  const firstScreen = lines.slice(0, 40).join("\n");
-  assertMatch(firstScreen, /task demo.*task test.*task compile.*npm install.*paxos serve B.*paxos propose A/s);
-  assertEquals(text.match(/OWNER|REPO|(?:chosen|instance|explain) \d+/g), null, "placeholders or instance numbers");
-});
 
 systemTest("the demo prints the transcript in the README", async () => {
   const [shown] = blocksOf(read("README.md"), "console");

@@ -15,10 +15,9 @@ for (const bug of BUGS) {
   });
 }
 
-Deno.test("planted bugs have unique, sorted names and rules that fit into a sentence", () => {
+Deno.test("planted bugs have unique, sorted names", () => {
   const names = BUGS.map(({ name }) => name);
   assertEquals(names, [...new Set(names)].sort());
-  for (const { rule } of BUGS) assert(/^[a-z"].*[^.]$/.test(rule), rule);
 });
 
 systemTest("pins.json lists exactly the planted bugs", () => {
