@@ -24,6 +24,10 @@ function namesIn(folder: string): string[] {
   return [...Deno.readDirSync(new URL(folder, here))].map(({ name }) => name).sort();
 }
 
+function releasesWith(file: string): string[] {
+  return RELEASES.filter((release) => namesIn(`${release}/`).includes(file));
+}
+
 function copy(from: URL, to: string): void {
   Deno.mkdirSync(to, { recursive: true });
   for (const { name, isDirectory } of Deno.readDirSync(from)) {
@@ -45,7 +49,7 @@ async function valueFrom(release: string, folder: string, master: boolean): Prom
   return [first, ...others].map((read) => read.outcome === "value" ? read.value : read.reason);
 }
 
-for (const release of RELEASES) {
+for (const release of releasesWith("value.json")) {
   systemTest(
     `state files of ${release} keep their value, and a node with an empty disk can join`,
     async () => {
@@ -58,7 +62,9 @@ for (const release of RELEASES) {
     const { nodes, settings } = loadConfiguration({ configFile: fromFileUrl(new URL(`${release}/paxos.json`, here)) });
     assertEquals([[...nodes.keys()], settings.leaseWindowMs], [["A", "B", "C"], 1000]);
   });
+}
 
+for (const release of releasesWith("programs")) {
   systemTest(`the programs of ${release} run`, async () => {
     const { log } = console;
     console.log = () => {};
@@ -71,7 +77,7 @@ for (const release of RELEASES) {
   });
 }
 
-for (const release of RELEASES.filter((release) => namesIn(`${release}/`).includes("backup.json"))) {
+for (const release of releasesWith("backup.json")) {
   for (const source of ["state files", "backup"]) {
     systemTest(`every key is read back from the ${source} of a three-node ${release} cluster`, async () => {
       await using servers = new Servers("recorded");
@@ -101,7 +107,7 @@ systemTest(
   },
 );
 
-for (const release of RELEASES) {
+for (const release of releasesWith("commands.json")) {
   longTest(
     `commands, datagrams and HTTP requests of ${release} get responses compatible with the recorded ones`,
     async () => {
@@ -159,7 +165,7 @@ for (const release of RELEASES) {
 }
 
 systemTest("every command-line option of past releases still exists", async () => {
-  for (const release of RELEASES.filter((release) => namesIn(`${release}/`).includes("options.json"))) {
+  for (const release of releasesWith("options.json")) {
     for (const [name, recorded] of Object.entries(read<Record<string, string[]>>(release, "options.json"))) {
       const options = Object.keys((await COMMANDS.load(name))?.options ?? {});
       const now = options.map((option) => option.replace(/ .*/, " VALUE"));
