@@ -1,9 +1,13 @@
-// paxos and etcd behind one interface. Each has three nodes on loopback, and its clients share one TCP connection per node.
+// paxos and etcd behind one interface. Each has three nodes on loopback, and its clients share one connection per node.
+import { addressAt } from "../../src/cli/bench/baseline_node.ts";
+import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import type { Update } from "../../src/node/entry.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { call, EtcdConnection, field } from "./etcd_connection.ts";
-import { type PaxosOptions, startPaxos } from "./systems.ts";
+import { startPaxos } from "./systems.ts";
+
+const TIMEOUT_MS = 5000;
 
 /** A client with one request at a time. Each method tells whether it succeeded. */
 export interface Client {
@@ -42,64 +46,115 @@ class Pool<T extends { close(): void }> {
   }
 }
 
-/** Speaks JSON lines. Concurrent requests share a line, as in the client library. */
+/** Carries lines of JSON to a node and back. */
+interface Transport {
+  /** If set, requests may be lost, and are sent again at this interval. */
+  readonly resendMs?: number;
+  send(line: Uint8Array<ArrayBuffer>): Promise<unknown>;
+  /** Ends when the transport is closed. */
+  receiveAll(received: (line: string) => void): Promise<void>;
+  close(): void;
+}
+
+async function tcpTransport(port: number): Promise<Transport> {
+  const connection = await Deno.connect({ hostname: "127.0.0.1", port });
+  connection.setNoDelay(true);
+  const writer = connection.writable.getWriter();
+  return {
+    send: (line) => writer.write(line),
+    async receiveAll(received) {
+      const [buffer, decoder] = [new Uint8Array(2 ** 16), new TextDecoder()];
+      let rest = "";
+      for (let count; (count = await connection.read(buffer)) !== null;) {
+        const lines = (rest + decoder.decode(buffer.subarray(0, count))).split("\n");
+        rest = lines.pop()!;
+        lines.forEach(received);
+      }
+    },
+    close: () => void writer.abort().catch(() => {}),
+  };
+}
+
+function udpTransport(port: number): Transport {
+  const [socket, decoder] = [openSocket(addressAt(0)), new TextDecoder()];
+  return {
+    resendMs: 200,
+    send: (line) => socket.send(line, addressAt(port)),
+    receiveAll: (received) => receiveAll(socket, (bytes) => received(decoder.decode(bytes))),
+    close: () => socket.close(),
+  };
+}
+
+/** Concurrent requests share a line, as in the client library. */
 class PaxosConnection {
   readonly #waiting = new Map<string, (response: ClientResponse | null) => void>();
   readonly #name = crypto.randomUUID().slice(0, 8);
-  readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
   #outbox: object[] = [];
   #requests = 0;
   #isClosed = false;
 
-  constructor(readonly connection: Deno.TcpConn, readonly cluster: string) {
-    connection.setNoDelay(true);
-    this.#writer = connection.writable.getWriter();
-    this.#readAll().catch(() => {}).finally(() => this.close());
+  constructor(readonly transport: Transport, readonly cluster: string) {
+    transport.receiveAll((line) => this.#receive(line)).catch(() => {}).finally(() => this.close());
   }
 
-  ask(request: object): Promise<ClientResponse | null> {
+  ask(question: object): Promise<ClientResponse | null> {
     if (this.#isClosed) return Promise.resolve(null);
-    const requestId = `+${this.#name}.${this.#requests++}`;
-    if (this.#outbox.push({ requestId, ...request }) === 1) setImmediate(() => this.#flush());
-    return new Promise((resolve) => this.#waiting.set(requestId, resolve));
+    const request = { requestId: `+${this.#name}.${this.#requests++}`, ...question };
+    const response = new Promise<ClientResponse | null>((resolve) => this.#waiting.set(request.requestId, resolve));
+    this.#send(request);
+    const { resendMs } = this.transport;
+    if (resendMs === undefined) return response;
+    const resending = setInterval(() => this.#send(request), resendMs);
+    const deadline = setTimeout(() => this.#waiting.get(request.requestId)?.(null), 2 * TIMEOUT_MS);
+    return response.finally(() => {
+      clearInterval(resending);
+      clearTimeout(deadline);
+    });
   }
 
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#writer.abort().catch(() => {});
+    this.transport.close();
     for (const resolve of this.#waiting.values()) resolve(null);
+  }
+
+  #send(request: object): void {
+    if (this.#outbox.push(request) === 1) setImmediate(() => this.#flush());
   }
 
   #flush(): void {
     const line = `${JSON.stringify({ cluster: this.cluster, requests: this.#outbox.splice(0) })}\n`;
-    this.#writer.write(new TextEncoder().encode(line)).catch(() => this.close());
+    this.transport.send(new TextEncoder().encode(line)).catch(() => this.close());
   }
 
-  async #readAll(): Promise<void> {
-    const [buffer, decoder] = [new Uint8Array(2 ** 16), new TextDecoder()];
-    let rest = "";
-    for (let count; (count = await this.connection.read(buffer)) !== null;) {
-      const lines = (rest + decoder.decode(buffer.subarray(0, count))).split("\n");
-      rest = lines.pop()!;
-      for (const response of lines.flatMap((line): ClientResponse[] => JSON.parse(line).responses)) {
-        this.#waiting.get(response.requestId)?.(response);
-        this.#waiting.delete(response.requestId);
-      }
+  #receive(line: string): void {
+    for (const response of JSON.parse(line).responses as ClientResponse[]) {
+      this.#waiting.get(response.requestId)?.(response);
+      this.#waiting.delete(response.requestId);
     }
   }
 }
 
-export async function paxosContestant(flags: readonly string[], options: PaxosOptions = {}): Promise<Contestant> {
+export interface PaxosContestant extends Contestant {
+  /** Such nodes have no TCP port, and store only 30 kB. */
+  readonly isVersion1: boolean;
+}
+
+/** `program` is the URL of a program to run instead of `paxos`. `udp` is implied for protocol version 1. */
+export async function paxosContestant(
+  flags: readonly string[],
+  { udp = false, ...options }: { readonly program?: string; readonly udp?: boolean } = {},
+): Promise<PaxosContestant> {
   const { cluster } = await startPaxos({ ...options, serveArgs: ["--quiet", ...flags] });
   const { names } = cluster;
+  const isVersion1 = ((await cluster.client.status("A"))?.rules?.version ?? 1) === 1;
+  const connect = udp || isVersion1 ? udpTransport : tcpTransport;
   const pool = new Pool(async (node) =>
-    new PaxosConnection(
-      await Deno.connect({ hostname: "127.0.0.1", port: cluster.nodes[names[node]!]!.port }),
-      cluster.cluster,
-    )
+    new PaxosConnection(await connect(cluster.nodes[names[node]!]!.port), cluster.cluster)
   );
   return {
+    isVersion1,
     pids: () => [...cluster.running.values()].map(({ pid }) => pid),
     leader: async () => names.indexOf((await cluster.client.status("A"))?.master ?? "A"),
     async client(node) {
@@ -109,10 +164,10 @@ export async function paxosContestant(flags: readonly string[], options: PaxosOp
       let sequence = 0;
       const write = async (command: Omit<Update, "session">) => {
         const update = { session: [...opened.session, ++sequence], ...command };
-        let response = await connection.ask({ operation: "propose", update, timeoutMs: 5000 });
+        let response = await connection.ask({ operation: "propose", update, timeoutMs: TIMEOUT_MS });
         if (response?.result === "redirected") {
           connection = await pool.get(names.indexOf(response.master));
-          response = await connection.ask({ operation: "propose", update, timeoutMs: 5000 });
+          response = await connection.ask({ operation: "propose", update, timeoutMs: TIMEOUT_MS });
         }
         return response?.result === "proposed" && response.outcome === "chosen";
       };
@@ -122,7 +177,7 @@ export async function paxosContestant(flags: readonly string[], options: PaxosOp
         put: (key, value) => write({ key, value }),
         compareAndSet: (key, expect, value) => write({ key, value, expect }),
         get: async (key) =>
-          (await own.ask({ operation: "get", key, local: false, timeoutMs: 5000 }))?.result === "value",
+          (await own.ask({ operation: "get", key, local: false, timeoutMs: TIMEOUT_MS }))?.result === "value",
       };
     },
     kill: (node) => cluster.kill([names[node]!]),
@@ -153,8 +208,7 @@ export function etcdContestant(program: string): Contestant {
     leader: async () => ports.indexOf(await cluster.leader()),
     async client(node) {
       const connection = await pool.get(node);
-      const ask = (...request: Parameters<typeof call>) =>
-        new Promise<Uint8Array | null>((resolve) => connection.send(call(...request), resolve));
+      const ask = (...request: Parameters<typeof call>) => connection.ask(call(...request));
       return {
         put: async (key, value) => await ask("Put", field(1, key), field(2, value)) !== null,
         async compareAndSet(key, expected, value) {

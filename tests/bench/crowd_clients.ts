@@ -3,7 +3,7 @@ import { addressAt } from "../../src/cli/bench/baseline_node.ts";
 import type { Question } from "../../src/client/exchange.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
 import { type DatagramSocket, openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
-import { EtcdLoad } from "./etcd_load.ts";
+import { call, EtcdConnection, field } from "./etcd_connection.ts";
 
 export type Outcome = "chosen" | "not_chosen" | "unknown";
 
@@ -141,14 +141,15 @@ export function etcdRequest(value: string): string {
 }
 
 export async function grpcWriter(port: number, value: string): Promise<Writer> {
-  const load = await EtcdLoad.connect(port, 1, value);
+  const connection = await EtcdConnection.open(port);
+  const put = call("Put", field(1, "key"), field(2, value));
   return {
     write: (_value, timeoutMs) =>
       new Promise((resolve) => {
         const timer = setTimeout(resolve, timeoutMs, "unknown");
-        load.writeOnce().then(() => resolve("chosen"), () => resolve("unknown")).finally(() => clearTimeout(timer));
+        connection.ask(put).then((reply) => resolve(reply ? "chosen" : "unknown")).finally(() => clearTimeout(timer));
       }),
-    close: () => load.close(),
+    close: () => connection.close(),
   };
 }
 

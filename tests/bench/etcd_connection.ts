@@ -107,6 +107,11 @@ export class EtcdConnection {
     this.#readAll().catch(() => this.close());
   }
 
+  /** Like `send`, but resolves with the reply. */
+  ask(template: Uint8Array<ArrayBuffer>): Promise<Uint8Array | null> {
+    return new Promise((resolve) => this.send(template, resolve));
+  }
+
   /** Sends what `call` has built. `done` gets the protobuf reply, or `null` after an error. */
   send(template: Uint8Array<ArrayBuffer>, done: PendingCall["done"]): void {
     if (this.#isClosed) return void setTimeout(() => done(null));

@@ -1,24 +1,51 @@
-// Measures both modes beside etcd on the work of a coordination service, on the same disk (TMPDIR). Linux only.
+// Measures both modes on the work of a coordination service, beside etcd or another version of paxos, on the same disk
+// (TMPDIR). Linux only.
 //
-//   deno task workloads [--rounds 5] [--only REGEXP] [--etcd PATH] [--write | --profile]
+//   deno task workloads [--rounds 5] [--seconds 1] [--only REGEXP] [--etcd PATH] [--write | --profile]
+//   deno task workloads [--rounds 5] [--seconds 1] [--only REGEXP] --against COMMIT|CHECKOUT
 //
 // `--write` puts the tables and the chart into the documents. `--profile` prints where the nodes spend their time in each
-// workload, which slows them down.
+// workload, which slows them down. `--against` needs no etcd.
+import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { resolve, toFileUrl } from "@std/path";
 import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { HEAP_FLAG } from "../../src/cli/shared/self.ts";
 import { drawRatios } from "../pictures/ratios.ts";
+import { checkOut } from "../torture/upgrade.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
 import { measureLargeStates } from "./large_state.ts";
 import { Profile } from "./profile.ts";
-import { option } from "./systems.ts";
-import { formatTable, median } from "./table.ts";
+import { formatTable, median, printTable } from "./table.ts";
 
-const ROUND_MS = 1000;
-const ROUNDS = Number(option("rounds", "5"));
-const ONLY = new RegExp(option("only", ""));
-const ETCD = option("etcd", "etcd");
-const PROFILES = Deno.args.includes("--profile");
+function parseOptions() {
+  try {
+    const { rounds, seconds, only, ...others } = parseArgs({
+      args: Deno.args,
+      options: {
+        rounds: { type: "string", default: "5" },
+        seconds: { type: "string", default: "1" },
+        only: { type: "string", default: "" },
+        etcd: { type: "string", default: "etcd" },
+        against: { type: "string" },
+        write: { type: "boolean" },
+        profile: { type: "boolean" },
+      },
+    }).values;
+    if (!(Number(rounds) > 0 && Number(seconds) > 0)) throw new Error("--rounds and --seconds take positive numbers");
+    if ([others.against, others.write, others.profile].filter((given) => given !== undefined).length > 1) {
+      throw new Error("--against, --write and --profile exclude each other");
+    }
+    return { rounds: Number(rounds), roundMs: Number(seconds) * 1000, only: new RegExp(only), ...others };
+  } catch (error) {
+    console.error(`error: ${(error as Error).message}\nThe options are at the top of tests/bench/workloads.ts.`);
+    Deno.exit(2);
+  }
+}
+
+const options = parseOptions();
+const MODES = [{ name: "default", flags: [] }, { name: "--master", flags: ["--master"] }];
 const DOCS = new URL("../../src/docs/", import.meta.url);
 
 type Operation = "put" | "compareAndSet" | "get";
@@ -47,7 +74,7 @@ async function load(system: Contestant, title: string, workload: Workload): Prom
   let done = 0;
   await Promise.all(all.map(async (client, i) => {
     const [key, operation] = [`k${i}`, operations[i % operations.length]!];
-    for (let n = 0; performance.now() - beganMs < ROUND_MS; n++, done++) {
+    for (let n = 0; performance.now() - beganMs < options.roundMs; n++, done++) {
       const succeeded = await (operation === "compareAndSet"
         ? client.compareAndSet(key, valueOf(n), valueOf(n + 1))
         : client[operation](key, valueOf(n + 1)));
@@ -83,29 +110,52 @@ async function failover(system: Contestant): Promise<Figures> {
   return { "no writes after `kill -9`, ms": tookMs };
 }
 
-async function idle(system: Contestant): Promise<Figures> {
+async function idle(system: Contestant, stored: string): Promise<Figures> {
   const written = () =>
     sum(system.pids().map((pid) => Number(/^write_bytes: (\d+)/m.exec(Deno.readTextFileSync(`/proc/${pid}/io`))![1])));
   await sleep(2000);
   const before = written();
   await sleep(6000);
   return {
-    "250 kB stored: idle disk writes, kB/s": (written() - before) / 6000,
+    [`${stored}idle disk writes, kB/s`]: (written() - before) / 6000,
     "memory of the largest node, MB": Math.max(
       ...(await resourceUsage(system.pids()))!.map((use) => use.memoryBytes / 1e6),
     ),
   };
 }
 
-const nodeOptions = PROFILES ? { program: import.meta.resolve("./profiled_node.ts") } : {};
-if (PROFILES) Deno.env.set("DENO_V8_FLAGS", HEAP_FLAG.replace("--v8-flags=", ""));
+/** Returns the URL of `main.ts` in a checkout, or in a temporary copy of a commit. */
+async function programOf(version: string): Promise<string> {
+  // Tasks run in the repository root, but the user means a path from where they are.
+  const path = resolve(Deno.env.get("INIT_CWD") ?? ".", version, "main.ts");
+  if (existsSync(path)) return toFileUrl(path).href;
+  const directory = await Deno.makeTempDir({ prefix: "paxos-bench-" });
+  running.defer(() => Deno.remove(directory, { recursive: true }));
+  return new URL("main.ts", await checkOut(version, directory)).href;
+}
+
+async function startModes(nodeOptions: Parameters<typeof paxosContestant>[1]) {
+  const started = [];
+  for (const { flags } of MODES) started.push(running.use(await paxosContestant(flags, nodeOptions)));
+  return started;
+}
+
+// Nodes that are started as a `program` would lack the heap flag.
+if (options.profile || options.against) Deno.env.set("DENO_V8_FLAGS", HEAP_FLAG.replace("--v8-flags=", ""));
 
 await using running = new AsyncDisposableStack();
-const systems = [
-  running.use(await paxosContestant([], nodeOptions)),
-  running.use(await paxosContestant(["--master"], nodeOptions)),
-  running.use(etcdContestant(ETCD)),
-];
+/** The modes of this checkout, followed by etcd or the modes of the other version. */
+const systems: Contestant[] = [];
+let isVersion1 = false;
+if (options.against === undefined) {
+  const ours = await startModes(options.profile ? { program: import.meta.resolve("./profiled_node.ts") } : {});
+  systems.push(...ours, running.use(etcdContestant(options.etcd)));
+} else {
+  const theirs = await startModes({ program: await programOf(options.against) });
+  isVersion1 = theirs[0]!.isVersion1;
+  // Both versions get the same Deno flags and the same transport.
+  systems.push(...await startModes({ program: import.meta.resolve("../../main.ts"), udp: isVersion1 }), ...theirs);
+}
 /** The figures of all rounds, by row and system. */
 const rows = new Map<string, number[][]>();
 
@@ -118,10 +168,11 @@ function record(system: Contestant, figures: Figures): void {
 
 /** The systems take turns, in an order that rotates. Rounds before the first are warm-ups. */
 async function compete(title: string, warmUps: number, measure: (system: Contestant) => Promise<Figures>) {
-  if (!ONLY.test(title)) return;
+  if (!options.only.test(title)) return;
   console.error(title);
-  const profiles = new Map(PROFILES && warmUps > 0 ? systems.slice(0, 2).map((system) => [system, new Profile()]) : []);
-  for (let round = -warmUps; round < ROUNDS; round++) {
+  const profiled = options.profile && warmUps > 0 ? systems.slice(0, MODES.length) : [];
+  const profiles = new Map(profiled.map((system) => [system, new Profile()]));
+  for (let round = -warmUps; round < options.rounds; round++) {
     for (const turn of systems.keys()) {
       const system = systems.at((round + turn) % systems.length)!;
       const profile = round >= 0 ? profiles.get(system) : undefined;
@@ -129,7 +180,7 @@ async function compete(title: string, warmUps: number, measure: (system: Contest
       if (round >= 0) record(system, figures);
     }
   }
-  [...profiles.values()].forEach((profile, i) => console.error(`  ${["default", "--master"][i]}\n${profile}`));
+  [...profiles.values()].forEach((profile, i) => console.error(`  ${MODES[i]!.name}\n${profile}`));
 }
 
 const race = (title: string, workload: Workload, warmUps = 1) =>
@@ -142,40 +193,66 @@ await race("compare-and-set, 64 clients", { clients: 64, operations: ["compareAn
 await race("a quarter compare-and-set", { clients: 64, operations: ["compareAndSet", "put", "put", "put"] });
 await race("get, 1 client", { clients: 1, operations: ["get"] });
 await race("get, 64 clients on all nodes", { clients: 64, operations: ["get"], spread: true });
-for (const system of systems) {
-  const client = await system.client(await system.leader());
-  for (let i = 0; i < 250; i++) {
-    if (!await client.put(`filler${i}`, "x".repeat(1000))) throw new Error("the store could not be filled");
+if (!isVersion1) {
+  for (const system of systems) {
+    const client = await system.client(await system.leader());
+    for (let i = 0; i < 250; i++) {
+      if (!await client.put(`filler${i}`, "x".repeat(1000))) throw new Error("the store could not be filled");
+    }
   }
+  await race("250 kB stored: put, 1 client", { clients: 1, operations: ["put"] });
+  await race("250 kB stored: compare-and-set", { clients: 64, operations: ["compareAndSet"] });
 }
-await race("250 kB stored: put, 1 client", { clients: 1, operations: ["put"] });
-await race("250 kB stored: compare-and-set", { clients: 64, operations: ["compareAndSet"] });
-if (ONLY.test("idle")) await Promise.all(systems.map(async (system) => record(system, await idle(system))));
+if (options.only.test("idle")) {
+  const stored = isVersion1 ? "" : "250 kB stored: ";
+  await Promise.all(systems.map(async (system) => record(system, await idle(system, stored))));
+}
 await compete("failover", 0, failover);
 await running.disposeAsync();
 
 const isRate = (title: string) => title.endsWith("per second");
-const results = [...rows].map(([title, figures]) => {
-  const medians = figures.map(median);
-  return { title, medians, ratios: medians.slice(0, 2).map((ours) => ours / medians[2]!) };
-}).sort((a, b) => Number(isRate(b.title)) - Number(isRate(a.title)));
-const { stdout } = await new Deno.Command(ETCD, { args: ["--version"] }).output();
-const etcd = `etcd ${/[\d.]+/.exec(new TextDecoder().decode(stdout))}`;
-const tables = [formatTable([
-  ["Workload", "Default", "`--master`", etcd, "Default / etcd", "`--master` / etcd"],
-  ...results.map(({ title, medians, ratios }) => [
-    title,
-    ...medians,
-    ...ratios.map((ratio) => {
-      const text = Number.isNaN(ratio) ? "" : ratio.toFixed(2).replace("Infinity", "∞");
-      return (isRate(title) ? ratio < 1 : ratio > 1) ? `**${text}**` : text;
-    }),
-  ]),
-])];
-if (ONLY.test("large state")) tables.push(formatTable(measureLargeStates()));
-console.log(tables.join("\n\n"));
+const sortedRows = [...rows].sort(([a], [b]) => Number(isRate(b)) - Number(isRate(a)));
 
-if (Deno.args.includes("--write") && !PROFILES) {
+/** Ratios are taken round by round, so that a change in the host's speed affects both sides. */
+function reportVersions(other: string): void {
+  printTable([
+    ["Workload", "Mode", "This checkout", other, "Ratio", "Lowest", "Highest"],
+    ...sortedRows.flatMap(([title, figures]) =>
+      MODES.map(({ name }, mode) => {
+        const [ours, theirs] = [figures[mode]!, figures[MODES.length + mode]!];
+        const ratios = ours.map((figure, round) => figure / theirs[round]!);
+        const range = [median(ratios), Math.min(...ratios), Math.max(...ratios)];
+        return [title, name, median(ours), median(theirs), ...range.map(formatRatio)];
+      })
+    ),
+  ]);
+}
+
+function formatRatio(ratio: number): string {
+  return Number.isNaN(ratio) ? "" : ratio.toFixed(2).replace("Infinity", "∞");
+}
+
+function reportEtcd(): void {
+  const results = sortedRows.map(([title, figures]) => {
+    const medians = figures.map(median);
+    return { title, medians, ratios: medians.slice(0, 2).map((ours) => ours / medians[2]!) };
+  });
+  const { stdout } = new Deno.Command(options.etcd, { args: ["--version"] }).outputSync();
+  const etcd = `etcd ${/[\d.]+/.exec(new TextDecoder().decode(stdout))}`;
+  const tables = [formatTable([
+    ["Workload", "Default", "`--master`", etcd, "Default / etcd", "`--master` / etcd"],
+    ...results.map(({ title, medians, ratios }) => [
+      title,
+      ...medians,
+      ...ratios.map((ratio) =>
+        (isRate(title) ? ratio < 1 : ratio > 1) ? `**${formatRatio(ratio)}**` : formatRatio(ratio)
+      ),
+    ]),
+  ])];
+  if (options.only.test("large state")) tables.push(formatTable(measureLargeStates()));
+  console.log(tables.join("\n\n"));
+  if (!options.write) return;
+
   const rates = results.filter(({ title }) => isRate(title))
     .map(({ title, ratios }) => [title.replace(", per second", ""), ratios] as const);
   Deno.writeTextFileSync(new URL("pictures/workloads.svg", DOCS), drawRatios(etcd, ["default", "--master"], rates));
@@ -186,3 +263,6 @@ if (Deno.args.includes("--write") && !PROFILES) {
     Deno.readTextFileSync(page).replace(/(^\|.*\n)+/gm, (old) => tables.length > 0 ? `${tables.shift()}\n` : old),
   );
 }
+
+if (options.against === undefined) reportEtcd();
+else reportVersions(options.against);

@@ -2,7 +2,7 @@
 // its own host and by the hosts of the given processes.
 import { PaxosClient } from "../../src/client/client.ts";
 import { leaderOf } from "../bench/etcd_cluster.ts";
-import { EtcdLoad } from "../bench/etcd_load.ts";
+import { call, EtcdConnection, field } from "../bench/etcd_connection.ts";
 
 /** Measurements of a series of commits. */
 export interface Commits {
@@ -41,8 +41,17 @@ async function paxos(): Promise<Writer> {
 
 async function etcd(): Promise<Writer> {
   const { hostname, port } = await leaderOf(pids.map((_, index) => ({ hostname: `10.77.0.${index + 1}`, port: 2379 })));
-  const load = await EtcdLoad.connect(port, 1, VALUE, hostname);
-  return { write: () => load.writeOnce(), proposalNumber: () => Promise.resolve(0), close: () => load.close() };
+  const connection = await EtcdConnection.open(port, hostname);
+  const put = call("Put", field(1, "key"), field(2, VALUE));
+  return {
+    async write() {
+      const beganMs = performance.now();
+      if (await connection.ask(put) === null) throw new Error("etcd has refused a write");
+      return performance.now() - beganMs;
+    },
+    proposalNumber: () => Promise.resolve(0),
+    close: () => connection.close(),
+  };
 }
 
 function sentPackets(): number {
