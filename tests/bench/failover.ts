@@ -1,6 +1,6 @@
 // Failover time, from `kill -9` of the master to the next chosen value:
 //
-//   deno run -A --unstable-net --import-map=src/npm_import_map.json tests/bench/failover.ts [LEASE_WINDOW_MS] [KILLS]
+//   deno task bench failover [LEASE_WINDOW_MS] [KILLS]
 import { Cluster } from "../support/cluster.ts";
 
 const [leaseWindowMs = 2000, kills = 20] = Deno.args.map(Number);

@@ -1,6 +1,6 @@
 // Measures the overhead of MachineRunner's safeguards by running the stock example with and without them:
 //
-//   deno run -A --import-map=src/npm_import_map.json tests/bench/guards.ts [ROUNDS]
+//   deno task bench guards [ROUNDS]
 import { fromFileUrl } from "@std/path";
 import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";

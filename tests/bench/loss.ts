@@ -1,7 +1,7 @@
 // Commit latency under packet loss, with and without a master. By default each node drops 10% of the datagrams it sends
 // and 10% of those it receives, about 20% per link:
 //
-//   deno run -A --unstable-net --import-map=src/npm_import_map.json tests/bench/loss.ts [VALUES] [LOSS]
+//   deno task bench loss [VALUES] [LOSS]
 import { percentile } from "../../src/cli/bench/load.ts";
 import { Cluster } from "../support/cluster.ts";
 import { FAULTY_NODE } from "../torture/node.ts";

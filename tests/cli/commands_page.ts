@@ -1,4 +1,4 @@
-// Generates src/docs/reference/commands.md from `paxos help`. Run with `deno task commands`.
+// Generates src/docs/reference/commands.md from `paxos help`. Run with `deno task generate commands`.
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { commandHelp, generalHelp } from "../../src/cli/help.ts";
 
@@ -10,7 +10,7 @@ export async function commandsPage(): Promise<string> {
   const sections = all.map((command) => `## ${command.name}\n\n${block(commandHelp(command, asWritten))}`);
   return [
     "# Commands",
-    "`deno task commands` generates this page from `paxos help`. In a checkout, type `deno task paxos` for `paxos`.",
+    "`deno task generate commands` generates this page from `paxos help`. In a checkout, type `deno task paxos` for `paxos`.",
     block(generalHelp(commands, asWritten)),
     ...sections,
   ].join("\n\n") + "\n";

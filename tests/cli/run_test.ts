@@ -73,7 +73,7 @@ systemTest("the bash completion script completes command names", async () => {
   assertEquals([new TextDecoder().decode(stdout), new TextDecoder().decode(stderr)], ["status serve\n", ""]);
 });
 
-systemTest("commands.md matches the output of `deno task commands`", async () => {
+systemTest("commands.md matches the output of `deno task generate commands`", async () => {
   assertEquals(Deno.readTextFileSync(COMMANDS_PAGE), await commandsPage());
 });
 

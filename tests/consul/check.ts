@@ -1,4 +1,4 @@
-// `deno task consul [PARTITIONS]`: runs every real client in both modes, and measures Patroni's failover. Needs root.
+// `deno task fault consul [PARTITIONS]`: runs every real client in both modes, and measures Patroni's failover. Needs root.
 import { HttpCluster } from "../http/service.ts";
 import { SCENARIOS } from "./clients.ts";
 import { patroniFaults } from "./patroni.ts";
@@ -6,7 +6,7 @@ import { all } from "./programs.ts";
 
 const partitions = Number(Deno.args[0] ?? 10);
 if (!Number.isInteger(partitions) || partitions < 1) {
-  console.error("error: give the number of partitions, as in: deno task consul 10");
+  console.error("error: give the number of partitions, as in: deno task fault consul 10");
   Deno.exit(2);
 }
 

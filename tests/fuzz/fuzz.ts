@@ -1,12 +1,12 @@
 // Fuzzes the codec and running nodes with mutated datagrams. Exits with code 1 on a violation:
 //
-//   deno task fuzz [CODEC DATAGRAMS] [NODE DATAGRAMS] [SEED]
+//   deno task fault fuzz [CODEC DATAGRAMS] [NODE DATAGRAMS] [SEED]
 import { fuzzCodec } from "./codec.ts";
 import { fuzzNode } from "./live_node.ts";
 
 const [codecCount, nodeCount] = [Number(Deno.args[0] ?? 10_000_000), Number(Deno.args[1] ?? 1_000_000)];
 const seed = Number(Deno.args[2] ?? Math.floor(Math.random() * 2 ** 31));
-console.log(`seed ${seed}: deno task fuzz ${codecCount} ${nodeCount} ${seed}`);
+console.log(`seed ${seed}: deno task fault fuzz ${codecCount} ${nodeCount} ${seed}`);
 const codec = fuzzCodec(seed, codecCount);
 console.log(`codec: ${JSON.stringify(codec)}`);
 const half = Math.ceil(nodeCount / 2);

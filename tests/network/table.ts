@@ -1,6 +1,6 @@
 // Prints commit latency and packet counts by round-trip time: without a master, with one, and for etcd if installed.
 //
-//   deno task round-trips [ROUND_TRIP_MS...] [--commits COUNT] [--etcd PATH]
+//   deno task bench round-trips [ROUND_TRIP_MS...] [--commits COUNT] [--etcd PATH]
 import { parseArgs } from "node:util";
 import { memberArguments } from "../bench/etcd_cluster.ts";
 import { measureCommits } from "./commits.ts";
@@ -15,7 +15,9 @@ const { positionals, values } = parseArgs({
 const roundTripsMs = positionals.length === 0 ? [1, 20, 80, 200] : positionals.map(Number);
 const count = Number(values.commits);
 if (![count, ...roundTripsMs].every((number) => number > 0)) {
-  console.error("round trips and --commits must be positive numbers, as in: deno task round-trips 20 80 --commits 50");
+  console.error(
+    "round trips and --commits must be positive numbers, as in: deno task bench round-trips 20 80 --commits 50",
+  );
   Deno.exit(2);
 }
 if (!NAMESPACES.isMet()) {

@@ -1,7 +1,7 @@
 /**
  * Runs an erratic operator against real servers and clients, in virtual time:
  *
- *   deno task operator [--seeds FIRST..LAST] [--only ACTION] [--plant FAULT] [--trace]
+ *   deno task fault operator [--seeds FIRST..LAST] [--only ACTION] [--plant FAULT] [--trace]
  *
  * Odd seeds begin with a master. A seed always gives the same run.
  *

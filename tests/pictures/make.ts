@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-// `deno task pictures` generates the documentation's images from real runs: a shrunk counterexample, a proposal's
+// `deno task generate pictures` generates the documentation's images from real runs: a shrunk counterexample, a proposal's
 // timeline and outcomes, and screenshots of the lab.
 import type { Page } from "playwright-core";
 import { BUGS } from "../../src/sim/bugs/index.ts";

@@ -4,7 +4,8 @@ import { type Command, select } from "../../src/cli/shared/command.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
-import { documents } from "../support/documents.ts";
+import { documents, read } from "../support/documents.ts";
+import { GROUPS } from "../tasks.ts";
 
 /** Returns the lines of a document's shell blocks, and its inline code. */
 function snippets(text: string): string[] {
@@ -55,11 +56,15 @@ systemTest("every command and every option that a document names exists", async 
   assert(seen > 60, `${seen} commands`);
 });
 
-systemTest("every task that a document names exists", () => {
-  const tasks = new Set(Object.keys(deno.tasks));
-  const named = documents().flatMap(({ path, text }) =>
-    [...text.matchAll(/deno task (?:--quiet )?([a-z][\w-]*)/g)].map(([, task]) => ({ path, task: task! }))
+systemTest("every task that a document, CI or another task names exists, also within a group", () => {
+  const scripts = ["deno.json", ".ci/run", ".github/workflows/release.yml"].map(read);
+  const named = [...documents(), ...scripts].flatMap(({ path, text }) =>
+    [...text.matchAll(/deno(?:@[\d.]+)?\s+task\s+(?:--quiet )?([a-z][\w-]*)(?:\s+([a-z][\w-]*))?/g)]
+      .map(([, task, name]) => ({ path, task: task!, name: task! in GROUPS ? name : undefined }))
   );
-  assert(named.length > 20);
-  assertEquals(named.filter(({ task }) => !tasks.has(task)), []);
+  assert(named.length > 20 && named.filter(({ name }) => name !== undefined).length > 10);
+  const unknown = named.filter(({ task, name }) =>
+    !Object.hasOwn(deno.tasks, task) || (name !== undefined && !Object.hasOwn(GROUPS[task]!, name))
+  );
+  assertEquals(unknown, []);
 });

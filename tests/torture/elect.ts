@@ -2,7 +2,7 @@
  * Fault injection for `paxos elect` with real processes. Nodes crash, hang, lose disks and are partitioned, while
  * contenders are killed and suspended. If libfaketime is installed, one of the three hosts has a jumping wall clock:
  *
- *   deno task torture-elect [--jobs N] [--services N] [--at-once N] [--seed N] [--calm]
+ *   deno task fault elect [--jobs N] [--services N] [--at-once N] [--seed N] [--calm]
  *
  * Each running command keeps appending to one log file per key, which reveals whether two ever overlapped.
  *

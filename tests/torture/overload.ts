@@ -2,7 +2,7 @@
  * Measures a cluster's sustained throughput, then offers a multiple of it as open-loop load. Checks the nodes' memory,
  * their refusals and their recovery time:
  *
- *   deno task overload [--seconds N] [--times N] [--master]
+ *   deno task fault overload [--seconds N] [--times N] [--master]
  *
  * @module
  */

@@ -2,7 +2,7 @@
  * Fault injection with real processes: packet loss, duplication, reordering, partitions, SIGKILL, SIGSTOP, tolerable
  * disk losses and membership changes, while clients write, read and compare-and-set:
  *
- *   deno task torture [--seconds N] [--seed N] [--nodes N] [--master]
+ *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master]
  *
  * Each round uses two new keys. When its faults end, a final update must be chosen and reach all members. Then the
  * client history must be linearizable, the nodes' logs must agree, and client outcomes must match the replayed chain.

@@ -2,7 +2,7 @@
  * Starts a rolling upgrade from an earlier commit, rolls it back halfway, then completes it, while clients of both
  * versions write, read and watch:
  *
- *   deno task upgrade [--from COMMIT] [--master] [--secret]
+ *   deno task fault upgrade [--from COMMIT] [--master] [--secret]
  *
  * COMMIT is ed101d4 (the default) or a later one, such as cc7f528.
  *

@@ -1,4 +1,4 @@
-// Replays the storms found by `deno task pin`. An undetected bug may mean that a checker has regressed.
+// Replays the storms found by `deno task generate pin`. An undetected bug may mean that a checker has regressed.
 import { BUGS } from "../../../src/sim/bugs/index.ts";
 import { runStorm } from "../../../src/sim/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";

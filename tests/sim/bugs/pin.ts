@@ -1,4 +1,4 @@
-// `deno task pin [BUG...]` finds a storm for each planted bug and writes `pins.json`. Run it when a protocol change
+// `deno task generate pin [BUG...]` finds a storm for each planted bug and writes `pins.json`. Run it when a protocol change
 // invalidates the pinned seeds.
 import { BUGS } from "../../../src/sim/bugs/index.ts";
 import { parseGenes, type Pin, PINS_FILE, readPins } from "./pins.ts";

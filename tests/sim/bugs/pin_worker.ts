@@ -1,4 +1,4 @@
-// Worker for `deno task pin`: receives a bug's name and replies with its pin.
+// Worker for `deno task generate pin`: receives a bug's name and replies with its pin.
 import { BUGS } from "../../../src/sim/bugs/index.ts";
 import { findPin, type Pin, readPins } from "./pins.ts";
 

@@ -8,7 +8,7 @@ import { shrink, type Shrunk } from "../../../src/sim/shrink/shrink.ts";
 import { type Genes, runStorm } from "../../../src/sim/storm.ts";
 
 /** The hint shown when a pinned storm no longer detects its bug. */
-export const PIN_AGAIN = "if the nodes have changed, search all bugs again: deno task pin";
+export const PIN_AGAIN = "if the nodes have changed, search all bugs again: deno task generate pin";
 
 /** Maximum length of a bug's shrunk counterexample. */
 export const maxCounterexampleEvents = (name: string): number =>

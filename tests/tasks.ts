@@ -1,0 +1,66 @@
+// The dispatcher behind `deno task bench`, `deno task fault` and `deno task generate`:
+//
+//   tasks.ts GROUP [NAME [ARGUMENT...]]
+import { stopSignals } from "../src/cli/shared/signals.ts";
+
+/** `flags` replaces the default Deno flags. Paths are relative to the repository root, where tasks run. */
+type Task = readonly [script: string, description: string, flags?: readonly string[]];
+
+export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = {
+  bench: {
+    "workloads": ["tests/bench/workloads.ts", "Writes, locks, reads and failover, beside etcd or another commit"],
+    "crowd": ["tests/bench/crowd.ts", "Thousands of clients"],
+    "round-trips": ["tests/network/table.ts", "High-latency networks (needs root)"],
+    "failover": ["tests/bench/failover.ts", "The outage after a master's crash"],
+    "loss": ["tests/bench/loss.ts", "Commit latency when datagrams are lost"],
+    "guards": ["tests/bench/guards.ts", "The cost of the state machine guards"],
+  },
+  fault: {
+    "torture": ["tests/torture/torture.ts", "Kill, pause and wipe real nodes under load"],
+    "elect": ["tests/torture/elect.ts", "Jobs and services under paxos elect"],
+    "operator": ["tests/operator/operator.ts", "An erratic operator against real servers, in virtual time"],
+    "upgrade": ["tests/torture/upgrade.ts", "A rolling upgrade and rollback under load"],
+    "overload": ["tests/torture/overload.ts", "More load than the cluster can handle"],
+    "fuzz": ["tests/fuzz/fuzz.ts", "Mutated datagrams"],
+    "consul": ["tests/consul/check.ts", "Real Consul clients, and Patroni under partitions (needs root)"],
+  },
+  generate: {
+    "commands": ["tests/cli/commands_page.ts", "The command reference", [
+      "--allow-write=src/docs/reference/commands.md",
+    ]],
+    "pictures": ["tests/pictures/make.ts", "The pictures in the documents"],
+    "pin": ["tests/sim/bugs/pin.ts", "A new seed for each planted bug"],
+    "record": ["tests/promises/record.ts", "A recording of a release, for the compatibility tests"],
+  },
+};
+
+function usage(group: string): string {
+  const tasks = Object.entries(GROUPS[group]!);
+  const width = Math.max(...tasks.map(([name]) => name.length));
+  const lines = tasks.map(([name, [, description]]) => `  ${name.padEnd(width)}  ${description}`);
+  return [`Usage: deno task ${group} NAME [ARGUMENT...]`, "", ...lines].join("\n");
+}
+
+/** Uses a child process, because the scripts read `Deno.args` and `import.meta.main`, and differ in their permissions. */
+async function run([script, , flags = ["-A", "--unstable-net"]]: Task, args: readonly string[]): Promise<number> {
+  const { os } = Deno.build;
+  // On Windows, the console signals every attached process itself.
+  const signals = os === "windows" ? [] : [...stopSignals(os), "SIGHUP", "SIGQUIT"] as const;
+  for (const signal of signals) Deno.addSignalListener(signal, () => child.kill(signal));
+  const child = new Deno.Command(Deno.execPath(), {
+    args: ["run", ...flags, "--import-map=src/npm_import_map.json", script, ...args],
+  }).spawn();
+  return (await child.status).code;
+}
+
+if (import.meta.main) {
+  const [group = "", name, ...args] = Deno.args;
+  if (name === undefined || name === "--help" || name === "-h") {
+    console.log(usage(group));
+  } else if (Object.hasOwn(GROUPS[group]!, name)) {
+    Deno.exit(await run(GROUPS[group]![name]!, args));
+  } else {
+    console.error(`error: there is no task "${group} ${name}".\n\n${usage(group)}`);
+    Deno.exit(2);
+  }
+}
