@@ -1,40 +1,20 @@
 // Programs and files of past releases work with this version. Each folder here is a recording: see `record.ts`.
 import { fromFileUrl } from "@std/path";
 import { COMMANDS } from "../../src/cli/commands.ts";
+import { select } from "../../src/cli/shared/command.ts";
 import { EventFeed } from "../../src/http/event_feed.ts";
 import { HttpService } from "../../src/http/http_service.ts";
 import { loadConfiguration, parseConfiguration } from "../../src/config/configuration.ts";
-import { assertEquals } from "../assert.ts";
+import { assert, assertEquals } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
-import { hasPermissions, longTest, systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { type CommandLine, type Datagram, type Exchange, request, TRACE, UdpProbe } from "./conversation.ts";
 import { corrected, jsonDifference, withoutNumbers } from "./differences.ts";
+import { copy, here, namesIn, read, releasesWith } from "./recordings.ts";
 
-const here = new URL("./", import.meta.url);
-const RELEASES = hasPermissions ? namesIn("").filter((name) => !/\.(ts|json)$/.test(name)) : [];
 /** Bootstrap without waiting for node B, which is not running. */
 const QUICK = { config: { foundingMs: 50 } };
-
-function read<T>(release: string, file: string): T {
-  return JSON.parse(Deno.readTextFileSync(new URL(`${release}/${file}`, here)));
-}
-
-function namesIn(folder: string): string[] {
-  return [...Deno.readDirSync(new URL(folder, here))].map(({ name }) => name).sort();
-}
-
-function releasesWith(file: string): string[] {
-  return RELEASES.filter((release) => namesIn(`${release}/`).includes(file));
-}
-
-function copy(from: URL, to: string): void {
-  Deno.mkdirSync(to, { recursive: true });
-  for (const { name, isDirectory } of Deno.readDirSync(from)) {
-    if (isDirectory) copy(new URL(`${name}/`, from), `${to}/${name}`);
-    else Deno.copyFileSync(new URL(name, from), `${to}/${name}`);
-  }
-}
 
 /** Starts A and C on recorded state files and B on an empty disk, and returns the value that each one reads. */
 async function valueFrom(release: string, folder: string, master: boolean): Promise<(string | null)[]> {
@@ -164,11 +144,15 @@ for (const release of releasesWith("commands.json")) {
   );
 }
 
-systemTest("every command-line option of past releases still exists", async () => {
+systemTest("every command and option of past releases still exists", async () => {
   for (const release of releasesWith("options.json")) {
     for (const [name, recorded] of Object.entries(read<Record<string, string[]>>(release, "options.json"))) {
-      const options = Object.keys((await COMMANDS.load(name))?.options ?? {});
-      const now = options.map((option) => option.replace(/ .*/, " VALUE"));
+      const [first, ...rest] = name.split(" ");
+      const parent = await COMMANDS.load(first!);
+      assert(parent !== null, `paxos ${first} of ${release} is missing`);
+      const [{ options = {} }, unknown] = select(parent, rest);
+      assertEquals(unknown, [], `paxos ${name} of ${release} is missing`);
+      const now = Object.keys(options).map((option) => option.replace(/ .*/, " VALUE"));
       assertEquals(recorded.filter((option) => !now.includes(option)), [], `paxos ${name} of ${release}`);
     }
   }

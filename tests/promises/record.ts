@@ -2,15 +2,16 @@
 //
 //   deno task record NAME              this checkout
 //   deno task record NAME CHECKOUT     another checkout
+import { fromFileUrl } from "@std/path";
+import { PaxosClient } from "../../src/client/client.ts";
+import { Checkout, CLUSTER, NODES } from "./checkout.ts";
 import { type CommandLine, type Datagram, type Exchange, request, TRACE, UdpProbe } from "./conversation.ts";
 import { exportChecksOf, programsOf, verifyPrograms } from "./exports.ts";
+import { callNewCluster, makeCalls } from "./store_calls.ts";
+import { contentsOf } from "./store_contents.ts";
+import { lastingContents, STORE_CALLS } from "./store_script.ts";
 
-/** The ports of the configuration: nodes A, B and C, and the HTTP service of A. */
-const PORTS = [21_234, 21_235, 21_236];
-const HTTP_PORT = 21_237;
-const CLUSTER = "recorded";
-
-/** The recorder plays node B itself, to record peer messages. */
+/** The recorder plays node B itself, to record peer messages. Without B, the cluster keeps protocol version 1. */
 const RUNNING = ["A", "C"];
 
 const COMMANDS: readonly (readonly string[])[] = [
@@ -42,11 +43,6 @@ const COMMANDS: readonly (readonly string[])[] = [
   ["unknown"],
 ];
 
-const WITH_OPTIONS = [
-  ...["serve", "propose", "get", "watch", "elect", "status", "doctor", "explain", "remove", "init"],
-  ...["demo", "lab", "sim", "check", "bench", "backup", "restore", "secret"],
-];
-
 const session = (number: number) => [0, "recorded", number];
 const CLIENT: readonly (readonly object[])[] = [
   [{ operation: "open" }],
@@ -75,7 +71,7 @@ const WRONG_CLUSTER = ["other", [{ operation: "open" }]] as const;
 const proposalId = { number: 1000, node: "B" };
 /** `here` is the current instance of A. */
 const PEER = (here: number): readonly object[] => [
-  { type: "join", memory: "b1", address: `127.0.0.1:${PORTS[1]}`, instead: null },
+  { type: "join", memory: "b1", address: `127.0.0.1:${checkout.nodes.B!.port}`, instead: null },
   { type: "sync", instanceNumber: 0 },
   { type: "position_request", poll: 7 },
   { type: "prepare", instanceNumber: here, proposalId },
@@ -106,77 +102,75 @@ const HTTP: readonly Pick<Exchange, "method" | "path" | "headers" | "body">[] = 
 
 const [name, given = "."] = Deno.args;
 if (name === undefined) throw new Error("usage: deno task record NAME [CHECKOUT]");
-const checkout = await Deno.realPath(given);
 const folder = new URL(`./${name}/`, import.meta.url);
 await Deno.mkdir(new URL("programs/", folder), { recursive: true });
+const checkout = new Checkout(await Deno.realPath(given), fromFileUrl(folder));
 
-const nodes = Object.fromEntries(["A", "B", "C"].map((node, i) => [node, { host: "127.0.0.1", port: PORTS[i] }]));
-await write("paxos.json", { cluster: CLUSTER, nodes, stateDir: "state", leaseWindowMs: 1000 });
-const running = RUNNING.map((node) => {
-  const http = node === "A" ? ["--http", String(HTTP_PORT)] : [];
-  return paxos("serve", node, "--quiet", ...http).spawn();
-});
-await write("commands.json", await recordCommands());
-const datagrams = await recordClient();
-const http: Exchange[] = [];
-for (const each of HTTP) http.push(await request(`http://127.0.0.1:${HTTP_PORT}`, each));
-await write("http.json", http);
-await write("datagrams.json", [...datagrams, ...await recordPeer()]);
-await write("value.json", JSON.parse(await outputOf("get", "--json")));
-
-// Record the files of both a clean shutdown and a crash.
-for (const [index, signal] of (["SIGTERM", "SIGKILL"] as const).entries()) {
-  running[index]!.kill(signal);
-  await running[index]!.status;
-  await Deno.remove(new URL(`state/${CLUSTER}/${RUNNING[index]}.lock`, folder));
-}
-
+await write("paxos.json", checkout.configuration);
+await recordPartialCluster();
 await recordFullCluster();
+await write("store.json", await callNewCluster(checkout.path, STORE_CALLS));
 await write("options.json", await recordOptions());
-await Deno.writeTextFile(new URL("exports.ts", folder), await exportChecksOf(checkout));
-for (const [file, text] of await programsOf(checkout)) {
+await Deno.writeTextFile(new URL("exports.ts", folder), await exportChecksOf(checkout.path));
+for (const [file, text] of await programsOf(checkout.path)) {
   await Deno.writeTextFile(new URL(`programs/${file}`, folder), text);
 }
-await verifyPrograms(checkout, folder);
+// This also checks any hand-written programs that were put into the folder before.
+await verifyPrograms(checkout.path, folder);
+
+async function recordPartialCluster(): Promise<void> {
+  await using _servers = checkout.serve(RUNNING, "state");
+  const commands: CommandLine[] = [];
+  for (const args of COMMANDS) commands.push({ args, ...await checkout.run(...args) });
+  await write("commands.json", commands);
+  const datagrams = await recordClient();
+  const http: Exchange[] = [];
+  for (const each of HTTP) http.push(await request(checkout.url, each));
+  await write("http.json", http);
+  await write("datagrams.json", [...datagrams, ...await recordPeer()]);
+  await write("value.json", JSON.parse(await outputOf("get", "--json")));
+}
 
 /** A cluster writes its newest state format only after every member has announced support, so this runs all three. */
 async function recordFullCluster(): Promise<void> {
-  const servers = Object.keys(nodes).map((node) => paxos("serve", node, "--quiet", "--state-dir", "full").spawn());
-  try {
-    const values = { "primary": "db-1 ü €", "flags/dark": "on", "empty": "", "lines": "a\r\nb\n" };
-    await succeed("propose", "A", "unnamed");
-    for (const [key, value] of Object.entries(values)) await succeed("propose", "B", value, "--key", key);
-    // Protocol version 1 refuses a value of this size, so the write also proves that the cluster has upgraded.
-    await succeed("propose", "C", "x".repeat(31_000), "--key", "large");
-    await succeed("propose", "C", "--delete", "--key", "large");
-    await succeed("backup", "backup.json");
-    await write("values.json", { "": "unnamed", ...values });
-  } finally {
-    for (const [index, server] of servers.entries()) server.kill(index === 0 ? "SIGTERM" : "SIGKILL");
-    await Promise.all(servers.map(({ status }) => status));
+  // A restart begins a new checkpoint. So the first run fills the checkpoint, and the second the log of changes.
+  for (const prefix of ["checkpoint/", "log/"]) {
+    await using _servers = checkout.serve(NODES, "full");
+    await checkout.awaitStore();
+    for (const { call, reply } of await makeCalls(checkout, lastingContents(prefix))) {
+      if (reply.code !== 0 && reply.code !== 200) throw new Error(`${JSON.stringify(call)} failed with ${reply.code}`);
+    }
+    if (prefix === "log/") await recordContents();
   }
-  for (const node of Object.keys(nodes)) await Deno.remove(new URL(`full/${CLUSTER}/${node}.lock`, folder));
+  for (const node of NODES) await verifyLog(node);
 }
 
-/** Retries a command while the cluster is starting. */
-async function succeed(...args: readonly string[]): Promise<void> {
-  const deadlineMs = performance.now() + 30_000;
-  while (!(await paxos(...args).output()).success) {
-    if (performance.now() > deadlineMs) throw new Error(`paxos ${args[0]} kept failing for 30 s`);
+async function recordContents(): Promise<void> {
+  const values = { "": "unnamed", "primary": "db-1 ü €", "flags/dark": "on", "empty": "", "lines": "a\r\nb\n" };
+  for (const [key, value] of Object.entries(values)) {
+    await checkout.succeed("propose", "B", value, ...key === "" ? [] : ["--key", key]);
   }
+  await write("values.json", values);
+  await checkout.succeed("backup", "backup.json");
+  const client = await PaxosClient.open({ cluster: CLUSTER, nodes: checkout.nodes });
+  await write("contents.json", await contentsOf(client).finally(() => client.close()));
+  // A node saves a decision only with its next message, so each must propose once more.
+  for (const node of NODES) await checkout.succeed("propose", node, "--delete", "--key", "absent");
 }
 
-async function recordCommands(): Promise<CommandLine[]> {
-  const commands = [];
-  for (const args of COMMANDS) {
-    const { code, stdout } = await paxos(...args).output();
-    commands.push({ args, code, printed: new TextDecoder().decode(stdout) });
+/** Throws unless the node's file has format 4, with binary values and leases in both a checkpoint and a patch. */
+async function verifyLog(node: string): Promise<void> {
+  const lines = (await Deno.readTextFile(new URL(`full/${CLUSTER}/${node}.json`, folder))).split("\n");
+  for (const start of ['{"format":4,"cluster"', '{"patch"']) {
+    for (const part of ['"binary":true', '"flags"', '"lockIndex"', '"ttlMs"']) {
+      if (lines.some((line) => line.startsWith(start) && line.includes(part))) continue;
+      throw new Error(`the state file of ${node} has no line that begins with ${start} and contains ${part}`);
+    }
   }
-  return commands;
 }
 
 async function recordClient(): Promise<Datagram[]> {
-  using client = new UdpProbe(PORTS[0]!);
+  using client = new UdpProbe(checkout.nodes.A!.port);
   const datagrams: Datagram[] = [];
   for (const [cluster, requests] of [...CLIENT.map((requests) => [CLUSTER, requests] as const), WRONG_CLUSTER]) {
     const numbered = requests.map((request, i) => ({ ...request, requestId: `r${datagrams.length}.${i}` }));
@@ -187,7 +181,7 @@ async function recordClient(): Promise<Datagram[]> {
 }
 
 async function recordPeer(): Promise<Datagram[]> {
-  using peer = new UdpProbe(PORTS[0]!, PORTS[1]);
+  using peer = new UdpProbe(checkout.nodes.A!.port, checkout.nodes.B!.port);
   const [status] = JSON.parse(await outputOf("status", "A", "--json"));
   const datagrams: Datagram[] = [];
   for (const message of PEER(status.node_instance_number)) {
@@ -197,30 +191,22 @@ async function recordPeer(): Promise<Datagram[]> {
   return datagrams;
 }
 
-/** Returns the options of each command, such as `key VALUE` or `json`. */
+/** Returns the options of each command and subcommand, such as `key VALUE` or `json`. */
 async function recordOptions(): Promise<Record<string, string[]>> {
+  const listed = (help: string) => [...help.matchAll(/^ {2}([a-z]+) {2,}/gm)].map(([, name]) => name!);
   const options: Record<string, string[]> = {};
-  for (const command of WITH_OPTIONS) {
-    const lines = (await outputOf("help", command)).matchAll(/^ {2}--(\S+)( \S+)? {2,}/gm);
+  const commands = listed(await outputOf("help"));
+  for (const command of commands) {
+    const help = await outputOf("help", ...command.split(" "));
+    const lines = help.matchAll(/^ {2}--(\S+)( \S+)? {2,}/gm);
     options[command] = [...lines].map(([, option, value]) => value === undefined ? option! : `${option} VALUE`);
+    commands.push(...listed(/^Commands:\n[^]*?\n\n/m.exec(help)?.[0] ?? "").map((name) => `${command} ${name}`));
   }
   return options;
 }
 
-function paxos(...args: readonly string[]): Deno.Command {
-  const program = [
-    `--config=${checkout}/deno.json`,
-    `--import-map=${checkout}/src/npm_import_map.json`,
-    `${checkout}/main.ts`,
-  ];
-  return new Deno.Command(Deno.execPath(), {
-    args: ["run", "-A", ...program, ...args],
-    ...{ cwd: folder, env: { NO_COLOR: "1" }, stdin: "null", stderr: "null" },
-  });
-}
-
 async function outputOf(...args: readonly string[]): Promise<string> {
-  return new TextDecoder().decode((await paxos(...args).output()).stdout);
+  return (await checkout.run(...args)).printed;
 }
 
 async function write(file: string, content: unknown): Promise<void> {
