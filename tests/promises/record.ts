@@ -1,7 +1,7 @@
-// `deno task record`: runs a release and records its API, responses and files in a new folder, for compatibility tests.
+// Runs a release and records its API, responses and files in a new folder, for compatibility tests.
 //
-//   deno task record NAME              this checkout
-//   deno task record NAME CHECKOUT     another checkout
+//   deno task generate record NAME              this checkout
+//   deno task generate record NAME CHECKOUT     another checkout
 import { fromFileUrl } from "@std/path";
 import { PaxosClient } from "../../src/client/client.ts";
 import { Checkout, CLUSTER, NODES } from "./checkout.ts";
@@ -101,7 +101,7 @@ const HTTP: readonly Pick<Exchange, "method" | "path" | "headers" | "body">[] = 
 ];
 
 const [name, given = "."] = Deno.args;
-if (name === undefined) throw new Error("usage: deno task record NAME [CHECKOUT]");
+if (name === undefined) throw new Error("usage: deno task generate record NAME [CHECKOUT]");
 const folder = new URL(`./${name}/`, import.meta.url);
 await Deno.mkdir(new URL("programs/", folder), { recursive: true });
 const checkout = new Checkout(await Deno.realPath(given), fromFileUrl(folder));
