@@ -126,18 +126,18 @@ export type { Leading };
 export { DistinguishedLearner } from "./strategies/distinguished_learner.ts";
 export { SingleRoundTrip } from "./strategies/single_round_trip.ts";
 export { EffectLoop } from "./node/effect_loop.ts";
-export { describeEntry } from "./node/entry.ts";
+export { describeEntry } from "./state/entry.ts";
 export { DEFAULT_SETTINGS } from "./node/ports.ts";
-export { Values } from "./node/state/values.ts";
+export { Values } from "./state/values.ts";
 
 // The types that the classes above use. Every name here is permanent: see tests/promises/public_api.json.
 // The deprecated names are internal functions and constants, of which releases exported only the type.
 export type * from "./paxos/core.ts";
 export type { Chain } from "./node/chain.ts";
 export type { Components } from "./node/components.ts";
-export type { ChainState, Snapshot } from "./node/state/chain_state.ts";
-export type { ClusterTime, TimedNode } from "./node/state/cluster_time.ts";
-export type { IdleSessions, ProposingNode } from "./node/state/idle_sessions.ts";
+export type { ChainState, Snapshot } from "./state/chain_state.ts";
+export type { ClusterTime, TimedNode } from "./node/cluster_time.ts";
+export type { IdleSessions, ProposingNode } from "./node/idle_sessions.ts";
 export type {
   DecidingNode,
   Decision,
@@ -146,7 +146,7 @@ export type {
   PromiseRecord,
 } from "./node/decisions.ts";
 export type { Steppable } from "./node/effect_loop.ts";
-export type { Entry, Holder, SessionTag, Update } from "./node/entry.ts";
+export type { Entry, Holder, SessionTag, Update } from "./state/entry.ts";
 export type { Bootstrap, BootstrapNode } from "./node/membership/bootstrap.ts";
 export type { Hooks } from "./node/hooks.ts";
 export type { HeartbeatNode, Heartbeats } from "./node/peers/heartbeats.ts";
@@ -159,7 +159,7 @@ export type {
   Members,
   /** @deprecated */ NO_SEAT,
   /** @deprecated */ OPEN_SEAT,
-} from "./node/membership/members.ts";
+} from "./state/members.ts";
 export type {
   Applicant,
   ChainMessage,
@@ -265,8 +265,8 @@ export type {
   SetStep,
   Step,
   StepFailure,
-} from "./node/state/steps.ts";
-export type { /** @deprecated */ NEWEST_VERSION, Rules, /** @deprecated */ rulesOf } from "./node/versions/rules.ts";
+} from "./state/steps.ts";
+export type { /** @deprecated */ NEWEST_VERSION, Rules, /** @deprecated */ rulesOf } from "./state/rules.ts";
 export type { Voter, VoterStatus } from "./node/membership/voter.ts";
 export type { VoterNode } from "./node/membership/voter_node.ts";
 export type { /** @deprecated */ NO_SERVICE, Service } from "./node/service.ts";
@@ -277,7 +277,7 @@ export type {
   SessionsState,
   SessionState,
   UpdateResult,
-} from "./node/state/sessions.ts";
+} from "./state/sessions.ts";
 export type {
   Applied,
   Command,
@@ -292,7 +292,7 @@ export type {
   /** @deprecated */ USUAL_MACHINE,
   VersionedMachine,
   VERSIONS,
-} from "./node/state/state_machine.ts";
+} from "./state/state_machine.ts";
 export type { Diagnostic, DiagnosticKind } from "./node/diagnostic.ts";
 export type {
   /** @deprecated */ CHECKSUM_INSTANCES,
@@ -300,7 +300,7 @@ export type {
   StateChecksums,
 } from "./node/peers/state_checksums.ts";
 export type { Upgrade, UpgradingNode } from "./node/versions/upgrade.ts";
-export type { /** @deprecated */ ALL_VALUES, NamedValue } from "./node/state/values.ts";
+export type { /** @deprecated */ ALL_VALUES, NamedValue } from "./state/values.ts";
 export type { ChainView } from "./service/chain_view.ts";
 export type { Clients, ServingNode } from "./service/clients.ts";
 export type { Health, /** @deprecated */ REACH_MS } from "./service/health.ts";

@@ -1,5 +1,5 @@
 // The node classes that the models run: the server's own, with the search in control of time and randomness.
-import type { Entry } from "../node/entry.ts";
+import type { Entry } from "../state/entry.ts";
 import type { NodeOptions } from "../node/ports.ts";
 import { ReplicatedValue } from "../service/replicated_value.ts";
 import { FollowingNode, MasterNode, PlainNode } from "../mod.ts";

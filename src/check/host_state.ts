@@ -1,13 +1,13 @@
 // A host's state as plain data, normalized so that equivalent states compare equal.
 import type { LeaseState } from "../strategies/lease/lease.ts";
 import type { Leasing } from "../strategies/lease/master_lease.ts";
-import { ChainState } from "../node/state/chain_state.ts";
-import type { Entry } from "../node/entry.ts";
-import { type MemberChange, Members, OPEN_SEAT } from "../node/membership/members.ts";
+import { ChainState } from "../state/chain_state.ts";
+import type { Entry } from "../state/entry.ts";
+import { type MemberChange, Members, OPEN_SEAT } from "../state/members.ts";
 import type { NodeState } from "../node/node_state.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
-import { Sessions } from "../node/state/sessions.ts";
-import { Values } from "../node/state/values.ts";
+import { Sessions } from "../state/sessions.ts";
+import { Values } from "../state/values.ts";
 import type { InstanceState, PaxosInstance } from "../paxos/instance.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import { WINDOW_MS } from "./names.ts";

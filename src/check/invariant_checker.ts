@@ -1,8 +1,8 @@
-import { ChainState, type Snapshot } from "../node/state/chain_state.ts";
-import { type Member, Members } from "../node/membership/members.ts";
+import { ChainState, type Snapshot } from "../state/chain_state.ts";
+import { type Member, Members } from "../state/members.ts";
 import type { NodeState } from "../node/node_state.ts";
-import { Sessions } from "../node/state/sessions.ts";
-import { Values } from "../node/state/values.ts";
+import { Sessions } from "../state/sessions.ts";
+import { Values } from "../state/values.ts";
 import type { Violation } from "../sim/world/events.ts";
 import { type Ballot, type Facts, isSameProposal, type Verdict } from "./facts.ts";
 import type { Model } from "./model.ts";

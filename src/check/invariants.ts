@@ -1,7 +1,7 @@
 // The invariants. Each check returns a violation, or `null` if its invariant holds.
-import type { Snapshot } from "../node/state/chain_state.ts";
-import { describeEntry, type Entry } from "../node/entry.ts";
-import type { Member } from "../node/membership/members.ts";
+import type { Snapshot } from "../state/chain_state.ts";
+import { describeEntry, type Entry } from "../state/entry.ts";
+import type { Member } from "../state/members.ts";
 import type { PeerMessage } from "../node/messages.ts";
 import { compareProposalIds, formatProposalId, type ProposalId } from "../paxos/proposal_id.ts";
 import type { Bug } from "../sim/bugs/bug.ts";

@@ -1,5 +1,5 @@
 import type { PeerMessage } from "../node/messages.ts";
-import { MAX_SESSIONS } from "../node/state/limits.ts";
+import { MAX_SESSIONS } from "../state/limits.ts";
 import type { Bug } from "../sim/bugs/bug.ts";
 import type { Cluster } from "../sim/world/cluster.ts";
 import type { NodeClass } from "../sim/world/host.ts";

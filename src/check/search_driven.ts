@@ -1,7 +1,7 @@
-import type { Entry } from "../node/entry.ts";
+import type { Entry } from "../state/entry.ts";
 import type { Bootstrap } from "../node/membership/bootstrap.ts";
 import { Heartbeats } from "../node/peers/heartbeats.ts";
-import type { MemberChange, Members } from "../node/membership/members.ts";
+import type { MemberChange, Members } from "../state/members.ts";
 import { PendingUpdates } from "../node/pending_updates.ts";
 import { QuorumCheck } from "../node/peers/quorum_check.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";

@@ -1,6 +1,6 @@
 // The format of a backup, which may have been written or edited by hand.
 import { fieldsOf, type JsonDocument, parseJson, refuse } from "../config/json_document.ts";
-import { keyError } from "../node/state/limits.ts";
+import { keyError } from "../state/limits.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import { steps } from "../wire/store_shapes.ts";
 import type { Item } from "./store_contents.ts";

@@ -1,6 +1,6 @@
 import type { PaxosClient, ProposeOutcome } from "../client/client.ts";
 import { outcomeToJson } from "../http/json.ts";
-import { jsonBytes, MAX_COMMAND_BYTES, tooLarge } from "../node/state/limits.ts";
+import { jsonBytes, MAX_COMMAND_BYTES, tooLarge } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
 import { integerInRange } from "./shared/arguments.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";

@@ -1,6 +1,6 @@
 import type { PaxosClient, ProposeOutcome } from "../client/client.ts";
-import { MAX_STATE_BYTES } from "../node/state/limits.ts";
-import { storedBytes } from "../node/state/sizes.ts";
+import { MAX_STATE_BYTES } from "../state/limits.ts";
+import { storedBytes } from "../state/sizes.ts";
 import { itemsOf, parseBackup } from "./backup_file.ts";
 import { advancePastBackup } from "./shared/advance.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";

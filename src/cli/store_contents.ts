@@ -1,8 +1,8 @@
 // Reads the whole store, for `backup` and `restore`.
 import type { CallOptions, GetOutcome, PaxosClient } from "../client/client.ts";
 import { toBase64 } from "../client/kv/encoding.ts";
-import type { SetStep } from "../node/state/steps.ts";
-import { ALL_VALUES } from "../node/state/values.ts";
+import type { SetStep } from "../state/steps.ts";
+import { ALL_VALUES } from "../state/values.ts";
 
 /** A key with what a backup keeps of it. The unnamed value has the empty key. */
 export type Item = Pick<SetStep, "key" | "value" | "flags"> & { readonly binary?: true };

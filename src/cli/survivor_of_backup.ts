@@ -1,9 +1,9 @@
 import { readText } from "../config/text_file.ts";
-import { Members } from "../node/membership/members.ts";
-import { ChainState } from "../node/state/chain_state.ts";
-import { Sessions } from "../node/state/sessions.ts";
-import { Values } from "../node/state/values.ts";
-import { NEWEST_VERSION } from "../node/versions/rules.ts";
+import { Members } from "../state/members.ts";
+import { ChainState } from "../state/chain_state.ts";
+import { Sessions } from "../state/sessions.ts";
+import { Values } from "../state/values.ts";
+import { NEWEST_VERSION } from "../state/rules.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import type { Survivor } from "../storage/recovery.ts";
 import { itemsOf, parseBackup } from "./backup_file.ts";

@@ -45,7 +45,7 @@ export type {
   SetStep,
   Step,
   StepFailure,
-} from "../node/state/steps.ts";
+} from "../state/steps.ts";
 export type { UpdateOptions } from "./options.ts";
 export type { UpdateOutcome } from "./outcomes.ts";
 export type { ValueChange } from "./update.ts";
@@ -54,7 +54,7 @@ export type { AuthFailure, AuthFailure as Objection };
 export type { Straggler, Trouble, TroubleKind } from "../deprecated.ts";
 export type { PeerReport, SecretsReport, StaleKeyClient } from "../node/requests.ts";
 export type { Decision, PromiseRecord } from "../node/decisions.ts";
-export type { Member } from "../node/membership/members.ts";
+export type { Member } from "../state/members.ts";
 export type { Diagnostic, DiagnosticKind } from "../node/diagnostic.ts";
 export type { ProposalId } from "../paxos/proposal_id.ts";
 export { ConfigurationError, type ReportedError, WatchRefusedError };

@@ -5,8 +5,8 @@ import { Term } from "./leases/term.ts";
 import type { CallOptions, GetOptions, UpdateOptions, WatchOptions } from "./options.ts";
 import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "./outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
-import { keyError } from "../node/state/limits.ts";
-import { ALL_VALUES } from "../node/state/values.ts";
+import { keyError } from "../state/limits.ts";
+import { ALL_VALUES } from "../state/values.ts";
 
 const CLOSED = "the client is closed";
 

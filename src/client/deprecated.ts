@@ -1,5 +1,5 @@
 // Deprecated call signatures, which take the node as first argument and a condition as an object.
-import { jsonBytes, tooLarge } from "../node/state/limits.ts";
+import { jsonBytes, tooLarge } from "../state/limits.ts";
 import { platform } from "../platform/platform.ts";
 import type { CallOptions, ClientOptions, ProposeOptions } from "./options.ts";
 import type { ProposeOutcome } from "./outcomes.ts";

@@ -1,5 +1,5 @@
 import type { ClientResponse } from "../node/requests.ts";
-import { causeOfResult } from "../node/state/result_causes.ts";
+import { causeOfResult } from "../state/result_causes.ts";
 import { ASK_OVER_TCP } from "../wire/large_answers.ts";
 
 /** Infers the error code from the wording of a response, for older nodes that send no `cause`. */

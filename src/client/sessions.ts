@@ -1,5 +1,5 @@
 // The sessions of a client. Each can have one outstanding update.
-import type { SessionTag } from "../node/entry.ts";
+import type { SessionTag } from "../state/entry.ts";
 import { platform } from "../platform/platform.ts";
 
 /** Maximum number of in-flight updates per client. Each needs a session, and every save writes all sessions. */

@@ -1,8 +1,8 @@
 // The requests that change the cluster: updates, removals of members, and moves of the instance number.
-import type { Update } from "../node/entry.ts";
+import type { Update } from "../state/entry.ts";
 import type { ClientResponse, StatusResult } from "../node/requests.ts";
-import { jsonBytes, tooLarge, transactionTooLarge } from "../node/state/limits.ts";
-import { isRenewal, type Step } from "../node/state/steps.ts";
+import { jsonBytes, tooLarge, transactionTooLarge } from "../state/limits.ts";
+import { isRenewal, type Step } from "../state/steps.ts";
 import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "./answers.ts";
 import type { Verdict } from "./failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, type ProposeOptions } from "./options.ts";

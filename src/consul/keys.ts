@@ -4,7 +4,7 @@ import { bodyOf, decodeKey, parseNumber, RequestError } from "../http/requests.t
 import { notAllowed, text } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
 import type { Route } from "../http/store_routes.ts";
-import { keyError } from "../node/state/limits.ts";
+import { keyError } from "../state/limits.ts";
 import { execute } from "./operations.ts";
 import { booleanResponse, pairOf, read, type View, waitOf } from "./protocol.ts";
 

@@ -4,7 +4,7 @@ import { bodyOf, RequestError, validate } from "../http/requests.ts";
 import { json, notAllowed } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
 import type { Route } from "../http/store_routes.ts";
-import { MAX_READ_BYTES } from "../node/state/limits.ts";
+import { MAX_READ_BYTES } from "../state/limits.ts";
 import { anything, listOf, oneOf, record, text } from "../wire/shapes.ts";
 import { revision } from "../wire/store_shapes.ts";
 import { execute, type Operation } from "./operations.ts";

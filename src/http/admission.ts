@@ -1,4 +1,4 @@
-import { MAX_COMMAND_BYTES } from "../node/state/limits.ts";
+import { MAX_COMMAND_BYTES } from "../state/limits.ts";
 import { text, TRY_AGAIN } from "./responses.ts";
 
 /** Maximum number of requests in progress, including long polls. */

@@ -1,5 +1,5 @@
 // Events of a node as JSON, for `serve --log json` and `/events`.
-import { describeEntry } from "../node/entry.ts";
+import { describeEntry } from "../state/entry.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { NodeState } from "../node/node_state.ts";
 import type { NodeEvent } from "../server/log.ts";

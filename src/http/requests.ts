@@ -1,5 +1,5 @@
 // Parses the bodies and query parameters of requests.
-import { MAX_COMMAND_BYTES, MAX_LEASE_MS } from "../node/state/limits.ts";
+import { MAX_COMMAND_BYTES, MAX_LEASE_MS } from "../state/limits.ts";
 import type { Shape } from "../wire/shapes.ts";
 import { text } from "./responses.ts";
 

@@ -1,8 +1,8 @@
 // What the routes of the key-value store share: reads that can wait for a change, and the status of each outcome.
 import { maySpanRecovery } from "../node/instance_skip.ts";
 import type { GetOutcome, KvListing, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
-import { excerptOf } from "../node/state/limits.ts";
-import { revisionAt } from "../node/state/steps.ts";
+import { excerptOf } from "../state/limits.ts";
+import { revisionAt } from "../state/steps.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";
 import { json, TRY_AGAIN } from "./responses.ts";

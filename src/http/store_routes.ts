@@ -1,5 +1,5 @@
 // The routes for several keys at once: prefixes, transactions and leases.
-import type { Step } from "../node/state/steps.ts";
+import type { Step } from "../state/steps.ts";
 import { leaseId, steps } from "../wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
 import { allowOnly } from "./parameters.ts";

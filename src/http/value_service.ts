@@ -1,9 +1,9 @@
 import type { GetOutcome, KvPutOptions, ProposeOutcome } from "../client/client.ts";
 import { encodeValue } from "../client/kv/encoding.ts";
 import { maySpanRecovery } from "../node/instance_skip.ts";
-import { jsonBytes, keyError, tooLarge } from "../node/state/limits.ts";
-import { instanceOf } from "../node/state/steps.ts";
-import { ALL_VALUES } from "../node/state/values.ts";
+import { jsonBytes, keyError, tooLarge } from "../state/limits.ts";
+import { instanceOf } from "../state/steps.ts";
+import { ALL_VALUES } from "../state/values.ts";
 import { leaseId } from "../wire/store_shapes.ts";
 import {
   type Condition,

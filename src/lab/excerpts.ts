@@ -14,7 +14,7 @@ export type Excerpts = Readonly<Record<string, readonly Excerpt[]>>;
 /** A file in src, and the names of methods in it. Without names, the whole file is shown. */
 const SOURCES: Readonly<Record<string, readonly [file: string, ...methods: string[]]>> = {
   copies: ["paxos/learner.ts", "receiveAccepted"],
-  quorums: ["node/membership/members.ts", "quorumSize"],
+  quorums: ["state/members.ts", "quorumSize"],
   promises: ["paxos/acceptor.ts", "receivePrepare", "receiveAccept"],
   adoption: ["paxos/proposer.ts", "safeValue"],
   crashes: ["node/effect_loop.ts", "#flush"],

@@ -1,6 +1,6 @@
 // The types that `defineMachine` infers from a definition.
 import type { Edition } from "./versions.ts";
-import type { StateMachine } from "../node/state/state_machine.ts";
+import type { StateMachine } from "../state/state_machine.ts";
 
 /** The deterministic context of a command, identical on every node. */
 export interface Moment {

@@ -1,11 +1,5 @@
-import { MAX_RESULT_BYTES, utf8Bytes } from "../node/state/limits.ts";
-import {
-  type Applied,
-  type Command,
-  type CommandPlace,
-  PLACE,
-  type PlacedMachine,
-} from "../node/state/state_machine.ts";
+import { MAX_RESULT_BYTES, utf8Bytes } from "../state/limits.ts";
+import { type Applied, type Command, type CommandPlace, PLACE, type PlacedMachine } from "../state/state_machine.ts";
 import { parseCommands, parseQuery } from "./calls.ts";
 import type { Moment } from "./definition.ts";
 import { Random } from "./random.ts";

@@ -28,7 +28,7 @@
  *
  * @module
  */
-import { PLACE, type StateMachine } from "../node/state/state_machine.ts";
+import { PLACE, type StateMachine } from "../state/state_machine.ts";
 import type { Answer, Arguments, Commands, Definition, Machine, MachineClass, Names, Queries } from "./definition.ts";
 import { FunctionMachine, type Functions } from "./functions.ts";
 import { type Edition, Versions } from "./versions.ts";
@@ -45,7 +45,7 @@ export type {
   Queries,
 } from "./definition.ts";
 export type { Edition } from "./versions.ts";
-export type { Applied, Command, StateMachine } from "../node/state/state_machine.ts";
+export type { Applied, Command, StateMachine } from "../state/state_machine.ts";
 
 /** Gives a name and versions to a custom `StateMachine` class. */
 export interface ClassDefinition extends Edition {

@@ -8,7 +8,7 @@ import {
   USUAL_MACHINE,
   type VersionedMachine,
   VERSIONS,
-} from "../node/state/state_machine.ts";
+} from "../state/state_machine.ts";
 
 /** The name and the versions of a machine. */
 export interface Edition {

@@ -3,7 +3,7 @@ import type { AcceptorState } from "../paxos/acceptor.ts";
 import type { AcceptMessage, PaxosMessage } from "../paxos/messages.ts";
 import { compareProposalIds, type ProposalId, sameProposalId } from "../paxos/proposal_id.ts";
 import { Components } from "./components.ts";
-import type { Entry } from "./entry.ts";
+import type { Entry } from "../state/entry.ts";
 import { deliver, reasonToDrop, route, serve } from "./inbound.ts";
 import { instanceAfter } from "./instance_skip.ts";
 import { invariant } from "./invariant.ts";

@@ -1,18 +1,18 @@
 import type { PaxosInstance } from "../paxos/instance.ts";
-import { ChainState } from "./state/chain_state.ts";
-import { ClusterTime } from "./state/cluster_time.ts";
+import { ChainState } from "../state/chain_state.ts";
+import { ClusterTime } from "./cluster_time.ts";
 import { Decisions } from "./decisions.ts";
-import type { Entry } from "./entry.ts";
+import type { Entry } from "../state/entry.ts";
 import { Bootstrap } from "./membership/bootstrap.ts";
 import { CopyDetector } from "./membership/copy_detector.ts";
 import { Identity } from "./membership/identity.ts";
-import { IdleSessions } from "./state/idle_sessions.ts";
+import { IdleSessions } from "./idle_sessions.ts";
 import { Heartbeats } from "./peers/heartbeats.ts";
 import { InstanceSkip } from "./instance_skip.ts";
 import { LeaseGuard } from "./lease_guard.ts";
 import { MachineVersions } from "./versions/machine_versions.ts";
 import { MemberChanges } from "./membership/member_changes.ts";
-import { Members } from "./membership/members.ts";
+import { Members } from "../state/members.ts";
 import type { LeaseView, PeerMessage } from "./messages.ts";
 import { Hooks } from "./hooks.ts";
 import { Outbox } from "./outbox.ts";
@@ -23,10 +23,10 @@ import { QuorumCheck } from "./peers/quorum_check.ts";
 import { RollbackDetector } from "./membership/rollback_detector.ts";
 import { Voter } from "./membership/voter.ts";
 import { NO_SERVICE, type Service } from "./service.ts";
-import { Sessions } from "./state/sessions.ts";
+import { Sessions } from "../state/sessions.ts";
 import { StateChecksums } from "./peers/state_checksums.ts";
 import { Upgrade } from "./versions/upgrade.ts";
-import { Values } from "./state/values.ts";
+import { Values } from "../state/values.ts";
 
 /** The base class of `Chain`: everything a node needs besides Paxos, such as membership, versions and failure detection. */
 export abstract class Components extends Hooks {

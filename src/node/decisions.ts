@@ -1,6 +1,6 @@
 import { type ProposalId, sameProposalId } from "../paxos/proposal_id.ts";
 import type { Chosen, PaxosInstance } from "../paxos/instance.ts";
-import { describeEntry, type Entry } from "./entry.ts";
+import { describeEntry, type Entry } from "../state/entry.ts";
 
 /** The parts of a node that `Decisions` uses. */
 export interface DecidingNode {

@@ -1,6 +1,6 @@
 // The methods that strategies override. The defaults do nothing.
 import type { AcceptMessage } from "../paxos/messages.ts";
-import type { Entry } from "./entry.ts";
+import type { Entry } from "../state/entry.ts";
 import type { LeaseView } from "./messages.ts";
 import type { NodeOptions } from "./ports.ts";
 import type { StatusResult } from "./requests.ts";

@@ -1,7 +1,7 @@
 // Moves the instance number forward, so that a rebuilt cluster repeats no fencing token, ETag or revision.
-import type { Entry } from "./entry.ts";
+import type { Entry } from "../state/entry.ts";
 import type { NodeView } from "./node_view.ts";
-import { rulesOf } from "./versions/rules.ts";
+import { rulesOf } from "../state/rules.ts";
 
 /** The furthest skip. It leaves as many instances again before revisions stop being safe integers. */
 export const MAX_SKIP_TO: number = 2 ** 41;

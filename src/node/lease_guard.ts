@@ -1,4 +1,4 @@
-import type { Holder } from "./entry.ts";
+import type { Holder } from "../state/entry.ts";
 import type { LeaseView } from "./messages.ts";
 
 /** Restricts voting while a lease may be valid. This base class only waits out a lease left from an earlier run with a master. */

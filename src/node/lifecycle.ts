@@ -1,6 +1,6 @@
 // Starts, wakes, saves and restores the components on behalf of `Chain`.
 import type { Components } from "./components.ts";
-import type { Draft } from "./draft.ts";
+import type { Draft } from "../state/draft.ts";
 import type { NodeState } from "./node_state.ts";
 
 export function startComponents(node: Components): void {

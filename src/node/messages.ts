@@ -1,9 +1,9 @@
 // The messages between nodes, as plain data.
-import type { MachineIdentity } from "./state/state_machine.ts";
+import type { MachineIdentity } from "../state/state_machine.ts";
 import type { PaxosMessage } from "../paxos/messages.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
-import type { Snapshot } from "./state/chain_state.ts";
-import type { Entry, Holder, Update } from "./entry.ts";
+import type { Snapshot } from "../state/chain_state.ts";
+import type { Entry, Holder, Update } from "../state/entry.ts";
 
 /** The sender's position in the chain. */
 export interface Place {

@@ -1,10 +1,10 @@
 // The state that must survive a crash.
 import type { AcceptorState } from "../paxos/acceptor.ts";
 import { compareProposalIds, sameProposalId } from "../paxos/proposal_id.ts";
-import type { Snapshot } from "./state/chain_state.ts";
-import type { Entry } from "./entry.ts";
+import type { Snapshot } from "../state/chain_state.ts";
+import type { Entry } from "../state/entry.ts";
 import type { PeerProgress } from "./messages.ts";
-import { NEWEST_VERSION } from "./versions/rules.ts";
+import { NEWEST_VERSION } from "../state/rules.ts";
 
 /** Everything that is durable. */
 export interface NodeState {

@@ -1,6 +1,6 @@
 import type { PaxosInstance } from "../paxos/instance.ts";
-import type { ChainState } from "./state/chain_state.ts";
-import type { Entry } from "./entry.ts";
+import type { ChainState } from "../state/chain_state.ts";
+import type { Entry } from "../state/entry.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Env, NodeOptions, Settings } from "./ports.ts";
 

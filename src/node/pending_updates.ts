@@ -1,10 +1,10 @@
-import type { Entry, Update } from "./entry.ts";
-import { MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "./state/limits.ts";
-import type { MemberChange, Members } from "./membership/members.ts";
+import type { Entry, Update } from "../state/entry.ts";
+import { MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "../state/limits.ts";
+import type { MemberChange, Members } from "../state/members.ts";
 import type { ClientAddress } from "./ports.ts";
-import type { UpdateResult } from "./state/sessions.ts";
-import { footprintOf } from "./state/footprint.ts";
-import { updateBytes } from "./state/sizes.ts";
+import type { UpdateResult } from "../state/sessions.ts";
+import { footprintOf } from "../state/footprint.ts";
+import { updateBytes } from "../state/sizes.ts";
 
 /** The client to answer. */
 export interface Asker {

@@ -1,10 +1,10 @@
 // The interface between a node and its host: inputs, effects and the clock.
-import type { Entry } from "./entry.ts";
+import type { Entry } from "../state/entry.ts";
 import type { PeerMessage } from "./messages.ts";
 import type { NodeState } from "./node_state.ts";
 import type { ClientRequest, ClientResponse } from "./requests.ts";
-import type { UpdateResult } from "./state/sessions.ts";
-import type { StateMachine } from "./state/state_machine.ts";
+import type { UpdateResult } from "../state/sessions.ts";
+import type { StateMachine } from "../state/state_machine.ts";
 
 /** The clock and the random numbers. They are injected, so that a seed and the inputs determine a run. */
 export interface Env {

@@ -1,5 +1,5 @@
 // The requests of clients, as plain data. The responses are re-exported, so that one import covers the client protocol.
-import type { Update } from "./entry.ts";
+import type { Update } from "../state/entry.ts";
 
 export type * from "./responses.ts";
 export type * from "./status_reports.ts";

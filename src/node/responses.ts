@@ -1,9 +1,9 @@
 // The responses of nodes to clients, as plain data.
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { Decision } from "./decisions.ts";
-import type { Member } from "./membership/members.ts";
+import type { Member } from "../state/members.ts";
 import type { Diagnostic } from "./diagnostic.ts";
-import type { KeyLease, Row, StepFailure } from "./state/steps.ts";
+import type { KeyLease, Row, StepFailure } from "../state/steps.ts";
 import type { PeerReport, SecretsReport, StoreUsage, VersionReport } from "./status_reports.ts";
 
 /** What every answer contains. */

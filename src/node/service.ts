@@ -1,6 +1,6 @@
 import type { ClientAddress } from "./ports.ts";
 import type { ClientRequest } from "./requests.ts";
-import type { UpdateResult } from "./state/sessions.ts";
+import type { UpdateResult } from "../state/sessions.ts";
 
 /** The chain's interface to the layer that serves clients. */
 export interface Service {

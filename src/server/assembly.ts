@@ -2,9 +2,9 @@
 import type { PeerMessage } from "../node/messages.ts";
 import type { Owner } from "../node/node_state.ts";
 import type { NodeOptions } from "../node/ports.ts";
-import { rulesOf } from "../node/versions/rules.ts";
+import { rulesOf } from "../state/rules.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
-import type { StateMachine } from "../node/state/state_machine.ts";
+import type { StateMachine } from "../state/state_machine.ts";
 import { AddressBook } from "../net/address_book.ts";
 import { type Lookup, writeAddress } from "../net/addresses.ts";
 import type { Machine } from "../storage/atomic_file.ts";

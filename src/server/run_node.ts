@@ -24,7 +24,7 @@
  */
 import { FollowingNode, MasterNode } from "../mod.ts";
 import type { Settings } from "../node/ports.ts";
-import type { StateMachine } from "../node/state/state_machine.ts";
+import type { StateMachine } from "../state/state_machine.ts";
 import type { NodeAddress } from "../net/addresses.ts";
 import { defaultStateDir, loadConfiguration, parseConfiguration } from "../config/configuration.ts";
 import { ConfigurationError } from "../platform/errors.ts";

@@ -1,8 +1,8 @@
-import { type MemberChange, OPEN_SEAT } from "../node/membership/members.ts";
+import { type MemberChange, OPEN_SEAT } from "../state/members.ts";
 import type { Poll } from "../node/peers/polls.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { AdvanceRequest, ClientResult, RemoveRequest } from "../node/requests.ts";
-import { rulesOf } from "../node/versions/rules.ts";
+import { rulesOf } from "../state/rules.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, respond } from "./replies.ts";
 

@@ -1,5 +1,5 @@
 import type { UpdatesResult } from "../node/requests.ts";
-import type { Changes } from "../node/state/store.ts";
+import type { Changes } from "../state/store.ts";
 
 /** Maximum number of instances in the watch history. */
 export const MAX_RECENT = 1024;

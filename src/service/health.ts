@@ -1,9 +1,9 @@
-import { excerptOf, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES } from "../node/state/limits.ts";
+import { excerptOf, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES } from "../state/limits.ts";
 import type { Poll } from "../node/peers/polls.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { PeerReport, StatusResult, StoreUsage } from "../node/requests.ts";
 import type { Diagnostic } from "../node/diagnostic.ts";
-import { storeOf } from "../node/state/values.ts";
+import { storeOf } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
 

@@ -1,5 +1,5 @@
-import type { Entry } from "../node/entry.ts";
-import type { StoredLease } from "../node/state/store.ts";
+import type { Entry } from "../state/entry.ts";
+import type { StoredLease } from "../state/store.ts";
 import type { ChainView } from "./chain_view.ts";
 
 /** Lifetimes are stretched by this factor, which covers a holder's and a node's clock that each drift by 2.5 %. */

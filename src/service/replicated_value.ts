@@ -1,5 +1,5 @@
 import { Chain } from "../node/chain.ts";
-import type { Entry } from "../node/entry.ts";
+import type { Entry } from "../state/entry.ts";
 import { Clients } from "./clients.ts";
 import { Health } from "./health.ts";
 import { LeaseExpiry } from "./lease_expiry.ts";

@@ -1,8 +1,8 @@
-import { excerptOf, MAX_READ_BYTES } from "../node/state/limits.ts";
-import { describeBuiltInError, refusalOf } from "../node/state/machine_errors.ts";
+import { excerptOf, MAX_READ_BYTES } from "../state/limits.ts";
+import { describeBuiltInError, refusalOf } from "../state/machine_errors.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../node/requests.ts";
-import { valueBytes } from "../node/state/sizes.ts";
+import { valueBytes } from "../state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
 import { budgetOf } from "./answer_budget.ts";
 

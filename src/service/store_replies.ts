@@ -1,8 +1,8 @@
 // Answers that need the built-in store and protocol version 3.
 import type { Asker } from "../node/pending_updates.ts";
 import type { LeasesRequest, ListedResult, ListRequest } from "../node/requests.ts";
-import type { Row } from "../node/state/steps.ts";
-import { storeOf } from "../node/state/values.ts";
+import type { Row } from "../state/steps.ts";
+import { storeOf } from "../state/values.ts";
 import { budgetOf } from "./answer_budget.ts";
 import type { ChainView } from "./chain_view.ts";
 import { OVER_BUDGET, refuse, respond } from "./replies.ts";

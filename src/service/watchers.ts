@@ -1,12 +1,12 @@
-import { Groups } from "../node/groups.ts";
+import { Groups } from "../state/groups.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientAddress } from "../node/ports.ts";
 import type { UpdatesResult, WatchRequest } from "../node/requests.ts";
-import type { UpdateResult } from "../node/state/sessions.ts";
+import type { UpdateResult } from "../state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";
 import { ChangeHistory, MAX_RECENT, type Target } from "./change_history.ts";
 import { refuse, respond } from "./replies.ts";
-import { Values } from "../node/state/values.ts";
+import { Values } from "../state/values.ts";
 
 export { MAX_RECENT, MAX_RECENT_UNITS } from "./change_history.ts";
 

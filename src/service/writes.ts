@@ -5,9 +5,9 @@ import {
   MAX_ANSWER_BYTES,
   tooLarge,
   transactionTooLarge,
-} from "../node/state/limits.ts";
+} from "../state/limits.ts";
 import { type Asker, SHORT_QUEUE } from "../node/pending_updates.ts";
-import type { Draft } from "../node/draft.ts";
+import type { Draft } from "../state/draft.ts";
 import type {
   AdvanceRequest,
   ClientResponse,
@@ -15,11 +15,11 @@ import type {
   ProposeRequest,
   RemoveRequest,
 } from "../node/requests.ts";
-import { causeOfResult, failedStepOf } from "../node/state/result_causes.ts";
-import { truncatedResult } from "../node/state/results.ts";
-import { NO_ROOM, type UpdateResult } from "../node/state/sessions.ts";
-import { updateBytes } from "../node/state/sizes.ts";
-import { revisionOf, type Step } from "../node/state/steps.ts";
+import { causeOfResult, failedStepOf } from "../state/result_causes.ts";
+import { truncatedResult } from "../state/results.ts";
+import { NO_ROOM, type UpdateResult } from "../state/sessions.ts";
+import { updateBytes } from "../state/sizes.ts";
+import { revisionOf, type Step } from "../state/steps.ts";
 import { Administration } from "./administration.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond } from "./replies.ts";

@@ -2,7 +2,7 @@ import { EventQueue } from "./world/event_queue.ts";
 import { findMaster } from "./faults/targeted_faults.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
 import type { SimClient } from "./world/client.ts";
-import type { Member } from "../node/membership/members.ts";
+import type { Member } from "../state/members.ts";
 import type { Datagram } from "./world/datagram.ts";
 import type { WorldEvent } from "./world/events.ts";
 import type { Host } from "./world/host.ts";

@@ -1,5 +1,5 @@
 // The options and results of a simulation.
-import type { StateMachine } from "../node/state/state_machine.ts";
+import type { StateMachine } from "../state/state_machine.ts";
 import type { Violation } from "./world/events.ts";
 import type { ExtraFault } from "./faults/extra_faults.ts";
 import type { Host, NodeClass } from "./world/host.ts";

@@ -1,11 +1,11 @@
 // Migrates state files of format 1 (commit 8854041). They are directly in the state directory, because clusters had no names.
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import type { Entry, SessionTag } from "../node/entry.ts";
-import { Members } from "../node/membership/members.ts";
+import type { Entry, SessionTag } from "../state/entry.ts";
+import { Members } from "../state/members.ts";
 import { encodeState, type NodeState, type Owner } from "../node/node_state.ts";
-import type { SessionState } from "../node/state/sessions.ts";
-import type { NamedValue } from "../node/state/values.ts";
+import type { SessionState } from "../state/sessions.ts";
+import type { NamedValue } from "../state/values.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import { exists, type Machine, makeDirectory, step, syncDirectory } from "./atomic_file.ts";
 import { dirname, join } from "../platform/paths.ts";

@@ -2,7 +2,7 @@
 import { instanceAfter, instanceAfterRecovery, MAX_SKIP_TO } from "../node/instance_skip.ts";
 import { randomId } from "../node/membership/identity.ts";
 import type { NodeState } from "../node/node_state.ts";
-import { rulesOf } from "../node/versions/rules.ts";
+import { rulesOf } from "../state/rules.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import { exists, type Machine, step, syncDirectory, writeAtomically } from "./atomic_file.ts";
 import { dirname } from "../platform/paths.ts";

@@ -1,5 +1,5 @@
 import type { PaxosMessage } from "../paxos/messages.ts";
-import type { Entry } from "../node/entry.ts";
+import type { Entry } from "../state/entry.ts";
 import type { Chain } from "../node/chain.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "../node/messages.ts";
 import type { Constructor } from "./constructor.ts";

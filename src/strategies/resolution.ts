@@ -1,6 +1,6 @@
 import type { AcceptMessage, PaxosMessage } from "../paxos/messages.ts";
 import { sameProposalId } from "../paxos/proposal_id.ts";
-import type { Entry } from "../node/entry.ts";
+import type { Entry } from "../state/entry.ts";
 import type { Chain } from "../node/chain.ts";
 import type { Constructor } from "./constructor.ts";
 

@@ -3,8 +3,8 @@ import { PaxosInstance } from "../paxos/instance.ts";
 import type { PrepareMessage } from "../paxos/messages.ts";
 import { compareProposalIds, type ProposalId } from "../paxos/proposal_id.ts";
 import { Proposer, type ProposerState } from "../paxos/proposer.ts";
-import type { Entry } from "../node/entry.ts";
-import type { MemberList } from "../node/membership/members.ts";
+import type { Entry } from "../state/entry.ts";
+import type { MemberList } from "../state/members.ts";
 import type { Chain } from "../node/chain.ts";
 import type { Constructor } from "./constructor.ts";
 

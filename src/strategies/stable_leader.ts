@@ -1,7 +1,7 @@
 import type { AcceptMessage } from "../paxos/messages.ts";
 import { compareProposalIds } from "../paxos/proposal_id.ts";
 import type { Chain } from "../node/chain.ts";
-import type { Entry, Update } from "../node/entry.ts";
+import type { Entry, Update } from "../state/entry.ts";
 import { reasonToDrop } from "../node/inbound.ts";
 import type { PeerMessage, SnapshotMessage } from "../node/messages.ts";
 import type { Constructor } from "./constructor.ts";

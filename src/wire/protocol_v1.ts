@@ -1,6 +1,6 @@
 // Responses for protocol version 1 clients, which reject unknown keys and cannot use TCP.
 import { type ClientResponse, OPEN_ID } from "../node/requests.ts";
-import { excerptOf } from "../node/state/limits.ts";
+import { excerptOf } from "../state/limits.ts";
 
 /** The response keys added after protocol version 1, by result type. */
 const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {

@@ -1,6 +1,6 @@
 // Schemas of transactions and of the records of the built-in store.
-import { keyError, MAX_LEASE_MS, MAX_PREFIX_DELETIONS } from "../node/state/limits.ts";
-import type { Step } from "../node/state/steps.ts";
+import { keyError, MAX_LEASE_MS, MAX_PREFIX_DELETIONS } from "../state/limits.ts";
+import type { Step } from "../state/steps.ts";
 import { listOf, oneOf, record, type Shape, text, tuple, typed, type UnknownKeys, variant, whole } from "./shapes.ts";
 
 const flag = typed("boolean");

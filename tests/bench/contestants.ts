@@ -1,7 +1,7 @@
 // paxos and etcd behind one interface. Each has three nodes on loopback, and its clients share one connection per node.
 import { addressAt } from "../../src/cli/bench/baseline_node.ts";
 import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
-import type { Update } from "../../src/node/entry.ts";
+import type { Update } from "../../src/state/entry.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { call, EtcdConnection, field } from "./etcd_connection.ts";

@@ -1,7 +1,7 @@
 // What a commit and a catch-up cost one node as the store grows, with the size limit lifted. It uses a real disk, but no network.
 import { PlainNode } from "../../src/mod.ts";
 import { DEFAULT_SETTINGS } from "../../src/node/ports.ts";
-import { NEWEST_VERSION, rulesOf } from "../../src/node/versions/rules.ts";
+import { NEWEST_VERSION, rulesOf } from "../../src/state/rules.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { StateStore } from "../../src/storage/state_store.ts";
 import { decodeDatagram, encodePeerMessage } from "../../src/wire/datagram.ts";

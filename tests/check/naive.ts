@@ -1,6 +1,6 @@
 // An independent reference search. It replays every path from the start in the simulator, without caching.
 import type { Model } from "../../src/check/model.ts";
-import type { Entry } from "../../src/node/entry.ts";
+import type { Entry } from "../../src/state/entry.ts";
 import type { PaxosInstance } from "../../src/paxos/instance.ts";
 import { Replay } from "../../src/sim/shrink/replay.ts";
 import type { Act, Letter } from "../../src/sim/shrink/schedule.ts";

@@ -1,6 +1,6 @@
 import { legacyCauseOf } from "../../src/client/legacy_causes.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
-import type { Command } from "../../src/node/state/state_machine.ts";
+import type { Command } from "../../src/state/state_machine.ts";
 import { decodeDatagram, encodeResponses } from "../../src/wire/datagram.ts";
 import { shortAnswer } from "../../src/wire/large_answers.ts";
 import { assert, assertEquals } from "../assert.ts";

@@ -8,7 +8,7 @@ import type { Outside } from "../../src/node/ports.ts";
 import { CHECKSUM_INSTANCES } from "../../src/node/peers/state_checksums.ts";
 import { Host, type HostOptions } from "../../src/sim/world/host.ts";
 import { Search } from "../../src/sim/search.ts";
-import type { StateMachine } from "../../src/node/state/state_machine.ts";
+import type { StateMachine } from "../../src/state/state_machine.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";

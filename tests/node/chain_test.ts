@@ -2,7 +2,7 @@
 import { Proposer } from "../../src/paxos/proposer.ts";
 import type { PromiseMessage } from "../../src/paxos/messages.ts";
 import { Chain } from "../../src/node/chain.ts";
-import type { Entry } from "../../src/node/entry.ts";
+import type { Entry } from "../../src/state/entry.ts";
 import { DEFAULT_SETTINGS } from "../../src/node/ports.ts";
 import { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import { MasterNode } from "../../src/mod.ts";

@@ -1,10 +1,10 @@
 import { MasterNode, PlainNode } from "../../src/mod.ts";
-import type { Update } from "../../src/node/entry.ts";
-import { IDLE_TIMEOUT_MS, OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/state/idle_sessions.ts";
-import { jsonBytes, MAX_ACTIVE_SESSIONS, MAX_SESSIONS, MAX_STATE_BYTES } from "../../src/node/state/limits.ts";
-import { NEWEST_VERSION, rulesOf } from "../../src/node/versions/rules.ts";
-import { Sessions, type SessionsState } from "../../src/node/state/sessions.ts";
-import { Values } from "../../src/node/state/values.ts";
+import type { Update } from "../../src/state/entry.ts";
+import { IDLE_TIMEOUT_MS, OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/idle_sessions.ts";
+import { jsonBytes, MAX_ACTIVE_SESSIONS, MAX_SESSIONS, MAX_STATE_BYTES } from "../../src/state/limits.ts";
+import { NEWEST_VERSION, rulesOf } from "../../src/state/rules.ts";
+import { Sessions, type SessionsState } from "../../src/state/sessions.ts";
+import { Values } from "../../src/state/values.ts";
 import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";

@@ -1,13 +1,13 @@
 // Batching of updates into entries, and the size limits.
-import { ChainState } from "../../src/node/state/chain_state.ts";
-import type { Update } from "../../src/node/entry.ts";
-import { jsonBytes, MAX_COMMAND_BYTES, MAX_DATAGRAM_BYTES, tooLarge } from "../../src/node/state/limits.ts";
-import { Members, NO_SEAT } from "../../src/node/membership/members.ts";
+import { ChainState } from "../../src/state/chain_state.ts";
+import type { Update } from "../../src/state/entry.ts";
+import { jsonBytes, MAX_COMMAND_BYTES, MAX_DATAGRAM_BYTES, tooLarge } from "../../src/state/limits.ts";
+import { Members, NO_SEAT } from "../../src/state/members.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
 import { MAX_PROPOSALS, PendingUpdates, type Proposal } from "../../src/node/pending_updates.ts";
-import { Sessions } from "../../src/node/state/sessions.ts";
-import { POSITIONS } from "../../src/node/state/steps.ts";
-import { Values } from "../../src/node/state/values.ts";
+import { Sessions } from "../../src/state/sessions.ts";
+import { POSITIONS } from "../../src/state/steps.ts";
+import { Values } from "../../src/state/values.ts";
 import { encodePeerMessage } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 

@@ -5,7 +5,7 @@ import { NodeList } from "../../src/client/node_list.ts";
 import { CopyDetector } from "../../src/node/membership/copy_detector.ts";
 import { Identity } from "../../src/node/membership/identity.ts";
 import { MemberChanges } from "../../src/node/membership/member_changes.ts";
-import type { MemberChange } from "../../src/node/membership/members.ts";
+import type { MemberChange } from "../../src/state/members.ts";
 import { RollbackDetector } from "../../src/node/membership/rollback_detector.ts";
 import type { Hello } from "../../src/node/messages.ts";
 import { Lease } from "../../src/strategies/lease/lease.ts";

@@ -4,29 +4,32 @@ import { importsOf, type Token, tokensOf } from "../support/source.ts";
 /** File contents by path from the repository root. */
 export type Files = ReadonlyMap<string, string>;
 
-const CONSENSUS = ["paxos", "node", "service", "strategies", "mod.ts", "wire"];
+/** The node and the layers whose types appear in its interface. */
+const NODE = ["state", "node"];
+const CONSENSUS = ["paxos", ...NODE, "service", "strategies", "mod.ts", "wire"];
 /** The layers that use the operating system and that servers and clients share. */
 const SYSTEM = ["platform", "net", "security", "config"];
 
 /** What each layer may import besides itself. */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   paxos: [],
-  node: ["paxos"],
-  service: ["paxos", "node"],
-  strategies: ["paxos", "node"],
-  "deprecated.ts": ["node"],
-  "mod.ts": ["paxos", "node", "service", "strategies", "deprecated.ts"],
-  wire: ["paxos", "node"],
-  machine: ["node"],
-  platform: ["node"],
+  state: [],
+  node: ["paxos", "state"],
+  service: ["paxos", ...NODE],
+  strategies: ["paxos", ...NODE],
+  "deprecated.ts": NODE,
+  "mod.ts": ["paxos", ...NODE, "service", "strategies", "deprecated.ts"],
+  wire: ["paxos", ...NODE],
+  machine: NODE,
+  platform: NODE,
   net: ["platform"],
-  security: ["node", "wire", "platform"],
-  config: ["node", "platform", "net"],
-  storage: ["paxos", "node", "platform"],
+  security: [...NODE, "wire", "platform"],
+  config: [...NODE, "platform", "net"],
+  storage: ["paxos", ...NODE, "platform"],
   server: [...CONSENSUS, ...SYSTEM, "storage", "version.ts"],
-  client: ["paxos", "node", "wire", "machine", "deprecated.ts", ...SYSTEM],
+  client: ["paxos", ...NODE, "wire", "machine", "deprecated.ts", ...SYSTEM],
   http: [...CONSENSUS, ...SYSTEM, "server", "client", "version.ts"],
-  consul: ["node", "wire", "client", "http"],
+  consul: [...NODE, "wire", "client", "http"],
   sim: [...CONSENSUS, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
   check: [...CONSENSUS, "machine", "sim"],
@@ -54,6 +57,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
 /** The deterministic layers: no I/O, clock, randomness or await. */
 export const PURE: readonly string[] = [
   "paxos",
+  "state",
   "node",
   "service",
   "strategies",

@@ -1,5 +1,5 @@
 // Captures all of a cluster's traffic to check what an eavesdropper can read.
-import type { Applied, Command, StateMachine } from "../../src/node/state/state_machine.ts";
+import type { Applied, Command, StateMachine } from "../../src/state/state_machine.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { platform } from "../../src/platform/platform.ts";
 import { newSecret } from "../../src/security/secret.ts";

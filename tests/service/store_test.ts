@@ -1,13 +1,13 @@
 // Transactions, lists and key leases, through the requests of a virtual cluster.
 import { Random } from "../../src/machine/random.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
-import type { Update } from "../../src/node/entry.ts";
+import type { Update } from "../../src/state/entry.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
-import { MAX_STATE_BYTES } from "../../src/node/state/limits.ts";
-import { storedBytes } from "../../src/node/state/sizes.ts";
-import { keyValueOf, type Step } from "../../src/node/state/steps.ts";
-import type { Applied, Command } from "../../src/node/state/state_machine.ts";
-import { Values } from "../../src/node/state/values.ts";
+import { MAX_STATE_BYTES } from "../../src/state/limits.ts";
+import { storedBytes } from "../../src/state/sizes.ts";
+import { keyValueOf, type Step } from "../../src/state/steps.ts";
+import type { Applied, Command } from "../../src/state/state_machine.ts";
+import { Values } from "../../src/state/values.ts";
 import { decodeDatagram } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { Mutator } from "../fuzz/mutation.ts";

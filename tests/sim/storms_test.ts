@@ -1,6 +1,6 @@
 // A small sample of each kind of storm. tests/long runs more.
 import { FollowingNode, MasterNode, PlainNode } from "../../src/mod.ts";
-import type { Entry } from "../../src/node/entry.ts";
+import type { Entry } from "../../src/state/entry.ts";
 import { PLAIN, type Slip, WITH_CHURN, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
 import { findBug } from "../../src/sim/bugs/index.ts";
 import { mixed } from "../../src/sim/bugs/modes.ts";

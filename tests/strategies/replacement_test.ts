@@ -13,7 +13,7 @@ import {
   SingleRoundTrip,
   Synchronization,
 } from "../../src/mod.ts";
-import { NEWEST_VERSION } from "../../src/node/versions/rules.ts";
+import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { formatResult } from "../support/story.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";

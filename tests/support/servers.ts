@@ -1,7 +1,7 @@
 // Runs nodes in the test process on real sockets and files, so that tests can observe events and inject disk faults.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
-import type { StateMachine } from "../../src/node/state/state_machine.ts";
+import type { StateMachine } from "../../src/state/state_machine.ts";
 import type { Machine } from "../../src/storage/atomic_file.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import type { NodeEvent } from "../../src/server/log.ts";

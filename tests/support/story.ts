@@ -1,6 +1,6 @@
 // Formats cluster events as one-line strings for traces and golden tests.
 import { formatProposalId, type ProposalId } from "../../src/paxos/proposal_id.ts";
-import { describeEntry, type Entry } from "../../src/node/entry.ts";
+import { describeEntry, type Entry } from "../../src/state/entry.ts";
 import type { PeerMessage, Place } from "../../src/node/messages.ts";
 import type { NodeState } from "../../src/node/node_state.ts";
 import type { Announcement } from "../../src/node/ports.ts";

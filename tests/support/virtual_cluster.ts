@@ -1,11 +1,11 @@
 // A deterministic cluster for scenario tests, with a virtual clock and a scriptable network and disks. Datagrams and
 // saves pass through the real codecs.
 import { EffectLoop } from "../../src/node/effect_loop.ts";
-import type { Entry, Update } from "../../src/node/entry.ts";
+import type { Entry, Update } from "../../src/state/entry.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
 import { decodeState, encodeState } from "../../src/node/node_state.ts";
 import { type Announcement, DEFAULT_SETTINGS, type NodeOptions, type Settings } from "../../src/node/ports.ts";
-import { NEWEST_VERSION } from "../../src/node/versions/rules.ts";
+import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
 import { PlainNode } from "../../src/mod.ts";

@@ -1,10 +1,10 @@
 // Checks agreement and exactly-once application from the nodes' logs and the clients' outcomes.
-import { ChainState } from "../../src/node/state/chain_state.ts";
-import type { Entry } from "../../src/node/entry.ts";
-import { Members } from "../../src/node/membership/members.ts";
+import { ChainState } from "../../src/state/chain_state.ts";
+import type { Entry } from "../../src/state/entry.ts";
+import { Members } from "../../src/state/members.ts";
 import type { NodeState } from "../../src/node/node_state.ts";
-import { Sessions } from "../../src/node/state/sessions.ts";
-import { Values } from "../../src/node/state/values.ts";
+import { Sessions } from "../../src/state/sessions.ts";
+import { Values } from "../../src/state/values.ts";
 import type { OperationOutcome } from "../../src/sim/checkers/history.ts";
 
 /** Replays the logged chain through the nodes' own state classes. Assumes that all proposed values are distinct. */

@@ -8,7 +8,7 @@
  */
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
-import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/state/idle_sessions.ts";
+import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/idle_sessions.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
 import { residentMiB } from "../fuzz/live_node.ts";
 import { Cluster } from "../support/cluster.ts";

@@ -12,7 +12,7 @@
  */
 import { toFileUrl } from "@std/path";
 import { PaxosClient } from "../../src/client/client.ts";
-import { NEWEST_VERSION } from "../../src/node/versions/rules.ts";
+import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Cluster } from "../support/cluster.ts";
 import { SteadyLoad } from "./steady_load.ts";

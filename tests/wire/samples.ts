@@ -1,5 +1,5 @@
 // A sample of each message, request and response. The mapped types enforce that none is missing.
-import type { Entry, Update } from "../../src/node/entry.ts";
+import type { Entry, Update } from "../../src/state/entry.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
 import { id } from "../paxos/ids.ts";

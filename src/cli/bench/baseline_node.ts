@@ -1,11 +1,11 @@
 // The benchmark's baseline: minimal replication with a fixed leader, two followers and one disk write per batch. It has
 // no elections or catch-up. Each level adds one guarantee, using the real node's code.
-import type { Update } from "../../node/entry.ts";
+import type { Update } from "../../state/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { ClientRequest, ClientResponse, ProposeRequest } from "../../node/requests.ts";
-import { NEWEST_VERSION, rulesOf } from "../../node/versions/rules.ts";
-import { Sessions } from "../../node/state/sessions.ts";
-import { Values } from "../../node/state/values.ts";
+import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
+import { Sessions } from "../../state/sessions.ts";
+import { Values } from "../../state/values.ts";
 import { type DatagramSocket, receiveAll } from "../../net/datagram_socket.ts";
 import { StateStore } from "../../storage/state_store.ts";
 import { decodeDatagram, encodePeerMessage, encodeResponses } from "../../wire/datagram.ts";

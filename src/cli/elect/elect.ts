@@ -1,6 +1,6 @@
 import { TTL_MS } from "../../client/leases/election.ts";
 import { type ValueCalls, withinOneCluster } from "../../client/same_cluster.ts";
-import { excerptOf, jsonBytes, keyError, tooLarge } from "../../node/state/limits.ts";
+import { excerptOf, jsonBytes, keyError, tooLarge } from "../../state/limits.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { duration } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";

@@ -1,6 +1,6 @@
 // The options and output that the `kv` commands have in common.
 import type { KvEntry } from "../../client/client.ts";
-import { keyError } from "../../node/state/limits.ts";
+import { keyError } from "../../state/limits.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { TIMEOUT } from "../shared/cluster.ts";
 import { CONFIG } from "../shared/command.ts";

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KeyConditions, KvWriteOutcome, PaxosClient, Step } from "../../client/client.ts";
 import { parseJson } from "../../config/json_document.ts";
-import { MAX_COMMAND_BYTES, MAX_LEASE_MS } from "../../node/state/limits.ts";
+import { MAX_COMMAND_BYTES, MAX_LEASE_MS } from "../../state/limits.ts";
 import { ConfigurationError, UsageError } from "../../platform/errors.ts";
 import { steps as stepsShape } from "../../wire/store_shapes.ts";
 import { duration, type Given, integerInRange } from "../shared/arguments.ts";

@@ -1,4 +1,4 @@
-import type { Entry } from "../../node/entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { Message, NodeEvent } from "../../server/log.ts";
 
 /** Drops that are normal while nodes start or a master changes. The sender retries. */

@@ -1,5 +1,5 @@
 // The output of `paxos serve`: one line per event, as text or JSON.
-import { describeEntry } from "../../node/entry.ts";
+import { describeEntry } from "../../state/entry.ts";
 import type { LeaseEvent } from "../../node/ports.ts";
 import type { Message, NodeEvent, NodeLog } from "../../server/log.ts";
 import { eventFields, logLine } from "../../http/event_json.ts";

@@ -1,7 +1,7 @@
 // Handles `--node FILE.ts` and `--master`.
 import { defineMachine } from "../../machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../mod.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { StateMachine } from "../../state/state_machine.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import type { Composition } from "../../server/server.ts";
 

@@ -1,7 +1,7 @@
 // Asks nodes for their status, and compares the answers.
 import type { AuthFailure, PaxosClient, StatusResult } from "../../client/client.ts";
 import { REACH_MS } from "../../service/health.ts";
-import type { Member } from "../../node/membership/members.ts";
+import type { Member } from "../../state/members.ts";
 import type { VersionReport } from "../../node/requests.ts";
 
 /** The status of a node; `null` if it does not answer. */

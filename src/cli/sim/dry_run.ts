@@ -1,9 +1,9 @@
 // Dry-runs a state machine without a cluster: two replicas apply the same commands and must not diverge.
 import { formatCommand } from "../../machine/calls.ts";
 import { Random } from "../../machine/random.ts";
-import { MachineRunner } from "../../node/state/machine_runner.ts";
-import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/versions/rules.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import { MachineRunner } from "../../state/machine_runner.ts";
+import { NEWEST_VERSION, type Rules, rulesOf } from "../../state/rules.ts";
+import type { StateMachine } from "../../state/state_machine.ts";
 import { withStubbedGlobals } from "./stubbed_globals.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 

@@ -1,4 +1,4 @@
-import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { StateMachine } from "../../state/state_machine.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { definitionOf } from "./machine_definition.ts";

@@ -1,5 +1,5 @@
 // Converts values between bytes and their stored form: UTF-8 stays text, and anything else is base64.
-import { keyValueOf, type Row } from "../../node/state/steps.ts";
+import { keyValueOf, type Row } from "../../state/steps.ts";
 import type { KvEntry } from "./types.ts";
 
 const encoder = new TextEncoder();

@@ -1,5 +1,5 @@
 import type { ClientResponse } from "../../node/requests.ts";
-import type { KeyLeaseOptions, Step } from "../../node/state/steps.ts";
+import type { KeyLeaseOptions, Step } from "../../state/steps.ts";
 import { platform } from "../../platform/platform.ts";
 import { nodeTimeoutMs, refusedRead } from "../answers.ts";
 import type { Question } from "../exchange.ts";

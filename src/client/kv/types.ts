@@ -1,5 +1,5 @@
 // The arguments and results of `client.kv`.
-import type { KeyConditions, KeyLease, KeyValue, SetStep, Step } from "../../node/state/steps.ts";
+import type { KeyConditions, KeyLease, KeyValue, SetStep, Step } from "../../state/steps.ts";
 import type { CallOptions } from "../options.ts";
 import type { GetOutcome, ProposeOutcome } from "../outcomes.ts";
 

@@ -1,5 +1,5 @@
 // The messages in flight, with their contents.
-import type { Entry } from "../../node/entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
 import type { TrueChain } from "../../sim/checkers/true_chain.ts";

@@ -1,7 +1,7 @@
 // Derives the displayed state of a node from its simulated host.
-import type { Entry } from "../../node/entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { NodeState } from "../../node/node_state.ts";
-import type { NamedValue } from "../../node/state/values.ts";
+import type { NamedValue } from "../../state/values.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
 import type { Host } from "../../sim/world/host.ts";
 import { leaseOf } from "../../sim/faults/targeted_faults.ts";

@@ -5,7 +5,7 @@ import type { Letter, Schedule } from "../../sim/shrink/schedule.ts";
 import type { Scheduler } from "../../sim/world/scheduler.ts";
 import { World } from "../../sim/world/world.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
-import { describeEntry } from "../../node/entry.ts";
+import { describeEntry } from "../../state/entry.ts";
 import { Flights } from "./flights.ts";
 import { drinkOf, valueOf, viewOf } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView, RunAct, RunEvent, Tally } from "./moment.ts";

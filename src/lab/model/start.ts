@@ -1,7 +1,7 @@
 // The initial state of a run: the nodes, the missing rule, and who delivers the messages.
 import { planOf } from "../../check/gallery.ts";
 import { modelOf } from "../../check/model.ts";
-import { MAX_SESSIONS } from "../../node/state/limits.ts";
+import { MAX_SESSIONS } from "../../state/limits.ts";
 import { QuorumCheck } from "../../node/peers/quorum_check.ts";
 import { FollowingNode, MasterNode, PlainNode, ReplicatedValue, Resolution, SingleRoundTrip } from "../../mod.ts";
 import type { Chain } from "../../node/chain.ts";

@@ -1,6 +1,6 @@
 // How a member handles another node's request for a seat.
 import type { Applicant, JoinMessage } from "../messages.ts";
-import { NO_SEAT, OPEN_SEAT } from "./members.ts";
+import { NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
 import type { VoterNode } from "./voter_node.ts";
 
 /** Returns the sender as an applicant if it wants a seat, supports the chain's versions and belongs to this cluster. */

@@ -1,5 +1,5 @@
 import type { Heartbeats } from "../peers/heartbeats.ts";
-import { type MemberList, NO_SEAT, OPEN_SEAT } from "./members.ts";
+import { type MemberList, NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
 import type { PeerMessage, SnapshotMessage } from "../messages.ts";
 import type { NodeState } from "../node_state.ts";
 import type { NodeView } from "../node_view.ts";

@@ -2,7 +2,7 @@ import type { Diagnostic } from "../diagnostic.ts";
 import type { Hello } from "../messages.ts";
 import type { NodeState } from "../node_state.ts";
 import type { NodeView } from "../node_view.ts";
-import { rulesOf } from "../versions/rules.ts";
+import { rulesOf } from "../../state/rules.ts";
 
 /** How long a process counts as running after its last heartbeat, in units of `syncIntervalMs`. Heartbeats are more frequent. */
 const RUNNING_INTERVALS = 4;

@@ -1,10 +1,10 @@
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
-import type { Entry } from "../entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { Hello, PeerMessage } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
 import type { ClientAddress, Env } from "../ports.ts";
 import type { ClientRequest } from "../requests.ts";
-import { rulesOf } from "../versions/rules.ts";
+import { rulesOf } from "../../state/rules.ts";
 
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
 const MAX_FOREIGN = 16;

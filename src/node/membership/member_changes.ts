@@ -1,8 +1,8 @@
-import type { Entry } from "../entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { NodeView } from "../node_view.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Poll, Polls } from "../peers/polls.ts";
-import type { MemberChange } from "./members.ts";
+import type { MemberChange } from "../../state/members.ts";
 
 /** The parts of a node that `MemberChanges` uses. */
 export interface ChangingNode extends NodeView {

@@ -4,7 +4,7 @@ import type { JoinMessage, SnapshotMessage } from "../messages.ts";
 import type { NodeState } from "../node_state.ts";
 import { forwardJoin, proposeAdmission, screenApplicant } from "./admission.ts";
 import { randomId } from "./identity.ts";
-import { OPEN_SEAT } from "./members.ts";
+import { OPEN_SEAT } from "../../state/members.ts";
 import { Retirement } from "./retirement.ts";
 import type { VoterNode } from "./voter_node.ts";
 

@@ -2,8 +2,8 @@ import type { Hello, StateChecksum } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
 import { RoundTrips } from "./round_trips.ts";
 import { MAX_PAUSE_INTERVALS } from "../versions/protocol_v1.ts";
-import { NEWEST_VERSION, rulesOf } from "../versions/rules.ts";
-import { USUAL_MACHINE } from "../state/state_machine.ts";
+import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
+import { USUAL_MACHINE } from "../../state/state_machine.ts";
 
 /** Heartbeat interval for a responsive peer, in units of `syncIntervalMs`. */
 const REPEAT_INTERVALS = 2;

@@ -1,6 +1,6 @@
 import type { Hello, StateChecksum } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
-import { rulesOf } from "../versions/rules.ts";
+import { rulesOf } from "../../state/rules.ts";
 import type { Diagnostic } from "../diagnostic.ts";
 
 /** How many instances lie between two checksums. */

@@ -1,11 +1,11 @@
-import type { Snapshot } from "../state/chain_state.ts";
-import type { Entry } from "../entry.ts";
+import type { Snapshot } from "../../state/chain_state.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { PeerMessage } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
 import type { StatusResult } from "../requests.ts";
-import { rulesOf } from "./rules.ts";
-import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } from "../state/state_machine.ts";
+import { rulesOf } from "../../state/rules.ts";
+import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } from "../../state/state_machine.ts";
 import type { Diagnostic } from "../diagnostic.ts";
 
 /** The parts of a node that `MachineVersions` uses. */

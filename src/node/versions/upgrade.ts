@@ -1,10 +1,10 @@
-import type { Entry } from "../entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
-import type { MemberChange } from "../membership/members.ts";
+import type { MemberChange } from "../../state/members.ts";
 import type { PeerMessage } from "../messages.ts";
 import type { NodeView } from "../node_view.ts";
 import type { VersionReport } from "../requests.ts";
-import { NEWEST_VERSION } from "./rules.ts";
+import { NEWEST_VERSION } from "../../state/rules.ts";
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
 
 /** The parts of a node that `Upgrade` uses. */

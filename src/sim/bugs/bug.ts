@@ -1,4 +1,4 @@
-import type { Entry } from "../../node/entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
 import type { Acceptor, AcceptorState } from "../../paxos/acceptor.ts";

@@ -1,5 +1,5 @@
 // Planted bugs in proposing and in advancing to the next instance.
-import type { Entry } from "../../node/entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import { type Decision, Decisions } from "../../node/decisions.ts";
 import type { PeerMessage, SnapshotMessage } from "../../node/messages.ts";
 import { PendingUpdates } from "../../node/pending_updates.ts";

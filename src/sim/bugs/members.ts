@@ -1,6 +1,6 @@
 // Planted bugs in bootstrap, membership changes and recovery from disk loss.
 import { Bootstrap } from "../../node/membership/bootstrap.ts";
-import { OPEN_SEAT } from "../../node/membership/members.ts";
+import { OPEN_SEAT } from "../../state/members.ts";
 import type { Hello, JoinMessage } from "../../node/messages.ts";
 import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
 import { Voter } from "../../node/membership/voter.ts";

@@ -1,6 +1,6 @@
 // Planted bugs that only an operator's actions reveal.
 import { MasterNode, PlainNode } from "../../mod.ts";
-import type { Entry } from "../../node/entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { Subject } from "../subject.ts";
 import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 import { UnpolledChanges } from "./skip_admission_checks.ts";

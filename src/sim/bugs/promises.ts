@@ -1,5 +1,5 @@
 // Planted bugs: what acceptors promise, and for how long.
-import type { Entry } from "../../node/entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { ChainMessage, PeerMessage } from "../../node/messages.ts";
 import { PlainNode } from "../../mod.ts";
 import { Acceptor, type AcceptorState } from "../../paxos/acceptor.ts";

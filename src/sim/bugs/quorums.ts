@@ -1,5 +1,5 @@
 // Planted bugs in counting votes and selecting the value to propose.
-import type { Entry } from "../../node/entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { ChainMessage } from "../../node/messages.ts";
 import type { AcceptorState } from "../../paxos/acceptor.ts";
 import { PaxosInstance } from "../../paxos/instance.ts";

@@ -1,13 +1,13 @@
 // Planted bugs in deduplicating updates and reporting their outcomes.
-import { ChainState } from "../../node/state/chain_state.ts";
-import type { Update } from "../../node/entry.ts";
-import { Members } from "../../node/membership/members.ts";
+import { ChainState } from "../../state/chain_state.ts";
+import type { Update } from "../../state/entry.ts";
+import { Members } from "../../state/members.ts";
 import type { SnapshotMessage } from "../../node/messages.ts";
 import type { Asker } from "../../node/pending_updates.ts";
 import type { ProposedResult, ProposeRequest } from "../../node/requests.ts";
-import { Sessions, type SessionState, type UpdateResult } from "../../node/state/sessions.ts";
-import type { Command } from "../../node/state/state_machine.ts";
-import { Values } from "../../node/state/values.ts";
+import { Sessions, type SessionState, type UpdateResult } from "../../state/sessions.ts";
+import type { Command } from "../../state/state_machine.ts";
+import { Values } from "../../state/values.ts";
 import { PlainNode } from "../../mod.ts";
 import { Clients } from "../../service/clients.ts";
 import { respond } from "../../service/replies.ts";

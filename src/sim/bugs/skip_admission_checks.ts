@@ -1,7 +1,7 @@
 import type { Chain } from "../../node/chain.ts";
 import { Bootstrap } from "../../node/membership/bootstrap.ts";
 import { MemberChanges } from "../../node/membership/member_changes.ts";
-import type { MemberChange } from "../../node/membership/members.ts";
+import type { MemberChange } from "../../state/members.ts";
 import { Upgrade } from "../../node/versions/upgrade.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
 

@@ -1,13 +1,13 @@
 // Planted bugs in transactions and key leases. They tolerate "chain", because a real one would be in the reference chain too.
 import { MasterNode, PlainNode } from "../../mod.ts";
-import type { Entry } from "../../node/entry.ts";
-import { Members } from "../../node/membership/members.ts";
-import { ChainState } from "../../node/state/chain_state.ts";
-import { Sessions, type UpdateResult } from "../../node/state/sessions.ts";
-import { revisionAt } from "../../node/state/steps.ts";
-import type { StoredLease } from "../../node/state/store.ts";
-import { applyExpiry } from "../../node/state/transactions.ts";
-import { storeOf, Values } from "../../node/state/values.ts";
+import type { Entry } from "../../state/entry.ts";
+import { Members } from "../../state/members.ts";
+import { ChainState } from "../../state/chain_state.ts";
+import { Sessions, type UpdateResult } from "../../state/sessions.ts";
+import { revisionAt } from "../../state/steps.ts";
+import type { StoredLease } from "../../state/store.ts";
+import { applyExpiry } from "../../state/transactions.ts";
+import { storeOf, Values } from "../../state/values.ts";
 import { LeaseExpiry } from "../../service/lease_expiry.ts";
 import type { Subject } from "../subject.ts";
 import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";

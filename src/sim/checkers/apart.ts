@@ -1,4 +1,4 @@
-import type { MemberList } from "../../node/membership/members.ts";
+import type { MemberList } from "../../state/members.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";

@@ -1,4 +1,4 @@
-import type { Snapshot } from "../../node/state/chain_state.ts";
+import type { Snapshot } from "../../state/chain_state.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";

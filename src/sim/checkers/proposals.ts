@@ -1,5 +1,5 @@
 import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
-import type { Entry } from "../../node/entry.ts";
+import type { Entry } from "../../state/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Violation } from "../world/events.ts";

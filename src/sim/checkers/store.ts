@@ -1,8 +1,8 @@
-import { describeEntry } from "../../node/entry.ts";
+import { describeEntry } from "../../state/entry.ts";
 import type { Effect } from "../../node/ports.ts";
 import type { ClientRequest, ClientResponse } from "../../node/requests.ts";
-import { POSITIONS, revisionAt } from "../../node/state/steps.ts";
-import { rulesOf } from "../../node/versions/rules.ts";
+import { POSITIONS, revisionAt } from "../../state/steps.ts";
+import { rulesOf } from "../../state/rules.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "./store_model.ts";

@@ -1,5 +1,5 @@
-import type { ChainState, Snapshot } from "../../node/state/chain_state.ts";
-import type { Entry } from "../../node/entry.ts";
+import type { ChainState, Snapshot } from "../../state/chain_state.ts";
+import type { Entry } from "../../state/entry.ts";
 import { instanceAfter } from "../../node/instance_skip.ts";
 
 /** A decision, as seen by an observer of all acceptors. */

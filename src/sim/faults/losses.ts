@@ -1,5 +1,5 @@
 // Keeps disk losses, rollbacks and removals within the protocol's fault model.
-import type { Member } from "../../node/membership/members.ts";
+import type { Member } from "../../state/members.ts";
 import { decodeState, type NodeState } from "../../node/node_state.ts";
 import { isBehind } from "../../node/membership/rollback_detector.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";

@@ -1,10 +1,10 @@
 // Describes events, messages and nodes in words.
-import { describeSteps, type Entry } from "../../node/entry.ts";
+import { describeSteps, type Entry } from "../../state/entry.ts";
 import type { LeaseView, PeerMessage, Place } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { ClientRequest, ClientResult } from "../../node/requests.ts";
 import { formatCommand } from "../../machine/calls.ts";
-import type { NamedValue } from "../../node/state/values.ts";
+import type { NamedValue } from "../../state/values.ts";
 import { formatProposalId, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
 import { decodeDatagram } from "../../wire/datagram.ts";
 import type { ClientOperation } from "../checkers/history.ts";

@@ -1,6 +1,6 @@
 // Explains from a trace why an instance was decided as it was.
 import type { Decision } from "../../node/decisions.ts";
-import { describeEntry, type Entry } from "../../node/entry.ts";
+import { describeEntry, type Entry } from "../../state/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import { compareProposalIds, formatProposalId, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
 import { decodeDatagram } from "../../wire/datagram.ts";

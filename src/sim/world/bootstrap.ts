@@ -1,10 +1,10 @@
 // Lets a run skip bootstrap.
-import { Members } from "../../node/membership/members.ts";
+import { Members } from "../../state/members.ts";
 import type { NodeState } from "../../node/node_state.ts";
-import { rulesOf } from "../../node/versions/rules.ts";
-import { Sessions } from "../../node/state/sessions.ts";
-import type { StateMachine } from "../../node/state/state_machine.ts";
-import { Values } from "../../node/state/values.ts";
+import { rulesOf } from "../../state/rules.ts";
+import { Sessions } from "../../state/sessions.ts";
+import type { StateMachine } from "../../state/state_machine.ts";
+import { Values } from "../../state/values.ts";
 
 /** Returns each initial member's state after instance 0 has admitted them all and chosen the protocol version. */
 export function bootstrappedStates(

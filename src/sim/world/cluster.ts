@@ -1,9 +1,9 @@
 // The hosts of a simulated cluster.
-import { ChainState } from "../../node/state/chain_state.ts";
-import { Members } from "../../node/membership/members.ts";
-import { NEWEST_VERSION } from "../../node/versions/rules.ts";
-import { Sessions } from "../../node/state/sessions.ts";
-import { Values } from "../../node/state/values.ts";
+import { ChainState } from "../../state/chain_state.ts";
+import { Members } from "../../state/members.ts";
+import { NEWEST_VERSION } from "../../state/rules.ts";
+import { Sessions } from "../../state/sessions.ts";
+import { Values } from "../../state/values.ts";
 import { ApartChecker } from "../checkers/apart.ts";
 import { stepCheckers } from "../checkers/all.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";

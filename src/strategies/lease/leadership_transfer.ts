@@ -1,8 +1,8 @@
 import type { AcceptMessage } from "../../paxos/messages.ts";
 import type { Chain } from "../../node/chain.ts";
-import type { Entry, Holder } from "../../node/entry.ts";
+import type { Entry, Holder } from "../../state/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
-import { rulesOf } from "../../node/versions/rules.ts";
+import { rulesOf } from "../../state/rules.ts";
 import type { Constructor } from "../constructor.ts";
 import type { Leasing } from "./master_lease.ts";
 

@@ -1,5 +1,5 @@
 // What a node knows about the lease, measured by its own clock. The safety of the chain does not depend on it.
-import type { Holder } from "../../node/entry.ts";
+import type { Holder } from "../../state/entry.ts";
 import { LeaseGuard } from "../../node/lease_guard.ts";
 import type { LeaseView } from "../../node/messages.ts";
 

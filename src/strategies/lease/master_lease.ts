@@ -1,10 +1,10 @@
 import type { AcceptMessage } from "../../paxos/messages.ts";
 import { sameProposalId } from "../../paxos/proposal_id.ts";
-import type { Entry, Holder } from "../../node/entry.ts";
+import type { Entry, Holder } from "../../state/entry.ts";
 import type { SnapshotMessage } from "../../node/messages.ts";
 import type { LeaseEvent } from "../../node/ports.ts";
 import type { Chain } from "../../node/chain.ts";
-import { rulesOf } from "../../node/versions/rules.ts";
+import { rulesOf } from "../../state/rules.ts";
 import type { Constructor } from "../constructor.ts";
 import { DistinguishedLearner } from "../distinguished_learner.ts";
 import type { Lease } from "./lease.ts";

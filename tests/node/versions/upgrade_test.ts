@@ -1,4 +1,4 @@
-import { NEWEST_VERSION } from "../../../src/node/versions/rules.ts";
+import { NEWEST_VERSION } from "../../../src/state/rules.ts";
 import { bootstrappedStates } from "../../../src/sim/world/bootstrap.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";

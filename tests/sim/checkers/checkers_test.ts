@@ -1,12 +1,12 @@
 // Feeds each checker violating runs and similar valid ones.
-import { ChainState } from "../../../src/node/state/chain_state.ts";
-import type { Entry } from "../../../src/node/entry.ts";
-import { Members } from "../../../src/node/membership/members.ts";
+import { ChainState } from "../../../src/state/chain_state.ts";
+import type { Entry } from "../../../src/state/entry.ts";
+import { Members } from "../../../src/state/members.ts";
 import type { ChainMessage } from "../../../src/node/messages.ts";
 import type { NodeState } from "../../../src/node/node_state.ts";
 import type { Effect } from "../../../src/node/ports.ts";
-import { Sessions } from "../../../src/node/state/sessions.ts";
-import { Values } from "../../../src/node/state/values.ts";
+import { Sessions } from "../../../src/state/sessions.ts";
+import { Values } from "../../../src/state/values.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { AgreementChecker } from "../../../src/sim/checkers/agreement.ts";
 import { ChainChecker } from "../../../src/sim/checkers/chain.ts";

@@ -1,7 +1,7 @@
 import { compareProposalIds, formatProposalId } from "../../../src/paxos/proposal_id.ts";
 import { forcingPromise } from "../../../src/cli/explain/explanation.ts";
 import type { Decision } from "../../../src/node/decisions.ts";
-import type { Entry } from "../../../src/node/entry.ts";
+import type { Entry } from "../../../src/state/entry.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { explainTrace } from "../../../src/sim/report/explain.ts";
 import { Search } from "../../../src/sim/search.ts";

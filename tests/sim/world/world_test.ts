@@ -1,4 +1,4 @@
-import type { Command } from "../../../src/node/state/state_machine.ts";
+import type { Command } from "../../../src/state/state_machine.ts";
 import { formatProposalId } from "../../../src/paxos/proposal_id.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { LivenessPhase } from "../../../src/sim/liveness.ts";

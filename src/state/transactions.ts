@@ -1,6 +1,6 @@
 // Applies updates and expiry to the built-in store, from protocol version 3 on.
-import type { Draft } from "../draft.ts";
-import type { Entry, Update } from "../entry.ts";
+import type { Draft } from "./draft.ts";
+import type { Entry, Update } from "./entry.ts";
 import { LEASED_RESERVE_BYTES, MAX_LEASE_BYTES, stateTooLarge } from "./limits.ts";
 import { refusalOf } from "./machine_errors.ts";
 import type { Applied, Command } from "./state_machine.ts";

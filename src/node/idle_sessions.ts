@@ -1,6 +1,6 @@
-import type { Entry } from "../entry.ts";
-import type { NodeView } from "../node_view.ts";
-import type { PendingUpdates } from "../pending_updates.ts";
+import type { Entry } from "../state/entry.ts";
+import type { NodeView } from "./node_view.ts";
+import type { PendingUpdates } from "./pending_updates.ts";
 
 /** How long a session stays active after its last use. */
 export const IDLE_TIMEOUT_MS = 30_000;

@@ -1,6 +1,6 @@
 import { stateTooLarge, utf8Bytes } from "./limits.ts";
 import { checkedResult } from "./results.ts";
-import type { Rules } from "../versions/rules.ts";
+import type { Rules } from "./rules.ts";
 import { type MeasuredList, measureList } from "./sizes.ts";
 import {
   type Applied,

@@ -1,24 +1,24 @@
 // The built-in store under protocol version 3, without a cluster.
-import { Random } from "../../../src/machine/random.ts";
-import type { Entry, Update } from "../../../src/node/entry.ts";
-import { Members } from "../../../src/node/membership/members.ts";
-import { ChainState } from "../../../src/node/state/chain_state.ts";
-import { footprintOf } from "../../../src/node/state/footprint.ts";
+import { Random } from "../../src/machine/random.ts";
+import type { Entry, Update } from "../../src/state/entry.ts";
+import { Members } from "../../src/state/members.ts";
+import { ChainState } from "../../src/state/chain_state.ts";
+import { footprintOf } from "../../src/state/footprint.ts";
 import {
   jsonBytes,
   MAX_ACTIVE_SESSION_BYTES,
   MAX_LEASE_BYTES,
   MAX_STATE_BYTES,
   MAX_TRANSACTION_BYTES,
-} from "../../../src/node/state/limits.ts";
-import { causeOfResult, failedStepOf } from "../../../src/node/state/result_causes.ts";
-import { Sessions } from "../../../src/node/state/sessions.ts";
-import { storedBytes, updateBytes } from "../../../src/node/state/sizes.ts";
-import { POSITIONS, revisionAt, type SetStep, type Step } from "../../../src/node/state/steps.ts";
-import { Values } from "../../../src/node/state/values.ts";
-import { MAX_LINE_BYTES } from "../../../src/net/connection.ts";
-import { afterEnd, afterUpdate, difference, modelOf } from "../../../src/sim/checkers/store_model.ts";
-import { assert, assertEquals } from "../../assert.ts";
+} from "../../src/state/limits.ts";
+import { causeOfResult, failedStepOf } from "../../src/state/result_causes.ts";
+import { Sessions } from "../../src/state/sessions.ts";
+import { storedBytes, updateBytes } from "../../src/state/sizes.ts";
+import { POSITIONS, revisionAt, type SetStep, type Step } from "../../src/state/steps.ts";
+import { Values } from "../../src/state/values.ts";
+import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
+import { afterEnd, afterUpdate, difference, modelOf } from "../../src/sim/checkers/store_model.ts";
+import { assert, assertEquals } from "../assert.ts";
 
 type Command = Omit<Update, "session">;
 

@@ -1,11 +1,11 @@
 // Applies updates exactly once, for any state machine.
-import type { Draft } from "../draft.ts";
-import type { Update } from "../entry.ts";
+import type { Draft } from "./draft.ts";
+import type { Update } from "./entry.ts";
 import { RENEWAL_RESERVE } from "./limits.ts";
 import { MachineContext } from "./machine_context.ts";
 import { MachineRunner } from "./machine_runner.ts";
 import { truncatedResult } from "./results.ts";
-import { type Rules, rulesOf } from "../versions/rules.ts";
+import { type Rules, rulesOf } from "./rules.ts";
 import type { SessionsState, SessionState, UpdateResult } from "./session_records.ts";
 import { valueBytes } from "./sizes.ts";
 import { type MachineIdentity, type RunningMachine, type StateMachine, USUAL_MACHINE } from "./state_machine.ts";

@@ -1,8 +1,8 @@
 // Faulty state machines must neither crash a node nor make nodes diverge.
-import type { Applied, Command, StateMachine } from "../../../src/node/state/state_machine.ts";
-import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
-import Counter from "../../support/counter.ts";
-import { type Answers, VirtualCluster } from "../../support/virtual_cluster.ts";
+import type { Applied, Command, StateMachine } from "../../src/state/state_machine.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import Counter from "../support/counter.ts";
+import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
 
 /** A machine whose state is one value. */
 abstract class Simple<State> implements StateMachine {

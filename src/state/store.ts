@@ -1,4 +1,4 @@
-import { Groups } from "../groups.ts";
+import { Groups } from "./groups.ts";
 import { jsonBytes } from "./limits.ts";
 import { storedBytes, valueBytes } from "./sizes.ts";
 import type { Command } from "./state_machine.ts";

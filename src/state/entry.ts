@@ -1,7 +1,7 @@
 // The content of an instance.
-import type { MemberChange } from "./membership/members.ts";
-import type { Command } from "./state/state_machine.ts";
-import type { Step } from "./state/steps.ts";
+import type { MemberChange } from "./members.ts";
+import type { Command } from "./state_machine.ts";
+import type { Step } from "./steps.ts";
 
 /** Identifies an update, so that it is applied only once. The sequence number grows within a session. */
 export type SessionTag = readonly [openedAt: number, id: string, sequence: number];

@@ -1,5 +1,5 @@
 // Computes JSON sizes without serializing. They must be exact, because all nodes evict sessions based on them.
-import type { Update } from "../entry.ts";
+import type { Update } from "./entry.ts";
 import { jsonBytes } from "./limits.ts";
 import type { KeyAttributes } from "./steps.ts";
 

@@ -1,7 +1,7 @@
-import type { Entry } from "../entry.ts";
-import type { Heartbeats } from "../peers/heartbeats.ts";
-import type { NodeView } from "../node_view.ts";
-import { rulesOf } from "../versions/rules.ts";
+import type { Entry } from "../state/entry.ts";
+import type { Heartbeats } from "./peers/heartbeats.ts";
+import type { NodeView } from "./node_view.ts";
+import { rulesOf } from "../state/rules.ts";
 
 /** The part of a node that `ClusterTime` uses. */
 export interface TimedNode extends NodeView {

@@ -1,5 +1,5 @@
-import { type MemberChange, Members, NO_SEAT, OPEN_SEAT } from "../../../src/node/membership/members.ts";
-import { assertEquals } from "../../assert.ts";
+import { type MemberChange, Members, NO_SEAT, OPEN_SEAT } from "../../src/state/members.ts";
+import { assertEquals } from "../assert.ts";
 
 function admit(name: string, memory: string, instead: string, address = name): MemberChange {
   return { kind: "admit", name, address, memory, instead };

@@ -1,11 +1,11 @@
-import type { Update } from "../../../src/node/entry.ts";
-import { MAX_SESSION_BYTES } from "../../../src/node/state/limits.ts";
-import { MAX_SESSIONS } from "../../../src/node/state/limits.ts";
-import { Sessions } from "../../../src/node/state/sessions.ts";
-import { Values } from "../../../src/node/state/values.ts";
-import { rulesOf } from "../../../src/node/versions/rules.ts";
-import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
-import { copy } from "../../paxos/ids.ts";
+import type { Update } from "../../src/state/entry.ts";
+import { MAX_SESSION_BYTES } from "../../src/state/limits.ts";
+import { MAX_SESSIONS } from "../../src/state/limits.ts";
+import { Sessions } from "../../src/state/sessions.ts";
+import { Values } from "../../src/state/values.ts";
+import { rulesOf } from "../../src/state/rules.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { copy } from "../paxos/ids.ts";
 
 function update(value: string, sequence: number, openedAt = 0, id = "s"): Update {
   return { value, session: [openedAt, id, sequence] };

@@ -1,5 +1,5 @@
-import type { Update } from "../entry.ts";
-import type { Rules } from "../versions/rules.ts";
+import type { Update } from "./entry.ts";
+import type { Rules } from "./rules.ts";
 import type { MachineRunner } from "./machine_runner.ts";
 import { type Applied, type RunningMachine, USUAL_MACHINE } from "./state_machine.ts";
 

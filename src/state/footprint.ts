@@ -1,4 +1,4 @@
-import type { Update } from "../entry.ts";
+import type { Update } from "./entry.ts";
 
 /** The part of the built-in store that an update may read or write. */
 export interface Footprint {

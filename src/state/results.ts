@@ -1,5 +1,5 @@
 import { utf8Bytes } from "./limits.ts";
-import type { Rules } from "../versions/rules.ts";
+import type { Rules } from "./rules.ts";
 import type { Applied } from "./state_machine.ts";
 
 /**

@@ -1,8 +1,8 @@
 // Replicates the custom state machine from the documentation of `StateMachine`.
-import { MasterNode, PlainNode } from "../../../src/mod.ts";
-import { assert, assertEquals } from "../../assert.ts";
-import Counter from "../../support/counter.ts";
-import { type Answers, VirtualCluster } from "../../support/virtual_cluster.ts";
+import { MasterNode, PlainNode } from "../../src/mod.ts";
+import { assert, assertEquals } from "../assert.ts";
+import Counter from "../support/counter.ts";
+import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
 
 function textOf([answer]: Answers): string | null | undefined {
   return answer?.result === "proposed" ? answer.text : undefined;

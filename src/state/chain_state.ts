@@ -1,7 +1,7 @@
-import type { Draft } from "../draft.ts";
-import type { Entry } from "../entry.ts";
-import type { MemberList, Members } from "../membership/members.ts";
-import { rulesOf } from "../versions/rules.ts";
+import type { Draft } from "./draft.ts";
+import type { Entry } from "./entry.ts";
+import type { MemberList, Members } from "./members.ts";
+import { rulesOf } from "./rules.ts";
 import type { RunningMachine } from "./state_machine.ts";
 import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
 import { applyExpiry } from "./transactions.ts";

@@ -1,9 +1,9 @@
-import type { Update } from "../../../src/node/entry.ts";
-import { utf8Bytes } from "../../../src/node/state/limits.ts";
-import { rulesOf } from "../../../src/node/versions/rules.ts";
-import { Sessions } from "../../../src/node/state/sessions.ts";
-import type { Applied, StateMachine } from "../../../src/node/state/state_machine.ts";
-import { assert, assertEquals } from "../../assert.ts";
+import type { Update } from "../../src/state/entry.ts";
+import { utf8Bytes } from "../../src/state/limits.ts";
+import { rulesOf } from "../../src/state/rules.ts";
+import { Sessions } from "../../src/state/sessions.ts";
+import type { Applied, StateMachine } from "../../src/state/state_machine.ts";
+import { assert, assertEquals } from "../assert.ts";
 
 /** Counts commands and returns whatever `answer` produces, valid or not. */
 class ScriptedMachine implements StateMachine {

@@ -1,5 +1,5 @@
 // What `Sessions` saves and returns.
-import type { Update } from "../entry.ts";
+import type { Update } from "./entry.ts";
 import type { Applied } from "./state_machine.ts";
 import type { StoreState } from "./store.ts";
 

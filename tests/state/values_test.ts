@@ -1,7 +1,7 @@
-import type { Command } from "../../../src/node/state/state_machine.ts";
-import { Values } from "../../../src/node/state/values.ts";
-import { assert, assertEquals } from "../../assert.ts";
-import { copy } from "../../paxos/ids.ts";
+import type { Command } from "../../src/state/state_machine.ts";
+import { Values } from "../../src/state/values.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { copy } from "../paxos/ids.ts";
 
 /** Returns the reason why the command was refused, or `undefined` if it was applied. */
 function apply(values: Values, instanceNumber: number, command: Command): string | undefined {

@@ -1,6 +1,6 @@
-import { Random } from "../../../src/machine/random.ts";
-import { measureList, updateBytes, valueBytes } from "../../../src/node/state/sizes.ts";
-import { assertEquals } from "../../assert.ts";
+import { Random } from "../../src/machine/random.ts";
+import { measureList, updateBytes, valueBytes } from "../../src/state/sizes.ts";
+import { assertEquals } from "../assert.ts";
 
 const bytesOf = (data: unknown) => new TextEncoder().encode(JSON.stringify(data)).length;
 

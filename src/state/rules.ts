@@ -7,7 +7,7 @@ import {
   MAX_SESSION_BYTES,
   MAX_SESSIONS,
   MAX_STATE_BYTES,
-} from "../state/limits.ts";
+} from "./limits.ts";
 
 /** Limits and behaviour that depend on the protocol version. */
 export interface Rules {
