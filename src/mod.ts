@@ -84,7 +84,7 @@
  * const options = { founders, env, settings: DEFAULT_SETTINGS, createMachine };
  * const nodes = [new MasterNode({ ...options, name: "A" }), new FollowingNode({ ...options, name: "B" })];
  * for (const { name, state } of nodes) {
- *   console.log(name, state.sessions.machine.apply({ value: "" }, 0)); // { applied: false, result: "the value is empty" }
+ *   console.log(name, state.machine.apply({ value: "" }, 0)); // { applied: false, result: "the value is empty" }
  * }
  * ```
  *

@@ -6,8 +6,6 @@ import type { Entry } from "../state/entry.ts";
 import { type MemberChange, Members, OPEN_SEAT } from "../state/members.ts";
 import type { NodeState } from "../node/node_state.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
-import { Sessions } from "../state/sessions.ts";
-import { Values } from "../state/values.ts";
 import type { InstanceState, PaxosInstance } from "../paxos/instance.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import { WINDOW_MS } from "./names.ts";
@@ -31,7 +29,7 @@ export interface HostState {
 
 /** Returns the state of a node with an empty disk. */
 export function emptyState(founders: ReadonlyMap<string, string>, memory: string): NodeState {
-  const snapshot = new ChainState(new Members(founders), new Sessions(new Values())).save();
+  const snapshot = new ChainState(new Members(founders)).save();
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   return { memory, wasMember: false, instanceNumber: 0, snapshot, acceptor, leaseWindowMs: 0 };
 }

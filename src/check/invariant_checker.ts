@@ -1,8 +1,6 @@
 import { ChainState, type Snapshot } from "../state/chain_state.ts";
 import { type Member, Members } from "../state/members.ts";
 import type { NodeState } from "../node/node_state.ts";
-import { Sessions } from "../state/sessions.ts";
-import { Values } from "../state/values.ts";
 import type { Violation } from "../sim/world/events.ts";
 import { type Ballot, type Facts, isSameProposal, type Verdict } from "./facts.ts";
 import type { Model } from "./model.ts";
@@ -19,7 +17,7 @@ import {
 
 /** Checks the safety invariants of a cluster state, given the facts of every host. */
 export class InvariantChecker {
-  #state = new ChainState(new Members([]), new Sessions(new Values()));
+  #state = new ChainState(new Members([]));
   /** Caches the chain state after an instance, keyed by the previous state and the chosen entry. */
   #after = new Map<string, string>();
   #membersBySnapshot = new Map<string, readonly Member[]>();

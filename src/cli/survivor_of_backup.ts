@@ -1,8 +1,6 @@
 import { readText } from "../config/text_file.ts";
 import { Members } from "../state/members.ts";
 import { ChainState } from "../state/chain_state.ts";
-import { Sessions } from "../state/sessions.ts";
-import { Values } from "../state/values.ts";
 import { NEWEST_VERSION } from "../state/rules.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import type { Survivor } from "../storage/recovery.ts";
@@ -13,7 +11,7 @@ export function survivorOfBackup(path: string, writtenAt: (instanceNumber: numbe
   const backup = parseBackup(readText(path, "the backup", "Name a state file or a backup"), path);
   const { instance: instanceNumber = 0 } = backup;
   const steps = itemsOf(backup).map((item) => ({ op: "set", ...item } as const));
-  const state = new ChainState(new Members([]), new Sessions(new Values()));
+  const state = new ChainState(new Members([]));
   state.apply({ version: NEWEST_VERSION }, 0);
   const [result] = state.apply(
     { updates: [{ value: null, steps, session: [0, "recovery", 1] }] },

@@ -1,7 +1,6 @@
 import type { Entry } from "../state/entry.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
 import type { NodeView } from "./node_view.ts";
-import { rulesOf } from "../state/rules.ts";
 
 /** The part of a node that `ClusterTime` uses. */
 export interface TimedNode extends NodeView {
@@ -19,10 +18,10 @@ export class ClusterTime {
 
   /** Timestamps an entry that has updates. Cluster time advances only while a quorum of clocks is known. */
   addTo(entry: Entry | null): Entry | null {
-    const { sessions, version } = this.node.state;
-    if (entry?.updates === undefined || !sessions.wantsTime || !rulesOf(version).tellsTime) return entry;
+    const { runner, rules, now: last } = this.node.state;
+    if (entry?.updates === undefined || !runner.wantsTime || !rules.tellsTime) return entry;
     const now = this.#median();
-    return now === null || now <= sessions.now ? entry : { ...entry, now };
+    return now === null || now <= last ? entry : { ...entry, now };
   }
 
   #median(): number | null {

@@ -23,10 +23,8 @@ import { QuorumCheck } from "./peers/quorum_check.ts";
 import { RollbackDetector } from "./membership/rollback_detector.ts";
 import { Voter } from "./membership/voter.ts";
 import { NO_SERVICE, type Service } from "./service.ts";
-import { Sessions } from "../state/sessions.ts";
 import { StateChecksums } from "./peers/state_checksums.ts";
 import { Upgrade } from "./versions/upgrade.ts";
-import { Values } from "../state/values.ts";
 
 /** The base class of `Chain`: everything a node needs besides Paxos, such as membership, versions and failure detection. */
 export abstract class Components extends Hooks {
@@ -39,7 +37,8 @@ export abstract class Components extends Hooks {
   /** The replicated state after all earlier instances. */
   readonly state: ChainState = new ChainState(
     new Members(this.options.founders),
-    new Sessions(this.options.createMachine?.() ?? new Values(), this.options.maxSessions),
+    this.options.createMachine?.(),
+    this.options.maxSessions,
   );
   /** Effects waiting for the effect loop. */
   readonly out: Outbox = new Outbox(this.name, (to, message) => this.foundings.maySend(to, message), this);

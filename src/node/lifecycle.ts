@@ -61,7 +61,7 @@ export function enterCluster(node: Components): void {
 /** Checksums the state machine and logs its errors after it has applied an instance. */
 export function auditStateMachine(node: Components, instanceNumber: number): void {
   node.stateChecksums.applied(instanceNumber);
-  for (const mistake of node.state.sessions.takeMistakes()) {
+  for (const mistake of node.state.runner.takeMistakes()) {
     const text = `the state machine has made a mistake in instance ${instanceNumber}: ${mistake}`;
     node.out.put({ kind: "trouble", text });
   }

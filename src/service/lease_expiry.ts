@@ -36,7 +36,7 @@ export class LeaseExpiry {
 
   /** Starts timing new revisions. Call it whenever the replicated state has changed. */
   review(): void {
-    const leases = this.node.state.sessions.store?.leases.list;
+    const leases = this.node.state.store?.leases.list;
     if (leases === this.#leases) return;
     this.#leases = leases;
     const [earlier, nowMs] = [this.#countdowns, this.node.env.now()];

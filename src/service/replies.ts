@@ -36,14 +36,14 @@ export function refuse(
 
 /** Responds with the local value of a key, or refuses if the read throws or its result is too large. */
 export function respondValue(node: ChainView, asker: Asker, key: string, read: ValueResult["read"]): void {
-  const { instanceNumber, state: { sessions } } = node;
+  const { instanceNumber, state } = node;
   const budget = budgetOf(node);
   if (budget.refusedKeys.has(key)) return refuse(node, asker, "busy", OVER_BUDGET);
   let value: string | null;
   let decidedBy: number | null;
   try {
-    value = sessions.read(key, instanceNumber);
-    decidedBy = sessions.machine.decidedBy?.(key) ?? null;
+    value = state.read(key, instanceNumber);
+    decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {
     const reason = `the state machine cannot read ${JSON.stringify(key)}: ${
       describeBuiltInError(error) ?? refusalOf(error)
@@ -72,10 +72,10 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
 
 /** Returns the local value of the empty key and the instance that set it. Both are `null` if the read throws. */
 export function defaultKeyValue(
-  { state: { sessions } }: Pick<ChainView, "state">,
+  { state }: Pick<ChainView, "state">,
 ): Pick<ValueResult, "value" | "instanceNumber"> {
   try {
-    return { value: sessions.read(""), instanceNumber: sessions.machine.decidedBy?.("") ?? null };
+    return { value: state.read(""), instanceNumber: state.machine.decidedBy?.("") ?? null };
   } catch {
     return { value: null, instanceNumber: null };
   }

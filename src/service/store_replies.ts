@@ -7,10 +7,10 @@ import { budgetOf } from "./answer_budget.ts";
 import type { ChainView } from "./chain_view.ts";
 import { OVER_BUDGET, refuse, respond } from "./replies.ts";
 
-/** Refuses a request that needs `sessions.store`, and says why there is none. */
+/** Refuses a request that needs `state.store`, and says why there is none. */
 export function refuseWithoutStore(node: ChainView, asker: Asker): void {
   const subject = "transactions, leases and lists of keys need";
-  if (storeOf(node.state.sessions.machine) === null) {
+  if (storeOf(node.state.machine) === null) {
     return refuse(
       node,
       asker,

@@ -108,7 +108,7 @@ export class Watchers {
 
   /** Call this when an instance was applied with these results. */
   applied(results: readonly UpdateResult[]): void {
-    const changes = this.node.state.sessions.changes ??
+    const changes = this.node.state.changes ??
       results.flatMap(({ applied, isNew, update: { key = "", value } }) => applied && isNew ? [key, value] : []);
     const unseen = this.#history.next;
     if (!this.#history.add(changes)) return this.#wakeAll(unseen, true);

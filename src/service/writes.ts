@@ -66,14 +66,14 @@ export class Writes {
     const { node } = this;
     const bytes = updateBytes(update);
     const { steps } = update;
-    const reason = steps ? transactionTooLarge(bytes) : tooLarge(bytes, node.state.sessions.rules.maxCommandBytes);
+    const reason = steps ? transactionTooLarge(bytes) : tooLarge(bytes, node.state.rules.maxCommandBytes);
     if (reason !== null) return refuse(node, asker, "too_large", reason);
     const known = node.state.sessions.resultOf(update, node.instanceNumber);
     if (known !== null) return respond(this.node, asker, this.outcomeOf(known));
     const redirect = redirection(node, node.delegate);
     if (redirect !== null) return respond(this.node, asker, redirect);
     // Older members would ignore the steps, and apply the update as a plain deletion.
-    if (steps && node.state.sessions.store === null) return refuseWithoutStore(node, asker);
+    if (steps && node.state.store === null) return refuseWithoutStore(node, asker);
     const deadlineMs = node.env.now() + timeoutMs;
     if (!node.proposals.add({ update, bytes, asker, deadlineMs })) {
       // The outcome is unknown, because another node may already have proposed the update.
@@ -131,7 +131,7 @@ export class Writes {
     const text = fitToDatagram(result ?? null);
     if (revision !== undefined) {
       const isReplaced = (key = ""): boolean => {
-        const row = this.node.state.sessions.store?.rows.get(key);
+        const row = this.node.state.store?.rows.get(key);
         return row?.[2] === instanceNumber && revisionOf(row) > revision;
       };
       const isReplacedStep = (step: Step) => (step.op === "set" || step.op === "delete") && isReplaced(step.key);

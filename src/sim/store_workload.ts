@@ -41,7 +41,7 @@ export class StoreWorkload {
     const random = this.#random;
     const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);
     if (nodes.length === 0) return;
-    const { name, instanceNumber, state: { sessions: { store } } } = nodes.find(({ isMaster }) => isMaster) ??
+    const { name, instanceNumber, state: { store } } = nodes.find(({ isMaster }) => isMaster) ??
       random.pick(nodes);
     const requestId = `+${++this.#requests}`;
     const common = { requestId, timeoutMs: NODE_TIMEOUT_MS };

@@ -1,10 +1,14 @@
 import type { Draft } from "./draft.ts";
-import type { Entry } from "./entry.ts";
+import type { Entry, Update } from "./entry.ts";
+import { MachineRunner } from "./machine_runner.ts";
 import type { MemberList, Members } from "./members.ts";
-import { rulesOf } from "./rules.ts";
-import type { RunningMachine } from "./state_machine.ts";
-import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
-import { applyExpiry } from "./transactions.ts";
+import { type Rules, rulesOf } from "./rules.ts";
+import { Sessions, type SessionsState, type UpdateResult } from "./sessions.ts";
+import { type Applied, type RunningMachine, type StateMachine, USUAL_MACHINE } from "./state_machine.ts";
+import { POSITIONS, revisionAt } from "./steps.ts";
+import type { Changes, Store } from "./store.ts";
+import { applyExpiry, applyUpdate } from "./transactions.ts";
+import { storeOf, Values } from "./values.ts";
 
 /** The replicated state at the start of an instance, as plain data. It fits in one message. */
 export interface Snapshot extends SessionsState {
@@ -26,13 +30,35 @@ export interface Snapshot extends SessionsState {
 
 /** The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it. */
 export class ChainState {
+  /** The state machine. */
+  readonly machine: StateMachine;
+  /** Removes duplicate updates. */
+  readonly sessions: Sessions;
+  /**
+   * Runs the state machine, and knows its name and version.
+   *
+   * @internal
+   */
+  readonly runner: MachineRunner;
+  /** The rules of the current protocol version. */
+  rules: Rules = rulesOf(1);
+  /** The cluster time, in Unix milliseconds. */
+  now = 0;
+  readonly #store: Store | null;
+  #changes: Changes | null = null;
   #saved: Snapshot | null = null;
   #version = 1;
   #clusterId: string | undefined;
   #leaseWindowMs: number | undefined;
 
-  /** Takes the members and sessions in their initial state. */
-  constructor(readonly members: Members, readonly sessions: Sessions) {}
+  /** `machine` applies the commands. `maxSessions` must be the same on all nodes, and is only changed in simulations. */
+  constructor(readonly members: Members, machine: StateMachine | Sessions = new Values(), maxSessions?: number) {
+    // Earlier releases passed the machine inside the sessions.
+    this.machine = machine instanceof Sessions ? machine.machine : machine;
+    this.sessions = machine instanceof Sessions ? machine.attachTo(this) : new Sessions(this, maxSessions);
+    this.runner = new MachineRunner(this.machine);
+    this.#store = storeOf(this.machine);
+  }
 
   /** The protocol version under which the next entry is applied. */
   get version(): number {
@@ -42,6 +68,39 @@ export class ChainState {
   /** The cluster ID, once the chain has chosen one. */
   get clusterId(): string | undefined {
     return this.#clusterId;
+  }
+
+  /**
+   * The built-in store; `null` for a custom state machine, and before protocol version 3.
+   *
+   * @internal
+   */
+  get store(): Store | null {
+    return this.rules.hasTransactions ? this.#store : null;
+  }
+
+  /**
+   * What the last entry changed; `null` if it was applied without `store`.
+   *
+   * @internal
+   */
+  get changes(): Changes | null {
+    return this.#changes;
+  }
+
+  /**
+   * Whether the machine is a subclass of `Values` without a store. It has the same identity, but from protocol version 3 it applies
+   * updates differently.
+   *
+   * @internal
+   */
+  get hasCustomValues(): boolean {
+    return this.#store === null && this.runner.identity === USUAL_MACHINE;
+  }
+
+  /** The size of the state machine's state that counts towards its limit. */
+  get stateBytes(): number {
+    return this.store?.bytes ?? this.runner.bytes;
   }
 
   /** Applies the entry that the instance chose. */
@@ -57,31 +116,84 @@ export class ChainState {
     this.#saved = null;
     for (const change of members) this.members.apply(change, instanceNumber);
     // Proposers estimate the time independently, and cluster time must not go backwards.
-    this.sessions.now = Math.max(now, this.sessions.now);
+    this.now = Math.max(now, this.now);
+    // This leads to `applyUpdates`, unless a subclass of the sessions intercepts it.
     const results = this.sessions.apply(updates, instanceNumber, before);
-    const { store } = this.sessions;
     // Expiry comes last, so that a renewal in the same entry defeats it.
-    if (expired !== undefined && store !== null) applyExpiry(store, expired, instanceNumber);
+    if (expired !== undefined && this.store !== null) applyExpiry(this.store, expired, instanceNumber);
     this.#setVersion(Math.max(version, this.#version));
     this.#clusterId ??= clusterId;
     this.#leaseWindowMs = lease?.windowMs ?? this.#leaseWindowMs;
-    if (machineVersion === this.sessions.machineVersion + 1) this.sessions.upgradeMachine();
+    if (machineVersion === this.runner.version + 1) this.runner.upgrade(this.rules);
     return results;
+  }
+
+  /**
+   * Applies the updates of an entry, unless they were applied before. `before` is the state before them, if it is at hand.
+   *
+   * Without `store`, the state size is checked once per batch. If that fails, the batch is rolled back and replayed with a check per update.
+   *
+   * @internal
+   */
+  applyUpdates(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[] {
+    const { store, sessions, runner, rules } = this;
+    this.#changes = store?.beginEntry() ?? null;
+    if (updates.length === 0) return [];
+    if (store !== null) {
+      // Further updates would have no revision of their own. They stay pending, for a later entry.
+      return updates.slice(0, POSITIONS - 1).map((update, position) => {
+        const revision = this.revisionAt(instanceNumber, position);
+        return sessions.screen(update, instanceNumber) ??
+          sessions.record(update, instanceNumber, applyUpdate(store, update, revision, rules.maxStateBytes), revision);
+      });
+    }
+    const applyAll = (keepsEach: boolean) =>
+      updates.map((update, position) =>
+        sessions.screen(update, instanceNumber) ??
+          sessions.record(update, instanceNumber, this.#runCommand(update, instanceNumber, position, keepsEach))
+      );
+    before ??= this.saveContent();
+    runner.begin(rules);
+    const results = applyAll(false);
+    if (runner.keep(rules) === null) return results;
+    runner.drop();
+    sessions.restoreTable(before);
+    return applyAll(true);
+  }
+
+  #runCommand(command: Update, instanceNumber: number, position: number, keeps: boolean): Applied {
+    // No correct member proposes it. As a command, it would delete the default key.
+    if (command.steps !== undefined) return { applied: false, result: "this state machine has no transactions" };
+    const { runner, rules, now } = this;
+    const place = { instanceNumber, position, now };
+    return keeps ? runner.applyAndKeep(command, place, rules) : runner.apply(command, place, rules);
+  }
+
+  /** Returns the revision of the update at this position of an instance. */
+  protected revisionAt(instanceNumber: number, position: number): number {
+    return revisionAt(instanceNumber, position);
+  }
+
+  /** Returns the value for a key before this instance. Throws if the state machine cannot read it. */
+  read(key: string, instanceNumber = 0): string | null {
+    // An earlier query may have mutated the state on this node only.
+    this.runner.begin(this.rules);
+    return this.runner.read(key, { instanceNumber, position: 0, now: this.now });
   }
 
   /** Returns a snapshot, which is cached until the next `apply`. */
   save(): Snapshot {
     if (this.#saved !== null) return this.#saved;
-    const { now, runs: { runs } } = this.sessions;
-    const { sessions, watermark, machine, closedUpTo, store } = this.sessions.save();
+    const runs = this.runner.running(this.rules);
+    const { sessions, watermark, machine, closedUpTo, store } = this.saveContent();
     const saved: Draft<Snapshot> = { members: this.members.save(), sessions, watermark, machine };
     // Omit default values, so that protocol version 1 nodes can read the snapshot until the cluster upgrades.
     if (closedUpTo !== undefined) saved.closedUpTo = closedUpTo;
     if (this.#version > 1) saved.version = this.#version;
     if (store !== undefined) saved.store = store;
-    if (now > 0) saved.now = now;
+    if (this.now > 0) saved.now = this.now;
     if (runs !== undefined) saved.runs = runs;
-    if (this.sessions.rules.hasTransactions && this.sessions.hasCustomValues) saved.customValues = true;
+    if (this.rules.hasTransactions && this.hasCustomValues) saved.customValues = true;
     if (this.#clusterId !== undefined) saved.clusterId = this.#clusterId;
     if (this.#leaseWindowMs !== undefined) saved.leaseWindowMs = this.#leaseWindowMs;
     return this.#saved = saved;
@@ -90,16 +202,41 @@ export class ChainState {
   /** Restores what `save` returned. */
   restore(snapshot: Snapshot): void {
     this.members.restore(snapshot.members);
-    this.sessions.now = snapshot.now ?? 0;
-    this.sessions.restore(snapshot, snapshot.runs?.version);
+    this.now = snapshot.now ?? 0;
+    this.restoreContent(snapshot, snapshot.runs?.version);
     this.#setVersion(snapshot.version ?? 1);
     this.#clusterId = snapshot.clusterId;
     this.#leaseWindowMs = snapshot.leaseWindowMs;
     this.#saved = snapshot;
   }
 
+  /**
+   * Returns what updates change: the sessions and the state machine's state.
+   *
+   * @internal
+   */
+  saveContent(): SessionsState {
+    const { sessions, watermark, closedUpTo } = this.sessions.saveTable();
+    const content: Draft<SessionsState> = { sessions, watermark, machine: this.runner.save(this.rules) };
+    const store = this.#store?.save();
+    if (closedUpTo !== undefined) content.closedUpTo = closedUpTo;
+    if (store !== undefined) content.store = store;
+    return content;
+  }
+
+  /**
+   * Restores what `saveContent` returned, for this version of the state machine.
+   *
+   * @internal
+   */
+  restoreContent(content: SessionsState, machineVersion?: number): void {
+    this.sessions.restoreTable(content);
+    this.runner.restore(content.machine, machineVersion);
+    this.#store?.restore(content.store);
+  }
+
   #setVersion(version: number): void {
-    this.sessions.rules = rulesOf(version);
+    this.rules = rulesOf(version);
     this.#version = version;
   }
 }

@@ -10,6 +10,7 @@ import {
   NAMELESS_MACHINE,
   PLACE,
   type PlacedMachine,
+  type RunningMachine,
   type StateMachine,
   USUAL_MACHINE,
   type VersionedMachine,
@@ -71,6 +72,15 @@ export class MachineRunner {
     }
     this.#undoLastCommand();
     return { applied: false, result: "the state machine has returned no result" };
+  }
+
+  /** Applies a command and takes a checkpoint. Undoes the command if that fails. */
+  applyAndKeep(command: Command, place: CommandPlace, rules: Rules): Applied {
+    const outcome = this.apply(command, place, rules);
+    const reason = this.keep(rules);
+    if (reason === null) return outcome;
+    this.drop();
+    return { applied: false, result: reason };
   }
 
   #refuse(error: unknown): Applied {
@@ -153,6 +163,12 @@ export class MachineRunner {
   /** The active version of the machine. */
   get version(): number {
     return this.#versions?.current ?? 1;
+  }
+
+  /** Returns the machine's name and active version, if snapshots record them. */
+  running({ namesMachine }: Rules): RunningMachine | undefined {
+    const { identity: { name }, version } = this;
+    return namesMachine && name !== USUAL_MACHINE.name ? { name, version } : undefined;
   }
 
   /** Migrates to the next version, or stays on the current one if the migration or its checkpoint fails. */

@@ -1,4 +1,4 @@
-// What `Sessions` saves and returns.
+// The session table and the results of updates, as plain data.
 import type { Update } from "./entry.ts";
 import type { Applied } from "./state_machine.ts";
 import type { StoreState } from "./store.ts";
@@ -30,6 +30,13 @@ export interface SessionsState {
    */
   readonly store?: StoreState;
 }
+
+/**
+ * The sessions alone.
+ *
+ * @internal
+ */
+export type SessionTable = Pick<SessionsState, "sessions" | "watermark" | "closedUpTo">;
 
 /** The result of an update. */
 export interface UpdateResult extends Applied {

@@ -1,18 +1,11 @@
-// Applies updates exactly once, for any state machine.
-import type { Draft } from "./draft.ts";
+import { DeprecatedSessionMembers, type SessionOwner } from "./deprecated.ts";
 import type { Update } from "./entry.ts";
 import { RENEWAL_RESERVE } from "./limits.ts";
-import { MachineContext } from "./machine_context.ts";
-import { MachineRunner } from "./machine_runner.ts";
 import { truncatedResult } from "./results.ts";
-import { type Rules, rulesOf } from "./rules.ts";
-import type { SessionsState, SessionState, UpdateResult } from "./session_records.ts";
+import type { SessionState, SessionTable, UpdateResult } from "./session_records.ts";
 import { valueBytes } from "./sizes.ts";
-import { type MachineIdentity, type RunningMachine, type StateMachine, USUAL_MACHINE } from "./state_machine.ts";
+import type { Applied, StateMachine } from "./state_machine.ts";
 import { isRenewal, POSITIONS, revisionAt } from "./steps.ts";
-import type { Changes, Store } from "./store.ts";
-import { applyUpdate } from "./transactions.ts";
-import { storeOf } from "./values.ts";
 
 export { MAX_SESSIONS } from "./limits.ts";
 export type * from "./session_records.ts";
@@ -20,8 +13,8 @@ export type * from "./session_records.ts";
 /** The result of an update refused by a full session table. It is short because sessions may cache it. */
 export const NO_ROOM = "too many clients";
 
-/** Applies each update once, even if several instances contain it. */
-export class Sessions {
+/** Remembers the last update of each client, so that an update is applied once even if several instances contain it. */
+export class Sessions extends DeprecatedSessionMembers {
   /** The sessions by their IDs, with their sizes as JSON in bytes and their positions in `#list`. */
   #sessions = new Map<string, { state: SessionState; bytes: number; index: number }>();
   /** The same sessions in the same order, because copying an array is far cheaper than walking a map. `null` after a removal. */
@@ -32,74 +25,31 @@ export class Sessions {
   #closedUpTo = -1;
   /** Cached last use of the least recently used session; `null` when invalidated. */
   #oldestUse: number | null = null;
-  /** The rules by which entries are applied. The chain sets them. */
-  rules: Rules = rulesOf(1);
-  /** The time of the cluster, in milliseconds since 1970. The chain sets it. */
-  now = 0;
-  readonly #runner: MachineRunner;
-  readonly #context: MachineContext;
-  readonly #store: Store | null;
-  #changes: Changes | null = null;
 
-  /** `machine` applies the commands. `maxSessions` must be the same on all nodes, and is only changed in simulations. */
-  constructor(readonly machine: StateMachine, maxSessions?: number) {
+  /** `state` provides the rules. `maxSessions` must be the same on all nodes, and is only changed in simulations. */
+  constructor(state: SessionOwner | StateMachine, maxSessions?: number) {
+    super(state);
     this.#maxSessions = maxSessions;
-    this.#runner = new MachineRunner(machine);
-    this.#context = new MachineContext(this.#runner, this);
-    this.#store = storeOf(machine);
-  }
-
-  /**
-   * The built-in store; `null` for a custom state machine, and before protocol version 3.
-   *
-   * @internal
-   */
-  get store(): Store | null {
-    return this.rules.hasTransactions ? this.#store : null;
-  }
-
-  /**
-   * What the last entry changed; `null` if it was applied without `store`.
-   *
-   * @internal
-   */
-  get changes(): Changes | null {
-    return this.#changes;
-  }
-
-  /**
-   * Whether the machine is a subclass of `Values` without a store. It has the same identity, but from protocol version 3 it applies
-   * updates differently.
-   *
-   * @internal
-   */
-  get hasCustomValues(): boolean {
-    return this.#store === null && this.identity === USUAL_MACHINE;
-  }
-
-  /** The size of the state machine's state that counts towards its limit. */
-  get stateBytes(): number {
-    return this.store?.bytes ?? this.#runner.bytes;
   }
 
   /** The base size of the table: up to this many sessions are kept even when idle. */
   get maxSessions(): number {
-    return this.#maxSessions ?? this.rules.maxSessions;
+    return this.#maxSessions ?? this.state.rules.maxSessions;
   }
 
   /** Whether active sessions may exceed `maxSessions`. False if the constructor fixed the size. */
   get grows(): boolean {
-    return this.#maxSessions === undefined && this.rules.maxSessionsAtWork > this.rules.maxSessions;
+    return this.#maxSessions === undefined && this.state.rules.maxSessionsAtWork > this.state.rules.maxSessions;
   }
 
   /** Table utilization. At 1 or above, new sessions are refused. */
   get fullness(): number {
-    const { maxSessionsAtWork, maxBytesAtWork } = this.rules;
+    const { maxSessionsAtWork, maxBytesAtWork } = this.state.rules;
     return this.grows ? Math.max(this.#sessions.size / maxSessionsAtWork, this.#sessionBytes / maxBytesAtWork) : 0;
   }
 
   get #exceedsBaseSize(): boolean {
-    return this.#sessions.size > this.maxSessions || this.#sessionBytes >= this.rules.maxSessionBytes;
+    return this.#sessions.size > this.maxSessions || this.#sessionBytes >= this.state.rules.maxSessionBytes;
   }
 
   /** Returns the instance in which the session of an update was last used or opened. */
@@ -138,32 +88,15 @@ export class Sessions {
   }
 
   /**
-   * Applies the updates of an entry, unless they were applied before. `before` is the result of `save`.
+   * Returns the result of an update that must not be applied: a duplicate, or one for which the table has no room. Otherwise returns
+   * `null`, and the caller applies the update and calls `record`.
    *
-   * Without `store`, the state size is checked once per batch. If that fails, the batch is rolled back and replayed with a check per update.
+   * @internal
    */
-  apply(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[] {
-    this.#changes = this.store?.beginEntry() ?? null;
-    if (updates.length === 0) return [];
-    if (this.store !== null) {
-      // Further updates would have no revision of their own. They stay pending, for a later entry.
-      return updates.slice(0, POSITIONS - 1).map((update, position) =>
-        this.#apply(update, instanceNumber, position, false)
-      );
-    }
-    before ??= this.save();
-    this.#runner.begin(this.rules);
-    const results = updates.map((update, position) => this.#apply(update, instanceNumber, position, false));
-    if (this.#runner.keep(this.rules) === null) return results;
-    this.#runner.drop();
-    this.#restoreSessions(before);
-    return updates.map((update, position) => this.#apply(update, instanceNumber, position, true));
-  }
-
-  #apply(update: Update, instanceNumber: number, position: number, commits: boolean): UpdateResult {
+  screen(update: Update, instanceNumber: number): UpdateResult | null {
     const known = this.resultOf(update, instanceNumber);
     if (known !== null) return known;
-    const [openedAt, id, sequence] = update.session;
+    const [openedAt, id] = update.session;
     // Only a faulty client claims a future instance. A later copy could be applied, so the outcome is unknown.
     if (openedAt > instanceNumber) return { update, instanceNumber, applied: false, expired: true, isNew: true };
     const capacity = isRenewal(update.steps) ? 1 + RENEWAL_RESERVE : 1;
@@ -174,68 +107,27 @@ export class Sessions {
       this.#closedUpTo = openedAt;
       return refused(update, instanceNumber);
     }
-    const { store } = this;
-    const revision = this.revisionAt(instanceNumber, position);
-    const { applied, result } = this.grows && this.#sessionBytes >= capacity * this.rules.maxBytesAtWork
-      ? refused(update, instanceNumber)
-      : store === null
-      ? this.#context.apply(update, instanceNumber, position, commits)
-      : applyUpdate(store, update, revision, this.rules.maxStateBytes);
-    if (applied && store !== null) {
-      this.#record([openedAt, id, sequence, instanceNumber, applied, revision % POSITIONS]);
+    const isFull = this.grows && this.#sessionBytes >= capacity * this.state.rules.maxBytesAtWork;
+    return isFull ? this.record(update, instanceNumber, { applied: false, result: NO_ROOM }) : null;
+  }
+
+  /**
+   * Remembers the outcome of an update for its duplicates. `revision` is given for an update of the built-in store.
+   *
+   * @internal
+   */
+  record(update: Update, instanceNumber: number, { applied, result }: Applied, revision?: number): UpdateResult {
+    const [openedAt, id, sequence] = update.session;
+    if (applied && revision !== undefined) {
+      this.#remember([openedAt, id, sequence, instanceNumber, applied, revision % POSITIONS]);
       return { applied, update, instanceNumber, expired: false, isNew: true, revision };
     }
     if (result === undefined) {
-      this.#record([openedAt, id, sequence, instanceNumber, applied]);
+      this.#remember([openedAt, id, sequence, instanceNumber, applied]);
       return { applied, update, instanceNumber, expired: false, isNew: true };
     }
-    this.#record([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, this.rules)]);
+    this.#remember([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, this.state.rules)]);
     return { applied, result, update, instanceNumber, expired: false, isNew: true };
-  }
-
-  /** Returns the value for a key before this instance. Throws if the state machine cannot read it. */
-  read(key: string, instanceNumber = 0): string | null {
-    return this.#context.read(key, instanceNumber);
-  }
-
-  /** The state machine's name and the versions that this node supports. */
-  get identity(): MachineIdentity {
-    return this.#runner.identity;
-  }
-
-  /** The active version of the state machine. */
-  get machineVersion(): number {
-    return this.#runner.version;
-  }
-
-  /** The snapshot field that identifies the state machine. Empty for the built-in `Values`. */
-  get runs(): { readonly runs?: RunningMachine } {
-    return this.#context.runs;
-  }
-
-  /** Migrates the state machine to its next version. */
-  upgradeMachine(): void {
-    this.#runner.upgrade(this.rules);
-  }
-
-  /** Why the state machine's upgrade failed; `null` if it has not failed. */
-  get upgradeFailure(): string | null {
-    return this.#runner.upgradeFailure;
-  }
-
-  /** Whether the state machine uses the cluster time. */
-  get wantsTime(): boolean {
-    return this.#runner.wantsTime;
-  }
-
-  /** Returns and clears the state machine errors collected for the log. */
-  takeMistakes(): readonly string[] {
-    return this.#runner.takeMistakes();
-  }
-
-  /** Returns the revision of the update at this position of an instance. */
-  protected revisionAt(instanceNumber: number, position: number): number {
-    return revisionAt(instanceNumber, position);
   }
 
   /** Returns the new watermark after a session is evicted. */
@@ -244,7 +136,7 @@ export class Sessions {
   }
 
   /** Stores a session. A fixed-size table then evicts the least recently used ones. */
-  #record(session: SessionState): void {
+  #remember(session: SessionState): void {
     this.#put(session);
     while (!this.grows && this.#exceedsBaseSize) this.#evict(this.#leastRecentlyUsed());
   }
@@ -280,24 +172,22 @@ export class Sessions {
     return this.#list = list;
   }
 
-  /** Returns the sessions and the state machine's state as plain data. */
-  save(): SessionsState {
-    const machine = this.#runner.save(this.rules);
-    const state: Draft<SessionsState> = { sessions: this.#states().slice(), watermark: this.#watermark, machine };
-    const store = this.#store?.save();
-    if (this.#closedUpTo >= 0) state.closedUpTo = this.#closedUpTo;
-    if (store !== undefined) state.store = store;
-    return state;
+  /**
+   * Returns the table as plain data.
+   *
+   * @internal
+   */
+  saveTable(): SessionTable {
+    const table = { sessions: this.#states().slice(), watermark: this.#watermark };
+    return this.#closedUpTo < 0 ? table : { ...table, closedUpTo: this.#closedUpTo };
   }
 
-  /** Restores what `save` returned, for this version of the state machine. */
-  restore(state: SessionsState, machineVersion?: number): void {
-    this.#restoreSessions(state);
-    this.#runner.restore(state.machine, machineVersion);
-    this.#store?.restore(state.store);
-  }
-
-  #restoreSessions({ sessions, watermark, closedUpTo = -1 }: SessionsState): void {
+  /**
+   * Restores what `saveTable` returned.
+   *
+   * @internal
+   */
+  restoreTable({ sessions, watermark, closedUpTo = -1 }: SessionTable): void {
     this.#sessions.clear();
     this.#list = this.#oldestUse = null;
     this.#sessionBytes = 0;

@@ -49,7 +49,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
         3 * LOAD_ENTRIES * this.introductions.roundTrips.quorumMs;
       // A leader that skips phase 1 would starve nodes that cannot forward.
-      return this.state.sessions.rules.forwardsUpdates && this.env.now() - this.#chosenAtMs[0]! < windowMs;
+      return this.state.rules.forwardsUpdates && this.env.now() - this.#chosenAtMs[0]! < windowMs;
     }
 
     forwardsTo(): string | null {

@@ -34,7 +34,7 @@ function measure(store: StateStore, bytes: number): number[] {
     node.out.take();
     store.saveState(node.save(), OWNER);
   });
-  if (Number(node.state.sessions.read("hot")) !== COMMITS - 1) throw new Error("the writes were not applied");
+  if (Number(node.state.read("hot")) !== COMMITS - 1) throw new Error("the writes were not applied");
   const fileBytes = Deno.statSync(store.path).size;
   const verify = meanMs(5, () => store.verify());
 

@@ -85,7 +85,7 @@ Deno.test("a list of commands is applied atomically", () => {
   const { cluster: { nodes }, propose } = startCluster();
   assertEquals(propose('[["join","ann"],["join","bob"]]'), "chosen: [1,2]");
   assertEquals(propose('[["join","cid"],["join","ann"]]'), "not_chosen: ann takes part already");
-  assertEquals(nodes[1]!.state.sessions.read(""), '{"names":["ann","bob"],"drawn":[]}');
+  assertEquals(nodes[1]!.state.read(""), '{"names":["ann","bob"],"drawn":[]}');
 });
 
 Deno.test("an invalid command or query is refused with the list of valid names", () => {

@@ -196,6 +196,6 @@ Deno.test("the determinism check runs the commands of the newest machine version
 
 Deno.test("a query's mutations are invisible to later reads", () => {
   const { cluster } = clusterOf(defineMachine({ ...First.definition, queries: { sneak: (score) => ++score.points } }));
-  const { sessions } = cluster.node("A").state;
-  assertEquals(["sneak", "sneak", ""].map((key) => sessions.read(key)), ["1", "1", '{"points":0}']);
+  const { state } = cluster.node("A");
+  assertEquals(["sneak", "sneak", ""].map((key) => state.read(key)), ["1", "1", '{"points":0}']);
 });

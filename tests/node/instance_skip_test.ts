@@ -18,7 +18,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     cluster.run(100);
     assertEquals([...skipped, ...written].map(formatResult), ["chosen 10000000000", "chosen 10000000000"]);
     assertEquals(advance(cluster, via, 5).map(formatResult), ["chosen 10000000001"]);
-    assert(cluster.runUntil(() => cluster.nodes.every((node) => node.state.sessions.read("") === "x"), 3000));
+    assert(cluster.runUntil(() => cluster.nodes.every((node) => node.state.read("") === "x"), 3000));
   });
 }
 

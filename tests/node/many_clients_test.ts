@@ -3,13 +3,15 @@ import type { Update } from "../../src/state/entry.ts";
 import { IDLE_TIMEOUT_MS, OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/idle_sessions.ts";
 import { jsonBytes, MAX_ACTIVE_SESSIONS, MAX_SESSIONS, MAX_STATE_BYTES } from "../../src/state/limits.ts";
 import { NEWEST_VERSION, rulesOf } from "../../src/state/rules.ts";
-import { Sessions, type SessionsState } from "../../src/state/sessions.ts";
+import type { SessionsState } from "../../src/state/sessions.ts";
 import { Values } from "../../src/state/values.ts";
 import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
+import { ChainState } from "../../src/state/chain_state.ts";
+import { Members } from "../../src/state/members.ts";
 
 function tally(all: readonly Answers[]): Record<string, number> {
   const counts: Record<string, number> = {};
@@ -31,7 +33,7 @@ function write(cluster: VirtualCluster, clients: number, sequence: number): Reco
   return tally(told);
 }
 
-const sizes = ({ nodes }: VirtualCluster) => nodes.map(({ state }) => state.save().sessions.length);
+const sizes = ({ nodes }: VirtualCluster) => nodes.map(({ state }) => state.saveContent().sessions.length);
 
 longTest("with 5,000 clients writing every second, only idle sessions are evicted", () => {
   for (const nodeClass of [PlainNode, MasterNode]) {
@@ -44,7 +46,7 @@ longTest("with 5,000 clients writing every second, only idle sessions are evicte
     cluster.run(2000);
     write(cluster, 1, 4);
     assertEquals(sizes(cluster), [MAX_SESSIONS, MAX_SESSIONS, MAX_SESSIONS]);
-    for (const { state } of cluster.nodes) assertEquals(state.save(), cluster.node("A").state.save());
+    for (const { state } of cluster.nodes) assertEquals(state.saveContent(), cluster.node("A").state.saveContent());
   }
 });
 
@@ -94,15 +96,18 @@ longTest("an overloaded node shortens its queue so that some updates meet their 
 });
 
 Deno.test("a snapshot with a full session table and state fits the message size limit in base64", () => {
-  const sessions = new Sessions(Object.assign(new Values(), {
-    apply: ({ value }: Update) => ({ applied: true, ...(value && { result: value }) }),
-  }));
-  sessions.rules = rulesOf(NEWEST_VERSION);
+  const state = new ChainState(
+    new Members([]),
+    Object.assign(new Values(), {
+      apply: ({ value }: Update) => ({ applied: true, ...(value && { result: value }) }),
+    }),
+  );
+  state.rules = rulesOf(NEWEST_VERSION);
   for (const [value, sequence] of [["", 1], ["\u0001".repeat(1000), 2 ** 52]] as const) {
     const ids = Array.from({ length: MAX_ACTIVE_SESSIONS }, (_, i) => `${i}`);
-    sessions.apply(ids.map((id) => ({ value, session: [0, id, sequence] })), 1);
+    state.applyUpdates(ids.map((id) => ({ value, session: [0, id, sequence] })), 1);
   }
-  assert((jsonBytes(sessions.save()) + MAX_STATE_BYTES + 60_000) * 4 / 3 < MAX_LINE_BYTES);
+  assert((jsonBytes(state.saveContent()) + MAX_STATE_BYTES + 60_000) * 4 / 3 < MAX_LINE_BYTES);
 });
 
 /** Sends copies of updates through a tiny table that drops sessions at any time. Returns which rules were broken, and what was seen. */
@@ -111,7 +116,7 @@ function storms(restored: (state: SessionsState) => SessionsState): string[] {
   for (let seed = 0; seed < 200; seed++) {
     const random = new Random(seed);
     const rules = { ...rulesOf(NEWEST_VERSION), maxSessions: 1, maxSessionsAtWork: 4, maxBytesAtWork: 130 };
-    const create = () => Object.assign(new Sessions(new Values()), { rules });
+    const create = () => Object.assign(new ChainState(new Members([])), { rules });
     const steady = create();
     let restarted = create();
     const sent: Update[] = [];
@@ -121,18 +126,18 @@ function storms(restored: (state: SessionsState) => SessionsState): string[] {
       sent.push({ value: "x", session: [openedAt, id, instance], ...(random.chance(0.3) && { expect: "y" }) });
       const updates = [random.pick(sent.slice(-8)), sent.at(-1)!];
       const idleUpTo = instance - random.pick([1, 5, 9, 99, 99, 99]);
-      for (const sessions of [steady, restarted]) sessions.forget(idleUpTo);
-      steady.apply(updates, instance);
-      for (const { update, applied, expired, isNew } of restarted.apply(updates, instance)) {
+      for (const state of [steady, restarted]) state.sessions.forget(idleUpTo);
+      steady.applyUpdates(updates, instance);
+      for (const { update, applied, expired, isNew } of restarted.applyUpdates(updates, instance)) {
         seen.add(expired ? "unknown" : applied ? "chosen" : "not chosen");
         if (applied && isNew && outcomes.get(update) === true) seen.add("applied twice");
         if (!expired && outcomes.get(update) === !applied) seen.add("outcome changed");
         if (!expired) outcomes.set(update, applied);
       }
-      const text = JSON.stringify(restarted.save());
-      if (text !== JSON.stringify(steady.save())) seen.add("nodes differ");
+      const text = JSON.stringify(restarted.saveContent());
+      if (text !== JSON.stringify(steady.saveContent())) seen.add("nodes differ");
       restarted = create();
-      restarted.restore(restored(JSON.parse(text)));
+      restarted.restoreContent(restored(JSON.parse(text)));
     }
   }
   return [...seen].sort();

@@ -5,9 +5,7 @@ import { jsonBytes, MAX_COMMAND_BYTES, MAX_DATAGRAM_BYTES, tooLarge } from "../.
 import { Members, NO_SEAT } from "../../src/state/members.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
 import { MAX_PROPOSALS, PendingUpdates, type Proposal } from "../../src/node/pending_updates.ts";
-import { Sessions } from "../../src/state/sessions.ts";
 import { POSITIONS } from "../../src/state/steps.ts";
-import { Values } from "../../src/state/values.ts";
 import { encodePeerMessage } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 
@@ -123,7 +121,7 @@ Deno.test("a command that is too large is refused, with its size in bytes and th
 });
 
 Deno.test("the largest possible snapshot fits a datagram", () => {
-  const state = new ChainState(new Members([]), new Sessions(new Values()));
+  const state = new ChainState(new Members([]));
   for (let i = 0; i < 41; i++) {
     const seat = { name: `node-${i}`, address: `192.168.100.${i}:50000` };
     state.apply({ members: [{ kind: "admit", ...seat, memory: "1a2b3c4d5e6", instead: NO_SEAT }] }, i);

@@ -19,7 +19,7 @@ systemTest(
     assertEquals(await servers.stop("A"), null);
     const again = await servers.start("A");
     assert(again.node.instanceNumber >= instanceNumber);
-    assertEquals(again.node.state.sessions.machine.read(""), "hello");
+    assertEquals(again.node.state.machine.read(""), "hello");
   },
 );
 
@@ -38,7 +38,7 @@ systemTest(
       const { node } = await servers.start(name);
       assert(node.seat.memory !== memory);
       await servers.until(`${name} has a vote`, () => node.seat.hasVote);
-      assertEquals(node.state.sessions.machine.read(""), "precious");
+      assertEquals(node.state.machine.read(""), "precious");
     }
     assertEquals((await client.propose("still here")).outcome, "chosen");
   },

@@ -51,8 +51,7 @@ function register(cluster: VirtualCluster, ttlMs: number): () => boolean {
   cluster.run(50);
   // A restarted node may not have the key yet.
   const { instanceNumber } = cluster.node("A");
-  return () =>
-    cluster.nodes.some((node) => node.instanceNumber >= instanceNumber && node.state.sessions.read("k") === null);
+  return () => cluster.nodes.some((node) => node.instanceNumber >= instanceNumber && node.state.read("k") === null);
 }
 
 function clusters(): VirtualCluster[] {
@@ -271,7 +270,7 @@ Deno.test("a cluster that mixes Values with a subclass without transactions work
     cluster.run(10_000);
     for (const value of ["1", name]) send(cluster, proposal({ value }));
     assertAgree(cluster);
-    assertEquals([cluster.node("C").state.sessions.read(""), cluster.node("C").state.version], [
+    assertEquals([cluster.node("C").state.read(""), cluster.node("C").state.version], [
       name,
       index < 2 ? 2 : 3,
     ]);
@@ -295,9 +294,9 @@ Deno.test("at protocol version 3, a subclass without transactions applies no ent
 Deno.test("a full session table refuses new clients, but not the renewal of a lease", () => {
   const cluster = new VirtualCluster();
   register(cluster, 60_000);
-  for (const { state: { sessions } } of cluster.nodes) {
-    const rules = { ...sessions.rules, maxBytesAtWork: 1000 };
-    Object.defineProperty(sessions, "rules", { get: () => rules, set() {} });
+  for (const { state } of cluster.nodes) {
+    const rules = { ...state.rules, maxBytesAtWork: 1000 };
+    Object.defineProperty(state, "rules", { get: () => rules, set() {} });
   }
   while (transact(cluster, { op: "check", key: "k" }).outcome === "chosen");
   assertEquals(expect(cluster, "refused", send(cluster, { operation: "open" })).cause, "busy");

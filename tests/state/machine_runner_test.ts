@@ -36,7 +36,7 @@ function runWithRestart(createMachine: () => StateMachine, ...values: readonly s
   assertEquals(cluster.nodes.length, 3, "all nodes run");
   const [first, ...others] = cluster.nodes.map((node) => ({
     state: JSON.stringify(node.state.save()),
-    read: node.state.sessions.read(""),
+    read: node.state.read(""),
   }));
   for (const other of others) assertEquals(other, first!, "all nodes agree");
   return { cluster, answers, read: first!.read };
@@ -87,7 +87,7 @@ Deno.test("a cluster restarts with an accepted command that throws, in protocol 
     }
     for (const name of ["A", "B", "C"]) cluster.start(name);
     cluster.run(10_000);
-    assertEquals(cluster.nodes.map(({ state }) => state.sessions.read("")), ["[1]", "[1]", "[1]"]);
+    assertEquals(cluster.nodes.map(({ state }) => state.read("")), ["[1]", "[1]", "[1]"]);
   }
 });
 
@@ -178,7 +178,7 @@ Deno.test("a read's mutations are invisible to the next command", () => {
   const cluster = new VirtualCluster({ createMachine: () => new MutatingRead({ count: 0 }) });
   cluster.propose("A", "x");
   cluster.run(100);
-  cluster.node("B").state.sessions.read("");
+  cluster.node("B").state.read("");
   const answers = cluster.propose("B", "y");
   cluster.run(100);
   assertEquals(outcome(answers), "chosen: 2");

@@ -1,9 +1,10 @@
 import type { Update } from "../../src/state/entry.ts";
 import { utf8Bytes } from "../../src/state/limits.ts";
 import { rulesOf } from "../../src/state/rules.ts";
-import { Sessions } from "../../src/state/sessions.ts";
 import type { Applied, StateMachine } from "../../src/state/state_machine.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { ChainState } from "../../src/state/chain_state.ts";
+import { Members } from "../../src/state/members.ts";
 
 /** Counts commands and returns whatever `answer` produces, valid or not. */
 class ScriptedMachine implements StateMachine {
@@ -22,10 +23,10 @@ const update = (sequence: number): Update => ({ value: "x", session: [0, "s", se
 
 function applyOnce(answer: () => unknown, version = 2) {
   const machine = new ScriptedMachine(answer);
-  const sessions = new Sessions(machine);
-  sessions.rules = rulesOf(version);
-  const [first] = sessions.apply([update(1)], 1);
-  return { first: first!, again: sessions.resultOf(update(1), 2)!, count: machine.count, sessions };
+  const state = new ChainState(new Members([]), machine);
+  state.rules = rulesOf(version);
+  const [first] = state.applyUpdates([update(1)], 1);
+  return { first: first!, again: state.sessions.resultOf(update(1), 2)!, count: machine.count, state };
 }
 
 Deno.test("non-string results are converted to strings from protocol version 2 on", () => {
@@ -43,11 +44,11 @@ Deno.test("a command with an invalid result is rolled back, and one with a valid
     assertEquals(first.result, "the state machine has returned no result");
   }
   let calls = 0;
-  const { sessions } = applyOnce(() => ({ applied: true }));
+  const { state } = applyOnce(() => ({ applied: true }));
   const machine = new ScriptedMachine(() => ++calls % 3 === 2 ? undefined : { applied: true });
-  const mixed = new Sessions(machine);
-  mixed.rules = sessions.rules;
-  mixed.apply([update(1)], 1);
+  const mixed = new ChainState(new Members([]), machine);
+  mixed.rules = state.rules;
+  mixed.applyUpdates([update(1)], 1);
   assertEquals(machine.count, 1);
 });
 

@@ -22,6 +22,6 @@ Deno.test("three nodes replicate a counter, through a crash and a snapshot, with
     assertEquals([textOf(first), textOf(second)], ["5", "3"]);
     cluster.start(crashed);
     cluster.run(5000);
-    assertEquals(cluster.nodes.map(({ state }) => state.sessions.machine.read("")), ["3", "3", "3"]);
+    assertEquals(cluster.nodes.map(({ state }) => state.machine.read("")), ["3", "3", "3"]);
   }
 });

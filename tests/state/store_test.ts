@@ -12,10 +12,8 @@ import {
   MAX_TRANSACTION_BYTES,
 } from "../../src/state/limits.ts";
 import { causeOfResult, failedStepOf } from "../../src/state/result_causes.ts";
-import { Sessions } from "../../src/state/sessions.ts";
 import { storedBytes, updateBytes } from "../../src/state/sizes.ts";
 import { POSITIONS, revisionAt, type SetStep, type Step } from "../../src/state/steps.ts";
-import { Values } from "../../src/state/values.ts";
 import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "../../src/sim/checkers/store_model.ts";
 import { assert, assertEquals } from "../assert.ts";
@@ -23,7 +21,7 @@ import { assert, assertEquals } from "../assert.ts";
 type Command = Omit<Update, "session">;
 
 class Replica {
-  readonly state = new ChainState(new Members([]), new Sessions(new Values()));
+  readonly state = new ChainState(new Members([]));
   instanceNumber = 1;
 
   constructor(version = 3) {
@@ -31,7 +29,7 @@ class Replica {
   }
 
   get store() {
-    return this.state.sessions.store!;
+    return this.state.store!;
   }
 
   apply(commands: readonly Command[], more: Entry = {}) {

@@ -49,7 +49,7 @@ Deno.test("once the cluster is idle, the former leader and the others run both p
     cluster.run(1000);
     sent.length = 0;
     assertEquals([write(cluster, name), sent[0]], [4, `${name} prepare`]);
-    assertEquals(cluster.nodes.map(({ state }) => state.sessions.read("")), ["x", "x", "x"]);
+    assertEquals(cluster.nodes.map(({ state }) => state.read("")), ["x", "x", "x"]);
   }
 });
 

@@ -3,8 +3,6 @@ import { ChainState } from "../../src/state/chain_state.ts";
 import type { Entry } from "../../src/state/entry.ts";
 import { Members } from "../../src/state/members.ts";
 import type { NodeState } from "../../src/node/node_state.ts";
-import { Sessions } from "../../src/state/sessions.ts";
-import { Values } from "../../src/state/values.ts";
 import type { OperationOutcome } from "../../src/sim/checkers/history.ts";
 
 /** Replays the logged chain through the nodes' own state classes. Assumes that all proposed values are distinct. */
@@ -18,7 +16,7 @@ export class ChainChecker {
   readonly #appliedIn = new Map<string, number>();
 
   constructor(initialMembers: Iterable<readonly [name: string, address: string]>) {
-    this.#state = new ChainState(new Members(initialMembers), new Sessions(new Values()));
+    this.#state = new ChainState(new Members(initialMembers));
   }
 
   /** Records a node's log line, and checks that nodes agree on each chosen entry. */

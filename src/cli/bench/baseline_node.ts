@@ -4,11 +4,11 @@ import type { Update } from "../../state/entry.ts";
 import type { PeerMessage } from "../../node/messages.ts";
 import type { ClientRequest, ClientResponse, ProposeRequest } from "../../node/requests.ts";
 import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
-import { Sessions } from "../../state/sessions.ts";
-import { Values } from "../../state/values.ts";
 import { type DatagramSocket, receiveAll } from "../../net/datagram_socket.ts";
 import { StateStore } from "../../storage/state_store.ts";
 import { decodeDatagram, encodePeerMessage, encodeResponses } from "../../wire/datagram.ts";
+import { ChainState } from "../../state/chain_state.ts";
+import { Members } from "../../state/members.ts";
 
 /** Each level includes the guarantees of the previous ones. `fair` adds the complete state file. */
 export const LEVELS = ["bare", "checks", "sessions", "fair"] as const;
@@ -32,7 +32,7 @@ type PendingRequest = readonly [request: ProposeRequest, port: number];
 /** A baseline node. It is the leader if `followers` is not empty. */
 export class BaselineNode {
   readonly #decode: (text: string) => { readonly message?: PeerMessage; readonly requests?: readonly ClientRequest[] };
-  readonly #sessions: Sessions | null;
+  readonly #state: ChainState | null;
   readonly #disk: StateStore | Deno.FsFile;
   #waiting: PendingRequest[] = [];
   #batch: readonly PendingRequest[] = [];
@@ -42,8 +42,8 @@ export class BaselineNode {
   constructor(level: Level, path: string, readonly socket: DatagramSocket, readonly followers: readonly number[]) {
     const has = (guarantee: Level) => LEVELS.indexOf(level) >= LEVELS.indexOf(guarantee);
     this.#decode = has("checks") ? (text) => decodeDatagram(text) as object : JSON.parse;
-    this.#sessions = has("sessions") ? new Sessions(new Values()) : null;
-    if (this.#sessions !== null) this.#sessions.rules = rulesOf(NEWEST_VERSION);
+    this.#state = has("sessions") ? new ChainState(new Members([])) : null;
+    if (this.#state !== null) this.#state.rules = rulesOf(NEWEST_VERSION);
     this.#disk = has("fair") ? StateStore.open(path) : Deno.openSync(path, { write: true, createNew: true });
     if (!(this.#disk instanceof StateStore)) this.#disk.writeSync(new Uint8Array(FILE_BYTES));
     receiveAll(socket, (bytes, { port }) => this.#receive(decoder.decode(bytes), port));
@@ -101,14 +101,14 @@ export class BaselineNode {
   }
 
   #apply(): void {
-    if (this.#accept !== null) this.#sessions?.apply(this.#accept.value.updates ?? [], this.#accept.instanceNumber);
+    if (this.#accept !== null) this.#state?.applyUpdates(this.#accept.value.updates ?? [], this.#accept.instanceNumber);
     this.#accept = null;
   }
 
   #save(accept: Accept): void {
     this.#accept = accept;
     const disk = this.#disk;
-    if (disk instanceof StateStore) return disk.save(JSON.stringify({ snapshot: this.#sessions?.save(), accept }));
+    if (disk instanceof StateStore) return disk.save(JSON.stringify({ snapshot: this.#state?.saveContent(), accept }));
     disk.seekSync(0, Deno.SeekMode.Start);
     disk.writeSync(encoder.encode(JSON.stringify(accept)));
     disk.syncDataSync();

@@ -98,8 +98,8 @@ export class MemberChanges {
   }
 
   get #versions(): string {
-    const { version, sessions } = this.node.state;
-    return `${version} ${sessions.machineVersion}`;
+    const { version, runner } = this.node.state;
+    return `${version} ${runner.version}`;
   }
 
   #prune(): void {

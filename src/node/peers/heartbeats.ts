@@ -86,10 +86,9 @@ export class Heartbeats {
       env,
       leaseGuard,
       stateChecksums: { newest: checksum },
-      state: { sessions, version },
+      state: { runner: { identity, wantsTime }, hasCustomValues, version },
     } = this.node;
-    const { identity } = sessions;
-    const timeMs = sessions.wantsTime ? env.wallNow?.() : undefined;
+    const timeMs = wantsTime ? env.wallNow?.() : undefined;
     const { mode } = this.node.leaseStatus();
     const known = this.of(name);
     return {
@@ -101,7 +100,7 @@ export class Heartbeats {
       mode,
       leaseWindowMs,
       ...(identity.name !== USUAL_MACHINE.name && { machine: identity }),
-      ...(sessions.hasCustomValues && { customValues: true }),
+      ...(hasCustomValues && { customValues: true }),
       ...(leaseGuard.windowMs > 0 && { follows: version }),
       ...(timeMs !== undefined && { timeMs: Math.round(timeMs) }),
       ...(checksum !== undefined && { checksum }),

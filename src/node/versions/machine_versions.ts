@@ -32,7 +32,7 @@ export class MachineVersions {
 
   /** Returns whether the peer supports this state machine version. A `memory` of `null` matches any storage ID. */
   knows(name: string, memory: string | null, version: number = this.#current): boolean {
-    const { introductions, state: { sessions: { identity } } } = this.node;
+    const { introductions, state: { runner: { identity } } } = this.node;
     const hello = introductions.of(name);
     if (hello === null || (memory !== null && memory !== hello.memory)) return version === identity.oldest;
     const theirs = hello.machine ?? USUAL_MACHINE;
@@ -48,7 +48,7 @@ export class MachineVersions {
 
   /** The state machine's name and version, for `status`. */
   get report(): Pick<StatusResult, "machine"> {
-    const { name, newest } = this.node.state.sessions.identity;
+    const { name, newest } = this.node.state.runner.identity;
     if (name === USUAL_MACHINE.name) return {};
     const version = this.#current;
     const next = version < newest ? version + 1 : null;
@@ -76,7 +76,7 @@ export class MachineVersions {
 
   /** Returns whether the message is compatible with this node's state machine. */
   understands(from: string, message: PeerMessage): boolean {
-    const { name: self, introductions, state: { sessions: { identity } } } = this.node;
+    const { name: self, introductions, state: { runner: { identity } } } = this.node;
     if (from === self || message.type === "sync") return true;
     const hello = introductions.of(from);
     const theirs = hello === null ? null : hello.machine ?? USUAL_MACHINE;
@@ -96,12 +96,12 @@ export class MachineVersions {
   /** Returns why this node cannot use a state; `null` if it can. */
   refusalOf({ version = 1, runs = { name: USUAL_MACHINE.name, version: 1 }, customValues }: Snapshot): string | null {
     if (!rulesOf(version).namesMachine) return null;
-    return this.#refusal(this.node.state.sessions.identity, runs) ??
+    return this.#refusal(this.node.state.runner.identity, runs) ??
       this.#valuesRefusal("the cluster", version, customValues);
   }
 
   #valuesRefusal(other: string, version: number, isCustom = false): string | null {
-    if (!rulesOf(version).hasTransactions || isCustom === this.node.state.sessions.hasCustomValues) return null;
+    if (!rulesOf(version).hasTransactions || isCustom === this.node.state.hasCustomValues) return null;
     const [custom, plain] = isCustom ? [other, "this node"] : ["this node", other];
     return `${custom} runs a subclass of Values that overrides more than refusal, and ${plain} does not: ` +
       "start all with the same class, or move the values to a new cluster with paxos backup and restore";
@@ -109,7 +109,7 @@ export class MachineVersions {
 
   /** Returns why this node cannot take part. */
   get troubles(): Diagnostic[] {
-    const { name, seat, state: { sessions: { upgradeFailure } } } = this.node;
+    const { name, seat, state: { runner: { upgradeFailure } } } = this.node;
     if (upgradeFailure !== null) {
       // Fixing the file on only some nodes, under the same version number, would make replicas diverge.
       const text =
@@ -132,13 +132,13 @@ export class MachineVersions {
   }
 
   get #current(): number {
-    return this.node.state.sessions.machineVersion;
+    return this.node.state.runner.version;
   }
 
   get #isDue(): boolean {
-    const { version, sessions } = this.node.state;
-    return rulesOf(version).namesMachine && this.#current < sessions.identity.newest &&
-      sessions.upgradeFailure === null && this.lacking.length === 0;
+    const { version, runner } = this.node.state;
+    return rulesOf(version).namesMachine && this.#current < runner.identity.newest &&
+      runner.upgradeFailure === null && this.lacking.length === 0;
   }
 }
 

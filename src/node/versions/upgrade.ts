@@ -43,7 +43,7 @@ export class Upgrade {
     const hello = this.node.introductions.of(name);
     if (hello === null || (memory !== null && memory !== hello.memory)) return version === 1;
     // Only before version 3 do `Values` and a subclass without transactions apply updates alike.
-    const isAlike = (hello.customValues ?? false) === this.node.state.sessions.hasCustomValues;
+    const isAlike = (hello.customValues ?? false) === this.node.state.hasCustomValues;
     return version <= (isAlike ? hello.version : Math.min(hello.version, 2));
   }
 

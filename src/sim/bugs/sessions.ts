@@ -14,6 +14,7 @@ import { respond } from "../../service/replies.ts";
 import { Writes } from "../../service/writes.ts";
 import type { NodeClass } from "../world/host.ts";
 import { type Bug, SOURCES, withChange } from "./bug.ts";
+import type { NodeOptions } from "../../node/ports.ts";
 
 /** Applies an update again if it arrives again. */
 class NoDeduplicationSessions extends Sessions {
@@ -39,11 +40,14 @@ class WrongKeyConditionValues extends Values {
 /** Returns a node class with a different session table or state machine. */
 function nodeWithSessions(sessionsClass: typeof Sessions, valuesClass: typeof Values = Values): NodeClass {
   return class extends PlainNode {
-    override readonly state: ChainState = new ChainState(
-      new Members(this.options.founders),
-      new sessionsClass(this.options.createMachine?.() ?? new valuesClass(), this.options.maxSessions),
-    );
+    override readonly state: ChainState = stateWith(this.options);
   };
+
+  function stateWith({ founders, createMachine, maxSessions }: NodeOptions): ChainState {
+    return new class extends ChainState {
+      override readonly sessions: Sessions = new sessionsClass(this, maxSessions);
+    }(new Members(founders), createMachine?.() ?? new valuesClass());
+  }
 }
 
 /** Takes the value from a snapshot, but not the sessions. */
@@ -64,7 +68,7 @@ class ExpiredAsNotChosenWrites extends Writes {
 class EarlyConditionWrites extends Writes {
   override propose(asker: Asker, request: ProposeRequest): void {
     const { expect, key = "" } = request.update;
-    if (expect === undefined || expect === this.node.state.sessions.machine.read(key)) {
+    if (expect === undefined || expect === this.node.state.machine.read(key)) {
       return super.propose(asker, request);
     }
     respond(this.node, asker, {

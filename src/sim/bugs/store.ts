@@ -3,7 +3,7 @@ import { MasterNode, PlainNode } from "../../mod.ts";
 import type { Entry } from "../../state/entry.ts";
 import { Members } from "../../state/members.ts";
 import { ChainState } from "../../state/chain_state.ts";
-import { Sessions, type UpdateResult } from "../../state/sessions.ts";
+import type { UpdateResult } from "../../state/sessions.ts";
 import { revisionAt } from "../../state/steps.ts";
 import type { StoredLease } from "../../state/store.ts";
 import { applyExpiry } from "../../state/transactions.ts";
@@ -13,8 +13,8 @@ import type { Subject } from "../subject.ts";
 import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 
 /** Keeps the steps before the one that failed. */
-class NoRollbackSessions extends Sessions {
-  constructor(...options: ConstructorParameters<typeof Sessions>) {
+class NoRollbackState extends ChainState {
+  constructor(...options: ConstructorParameters<typeof ChainState>) {
     super(...options);
     const store = storeOf(this.machine)!;
     store.rollBack = () => store.commit(1);
@@ -22,7 +22,7 @@ class NoRollbackSessions extends Sessions {
 }
 
 /** Gives all updates of an instance one revision. */
-class SharedRevisionSessions extends Sessions {
+class SharedRevisionState extends ChainState {
   protected override revisionAt(instanceNumber: number, _position: number): number {
     return revisionAt(instanceNumber);
   }
@@ -32,7 +32,7 @@ class SharedRevisionSessions extends Sessions {
 class UnconditionalExpiryState extends ChainState {
   override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
     const results = super.apply(entry, instanceNumber);
-    const { store } = this.sessions;
+    const { store } = this;
     for (const [id] of entry.expired ?? []) {
       const renewed = store?.lease(id);
       if (renewed) applyExpiry(store!, [[id, renewed.revision]], instanceNumber);
@@ -52,11 +52,12 @@ class NoDriftExpiryNode extends MasterNode {
   override readonly leaseExpiry: LeaseExpiry = new NoDriftExpiry(this);
 }
 
-function withState(State: typeof ChainState, sessionsClass: typeof Sessions): Pick<Bug, "subject" | "control"> {
+function withState(State: typeof ChainState): Pick<Bug, "subject" | "control"> {
   const nodeClass = class extends PlainNode {
     override readonly state: ChainState = new State(
       new Members(this.options.founders),
-      new sessionsClass(new Values(), this.options.maxSessions),
+      new Values(),
+      this.options.maxSessions,
     );
   };
   return withChange({ nodeClass, tolerates: ["chain"] }, withStore(PLAIN));
@@ -73,19 +74,19 @@ export const STORE_BUGS: readonly Bug[] = [
     ...COMMON,
     name: "half-transaction",
     rule: "a transaction that fails changes nothing",
-    ...withState(ChainState, NoRollbackSessions),
+    ...withState(NoRollbackState),
   },
   {
     ...COMMON,
     name: "shared-revision",
     rule: "every write has a revision of its own, also within one instance",
-    ...withState(ChainState, SharedRevisionSessions),
+    ...withState(SharedRevisionState),
   },
   {
     ...COMMON,
     name: "expiry-ignores-renewal",
     rule: "a key lease expires only at the revision that was timed",
-    ...withState(UnconditionalExpiryState, Sessions),
+    ...withState(UnconditionalExpiryState),
   },
   {
     ...COMMON,

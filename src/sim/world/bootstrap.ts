@@ -2,9 +2,8 @@
 import { Members } from "../../state/members.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import { rulesOf } from "../../state/rules.ts";
-import { Sessions } from "../../state/sessions.ts";
 import type { StateMachine } from "../../state/state_machine.ts";
-import { Values } from "../../state/values.ts";
+import { ChainState } from "../../state/chain_state.ts";
 
 /** Returns each initial member's state after instance 0 has admitted them all and chosen the protocol version. */
 export function bootstrappedStates(
@@ -16,14 +15,15 @@ export function bootstrappedStates(
   for (const name of names) {
     members.apply({ kind: "admit", name, address: name, memory: storageIdOf(name), instead: members.seatOf(name) }, 0);
   }
-  const sessions = new Sessions(createMachine?.() ?? new Values());
-  sessions.rules = rulesOf(version);
+  const state = new ChainState(members, createMachine?.());
+  state.rules = rulesOf(version);
+  const runs = state.runner.running(state.rules);
   const snapshot = {
     members: members.save(),
-    ...sessions.save(),
+    ...state.saveContent(),
     ...(version > 1 && { version }),
-    ...sessions.runs,
-    ...(sessions.rules.hasClusterId && { clusterId: "first" }),
+    ...(runs && { runs }),
+    ...(state.rules.hasClusterId && { clusterId: "first" }),
   };
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   return new Map(names.map((name): [string, NodeState] => {

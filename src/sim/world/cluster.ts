@@ -2,8 +2,6 @@
 import { ChainState } from "../../state/chain_state.ts";
 import { Members } from "../../state/members.ts";
 import { NEWEST_VERSION } from "../../state/rules.ts";
-import { Sessions } from "../../state/sessions.ts";
-import { Values } from "../../state/values.ts";
 import { ApartChecker } from "../checkers/apart.ts";
 import { stepCheckers } from "../checkers/all.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";
@@ -62,7 +60,7 @@ export function worldOf(
     ? bootstrappedStates(names, createMachine, version ?? (isMixed ? 1 : NEWEST_VERSION))
     : new Map();
   const before = (founders: ReadonlyMap<string, string>) =>
-    new ChainState(new Members(founders), new Sessions(createMachine?.() ?? new Values(), maxSessions));
+    new ChainState(new Members(founders), createMachine?.(), maxSessions);
   const state = before(founders);
   const [first] = initial.values();
   if (first !== undefined) state.restore(first.snapshot);

@@ -21,7 +21,7 @@ function diagnosticAbout(cluster: VirtualCluster, name: string, about: string): 
 }
 
 function valueAt(cluster: VirtualCluster, name: string): string | null {
-  return cluster.node(name).state.sessions.machine.read("");
+  return cluster.node(name).state.machine.read("");
 }
 
 /** C, D and E bootstrap a cluster. A and B are partitioned from them, and their own bootstrap stalls. */

@@ -47,7 +47,7 @@ Deno.test("a node of an earlier cluster changes nothing, and both sides report i
   cluster.send("C", "A", { type: "accept", instanceNumber, proposalId, value: {}, clusterId: "first" });
   cluster.run(10_000);
   assertEquals([cluster.node("A").instanceNumber, acceptor.save()], [instanceNumber, before]);
-  assertEquals(cluster.node("C").state.sessions.machine.read(""), "old");
+  assertEquals(cluster.node("C").state.machine.read(""), "old");
   const told = (name: string) => cluster.node(name).seat.troubles.map(({ text }) => text).join();
   assertStringIncludes(told("A"), `node C at C has the cluster ID first, and node A has ${clusterId}`);
   assertStringIncludes(told("C"), `has the cluster ID ${clusterId}, and node C has first`);
@@ -65,7 +65,7 @@ Deno.test("an empty node that first meets a node of an earlier cluster finds the
   assertStringIncludes(node.seat.troubles.map(({ text }) => text).join(), "cluster with ID first, but no majority");
   cluster.heal();
   assert(cluster.runUntil(() => node.seat.hasVote, 5000));
-  assertEquals([node.state.clusterId, node.state.sessions.machine.read("")], [
+  assertEquals([node.state.clusterId, node.state.machine.read("")], [
     cluster.node("A").state.clusterId,
     "new",
   ]);

@@ -30,7 +30,7 @@ Deno.test("two of three initial members bootstrap in any start order, and the th
       if (dead !== null) cluster.crash(dead);
       cluster.start(third);
       choose(cluster, third, "y");
-      assertEquals(cluster.node(third).state.sessions.machine.read(""), "y", `${order} without ${dead}`);
+      assertEquals(cluster.node(third).state.machine.read(""), "y", `${order} without ${dead}`);
     }
   }
 });

@@ -44,7 +44,7 @@ Deno.test("excessive clock drift causes a stale read but preserves agreement", (
   for (const event of schedule.events) assert(run.step(event) !== null, `event ${event.id} does not happen`);
   const nodes = [...run.world.hosts.values()].map(({ node }) => node!);
   assertEquals(nodes.map(({ instanceNumber }) => instanceNumber), [4, 4, 3]);
-  assertEquals([nodes[0]!.state.sessions.machine.read(""), nodes[1]!.state.sessions.machine.read("")], ["x", "x"]);
+  assertEquals([nodes[0]!.state.machine.read(""), nodes[1]!.state.machine.read("")], ["x", "x"]);
   assertEquals(run.world.violation, null, "nobody disagrees");
   const violation = run.finish();
   assertEquals(violation?.kind, "linearizability");

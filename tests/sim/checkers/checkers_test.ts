@@ -5,8 +5,6 @@ import { Members } from "../../../src/state/members.ts";
 import type { ChainMessage } from "../../../src/node/messages.ts";
 import type { NodeState } from "../../../src/node/node_state.ts";
 import type { Effect } from "../../../src/node/ports.ts";
-import { Sessions } from "../../../src/state/sessions.ts";
-import { Values } from "../../../src/state/values.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { AgreementChecker } from "../../../src/sim/checkers/agreement.ts";
 import { ChainChecker } from "../../../src/sim/checkers/chain.ts";
@@ -37,7 +35,7 @@ const promise = (number: number, node: string): ChainMessage => (
 /** The state after choosing these values in order. */
 function stateAfter(...values: string[]): ChainState {
   const founders = ["A", "B", "C"].map((name): [string, string] => [name, name]);
-  const state = new ChainState(new Members(founders), new Sessions(new Values()));
+  const state = new ChainState(new Members(founders));
   for (const [instance, value] of values.entries()) state.apply(entryOf(value), instance);
   return state;
 }

@@ -1,0 +1,140 @@
+// Members that `Sessions` had in earlier releases. They forward to `ChainState`, which owns the machine, the rules and the time.
+import type { Update } from "./entry.ts";
+import type { MachineRunner } from "./machine_runner.ts";
+import type { Rules } from "./rules.ts";
+import type { SessionsState, UpdateResult } from "./session_records.ts";
+import type { MachineIdentity, RunningMachine, StateMachine } from "./state_machine.ts";
+import type { Changes, Store } from "./store.ts";
+
+/**
+ * The `ChainState` that holds the sessions.
+ *
+ * @internal
+ */
+export interface SessionOwner extends
+  Pick<
+    DeprecatedSessionMembers,
+    "rules" | "now" | "machine" | "store" | "changes" | "hasCustomValues" | "stateBytes" | "read"
+  > {
+  readonly runner: MachineRunner;
+  applyUpdates(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[];
+  saveContent(): SessionsState;
+  restoreContent(content: SessionsState, machineVersion?: number): void;
+}
+
+/**
+ * The base class of `Sessions`.
+ *
+ * @internal
+ */
+export class DeprecatedSessionMembers {
+  protected state: SessionOwner;
+
+  /** Earlier releases passed the state machine. It waits here until the sessions are given to a `ChainState`. */
+  constructor(state: SessionOwner | StateMachine) {
+    this.state = "saveContent" in state ? state : { machine: state } as SessionOwner;
+  }
+
+  /** Completes `new ChainState(members, sessions)`, the form of earlier releases. */
+  attachTo(state: SessionOwner): this {
+    this.state = state;
+    return this;
+  }
+
+  /** @deprecated Use `state.rules`. */
+  get rules(): Rules {
+    return this.state.rules;
+  }
+  set rules(rules: Rules) {
+    this.state.rules = rules;
+  }
+
+  /** @deprecated Use `state.now`. */
+  get now(): number {
+    return this.state.now;
+  }
+  set now(now: number) {
+    this.state.now = now;
+  }
+
+  /** @deprecated Use `state.machine`. */
+  get machine(): StateMachine {
+    return this.state.machine;
+  }
+
+  /** @deprecated Use `state.store`. */
+  get store(): Store | null {
+    return this.state.store;
+  }
+
+  /** @deprecated Use `state.changes`. */
+  get changes(): Changes | null {
+    return this.state.changes;
+  }
+
+  /** @deprecated Use `state.hasCustomValues`. */
+  get hasCustomValues(): boolean {
+    return this.state.hasCustomValues;
+  }
+
+  /** @deprecated Use `state.stateBytes`. */
+  get stateBytes(): number {
+    return this.state.stateBytes;
+  }
+
+  /** @deprecated Use `state.runner.identity`. */
+  get identity(): MachineIdentity {
+    return this.state.runner.identity;
+  }
+
+  /** @deprecated Use `state.runner.version`. */
+  get machineVersion(): number {
+    return this.state.runner.version;
+  }
+
+  /** @deprecated Use `state.runner.upgradeFailure`. */
+  get upgradeFailure(): string | null {
+    return this.state.runner.upgradeFailure;
+  }
+
+  /** @deprecated Use `state.runner.wantsTime`. */
+  get wantsTime(): boolean {
+    return this.state.runner.wantsTime;
+  }
+
+  /** @deprecated Use `state.save().runs`. */
+  get runs(): { readonly runs?: RunningMachine } {
+    const runs = this.state.runner.running(this.rules);
+    return runs === undefined ? {} : { runs };
+  }
+
+  /** @deprecated Use `state.read`. */
+  read(key: string, instanceNumber = 0): string | null {
+    return this.state.read(key, instanceNumber);
+  }
+
+  /** @deprecated Use `state.apply`. */
+  apply(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[] {
+    return this.state.applyUpdates(updates, instanceNumber, before);
+  }
+
+  /** @deprecated Use `state.apply`, with `machineVersion` in the entry. */
+  upgradeMachine(): void {
+    this.state.runner.upgrade(this.rules);
+  }
+
+  /** @deprecated The node logs these errors. */
+  takeMistakes(): readonly string[] {
+    return this.state.runner.takeMistakes();
+  }
+
+  /** @deprecated Use `state.save`. */
+  save(): SessionsState {
+    return this.state.saveContent();
+  }
+
+  /** @deprecated Use `state.restore`. */
+  restore(state: SessionsState, machineVersion?: number): void {
+    this.state.restoreContent(state, machineVersion);
+  }
+}
