@@ -1,30 +1,89 @@
 // Former names of public types. Released programs import them, so they stay.
-import type { Voter } from "./node/membership/voter.ts";
-import type { VoterNode } from "./node/membership/voter_node.ts";
-import type { Bootstrap, BootstrapNode } from "./node/membership/bootstrap.ts";
-import type { RollbackDetector, RollbackDetectorNode } from "./node/membership/rollback_detector.ts";
-import type { PeerProgress } from "./node/messages.ts";
-import type { HeartbeatNode, Heartbeats } from "./node/peers/heartbeats.ts";
-import type { QuorumCheck, QuorumCheckNode } from "./node/peers/quorum_check.ts";
-import type { PendingUpdates } from "./node/pending_updates.ts";
+import type { BaseHooks } from "./chain/hooks.ts";
+import type { Bootstrap, Components, Heartbeats, QuorumCheck, RollbackDetector, Voter } from "./node/deprecated.ts";
 import type { Diagnostic, DiagnosticKind } from "./node/diagnostic.ts";
+import type { LeaseView, PeerProgress } from "./node/messages.ts";
+import type { NodeView } from "./node/node_view.ts";
+import type { PendingUpdates } from "./node/pending_updates.ts";
+import type { NodeOptions } from "./node/ports.ts";
 import type { StaleKeyClient } from "./node/requests.ts";
-import type { Hooks } from "./node/hooks.ts";
+import type { Entry } from "./state/entry.ts";
+
+/** @deprecated Use `Chain`. */
+export declare class Hooks extends BaseHooks<Entry> {
+  /** The node's options. */
+  override readonly options: NodeOptions;
+  /** Creates a node with these options. */
+  constructor(options: NodeOptions);
+  /** Whether this node is master now. */
+  get isMaster(): boolean;
+  /** The name of the master, if it is another node. */
+  get otherMaster(): string | null;
+  /** Whether the current proposal uses promises from an earlier instance. */
+  get promisedEarlier(): boolean;
+  /** Returns the lease as this node reports it to peers. */
+  leaseView(): LeaseView;
+  /** Returns the lease as this node reports it to clients. */
+  leaseStatus(): ReturnType<Components["leaseStatus"]>;
+}
+
+/** @deprecated Use `Chain`. */
+export type BootstrapNode = NodeView & Pick<Components, "introductions" | "seat">;
+/** @deprecated Use `Chain`. */
+export type ComparingNode = NodeView & Pick<Components, "introductions">;
+/** @deprecated Use `Chain`. */
+export type HeartbeatNode =
+  & NodeView
+  & Pick<Components, "seat" | "leaseStatus" | "leaseGuard" | "stateChecksums" | "copies" | "recollections">;
+/** @deprecated Use `Chain`. */
+export type MachineNode = NodeView & Pick<Components, "introductions" | "seat" | "offerSoon">;
+/** @deprecated Use `Chain`. */
+export type PollingNode = NodeView & Pick<Components, "introductions" | "reach" | "seat" | "peerIsAhead">;
+/** @deprecated Use `Chain`. */
+export type ProposingNode = NodeView & Pick<Components, "proposals">;
+/** @deprecated Use `Chain`. */
+export type QuorumCheckNode = NodeView & Pick<Components, "introductions" | "peerIsAhead" | "quorumAnswers">;
+/** @deprecated Use `Chain`. */
+export type RollbackDetectorNode = NodeView & Pick<Components, "seat" | "introductions" | "copies" | "offerSoon">;
+/** @deprecated Use `Chain`. */
+export type TimedNode = NodeView & Pick<Components, "introductions">;
+/** @deprecated Use `Chain`. */
+export type UpgradingNode = NodeView & Pick<Components, "introductions" | "offerSoon">;
+/** @deprecated Use `Chain`. */
+export type VoterNode =
+  & NodeView
+  & Pick<
+    Components,
+    | "proposals"
+    | "memberChanges"
+    | "polls"
+    | "leaseGuard"
+    | "introductions"
+    | "foundings"
+    | "upgrade"
+    | "delegate"
+    | "machines"
+    | "offerSoon"
+    | "sendSnapshot"
+    | "copies"
+    | "identity"
+    | "recollections"
+  >;
 
 export type {
   /** @deprecated Use `Bootstrap`. */
   Bootstrap as Foundings,
-  /** @deprecated Use `BootstrapNode`. */
+  /** @deprecated Use `Chain`. */
   BootstrapNode as FoundedNode,
   /** @deprecated Use `Diagnostic`. */
   Diagnostic as Trouble,
   /** @deprecated Use `DiagnosticKind`. */
   DiagnosticKind as TroubleKind,
-  /** @deprecated Use `HeartbeatNode`. */
+  /** @deprecated Use `Chain`. */
   HeartbeatNode as IntroducingNode,
   /** @deprecated Use `Heartbeats`. */
   Heartbeats as Introductions,
-  /** @deprecated Use `Hooks`. */
+  /** @deprecated Use `Chain`. */
   Hooks as Moments,
   /** @deprecated Use `PeerProgress`. */
   PeerProgress as Recollection,
@@ -32,16 +91,16 @@ export type {
   PendingUpdates as Proposals,
   /** @deprecated Use `QuorumCheck`. */
   QuorumCheck as Reach,
-  /** @deprecated Use `QuorumCheckNode`. */
+  /** @deprecated Use `Chain`. */
   QuorumCheckNode as ReachingNode,
   /** @deprecated Use `RollbackDetector`. */
   RollbackDetector as Recollections,
-  /** @deprecated Use `RollbackDetectorNode`. */
+  /** @deprecated Use `Chain`. */
   RollbackDetectorNode as RecallingNode,
   /** @deprecated Use `StaleKeyClient`. */
   StaleKeyClient as Straggler,
   /** @deprecated Use `Voter`. */
   Voter as Seat,
-  /** @deprecated Use `VoterNode`. */
+  /** @deprecated Use `Chain`. */
   VoterNode as SeatedNode,
 };

@@ -133,11 +133,38 @@ export { Values } from "./state/values.ts";
 // The types that the classes above use. Every name here is permanent: see tests/promises/public_api.json.
 // The deprecated names are internal functions and constants, of which releases exported only the type.
 export type * from "./paxos/core.ts";
+export type { BaseChain, ReplicatedState } from "./chain/chain.ts";
+export type { BaseEffectLoop } from "./chain/effect_loop.ts";
+export type { BaseHooks } from "./chain/hooks.ts";
+export type { BaseMessage, BasePlace, BaseSnapshotMessage, InstanceMessage, Typed } from "./chain/messages.ts";
+export type { BaseOutbox } from "./chain/outbox.ts";
+export type {
+  BaseEffect,
+  BaseEnv,
+  BaseInput,
+  BaseOptions,
+  BaseOutside,
+  BaseSettings,
+  BaseStore,
+  DurableState,
+} from "./chain/ports.ts";
+export type { Questions } from "./chain/questions.ts";
+export type {
+  Bootstrap,
+  ClusterTime,
+  Components,
+  Heartbeats,
+  MachineVersions,
+  Polls,
+  QuorumCheck,
+  RollbackDetector,
+  StateChecksums,
+  Upgrade,
+  Voter,
+} from "./node/deprecated.ts";
 export type { Chain } from "./node/chain.ts";
-export type { Components } from "./node/components.ts";
 export type { ChainState, Snapshot } from "./state/chain_state.ts";
-export type { ClusterTime, TimedNode } from "./node/cluster_time.ts";
-export type { IdleSessions, ProposingNode } from "./node/idle_sessions.ts";
+export type { IdleSessions } from "./node/idle_sessions.ts";
 export type {
   DecidingNode,
   Decision,
@@ -147,11 +174,7 @@ export type {
 } from "./node/decisions.ts";
 export type { Steppable } from "./node/effect_loop.ts";
 export type { Entry, Holder, SessionTag, Update } from "./state/entry.ts";
-export type { Bootstrap, BootstrapNode } from "./node/membership/bootstrap.ts";
-export type { Hooks } from "./node/hooks.ts";
-export type { HeartbeatNode, Heartbeats } from "./node/peers/heartbeats.ts";
 export type { LeaseGuard } from "./node/lease_guard.ts";
-export type { MachineNode, MachineVersions } from "./node/versions/machine_versions.ts";
 export type {
   Member,
   MemberChange,
@@ -176,7 +199,6 @@ export type {
   SnapshotMessage,
   StateChecksum,
   SyncMessage,
-  Typed,
 } from "./node/messages.ts";
 export type {
   /** @deprecated */ decodeState,
@@ -188,8 +210,9 @@ export type {
   StateDamage,
 } from "./node/node_state.ts";
 export type { NodeView } from "./node/node_view.ts";
+export type { Parts } from "./node/parts.ts";
 export type { Outbox } from "./node/outbox.ts";
-export type { Poll, PollingNode, Polls } from "./node/peers/polls.ts";
+export type { Poll } from "./node/peers/polls.ts";
 export type {
   Announcement,
   ClientAddress,
@@ -210,14 +233,9 @@ export type {
   Proposal,
   /** @deprecated */ SHORT_QUEUE,
 } from "./node/pending_updates.ts";
-export type { QuorumCheck, QuorumCheckNode } from "./node/peers/quorum_check.ts";
 export type { RoundTrips } from "./node/peers/round_trips.ts";
 
-export type {
-  /** @deprecated */ isBehind,
-  RollbackDetector,
-  RollbackDetectorNode,
-} from "./node/membership/rollback_detector.ts";
+export type { /** @deprecated */ isBehind } from "./node/membership/rollback_detector.ts";
 export type {
   AdvanceRequest,
   ClientRequest,
@@ -267,8 +285,7 @@ export type {
   StepFailure,
 } from "./state/steps.ts";
 export type { /** @deprecated */ NEWEST_VERSION, Rules, /** @deprecated */ rulesOf } from "./state/rules.ts";
-export type { Voter, VoterStatus } from "./node/membership/voter.ts";
-export type { VoterNode } from "./node/membership/voter_node.ts";
+export type { VoterStatus } from "./node/membership/voter.ts";
 export type { /** @deprecated */ NO_SERVICE, Service } from "./node/service.ts";
 export type {
   /** @deprecated */ MAX_SESSIONS,
@@ -294,12 +311,7 @@ export type {
   VERSIONS,
 } from "./state/state_machine.ts";
 export type { Diagnostic, DiagnosticKind } from "./node/diagnostic.ts";
-export type {
-  /** @deprecated */ CHECKSUM_INSTANCES,
-  ComparingNode,
-  StateChecksums,
-} from "./node/peers/state_checksums.ts";
-export type { Upgrade, UpgradingNode } from "./node/versions/upgrade.ts";
+export type { /** @deprecated */ CHECKSUM_INSTANCES } from "./node/peers/state_checksums.ts";
 export type { /** @deprecated */ ALL_VALUES, NamedValue } from "./state/values.ts";
 export type { ChainView } from "./service/chain_view.ts";
 export type { Clients, ServingNode } from "./service/clients.ts";

@@ -8,6 +8,7 @@ import { Resolution, type Resolving } from "../strategies/resolution.ts";
 import type { Plan } from "./model.ts";
 import { WINDOW_MS } from "./names.ts";
 import { SearchDriven } from "./search_driven.ts";
+import { ANNOUNCE } from "../strategies/distinguished_learner.ts";
 
 /** Single-decree Paxos. The node stays in the instance after learning, so the search covers late messages too. */
 class OneDecision extends Resolution(ReplicatedValue) {
@@ -28,7 +29,7 @@ class LongLeaseMaster extends MasterNode {
 /** The default node in an idle cluster, where it never sets the timer that announces a decision. */
 class IdleNode extends FollowingNode {
   override timerFired(name: string): void {
-    if (name !== "tell") super.timerFired(name);
+    if (name !== ANNOUNCE) super.timerFired(name);
   }
 }
 
@@ -44,7 +45,7 @@ class LoadedNode extends FollowingNode {
 
   /** Announcements by the other nodes would multiply the states, and say the same. */
   override timerFired(name: string): void {
-    if (name !== "tell" || this.decidedId?.node === this.name) super.timerFired(name);
+    if (name !== ANNOUNCE || this.decidedId?.node === this.name) super.timerFired(name);
   }
 }
 

@@ -35,14 +35,14 @@ export function emptyState(founders: ReadonlyMap<string, string>, memory: string
 }
 
 export function stateOf(node: ReplicatedValue, disk: string, nowMs: number): HostState {
-  const { name, seat, state: { members } } = node;
+  const { name, voter, state: { members } } = node;
   const lease = isMasterNode(node) ? node.lease : null;
   return {
     node: node.save(),
     paxos: normalizeRoles(node.paxos, node.state.members.names),
     changes: node.proposals.nextEntry(node.state.members)?.members?.toSorted((a, b) => a.name < b.name ? -1 : 1) ?? [],
     // Irrelevant once the member list records the node's storage ID.
-    isCleared: members.seatOf(name) === OPEN_SEAT && seat.isCleared,
+    isCleared: members.seatOf(name) === OPEN_SEAT && voter.isCleared,
     decidedId: node.decidedId,
     lease: lease && normalizeLease(shiftTimes(lease.save(), -nowMs), node.instanceNumber),
     disk,
@@ -63,7 +63,7 @@ export function resume(
   node.advance(state.instanceNumber);
   node.paxos.restore(paxos);
   for (const change of changes) node.proposals.addChange(change);
-  node.seat.isCleared = isCleared;
+  node.voter.isCleared = isCleared;
   node.decidedId = decidedId;
   if (isMasterNode(node)) node.lease.restore(shiftTimes(lease!, nowMs));
 }

@@ -1,5 +1,4 @@
 import type { Entry } from "../state/entry.ts";
-import type { Bootstrap } from "../node/membership/bootstrap.ts";
 import { Heartbeats } from "../node/peers/heartbeats.ts";
 import type { MemberChange, Members } from "../state/members.ts";
 import { PendingUpdates } from "../node/pending_updates.ts";
@@ -10,9 +9,11 @@ import type { Constructor } from "../strategies/constructor.ts";
 import type { Resolving } from "../strategies/resolution.ts";
 import type { Plan } from "./model.ts";
 import { valueOf } from "./names.ts";
+import { ANNOUNCE } from "../strategies/distinguished_learner.ts";
+import { withParts } from "../sim/with_parts.ts";
 
 /** Timers that the search may fire at any time to make a node prepare, skip phase 1, or announce a decision. */
-export const TIMERS: readonly string[] = ["drive", "go on", "tell"];
+export const TIMERS: readonly string[] = ["drive", "go on", ANNOUNCE];
 
 /** Supplies a distinct value for each instance, plus the plan's member removal if it has one. */
 class GeneratedUpdates extends PendingUpdates {
@@ -26,7 +27,7 @@ class GeneratedUpdates extends PendingUpdates {
   }
 
   override nextEntry(members: Members): Entry {
-    const { node: { instanceNumber, seat: { memory } }, plan: { removes: name } } = this;
+    const { node: { instanceNumber, voter: { storageId: memory } }, plan: { removes: name } } = this;
     if (name !== undefined) this.addChange({ kind: "remove", name, instead: members.seatOf(name) });
     const update = { value: valueOf(memory, instanceNumber), session: [0, memory, instanceNumber] } as const;
     return { ...super.nextEntry(members), updates: [update] };
@@ -46,17 +47,16 @@ class AssumedQuorum extends QuorumCheck {
   }
 }
 
+const PARTS = { Heartbeats: NoHeartbeats, QuorumCheck: AssumedQuorum, Bootstrap: SingleClusterBootstrap };
+
 /** Lets the search decide when a node proposes. This covers every order in which clients and timers could trigger it. */
 export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>(Base: B, plan: Plan): B {
   const { bootstraps = false, bounds: { numbers, instances } } = plan;
   const end = bootstraps ? instances : 1 + instances;
 
   // Agreement must not depend on the check for a live quorum, whose polls would multiply the states.
-  return class SearchDriven extends UnpolledChanges(Base) {
+  return class SearchDriven extends withParts(UnpolledChanges(Base), PARTS) {
     override readonly proposals: PendingUpdates = new GeneratedUpdates(this, plan);
-    override readonly introductions: Heartbeats = new NoHeartbeats(this);
-    override readonly reach: QuorumCheck = new AssumedQuorum(this);
-    override readonly foundings: Bootstrap = new SingleClusterBootstrap(this);
 
     override start(): void {
       super.start();

@@ -74,7 +74,7 @@ class ScheduleRecorder {
 
   /** Maps the model's deterministic storage ID to the random one that the simulator generated. */
   #mapStorageId(node: string, memory: string): void {
-    this.#storageIds.set(memory, this.#run.world.hosts.get(node)!.node!.seat.memory);
+    this.#storageIds.set(memory, this.#run.world.hosts.get(node)!.node!.voter.storageId);
   }
 
   /** Rewrites a datagram to use the simulator's storage IDs. */

@@ -1,241 +1,211 @@
-import { type Chosen, PaxosInstance } from "../paxos/instance.ts";
-import type { AcceptorState } from "../paxos/acceptor.ts";
+import type { Chosen, PaxosInstance } from "../paxos/instance.ts";
 import type { AcceptMessage, PaxosMessage } from "../paxos/messages.ts";
-import { compareProposalIds, type ProposalId, sameProposalId } from "../paxos/proposal_id.ts";
-import { Components } from "./components.ts";
 import type { Entry } from "../state/entry.ts";
+import type { UpdateResult } from "../state/sessions.ts";
+import { Components } from "./deprecated.ts";
 import { deliver, reasonToDrop, route, serve } from "./inbound.ts";
 import { instanceAfter } from "./instance_skip.ts";
-import { invariant } from "./invariant.ts";
 import * as lifecycle from "./lifecycle.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "./messages.ts";
 import type { NodeState } from "./node_state.ts";
 import type { Effect, Input } from "./ports.ts";
 
-/**
- * A sequence of Paxos instances, one open at a time. It passes messages to the roles of the current instance, advances when a value is
- * chosen, and saves and restores what must survive a crash.
- *
- * It is passive: it never starts phase 1, retransmits or asks for missed instances. Strategies do that by overriding its `Hooks`.
- */
+/** The chain of a server. It answers the questions of `BaseChain` from its parts, and tells them what happens. It is still passive. */
 export class Chain extends Components {
-  /** The current instance, counted from 0. */
-  instanceNumber = 0;
-  /** The proposal that decided the previous instance, if this node knows it. */
-  decidedId: ProposalId | null = null;
-  /** The proposer, acceptor and learner of the current instance. */
-  paxos: PaxosInstance<Entry> = this.createInstance();
-  #isOfferScheduled = false;
+  /** The roles of the current instance. The first is created here, because an override of `createInstance` may use the parts. */
+  override paxos: PaxosInstance<Entry> = this.createInstance();
+  /** The results of the latest entry, on their way from `applyEntry` to the clients. */
+  #results: readonly UpdateResult[] = [];
+
+  // Answers.
+
+  /** The names of the members. */
+  override get voters(): readonly string[] {
+    return this.state.members.names;
+  }
+
+  /** A majority of the members. */
+  override get quorumSize(): number {
+    return this.state.members.quorumSize;
+  }
+
+  /** The member list, which has the storage IDs. */
+  override get voterIdentities(): unknown {
+    return this.state.members.save();
+  }
+
+  /** Returns whether this node has a vote, and no lease reserves it for another than the named node. */
+  override mayVoteFor(name: string): boolean {
+    return this.voter.hasVote && this.leaseGuard.allowsVoteFor(name, this.env.now());
+  }
+
+  /** Returns the next entry to propose; `null` if nothing is pending. */
+  override nextEntry(): Entry | null {
+    const pending = this.memberChanges.addTo(this.proposals.nextEntry(this.state.members));
+    const entry = this.idleSessions.addTo(this.instanceSkip.replace(pending));
+    return this.time.addTo(this.machines.addTo(this.identity.addTo(this.upgrade.addTo(entry))));
+  }
+
+  /** A read may wait for the decision too. */
+  override get isDecisionNeeded(): boolean {
+    return super.isDecisionNeeded || this.clients.wantDecision;
+  }
+
+  /** Whether a majority replies to requests. */
+  override get reachesQuorum(): boolean {
+    return this.quorumCheck.hasQuorum;
+  }
+
+  /** The measured round trip to the nearest majority. */
+  override get roundTripMs(): number {
+    return this.heartbeats.roundTrips.quorumMs;
+  }
+
+  /** The retransmission timeout, which grows with the round trip. */
+  override get resendMs(): number {
+    return this.heartbeats.roundTrips.resendMs;
+  }
+
+  /** Counts a request to each of these peers. */
+  override expectReplies(names: readonly string[]): void {
+    this.quorumCheck.asked(names);
+  }
+
+  /** Corrects the estimate of the round trip. */
+  override measureRoundTrip(askedAtMs: number): void {
+    this.heartbeats.roundTrips.quorumAnswered(askedAtMs);
+  }
+
+  /** Takes the peers in turn, and none while the traffic shows that this node is in step. */
+  override pickSyncPeer(): string | undefined {
+    return this.syncSchedule.pick(!this.isFullyInformed);
+  }
+
+  /** A snapshot also tells the lease. One with an unknown lease would stop its receiver from voting for a full lease window. */
+  override get isFullyInformed(): boolean {
+    return this.leaseView() !== "unknown";
+  }
+
+  // Inputs.
 
   /** Processes one input without waiting. Call `takeEffects` afterwards. */
-  step(input: Input): void {
-    if (input.kind === "start") this.start();
-    if (input.kind === "timer") this.timerFired(input.name);
+  override step(input: Input): void {
+    this.adoptReplacedParts();
+    super.step(input);
+  }
+
+  /** Screens what comes from the network. */
+  protected override handleInput(input: Input): void {
     if (input.kind === "request") serve(this, input.from, input.request);
-    if (input.kind === "message") deliver(this, input.from, input.message);
-    this.#deliverToSelf();
+    else if (input.kind === "message") deliver(this, input.from, input.message);
+    else super.handleInput(input);
   }
 
   /** Batches the pending updates into one proposal, then returns all effects since the last call. */
-  takeEffects(): Effect[] {
-    while (this.#isOfferScheduled) {
-      this.#isOfferScheduled = false;
-      this.offer();
-      this.#deliverToSelf();
-    }
-    return this.out.take();
+  override takeEffects(): Effect[] {
+    return super.takeEffects() as Effect[];
   }
 
   /** Called once at startup, after `restore`. */
-  start(): void {
-    lifecycle.startComponents(this);
+  override start(): void {
+    lifecycle.startParts(this);
+    super.start();
   }
 
   /** Called when the named timer expires. */
-  timerFired(name: string): void {
+  override timerFired(name: string): void {
     lifecycle.dispatchTimer(this, name);
+    super.timerFired(name);
   }
 
-  /** Handles a message from a peer or from this node. */
-  receive(from: string, message: PeerMessage): void {
+  /** Handles a message from a peer or from this node, unless it is for another version or cluster. */
+  override receive(from: string, message: PeerMessage): void {
     const reason = reasonToDrop(this, from, message);
-    if (reason !== null) return this.out.drop(`${message.type}: ${reason}`);
+    if (reason === null) super.receive(from, message);
+    else this.out.drop(`${message.type}: ${reason}`);
+  }
+
+  /** Passes a message to the parts, and to the base class if it is one of its own. */
+  protected override dispatch(from: string, message: PeerMessage): void {
     if ("decidedId" in message && message.decidedId) {
-      this.#learnFromPeer(message.instanceNumber, message.decidedId);
-      this.recollections.heardDecision(from, message, message.decidedId);
+      this.rollbackDetector.heardDecision(from, message, message.decidedId);
     }
-    if (!("proposalId" in message)) return route(this, from, message);
-    if (message.type === "promise" || message.type === "accepted") this.recollections.heardVote(from, message);
-    if (!this.isCurrent(from, message)) return;
-    switch (message.type) {
-      case "prepare":
-      case "accept":
-        return this.vote(from, message);
-      case "promise":
-        if (this.state.members.find(from)) this.#sendAccept(this.paxos.receivePromise(from, message));
-        return;
-      case "nack":
-        if (this.paxos.receiveNack(message)) this.proposalRefused();
-        return;
-      case "accepted": {
-        const chosen = this.state.members.find(from) ? this.paxos.receiveAccepted(from, message) : null;
-        if (chosen !== null) return this.#decided(chosen);
-        // A quorum accepted a proposal whose value never arrived here, so fetch the result from a voter.
-        if (this.paxos.learner.chosenId !== null) this.peerIsAhead(from);
-      }
-    }
+    if (!("proposalId" in message)) return route(this, from, message, () => super.dispatch(from, message));
+    if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
+    super.dispatch(from, message);
   }
 
-  /** Returns whether the message is about the current instance. The roles only work on that one. */
-  isCurrent(from: string, { type, instanceNumber }: ChainMessage): boolean {
-    // A message from this node to itself may arrive after the decision. That says nothing about peers.
-    if (from === this.name || instanceNumber === this.instanceNumber) return instanceNumber === this.instanceNumber;
-    if (instanceNumber > this.instanceNumber) this.peerIsAhead(from);
-    // A proposer that still works on an old instance needs to know. A late answer can be ignored.
-    else if (type === "prepare" || type === "accept") this.peerIsBehind(from);
-    return false;
+  /** Returns whether the message is about the current instance. */
+  override isCurrent(from: string, message: ChainMessage): boolean {
+    const isCurrent = super.isCurrent(from, message);
+    if (isCurrent) this.syncSchedule.heardInStep(from);
+    return isCurrent;
   }
 
-  // Proposing and voting.
+  // Proposing and learning.
 
-  /** Schedules a proposal for the end of the current batch of inputs. */
-  offerSoon(): void {
-    this.#isOfferScheduled = true;
+  /** Records the promises behind the accept. */
+  protected override sendAccept(message: AcceptMessage<Entry> | null): void {
+    if (message !== null) this.decisions.proposed(message.proposalId);
+    super.sendAccept(message);
   }
 
-  /** Proposes the pending entry, unless an accept is in flight: a proposal ID must never carry two values. */
-  offer(): void {
-    if (this.paxos.proposer.accept !== null) return;
-    const entry = this.nextEntry();
-    this.#sendAccept(this.paxos.proposeValue(entry));
-    if (entry !== null) this.decisionWanted();
+  /** Adds the instance number to a message, and the previous decision to an instance's first one. */
+  override addressed(message: PaxosMessage<Entry>): ChainMessage {
+    return super.addressed(message);
   }
 
-  #sendAccept(message: AcceptMessage<Entry> | null): void {
-    if (message === null) return;
-    this.decisions.proposed(message.proposalId);
-    this.acceptLeaves(message);
-    // The ID was saved before the prepare left, and stands for only one value. So the others may accept while this node saves.
-    this.broadcast(message, true);
-  }
+  /** Tells the peers the latest decision now, if a strategy has held it back. */
+  announceDecision(): void {}
 
-  /** Runs the acceptor on a prepare or an accept, and sends its reply. */
-  vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
-    if (message.proposalId.node !== from) return this.out.drop("a proposal under the ID of another node");
-    this.paxos.proposer.observe(message.proposalId);
-    if (!this.mayVoteFor(from)) return this.out.drop(`${message.type}: this node may not vote for its sender now`);
-    this.out.hasVoted = true;
-    const { acceptor, acceptor: { promisedId } } = this.paxos;
-    const isNew = compareProposalIds(message.proposalId, promisedId) > 0;
-    const answer = message.type === "prepare" ? this.paxos.receivePrepare(message) : this.paxos.receiveAccept(message);
-    if (answer.type === "promise") {
-      invariant(compareProposalIds(answer.proposalId, promisedId) >= 0, "a prepare never lowers the promise");
-      invariant(sameProposalId(acceptor.promisedId, answer.proposalId), "a promise is recorded before it is sent");
-    } else if (answer.type === "accepted") {
-      invariant(sameProposalId(acceptor.acceptedId, answer.proposalId), "a vote is recorded before it is sent");
-    }
-    if (answer.type === "accepted") this.broadcast(answer);
-    else this.out.send(from, { ...answer, instanceNumber: this.instanceNumber });
-    if (from !== this.name) this.peerDrives(isNew);
-  }
-
-  // Learning.
-
-  /** A peer reports that `proposalId` was chosen in the instance before `next`. If this node accepted it, it knows the value. */
-  #learnFromPeer(next: number, proposalId: ProposalId): void {
-    const { instanceNumber, paxos: { acceptor } } = this;
-    if (next !== instanceNumber + 1 || !sameProposalId(proposalId, acceptor.acceptedId)) return;
-    const chosen = this.paxos.receiveDecision(proposalId);
-    if (chosen !== null) this.#decided(chosen);
-  }
-
-  #decided(chosen: Chosen<Entry>): void {
+  /** Records the votes behind the decision. */
+  protected override decided(chosen: Chosen<Entry>): void {
     this.decisions.record(chosen);
-    this.learn(chosen.value);
+    super.decided(chosen);
   }
 
-  /** Applies the decision of the current instance, and moves on. */
-  learn(entry: Entry): void {
+  /** Applies the decision of the current instance, moves on, and answers the clients. */
+  override learn(entry: Entry): void {
     const { instanceNumber } = this;
-    const results = this.state.apply(entry, instanceNumber);
-    lifecycle.auditStateMachine(this, instanceNumber);
-    // In a cluster of one, no other node knows the decision.
-    this.out.put({ kind: "chosen", instanceNumber, entry, results, ...(!this.out.hasVoted && { beforeSave: true }) });
-    this.advance(instanceAfter(entry, instanceNumber));
-    if (this.instanceNumber === instanceNumber + 1) this.clients.applied(results);
+    super.learn(entry);
+    if (this.instanceNumber === instanceNumber + 1) this.clients.applied(this.#results);
     else this.clients.skipped();
     lifecycle.resumeWaitingWork(this);
   }
 
+  /** An entry may skip instances. */
+  protected override applyEntry(entry: Entry): { results: unknown; next: number } {
+    const { instanceNumber } = this;
+    this.#results = this.state.apply(entry, instanceNumber);
+    lifecycle.auditStateMachine(this, instanceNumber);
+    return { results: this.#results, next: instanceAfter(entry, instanceNumber) };
+  }
+
   /** Installs a peer's snapshot if it is ahead of this node. */
-  catchUp(from: string, { instanceNumber, snapshot }: SnapshotMessage): void {
-    if (instanceNumber <= this.instanceNumber) return;
+  override catchUp(from: string, message: SnapshotMessage): void {
+    if (message.instanceNumber <= this.instanceNumber) return;
     const { clusterId } = this.state;
-    this.state.restore(snapshot);
-    this.out.put({ kind: "caught_up", instanceNumber, from });
-    this.advance(instanceNumber);
-    if (snapshot.clusterId !== clusterId) lifecycle.enterCluster(this);
+    super.catchUp(from, message);
+    if (message.snapshot.clusterId !== clusterId) lifecycle.enterCluster(this);
     this.clients.skipped();
     lifecycle.resumeWaitingWork(this);
-  }
-
-  /** Begins another instance. Accepted proposals belong to the old one, but promises remain valid. */
-  advance(instanceNumber: number): void {
-    invariant(instanceNumber >= this.instanceNumber, "the instance number never decreases");
-    const { acceptor: { promisedId }, proposer: { highestNumber }, learner: { chosenId } } = this.paxos;
-    this.decidedId = instanceNumber === this.instanceNumber + 1 ? chosenId : null;
-    this.instanceNumber = instanceNumber;
-    this.paxos = this.createInstance({ promisedId, acceptedId: null, acceptedValue: null });
-    invariant(compareProposalIds(this.paxos.acceptor.promisedId, promisedId) >= 0, "a promise outlives its instance");
-    // Proposal numbers must not be reused in later instances.
-    this.paxos.proposer.highestNumber = highestNumber;
-  }
-
-  /** Creates an instance for the current members. Its acceptor starts with this state. */
-  createInstance(acceptor?: AcceptorState<Entry>): PaxosInstance<Entry> {
-    const instance = new PaxosInstance<Entry>(this.name, this.state.members.quorumSize);
-    if (acceptor !== undefined) instance.restoreAcceptor(acceptor);
-    return instance;
-  }
-
-  // Sending.
-
-  /** Adds the instance number to a message. An instance's first message also carries the previous decision, for peers that missed it. */
-  addressed(message: PaxosMessage<Entry>): ChainMessage {
-    const { instanceNumber, decidedId } = this;
-    const isFirst = message.type === "prepare" || (message.type === "accept" && this.promisedEarlier);
-    const place = isFirst && decidedId !== null ? { instanceNumber, decidedId } : { instanceNumber };
-    return Object.assign({}, message, place);
-  }
-
-  /** Sends a message about the current instance to all members, including this node. */
-  broadcast(message: PaxosMessage<Entry>, beforeSave = false): void {
-    const addressed = this.addressed(message);
-    for (const name of this.state.members.names) this.out.send(name, addressed, beforeSave);
-  }
-
-  #deliverToSelf(): void {
-    for (let message = this.out.takeOwn(); message !== undefined; message = this.out.takeOwn()) {
-      this.receive(this.name, message);
-    }
   }
 
   // Saving and restoring.
 
   /** Returns everything that must survive a crash. */
-  save(): NodeState {
-    const { instanceNumber, state, paxos: { acceptor } } = this;
-    return lifecycle.saveComponents(this, { instanceNumber, snapshot: state.save(), acceptor: acceptor.save() });
+  override save(): NodeState {
+    this.adoptReplacedParts();
+    return lifecycle.saveParts(this, super.save());
   }
 
   /** Restores what `save` returned. Call it before the node starts. */
-  restore(saved: NodeState): void {
+  override restore(saved: NodeState): void {
+    this.adoptReplacedParts();
     const state = lifecycle.reconcileBootstrap(this, saved);
-    this.seat.restore(state);
-    this.instanceNumber = state.instanceNumber;
-    this.state.restore(state.snapshot);
-    this.paxos = this.createInstance(state.acceptor);
-    this.recollections.restore(state.peers ?? []);
+    this.voter.restore(state);
+    super.restore(state);
+    this.rollbackDetector.restore(state.peers ?? []);
     this.copies.restore(state);
   }
 }

@@ -1,20 +1,16 @@
 import type { Entry } from "../state/entry.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
-import type { NodeView } from "./node_view.ts";
-
-/** The part of a node that `ClusterTime` uses. */
-export interface TimedNode extends NodeView {
-  /** Provides estimates of the peers' wall clocks. */
-  readonly introductions: Heartbeats;
-}
+import type { Context } from "./context.ts";
 
 /**
  * Adds the cluster timestamp to proposed entries, for state machines that use it. Taking the median of the members'
  * clocks tolerates one faulty clock.
+ *
+ * @internal
  */
 export class ClusterTime {
   /** `node` is the node that proposes the entries. */
-  constructor(readonly node: TimedNode) {}
+  constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
   /** Timestamps an entry that has updates. Cluster time advances only while a quorum of clocks is known. */
   addTo(entry: Entry | null): Entry | null {
@@ -25,9 +21,9 @@ export class ClusterTime {
   }
 
   #median(): number | null {
-    const { name: self, env, introductions, state: { members } } = this.node;
+    const { name: self, env, state: { members } } = this.node;
     const times = members.names
-      .map((name) => name === self ? env.wallNow?.() ?? null : introductions.timeOf(name))
+      .map((name) => name === self ? env.wallNow?.() ?? null : this.heartbeats.timeOf(name))
       .filter((time) => time !== null)
       .sort((a, b) => a - b);
     // Take the lower median, so that a clock far in the future is ignored even if only two are known.

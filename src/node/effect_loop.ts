@@ -1,5 +1,6 @@
 import type { Effect, Input, Outside, Store } from "./ports.ts";
 import { type NodeState, sameState } from "./node_state.ts";
+import { BaseEffectLoop } from "../chain/effect_loop.ts";
 
 /** What the loop needs from a node. */
 export interface Steppable {
@@ -11,123 +12,20 @@ export interface Steppable {
   save(): NodeState;
 }
 
-/**
- * Runs a node: processes all queued inputs, saves the state if it has changed and a message depends on it, and then sends.
- *
- * This is the only place that enforces save-before-send. Inputs queue up during a save and share the next one (group commit). If a save
- * fails, the node stops without sending the messages that depended on it.
- */
-export class EffectLoop {
-  #inbox: Input[] = [];
-  /** The generation of each timer; `null` if it is not set, which is faster than deleting the key. */
-  #timers = new Map<string, number | null>();
-  #timerCount = 0;
-  #lastSaved: NodeState;
-  #saving = false;
-  #stopped = false;
-
+/** The effect loop for a `Chain`, whose state file has more fields. */
+export class EffectLoop extends BaseEffectLoop<NodeState> {
   /** Restore the node first. Its state must be the one in the store. */
-  constructor(readonly node: Steppable, readonly store: Store, readonly outside: Outside) {
-    this.#lastSaved = node.save();
-  }
-
-  /** Whether the node has stopped, after `stop` or a failed save. */
-  get stopped(): boolean {
-    return this.#stopped;
+  constructor(override readonly node: Steppable, override readonly store: Store, override readonly outside: Outside) {
+    super(node, store, outside);
   }
 
   /** Takes inputs, and processes them unless a save is under way. */
-  push(...inputs: Input[]): void {
-    this.#inbox.push(...inputs);
-    this.#run();
+  override push(...inputs: Input[]): void {
+    super.push(...inputs);
   }
 
-  /** Stops the node. Nothing happens afterwards. */
-  stop(): void {
-    this.#stopped = true;
-    for (const [name, generation] of this.#timers) if (generation !== null) this.outside.cancelTimer(name);
-    this.#timers.clear();
+  /** Also compares the fields that the node's parts save. */
+  protected override isSame(a: NodeState, b: NodeState): boolean {
+    return sameState(a, b);
   }
-
-  #run(): void {
-    while (this.#inbox.length > 0 && !this.#saving && !this.#stopped) {
-      const batch = this.#inbox;
-      this.#inbox = [];
-      for (const input of batch) this.node.step(input);
-      this.#flush();
-    }
-  }
-
-  #flush(): void {
-    const effects = this.node.takeEffects();
-    // State that no message has revealed may be lost in a crash, so its save is deferred.
-    if (!effects.some(needsSave)) return this.#perform(effects);
-    const state = this.node.save();
-    if (sameState(state, this.#lastSaved)) return this.#perform(effects);
-    for (const effect of effects) if (isSafeBefore(effect)) this.#performOne(effect);
-    this.#saving = true;
-    this.store.save(state, (error) => {
-      this.#saving = false;
-      if (this.#stopped) return;
-      if (error !== null) {
-        this.stop();
-        return this.outside.stopped(error);
-      }
-      this.#lastSaved = state;
-      this.#perform(effects, isSafeBefore);
-      this.#run();
-    });
-  }
-
-  #perform(effects: readonly Effect[], isDone?: (effect: Effect) => boolean): void {
-    for (const effect of effects) {
-      if (this.#stopped) return;
-      if (!isDone?.(effect)) this.#performOne(effect);
-    }
-  }
-
-  #performOne(effect: Effect): void {
-    switch (effect.kind) {
-      case "send":
-        return this.outside.send(effect.to, effect.message);
-      case "respond":
-        return this.outside.respond(effect.to, effect.response);
-      case "set_timer":
-        return this.#setTimer(effect.name, effect.delayMs);
-      case "cancel_timer":
-        if (this.#inbox.length === 0 && !this.#timers.get(effect.name)) return;
-        this.#forgetTimer(effect.name);
-        return this.outside.cancelTimer(effect.name);
-      default:
-        return this.outside.announce(effect);
-    }
-  }
-
-  #setTimer(name: string, delayMs: number): void {
-    this.#forgetTimer(name);
-    const generation = ++this.#timerCount;
-    this.#timers.set(name, generation);
-    this.outside.setTimer(name, delayMs, () => {
-      if (this.#timers.get(name) !== generation) return;
-      this.#timers.set(name, null);
-      this.push({ kind: "timer", name });
-    });
-  }
-
-  /** If the saved step has reset or cancelled a timer, its expiry during the save no longer counts. */
-  #forgetTimer(name: string): void {
-    this.#timers.set(name, null);
-    if (this.#inbox.length > 0) {
-      this.#inbox = this.#inbox.filter((input) => input.kind !== "timer" || input.name !== name);
-    }
-  }
-}
-
-/** Whether the effect requires a save. An accept may be sent early, but still needs one for the proposer's own vote. */
-function needsSave(effect: Effect): boolean {
-  return effect.kind === "send" || ((effect.kind === "respond" || effect.kind === "chosen") && !effect.beforeSave);
-}
-
-function isSafeBefore(effect: Effect): boolean {
-  return (effect.kind === "send" || effect.kind === "respond") && effect.beforeSave === true;
 }

@@ -1,6 +1,5 @@
 import type { Entry } from "../state/entry.ts";
-import type { NodeView } from "./node_view.ts";
-import type { PendingUpdates } from "./pending_updates.ts";
+import type { Context } from "./context.ts";
 
 /** How long a session stays active after its last use. */
 export const IDLE_TIMEOUT_MS = 30_000;
@@ -10,12 +9,6 @@ export const OVERLOADED_IDLE_TIMEOUT_MS = 5000;
 const NEARLY_FULL = 0.8;
 /** Granularity of the idle timeouts. */
 const PERIOD_MS = 250;
-
-/** The part of a node that `IdleSessions` uses. */
-export interface ProposingNode extends NodeView {
-  /** The node's pending updates. */
-  readonly proposals: PendingUpdates;
-}
 
 /**
  * Expires idle sessions. The proposer picks the cutoff by its own clock and puts it in the entry, so all nodes evict
@@ -27,7 +20,7 @@ export class IdleSessions {
   #overloadedAtMs = -Infinity;
 
   /** `node` is the node that proposes the entries. */
-  constructor(readonly node: ProposingNode) {}
+  constructor(readonly node: Context) {}
 
   /** Records the chain's progress. Call it at startup and whenever the instance advances. */
   review(): void {

@@ -1,65 +1,58 @@
-// Starts, wakes, saves and restores the components on behalf of `Chain`.
-import type { Components } from "./components.ts";
+// Starts, wakes, saves and restores the parts on behalf of `Chain`.
+import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
 import type { NodeState } from "./node_state.ts";
 
-export function startComponents(node: Components): void {
+export function startParts(node: Parts): void {
   const { leaseGuard, env } = node;
   const nowMs = env.now();
-  leaseGuard.begin(node.seat.memory, nowMs, leaseGuard.savedWindowMs);
+  leaseGuard.begin(node.voter.storageId, nowMs, leaseGuard.savedWindowMs);
   node.clients.skipped();
   node.idleSessions.review();
   node.copies.start();
-  node.recollections.start();
-  node.seat.start();
+  node.rollbackDetector.start();
+  node.voter.start();
   // Add a millisecond, so that a timer that fires slightly early still sees the deadline as passed.
   const waitMs = leaseGuard.waitMs(nowMs);
   if (waitMs > 0) node.out.setTimer("lease", waitMs + 1);
   node.offerSoon();
-  node.introductions.greet();
-  setSyncTimer(node);
+  node.heartbeats.greet();
+  node.syncSchedule.start();
 }
 
 /** Heartbeats and upgrades are driven from here, so that they work with any set of strategies. */
-export function dispatchTimer(node: Components, name: string): void {
+export function dispatchTimer(node: Parts, name: string): void {
   if (name === "join") resumeWaitingWork(node);
   if (name === "lease") node.offerSoon();
-  if (name === "recall") node.recollections.review();
-  if (name === "move") node.copies.askAgain();
+  if (name === "recall") node.rollbackDetector.review();
+  if (name === "move") node.copies.askAgain(node.rollbackDetector.isAsking);
   if (name === "poll") node.polls.askAgain();
-  if (name === "reach") node.reach.askAgain();
+  if (name === "reach") node.quorumCheck.askAgain();
   node.clients.timerFired(name);
   if (name !== "sync") return;
-  node.introductions.greet();
+  node.heartbeats.greet();
   node.identity.timePasses();
   node.stateChecksums.timePasses();
   node.upgrade.timePasses();
   node.machines.timePasses();
-  node.syncIntervalElapsed();
-  setSyncTimer(node);
-}
-
-/** The jitter keeps nodes that started together from sending in lockstep. */
-function setSyncTimer({ out, settings, env }: Components): void {
-  out.setTimer("sync", settings.syncIntervalMs * (0.75 + env.random() / 2));
 }
 
 /** Retries everything that a change of the replicated state may have unblocked. */
-export function resumeWaitingWork(node: Components): void {
+export function resumeWaitingWork(node: Parts): void {
   node.idleSessions.review();
-  node.reach.review();
-  node.seat.review();
+  node.quorumCheck.review();
+  node.voter.review();
   node.offerSoon();
 }
 
 /** Called when a snapshot has brought a cluster ID. The peers have ignored all earlier heartbeats. */
-export function enterCluster(node: Components): void {
+export function enterCluster(node: Parts): void {
   node.stateChecksums.clear();
-  node.introductions.renew();
+  node.heartbeats.renew();
 }
 
 /** Checksums the state machine and logs its errors after it has applied an instance. */
-export function auditStateMachine(node: Components, instanceNumber: number): void {
+export function auditStateMachine(node: Parts, instanceNumber: number): void {
   node.stateChecksums.applied(instanceNumber);
   for (const mistake of node.state.runner.takeMistakes()) {
     const text = `the state machine has made a mistake in instance ${instanceNumber}: ${mistake}`;
@@ -67,23 +60,23 @@ export function auditStateMachine(node: Components, instanceNumber: number): voi
   }
 }
 
-/** Adds the durable state of the components to that of the chain. */
-export function saveComponents(
-  { seat, recollections, copies }: Components,
+/** Adds the durable state of the parts to that of the chain. */
+export function saveParts(
+  { voter, rollbackDetector, copies }: Parts,
   { instanceNumber, snapshot, acceptor }: Pick<NodeState, "instanceNumber" | "snapshot" | "acceptor">,
 ): NodeState {
-  const peers = recollections.save();
-  const { memory, wasMember, leaseWindowMs } = seat.save();
+  const peers = rollbackDetector.save();
+  const { memory, wasMember, leaseWindowMs } = voter.save();
   const saved: Draft<NodeState> = { memory, wasMember, leaseWindowMs, instanceNumber, snapshot, acceptor };
   if (peers.length > 0) saved.peers = peers;
-  if (seat.hasLeftFounding) saved.hasLeftFounding = true;
+  if (voter.hasLeftFounding) saved.hasLeftFounding = true;
   return Object.assign(saved, copies.save());
 }
 
 /** Restarts an unfinished bootstrap if the configured initial members have changed since `state` was saved. */
-export function reconcileBootstrap(node: Components, state: NodeState): NodeState {
-  if (!node.foundings.isOutdated(state)) return state;
+export function reconcileBootstrap(node: Parts, state: NodeState): NodeState {
+  if (!node.bootstrap.isOutdated(state)) return state;
   const snapshot = { ...state.snapshot, members: node.state.members.save() };
   // The old storage ID may still be admitted to the abandoned cluster, so use a new one.
-  return { ...state, snapshot, memory: node.seat.memory, hasLeftFounding: true };
+  return { ...state, snapshot, memory: node.voter.storageId, hasLeftFounding: true };
 }

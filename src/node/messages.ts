@@ -4,25 +4,16 @@ import type { PaxosMessage } from "../paxos/messages.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { Snapshot } from "../state/chain_state.ts";
 import type { Entry, Holder, Update } from "../state/entry.ts";
+import type { BasePlace, Typed } from "../chain/messages.ts";
 
 /** The sender's position in the chain. */
-export interface Place {
-  /** Its current instance. */
-  readonly instanceNumber: number;
-  /** The proposal that decided the previous instance, if the sender knows it. */
-  readonly decidedId?: ProposalId | null;
+export interface Place extends BasePlace {
   /** In a leadership transfer: the receiver's ticket, which proves that the proposal was made after the ticket was issued. */
   readonly ticket?: number;
 }
 
 /** A message of Paxos together with its instance. */
 export type ChainMessage = PaxosMessage<Entry> & Place;
-
-/** The base of all non-Paxos messages. */
-export interface Typed<Type extends string> {
-  /** The type of the message. */
-  readonly type: Type;
-}
 
 /** Tells a peer which instance the sender has reached. Then the one that is behind can catch up. */
 export interface SyncMessage extends Typed<"sync">, Place {
@@ -119,6 +110,15 @@ export interface SnapshotMessage extends Typed<"snapshot"> {
   readonly answers: string | null;
   /** The sender's storage ID, if it abandoned another bootstrap and awaits admission. Its earlier IDs must not be admitted. */
   readonly memory?: string;
+}
+
+/**
+ * A snapshot without the sessions and the store, which membership and leases do not need.
+ *
+ * @internal
+ */
+export interface SnapshotHeader extends Omit<SnapshotMessage, "snapshot"> {
+  readonly snapshot: Pick<Snapshot, "members" | "version" | "clusterId" | "leaseWindowMs">;
 }
 
 /** A node that requests admission. */

@@ -1,25 +1,20 @@
 // The state that must survive a crash.
-import type { AcceptorState } from "../paxos/acceptor.ts";
-import { compareProposalIds, sameProposalId } from "../paxos/proposal_id.ts";
+import { compareProposalIds } from "../paxos/proposal_id.ts";
 import type { Snapshot } from "../state/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
 import type { PeerProgress } from "./messages.ts";
 import { NEWEST_VERSION } from "../state/rules.ts";
+import { sameDurableState } from "../chain/effect_loop.ts";
+import type { DurableState } from "../chain/ports.ts";
 
 /** Everything that is durable. */
-export interface NodeState {
+export interface NodeState extends DurableState<Entry, Snapshot> {
   /** The storage ID: a random string that distinguishes this file from any other of the same node. */
   readonly memory: string;
   /** Whether this storage ID has ever been in the list of members. */
   readonly wasMember: boolean;
   /** Whether the node abandoned the bootstrap of another cluster. */
   readonly hasLeftFounding?: boolean;
-  /** The current instance. */
-  readonly instanceNumber: number;
-  /** The replicated state after all earlier instances. */
-  readonly snapshot: Snapshot;
-  /** What the acceptor has promised and accepted. */
-  readonly acceptor: AcceptorState<Entry>;
   /** The longest lease that may still be valid, in milliseconds; 0 if there is none. */
   readonly leaseWindowMs: number;
   /** The peers' recorded progress, for rollback detection. */
@@ -58,10 +53,8 @@ export interface Owner {
 
 /** Returns whether both states are the same. */
 export function sameState(a: NodeState, b: NodeState): boolean {
-  return a.instanceNumber === b.instanceNumber && a.snapshot === b.snapshot && a.wasMember === b.wasMember &&
-    a.memory === b.memory && a.start === b.start && a.leaseWindowMs === b.leaseWindowMs &&
-    sameProposalId(a.acceptor.promisedId, b.acceptor.promisedId) &&
-    sameProposalId(a.acceptor.acceptedId, b.acceptor.acceptedId);
+  return sameDurableState(a, b) && a.wasMember === b.wasMember && a.memory === b.memory && a.start === b.start &&
+    a.leaseWindowMs === b.leaseWindowMs;
 }
 
 /** Returns the text of the state file. Throws if the state breaks an invariant, because such a state must never be saved. */

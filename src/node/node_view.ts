@@ -4,7 +4,7 @@ import type { Entry } from "../state/entry.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Env, NodeOptions, Settings } from "./ports.ts";
 
-/** The view of a node that all its components share. */
+/** The view of a node that all its parts share. */
 export interface NodeView {
   /** The node's name. */
   readonly name: string;

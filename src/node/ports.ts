@@ -5,33 +5,18 @@ import type { NodeState } from "./node_state.ts";
 import type { ClientRequest, ClientResponse } from "./requests.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import type { StateMachine } from "../state/state_machine.ts";
+import type { BaseEnv, BaseOutside, BaseSettings, BaseStore } from "../chain/ports.ts";
 
 /** The clock and the random numbers. They are injected, so that a seed and the inputs determine a run. */
-export interface Env {
-  /** Milliseconds on a monotonic clock. */
-  now(): number;
-  /** The latest possible time on that clock. It is ahead of `now` if the host was suspended. Not needed where that cannot happen. */
+export interface Env extends BaseEnv {
+  /** The latest possible time on the monotonic clock. It is ahead of `now` if the host was suspended. Not needed where that cannot happen. */
   nowAtLatest?(): number;
   /** The wall clock, in milliseconds since 1970. State machines that ask for the time get none without it. */
   wallNow?(): number;
-  /** A random number from 0 to 1, without 1. */
-  random(): number;
 }
 
 /** Timing settings, in milliseconds. */
-export interface Settings {
-  /** How often a node sends its position to a random peer. */
-  readonly syncIntervalMs: number;
-  /** The first delay before a message is resent. It doubles up to `retransmitMaxMs`. */
-  readonly retransmitMinMs: number;
-  /** The longest delay before a message is resent. */
-  readonly retransmitMaxMs: number;
-  /** The initial window for a rejected proposer's random backoff. It doubles up to `backoffMaxMs`. */
-  readonly backoffMinMs: number;
-  /** The maximum backoff window. */
-  readonly backoffMaxMs: number;
-  /** How long after an accept another node takes over the instance. */
-  readonly takeoverMs: number;
+export interface Settings extends BaseSettings {
   /** The first delay before a node without a vote asks again. It doubles up to `syncIntervalMs`. */
   readonly joinIntervalMs: number;
   /** How long bootstrap waits for all initial members before it proceeds with a majority. */
@@ -158,23 +143,14 @@ export type Announcement = Extract<
 >;
 
 /** The stable storage of a node. */
-export interface Store {
-  /** Saves the state. Calls `done` when it is durable, or with an error. */
-  save(state: NodeState, done: (error: Error | null) => void): void;
-}
+export interface Store extends BaseStore<NodeState> {}
 
 /** Performs the effects of a node. */
-export interface Outside {
+export interface Outside extends BaseOutside {
   /** Sends a datagram to a peer. It may get lost. */
   send(to: string, message: PeerMessage): void;
   /** Answers a client. The answer may get lost. */
   respond(to: ClientAddress, response: ClientResponse): void;
-  /** Calls `fire` after the delay, unless the timer is reset or cancelled before. */
-  setTimer(name: string, delayMs: number, fire: () => void): void;
-  /** Forgets the timer. */
-  cancelTimer(name: string): void;
   /** Reports an event. */
   announce(event: Announcement): void;
-  /** Called when the state could not be saved. The node has stopped. */
-  stopped(error: Error): void;
 }

@@ -122,7 +122,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const leaseWindowMs = node.leaseStatus().mode === "master" ? settings.leaseWindowMs : 0;
   const sender = { cluster, from: name, leaseWindowMs };
   const allowsMixedMode = (peer: string, message: PeerMessage) =>
-    node.introductions.mixesWith(peer) ||
+    node.heartbeats.mixesWith(peer) ||
     // A node must get the cluster ID from a snapshot before its heartbeats count.
     (message.clusterId !== node.state.clusterId && (message.type === "join" || message.type === "snapshot")) ||
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible.

@@ -11,6 +11,7 @@ import { assemble, type ServerOptions, type ServerParts } from "./assembly.ts";
 import { CHECK_INTERVAL_MS } from "./health_monitor.ts";
 import type { Traffic } from "./messenger.ts";
 import { reloadSecrets, withHostStatus } from "./status.ts";
+import { ANNOUNCE } from "../strategies/distinguished_learner.ts";
 
 export type { Composition } from "./assembly.ts";
 
@@ -54,11 +55,11 @@ export class Server {
       return this.#shutDown(null);
     }
     this.#isTransferring = true;
-    const deadlineMs = performance.now() + TRANSFER_TIMEOUT_MS + 3 * node.introductions.roundTrips.quorumMs;
+    const deadlineMs = performance.now() + TRANSFER_TIMEOUT_MS + 3 * node.heartbeats.roundTrips.quorumMs;
     const wait = () => {
       if (node.isMaster && performance.now() <= deadlineMs) return timers.set("stop", TRANSFER_POLL_MS, wait);
       // Announce the last decision: peers that missed it could not confirm this node's lease after a restart.
-      this.#step(() => this.#loop.push({ kind: "timer", name: "tell" }));
+      this.#step(() => this.#loop.push({ kind: "timer", name: ANNOUNCE }));
       this.#shutDown(null);
     };
     this.#step(() => this.#loop.push({ kind: "timer", name: LEAVE }));

@@ -33,7 +33,7 @@ export class Administration {
 
   /** Handles a request or its retransmission. */
   receive(asker: Asker, request: RemoveRequest | AdvanceRequest): void {
-    const { node, node: { env, introductions: { roundTrips } } } = this;
+    const { node, node: { env, heartbeats: { roundTrips } } } = this;
     const known = this.#tasks.get(asker.requestId);
     if (known !== undefined && env.now() < known.deadlineMs) {
       return known.answer === null ? undefined : respond(node, asker, known.answer);

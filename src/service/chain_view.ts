@@ -1,4 +1,5 @@
 import type { Chain } from "../node/chain.ts";
+import type { FormerName } from "../node/deprecated.ts";
 
 /** The part of `Chain` that the client request handlers use. */
 export type ChainView = Pick<
@@ -12,16 +13,16 @@ export type ChainView = Pick<
   | "paxos"
   | "state"
   | "peers"
-  | "seat"
+  | "voter"
   | "polls"
-  | "reach"
+  | "quorumCheck"
   | "upgrade"
   | "machines"
   | "stateChecksums"
   | "proposals"
   | "memberChanges"
   | "instanceSkip"
-  | "introductions"
+  | "heartbeats"
   | "idleSessions"
   | "decisions"
   | "isMaster"
@@ -29,4 +30,5 @@ export type ChainView = Pick<
   | "leaseStatus"
   | "offerSoon"
   | "decisionWanted"
+  | FormerName
 >;

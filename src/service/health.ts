@@ -45,9 +45,9 @@ export class Health {
    * @internal
    */
   get isInTouch(): boolean {
-    const { name: self, env, seat, reach, settings, state: { members } } = this.node;
+    const { name: self, env, voter, quorumCheck, settings, state: { members } } = this.node;
     const sinceMs = env.now() - SILENT_INTERVALS * settings.syncIntervalMs;
-    return seat.hasVote && reach.hasQuorum &&
+    return voter.hasVote && quorumCheck.hasQuorum &&
       members.hasQuorum((name) => name === self || (this.#heardAtMs.get(name) ?? -Infinity) > sinceMs);
   }
 
@@ -88,8 +88,8 @@ export class Health {
       ...node.leaseStatus(),
       pid: node.options.pid ?? 0,
       uptimeMs: env.now() - this.#startedAtMs,
-      votes: node.seat.hasVote,
-      memory: node.seat.memory,
+      votes: node.voter.hasVote,
+      memory: node.voter.storageId,
       members: members.save().members,
       peers: node.peers.map((name) => this.#peerReport(name, poll)),
       voters: this.#voters(poll),
@@ -115,11 +115,11 @@ export class Health {
 
   /** Returns the members known to vote. Without a poll, uses the partial results of the oldest pending one. */
   #voters(poll: Poll | null): string[] {
-    const { name: self, seat, state: { members } } = this.node;
+    const { name: self, voter, state: { members } } = this.node;
     const [oldest] = this.#pending.values();
     const answers = (poll ?? oldest?.poll)?.answers;
     return members.names.filter((name) =>
-      name === self ? seat.hasVote : members.isVoter(name, answers?.get(name)?.voter ?? null)
+      name === self ? voter.hasVote : members.isVoter(name, answers?.get(name)?.voter ?? null)
     );
   }
 
@@ -130,12 +130,12 @@ export class Health {
   }
 
   #diagnostics(): Diagnostic[] {
-    const { name, seat, upgrade, machines, paxos: { proposer: { exhausted, highestNumber } } } = this.node;
+    const { name, voter, upgrade, machines, paxos: { proposer: { exhausted, highestNumber } } } = this.node;
     const text =
       `node ${name} can propose nothing: it has seen proposal number ${highestNumber}, the highest there is, ` +
       "which no correct node reaches: find out which peer sent it";
     return [
-      ...seat.troubles,
+      ...voter.troubles,
       ...upgrade.troubles,
       ...machines.troubles,
       ...this.node.stateChecksums.troubles,

@@ -80,8 +80,8 @@ export class LeaseExpiry {
 
   /** Adds the overdue leases to an entry. */
   addTo(entry: Entry | null): Entry | null {
-    const { env, reach } = this.node;
-    if (this.#nextDueMs === Infinity || env.now() < this.#nextDueMs || !reach.hasQuorum) return entry;
+    const { env, quorumCheck } = this.node;
+    if (this.#nextDueMs === Infinity || env.now() < this.#nextDueMs || !quorumCheck.hasQuorum) return entry;
     const overdue = [...this.#countdowns].filter(([, { dueMs }]) => dueMs <= env.now());
     return { ...entry, expired: overdue.slice(0, MAX_PER_ENTRY).map(([id, { revision }]) => [id, revision]) };
   }

@@ -98,7 +98,7 @@ export class Reads {
 
   /** If this node cannot reach a quorum, redirects its readers to a peer that can, master or not. */
   redirectAll(): void {
-    const redirect = this.#waiting.size === 0 ? null : redirection(this.node, this.node.reach.delegate);
+    const redirect = this.#waiting.size === 0 ? null : redirection(this.node, this.node.quorumCheck.delegate);
     if (redirect === null) return;
     for (const read of this.#waiting.values()) {
       this.#end(read);

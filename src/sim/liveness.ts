@@ -141,7 +141,7 @@ export class LivenessPhase implements Scheduler {
   /** Sends a retry to another node if its target is down. */
   #redirected(event: WorldEvent): WorldEvent {
     if (event.kind !== "retry" || this.world.hosts.get(event.node)!.up) return event;
-    return { ...event, node: this.#healthyHosts().find(({ node }) => node?.seat.hasVote)?.name ?? event.node };
+    return { ...event, node: this.#healthyHosts().find(({ node }) => node?.voter.hasVote)?.name ?? event.node };
   }
 
   datagram(datagram: Datagram): void {
@@ -222,7 +222,7 @@ export class LivenessPhase implements Scheduler {
     this.#connected = mayStay ? connectedMajority(world) : null;
     // A node that has restarted or moved needs the confirmation of a majority, not only a link to the proposer.
     const isUnconfirmed = (name: string) =>
-      world.hosts.get(name)!.node?.seat.status === "recovering" &&
+      world.hosts.get(name)!.node?.voter.status === "recovering" &&
       !hasHealthyQuorum(world, (other) => !isConnected(world, name, other.name));
     if ([...this.#connected ?? []].some(isUnconfirmed)) this.#connected = null;
     if (this.#connected === null) { for (const connection of lost) this.#step({ kind: "mend", ...connection }); }
@@ -237,7 +237,7 @@ export class LivenessPhase implements Scheduler {
     const members = newestMembers(this.world);
     const isIntact = ({ name, memory }: Member) => {
       const node = this.world.hosts.get(name)?.node;
-      return node !== undefined && (memory === null || node === null || node.seat.memory === memory);
+      return node !== undefined && (memory === null || node === null || node.voter.storageId === memory);
     };
     return 2 * members.filter(isIntact).length > members.length;
   }
@@ -245,7 +245,7 @@ export class LivenessPhase implements Scheduler {
   /** Issues writes from idle clients, and returns whether every client has completed enough of them. */
   #driveWrites(): boolean {
     const clients = this.world.clients.slice(-LIVENESS_CLIENTS);
-    const up = this.#healthyHosts().filter(({ node }) => node?.seat.hasVote).map(({ name }) => name);
+    const up = this.#healthyHosts().filter(({ node }) => node?.voter.hasVote).map(({ name }) => name);
     const waiting = clients.filter(({ history }) => history.filter(this.#isAnswered).length < this.#writes);
     for (const client of waiting) {
       if (!client.busy && this.#mayCallAgain(client)) this.#call(client, client === clients[0] ? up.at(-1) : up[0]);
@@ -280,7 +280,7 @@ export class LivenessPhase implements Scheduler {
   /** Returns whether all nodes can vote in the same instance. */
   #converged(): boolean {
     const nodes = this.#healthyHosts().filter((host) => this.#isNearMaster(host)).map(({ node }) => node);
-    return nodes.every((node) => node?.instanceNumber === nodes[0]?.instanceNumber && node?.seat.hasVote);
+    return nodes.every((node) => node?.instanceNumber === nodes[0]?.instanceNumber && node?.voter.hasVote);
   }
 
   /** Join requests are forwarded only once, so during a partition a node must be within two hops of the master. */
@@ -289,7 +289,7 @@ export class LivenessPhase implements Scheduler {
     const master = this.#connected === null ? null : findMaster(world.hosts.values());
     return master === null ||
       [...world.hosts.values()].some(({ name: relay, node }) =>
-        node?.seat.hasVote && isConnected(world, name, relay) && isConnected(world, relay, master)
+        node?.voter.hasVote && isConnected(world, name, relay) && isConnected(world, relay, master)
       );
   }
 
@@ -299,7 +299,7 @@ export class LivenessPhase implements Scheduler {
     // During a partition, a joining node may reach none of its configured peers, and a removed node may not reach the
     // majority that it needs in order to exit.
     const mayJoin = ({ joins, node }: Host) =>
-      joins && (this.#connected === null || (node!.instanceNumber > 0 && !node!.seat.wasMember));
+      joins && (this.#connected === null || (node!.instanceNumber > 0 && !node!.voter.wasMember));
     const isWanted = (host: Host) =>
       (mayJoin(host) || members.some(({ name }) => name === host.name)) && (this.#connected?.has(host.name) ?? true);
     return [...this.world.hosts.values()].filter((host) => host.up && !this.#hung.has(host.name) && isWanted(host));

@@ -4,6 +4,9 @@ import type { Chain } from "../node/chain.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "../node/messages.ts";
 import type { Constructor } from "./constructor.ts";
 
+/** The timer that announces the latest decision. */
+export const ANNOUNCE = "tell";
+
 /** How long the proposer waits to piggyback a decision on its next proposal before it sends a separate message. */
 const ANNOUNCE_MS = 10;
 
@@ -43,12 +46,12 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
     override learn(entry: Entry): void {
       this.#isUnannounced = this.#countsAt === this.instanceNumber;
       super.learn(entry);
-      if (this.#isUnannounced) this.out.setTimer("tell", ANNOUNCE_MS);
+      if (this.#isUnannounced) this.out.setTimer(ANNOUNCE, ANNOUNCE_MS);
     }
 
     override receive(from: string, message: PeerMessage): void {
       // Otherwise a peer that serves a read would find itself behind, and fetch a snapshot.
-      if (message.type === "position_request" && this.#isUnannounced) this.timerFired("tell");
+      if (message.type === "position_request" && this.#isUnannounced) this.announceDecision();
       super.receive(from, message);
       if (message.type !== "accept" || message.instanceNumber <= this.instanceNumber) return;
       if (this.#early.push([from, message]) > MAX_EARLY_ACCEPTS) this.#early.shift();
@@ -65,14 +68,20 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       }
     }
 
+    /** Expires the timer early, so that a subclass sees every announcement in one place. */
+    override announceDecision(): void {
+      super.announceDecision();
+      this.timerFired(ANNOUNCE);
+    }
+
     override timerFired(name: string): void {
       super.timerFired(name);
       const { instanceNumber, decidedId } = this;
-      if (name !== "tell" || decidedId === null) return;
+      if (name !== ANNOUNCE || decidedId === null) return;
       // An accept in flight already carries the decision.
       if (this.paxos.proposer.accept !== null) return;
       this.#isUnannounced = false;
-      this.out.cancelTimer("tell");
+      this.out.cancelTimer(ANNOUNCE);
       for (const peer of this.peers) this.out.send(peer, { type: "sync", instanceNumber, decidedId });
     }
   };

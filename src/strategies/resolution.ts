@@ -1,7 +1,6 @@
 import type { AcceptMessage, PaxosMessage } from "../paxos/messages.ts";
 import { sameProposalId } from "../paxos/proposal_id.ts";
-import type { Entry } from "../state/entry.ts";
-import type { Chain } from "../node/chain.ts";
+import type { BaseChain } from "../chain/chain.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** What `Resolution` adds to a node. */
@@ -12,9 +11,9 @@ export interface Resolving {
 
 /**
  * Drives instances to a decision. It retransmits unanswered messages, backs off randomly after a nack, and takes over from a silent
- * proposer. It sends no prepares while no majority is reachable.
+ * proposer. It sends no prepares while no quorum is reachable.
  */
-export function Resolution<B extends Constructor<Chain>>(Base: B): B & Constructor<Resolving> {
+export function Resolution<B extends Constructor<BaseChain>>(Base: B): B & Constructor<Resolving> {
   return class Resolution extends Base implements Resolving {
     #phase: "idle" | "driving" | "backing off" = "idle";
     #backoffWindowMs = 0;
@@ -22,7 +21,7 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
     /** When the latest prepare or accept was first sent. */
     #askedAtMs = -Infinity;
     /** The accept that led to the last backoff. */
-    #refused: AcceptMessage<Entry> | null = null;
+    #refused: AcceptMessage<unknown> | null = null;
 
     override start(): void {
       super.start();
@@ -30,13 +29,13 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
       if (this.paxos.acceptor.acceptedId !== null) this.#setTakeoverTimer();
     }
 
-    /** While driving or backing off there is nothing to do: the next attempt includes all pending updates. */
+    /** While driving or backing off there is nothing to do: the next attempt proposes the latest entry. */
     override decisionWanted(): void {
       super.decisionWanted();
       if (this.#phase === "idle") this.drive();
     }
 
-    /** A rejected and abandoned accept must not block later updates. */
+    /** A rejected and abandoned accept must not block later entries. */
     override offer(): void {
       super.offer();
       const isBlocked = this.#refused !== null && this.#refused === this.paxos.proposer.accept;
@@ -46,7 +45,7 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
     drive(): void {
       const { proposer } = this.paxos;
       if (proposer.exhausted || !this.mayVoteFor(this.name)) return;
-      if (!this.reach.hasQuorum) return this.#waitForQuorum();
+      if (!this.reachesQuorum) return this.#waitForQuorum();
       this.#phase = "driving";
       this.out.cancelTimer("backoff");
       const prepare = proposer.prepare();
@@ -55,9 +54,9 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
       this.#startRetransmission();
     }
 
-    override acceptLeaves(message: AcceptMessage<Entry>): void {
+    override acceptLeaves(message: AcceptMessage<unknown>): void {
       super.acceptLeaves(message);
-      if (!this.promisedEarlier) this.introductions.roundTrips.quorumAnswered(this.#askedAtMs);
+      if (!this.promisedEarlier) this.measureRoundTrip(this.#askedAtMs);
       this.#phase = "driving";
       this.#startRetransmission();
     }
@@ -69,9 +68,9 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
       this.#phase = "backing off";
       this.out.cancelTimer("retransmit");
       // The other proposer needs up to two round trips. An earlier prepare would stop it.
-      const { quorumMs } = this.introductions.roundTrips;
-      this.#backoffWindowMs = Math.max(this.#backoffWindowMs, quorumMs);
-      this.out.setTimer("backoff", 2 * quorumMs + this.env.random() * this.#backoffWindowMs);
+      const { roundTripMs } = this;
+      this.#backoffWindowMs = Math.max(this.#backoffWindowMs, roundTripMs);
+      this.out.setTimer("backoff", 2 * roundTripMs + this.env.random() * this.#backoffWindowMs);
       this.#backoffWindowMs = Math.min(this.#backoffWindowMs * 2, this.settings.backoffMaxMs);
     }
 
@@ -83,7 +82,7 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
     override advance(instanceNumber: number): void {
       const { proposer: { accept }, learner: { chosenId } } = this.paxos;
       if (accept !== null && sameProposalId(chosenId, accept.proposalId)) {
-        this.introductions.roundTrips.quorumAnswered(this.#askedAtMs);
+        this.measureRoundTrip(this.#askedAtMs);
       }
       super.advance(instanceNumber);
       this.#phase = "idle";
@@ -94,16 +93,16 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
     override timerFired(name: string): void {
       super.timerFired(name);
       if (name === "retransmit") this.#retransmit();
-      if (name === "takeover" && this.#isNeeded()) this.drive();
+      if (name === "takeover" && this.isDecisionNeeded) this.drive();
       if (name !== "backoff" || this.#phase !== "backing off") return;
       this.#phase = "idle";
       this.#refused = this.paxos.proposer.accept;
-      if (this.#isNeeded()) this.drive();
+      if (this.isDecisionNeeded) this.drive();
     }
 
     override quorumAnswers(): void {
       super.quorumAnswers();
-      if (this.#phase === "idle" && this.#isNeeded()) this.drive();
+      if (this.#phase === "idle" && this.isDecisionNeeded) this.drive();
     }
 
     #waitForQuorum(): void {
@@ -111,15 +110,10 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
       for (const name of ["retransmit", "backoff"]) this.out.cancelTimer(name);
     }
 
-    /** Whether an accepted value, a pending entry or a client is waiting for this instance. */
-    #isNeeded(): boolean {
-      return this.paxos.acceptor.acceptedId !== null || this.nextEntry() !== null || this.clients.wantDecision;
-    }
-
     #startRetransmission(): void {
       this.#askedAtMs = this.env.now();
-      this.reach.asked(this.peers);
-      this.#retransmitMs = this.introductions.roundTrips.resendMs;
+      this.expectReplies(this.peers);
+      this.#retransmitMs = this.resendMs;
       this.#setRetransmitTimer();
     }
 
@@ -127,20 +121,20 @@ export function Resolution<B extends Constructor<Chain>>(Base: B): B & Construct
       const { proposer: { accept, promises, proposalId, leading }, learner } = this.paxos;
       if (proposalId === null || this.#phase !== "driving") return;
       const answeredBy = accept === null ? [...promises.keys()] : learner.acceptedBy(proposalId);
-      this.reach.asked(this.peers.filter((name) => !answeredBy.includes(name)));
+      this.expectReplies(this.peers.filter((name) => !answeredBy.includes(name)));
       // Retransmitting an accept preempts nobody, because its ID is not new.
-      if (accept === null && !this.reach.hasQuorum) return this.#waitForQuorum();
+      if (accept === null && !this.reachesQuorum) return this.#waitForQuorum();
       if (accept !== null) this.#sendAgain(accept, answeredBy);
       else if (!leading) this.#sendAgain({ type: "prepare", proposalId }, answeredBy);
       // A quorum has promised, but there is nothing to propose.
       else this.#phase = "idle";
-      this.#retransmitMs = this.introductions.roundTrips.nextPauseMs(this.#retransmitMs);
+      this.#retransmitMs = Math.max(Math.min(2 * this.#retransmitMs, this.settings.retransmitMaxMs), this.resendMs);
       if (this.#phase === "driving") this.#setRetransmitTimer();
     }
 
-    #sendAgain(message: PaxosMessage<Entry>, answeredBy: readonly string[]): void {
+    #sendAgain(message: PaxosMessage<unknown>, answeredBy: readonly string[]): void {
       const addressed = this.addressed(message);
-      for (const name of this.state.members.names) {
+      for (const name of this.voters) {
         if (!answeredBy.includes(name)) this.out.send(name, addressed);
       }
     }

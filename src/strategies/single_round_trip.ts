@@ -3,13 +3,11 @@ import { PaxosInstance } from "../paxos/instance.ts";
 import type { PrepareMessage } from "../paxos/messages.ts";
 import { compareProposalIds, type ProposalId } from "../paxos/proposal_id.ts";
 import { Proposer, type ProposerState } from "../paxos/proposer.ts";
-import type { Entry } from "../state/entry.ts";
-import type { MemberList } from "../state/members.ts";
-import type { Chain } from "../node/chain.ts";
+import type { BaseChain } from "../chain/chain.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** The state of a `StableProposer` as plain data. */
-export interface StableProposerState extends ProposerState<Entry> {
+export interface StableProposerState<V> extends ProposerState<V> {
   /** Whether its promises come from an earlier instance. */
   readonly continued: boolean;
   /** Whether it has seen a higher ID than its own. */
@@ -21,7 +19,7 @@ export interface StableProposerState extends ProposerState<Entry> {
  *
  * Source: Lamport, *Paxos Made Simple*, section 3: the leader runs the first phase once for all instances that follow.
  */
-export class StableProposer extends Proposer<Entry> {
+export class StableProposer<V> extends Proposer<V> {
   /** Whether its promises come from an earlier instance. */
   continued = false;
   /** Whether it has seen a higher ID than its own. */
@@ -39,7 +37,7 @@ export class StableProposer extends Proposer<Entry> {
     return super.prepare();
   }
 
-  /** Remembers an ID in use. A higher one ends the validity of the earlier promises. */
+  /** Revoters an ID in use. A higher one ends the validity of the earlier promises. */
   override observe(id: ProposalId | null): void {
     super.observe(id);
     if (compareProposalIds(id, this.proposalId) > 0) this.overtaken = true;
@@ -51,7 +49,7 @@ export class StableProposer extends Proposer<Entry> {
    * Promises remain valid in later instances. So these acceptors have accepted nothing here under a lower ID, and each old promise counts
    * as one that reports nothing.
    */
-  continueFrom({ proposalId, promises, leading, overtaken }: StableProposer): void {
+  continueFrom({ proposalId, promises, leading, overtaken }: StableProposer<V>): void {
     if (proposalId === null || !leading || overtaken) return;
     this.proposalId = proposalId;
     this.continued = true;
@@ -62,7 +60,7 @@ export class StableProposer extends Proposer<Entry> {
   }
 
   /** Returns the state as plain data. */
-  override save(): StableProposerState {
+  override save(): StableProposerState<V> {
     const { continued, overtaken } = this;
     return { ...super.save(), continued, overtaken };
   }
@@ -70,16 +68,16 @@ export class StableProposer extends Proposer<Entry> {
 
 /**
  * Lets a proposer skip the prepare in later instances, so that a decision takes one round trip. It prepares again after a higher ID and
- * after a change of the members.
+ * after a change of the voters.
  */
-export function SingleRoundTrip<B extends Constructor<Chain>>(Base: B): B {
+export function SingleRoundTrip<B extends Constructor<BaseChain>>(Base: B): B {
   return class SingleRoundTrip extends Base {
-    /** The members at the start of the current instance. */
-    #members: MemberList = this.state.members.save();
+    /** The voters at the start of the current instance. */
+    #voters = this.voterIdentities;
 
     override start(): void {
       super.start();
-      this.#members = this.state.members.save();
+      this.#voters = this.voterIdentities;
     }
 
     override get promisedEarlier(): boolean {
@@ -90,17 +88,17 @@ export function SingleRoundTrip<B extends Constructor<Chain>>(Base: B): B {
       const { proposer: before } = this.paxos;
       super.advance(instanceNumber);
       const { proposer } = this.paxos;
-      const members = this.state.members.save();
-      const isSame = members === this.#members || JSON.stringify(members) === JSON.stringify(this.#members);
-      this.#members = members;
-      // The new members have other quorums, which have not promised.
+      const voters = this.voterIdentities;
+      const isSame = voters === this.#voters || JSON.stringify(voters) === JSON.stringify(this.#voters);
+      this.#voters = voters;
+      // The new voters have other quorums, which have not promised.
       if (!isSame || !(before instanceof StableProposer && proposer instanceof StableProposer)) return;
       proposer.continueFrom(before);
     }
 
-    override createInstance(acceptor?: AcceptorState<Entry>): PaxosInstance<Entry> {
-      const { name, state: { members: { quorumSize } } } = this;
-      const instance = new PaxosInstance<Entry>(name, quorumSize, new StableProposer(name, quorumSize));
+    override createInstance(acceptor?: AcceptorState<unknown>): PaxosInstance<unknown> {
+      const { name, quorumSize } = this;
+      const instance = new PaxosInstance<unknown>(name, quorumSize, new StableProposer(name, quorumSize));
       if (acceptor !== undefined) instance.restoreAcceptor(acceptor);
       return instance;
     }

@@ -47,7 +47,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     isUnderLoad(): boolean {
       const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
-        3 * LOAD_ENTRIES * this.introductions.roundTrips.quorumMs;
+        3 * LOAD_ENTRIES * this.heartbeats.roundTrips.quorumMs;
       // A leader that skips phase 1 would starve nodes that cannot forward.
       return this.state.rules.forwardsUpdates && this.env.now() - this.#chosenAtMs[0]! < windowMs;
     }
@@ -76,7 +76,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (!mayContinue && proposer instanceof StableProposer && proposer.continued) proposer.overtaken = true;
       super.offer();
       // If no accept has left to carry the decision, announce it now.
-      if (this.#wasAwaited) this.timerFired("tell");
+      if (this.#wasAwaited) this.announceDecision();
       this.#wasAwaited = false;
     }
 
@@ -101,7 +101,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     #wait(): void {
       if (this.#waitsSinceMs !== null) return;
-      const { env, out, settings: { backoffMinMs }, introductions: { roundTrips: { quorumMs, resendMs } } } = this;
+      const { env, out, settings: { backoffMinMs }, heartbeats: { roundTrips: { quorumMs, resendMs } } } = this;
       this.#waitsSinceMs = env.now();
       out.setTimer("forward", Math.min(2 * backoffMinMs + 4 * quorumMs + 3 * this.#usualWaitMs, 5 * resendMs));
     }

@@ -61,7 +61,7 @@ for (const writes of [0, 20]) {
     cluster.chain.clear();
     for (const name of "AB") mount(name);
     for (const name of "AB") cluster.start(name);
-    assert(cluster.runUntil(() => cluster.nodes.every(({ seat }) => seat.hasVote)));
+    assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.hasVote)));
     assertEquals(findingsOf(ask(cluster), {}), []);
   });
 }
@@ -81,7 +81,7 @@ Deno.test("no node is blamed when nothing shows which of two clusters is the rig
 Deno.test("a removed member is not said to wait for admission", () => {
   const cluster = new VirtualCluster();
   cluster.crash("C");
-  const { memory } = cluster.node("B").seat;
+  const { memory } = cluster.node("B").voter;
   cluster.request("A", { operation: "remove", requestId: "+r", member: "B", memory, force: true, timeoutMs: 2000 });
   cluster.run(5000);
   const finding = findingsOf(ask(cluster), {}).find(({ node }) => node === "B");

@@ -13,6 +13,7 @@ import { assert, assertEquals, assertStringIncludes, assertThrows } from "../ass
 import { longTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
+import { withParts } from "../../src/sim/with_parts.ts";
 
 const First = defineMachine({
   name: "score",
@@ -108,7 +109,7 @@ Deno.test("a node with an outdated or different machine stays up without a vote 
     cluster.start("C", Machine === null ? { createMachine: undefined! } : { createMachine: () => new Machine() });
     cluster.run(10_000);
     const node = cluster.node("C");
-    assertEquals([node.seat.hasVote, node.instanceNumber], [false, 0]);
+    assertEquals([node.voter.hasVote, node.instanceNumber], [false, 0]);
     assert(node.machines.troubles.some(({ text }) => text.includes(expected)), JSON.stringify(node.machines.troubles));
     assertEquals(propose('["add",1]'), "chosen: 1");
   }
@@ -157,9 +158,7 @@ class UngatedVersions extends MachineVersions {
     return true;
   }
 }
-class UngatedUpgradeNode extends PlainNode {
-  override readonly machines: MachineVersions = new UngatedVersions(this);
-}
+const UngatedUpgradeNode = withParts(PlainNode, { MachineVersions: UngatedVersions });
 
 longTest("storms with mixed machine versions pass, and catch a node that upgrades too early", () => {
   const subject = {

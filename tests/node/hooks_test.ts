@@ -63,7 +63,7 @@ Deno.test("a node's public components can be called directly", () => {
   assert(node.proposals.add({ update, bytes: 9, asker: asker("p"), deadlineMs: node.env.now() + 99 }));
   assertEquals(node.nextEntry()?.updates, [update]);
   assertEquals([node.reads.wantDecision, node.reads.size, node.watchers.size], [false, 0, 0]);
-  assertEquals([node.seat.hasVote, node.seat.leaseWindowMs, node.seat.leaseWaitMs], [true, 0, 0]);
+  assertEquals([node.voter.hasVote, node.voter.leaseWindowMs, node.voter.leaseWaitMs], [true, 0, 0]);
   assertEquals(node.decisions.recall(instanceNumber - 1)?.text, "x");
-  assertEquals(node.polls.position, { instanceNumber, voter: node.seat.memory, hasAccepted: false });
+  assertEquals(node.polls.position, { instanceNumber, voter: node.voter.storageId, hasAccepted: false });
 });

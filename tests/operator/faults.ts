@@ -10,6 +10,7 @@ import { RollbackDetector } from "../../src/node/membership/rollback_detector.ts
 import type { Hello } from "../../src/node/messages.ts";
 import { Lease } from "../../src/strategies/lease/lease.ts";
 import type { Action } from "./mistakes.ts";
+import type { Chain } from "../../src/node/chain.ts";
 
 export interface PlantedFault {
   /** The action that reveals it. */
@@ -47,9 +48,9 @@ export const FAULTS: Readonly<Record<string, PlantedFault>> = {
         start.call(this);
         // The check ends as if every peer had answered that it remembers nothing.
         setTimeout(() => {
-          const { seat, state: { members } } = this.node;
+          const { voter, state: { members } } = this.node as Chain;
           for (const { name, memory } of this.isAsking ? members.save().members : []) {
-            this.hear(name, { memory, recalls: { memory: seat.memory, progress: null } } as Hello);
+            this.hear(name, { memory, recalls: { memory: voter.storageId, progress: null } } as Hello);
           }
         }, 5000);
       },

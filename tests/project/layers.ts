@@ -5,7 +5,7 @@ import { importsOf, type Token, tokensOf } from "../support/source.ts";
 export type Files = ReadonlyMap<string, string>;
 
 /** The node and the layers whose types appear in its interface. */
-const NODE = ["state", "node"];
+const NODE = ["chain", "state", "node"];
 const CONSENSUS = ["paxos", ...NODE, "service", "strategies", "mod.ts", "wire"];
 /** The layers that use the operating system and that servers and clients share. */
 const SYSTEM = ["platform", "net", "security", "config"];
@@ -13,8 +13,9 @@ const SYSTEM = ["platform", "net", "security", "config"];
 /** What each layer may import besides itself. */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   paxos: [],
+  chain: ["paxos"],
   state: [],
-  node: ["paxos", "state"],
+  node: ["paxos", "chain", "state"],
   service: ["paxos", ...NODE],
   strategies: ["paxos", ...NODE],
   "deprecated.ts": NODE,
@@ -34,6 +35,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   // The model checker uses the simulator's reports and planted bugs.
   check: [...CONSENSUS, "machine", "sim"],
   lab: [...CONSENSUS, "machine", "sim", "check"],
+  "example.ts": ["paxos", "chain", "strategies"],
   "version.ts": [],
   cli: [
     ...CONSENSUS,
@@ -57,6 +59,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
 /** The deterministic layers: no I/O, clock, randomness or await. */
 export const PURE: readonly string[] = [
   "paxos",
+  "chain",
   "state",
   "node",
   "service",

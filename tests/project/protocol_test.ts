@@ -82,7 +82,7 @@ class Conversation implements AsyncDisposable {
       log: { showsMessages: false, sent: () => {}, received: () => {}, event: () => {} },
     });
     // A votes only after its peers have answered the rollback check.
-    while (!this.#server.node.seat.hasVote) await new Promise((resolve) => setTimeout(resolve, 1));
+    while (!this.#server.node.voter.hasVote) await new Promise((resolve) => setTimeout(resolve, 1));
   }
 
   async send({ from, text }: Line): Promise<void> {
@@ -234,7 +234,7 @@ systemTest(
     assert(lines <= 25, `${lines} lines`);
     await using servers = new Servers("local");
     const [a] = await Promise.all(["A", "B"].map((name) => servers.start(name)));
-    await servers.until("the cluster is bootstrapped", () => a!.node.seat.hasVote);
+    await servers.until("the cluster is bootstrapped", () => a!.node.voter.hasVote);
     const here = (source: string) => source.replace("1234", String(servers.nodes.A!.port));
     const source = here(program!);
     const child = new Deno.Command("python3", { args: ["-u", "-c", source], stdout: "piped", stderr: "inherit" })

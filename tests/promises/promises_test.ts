@@ -24,7 +24,7 @@ async function valueFrom(release: string, folder: string, master: boolean): Prom
   await Promise.all(names.map((name) => servers.start(name, { master })));
   const client = await servers.client();
   const first = await client.get({ node: "A" });
-  await servers.until("B has a vote", () => servers.running.get("B")!.node.seat.hasVote);
+  await servers.until("B has a vote", () => servers.running.get("B")!.node.voter.hasVote);
   const others = await Promise.all(["B", "C"].map((node) => client.get({ node })));
   return [first, ...others].map((read) => read.outcome === "value" ? read.value : read.reason);
 }
@@ -94,7 +94,7 @@ for (const release of releasesWith("commands.json")) {
       await using servers = new Servers("recorded");
       await Promise.all(["A", "C"].map((name) => servers.start(name, QUICK)));
       const a = servers.running.get("A")!;
-      await servers.until("A and C bootstrap the cluster", () => a.node.seat.hasVote);
+      await servers.until("A and C bootstrap the cluster", () => a.node.voter.hasVote);
       const { nodes } = servers;
       const configFile = `${servers.directory}/paxos.json`;
       const text = JSON.stringify({ cluster: "recorded", nodes });

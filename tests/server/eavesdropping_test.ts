@@ -98,7 +98,7 @@ async function record(secretFile: string | undefined, createMachine?: () => Stat
     "chosen",
   );
   await servers.start("C", options);
-  await servers.until("C votes", () => servers.running.get("C")!.node.seat.hasVote);
+  await servers.until("C votes", () => servers.running.get("C")!.node.voter.hasVote);
   recorder.losesDatagrams = true;
   const connected = await open();
   if (!createMachine) {

@@ -32,12 +32,12 @@ systemTest(
     assertEquals((await client.propose("precious")).outcome, "chosen");
     await servers.admitted("A", "B", "C");
     for (const name of ["A", "B", "C"]) {
-      const { memory } = servers.running.get(name)!.node.seat;
+      const { memory } = servers.running.get(name)!.node.voter;
       await servers.stop(name);
       Deno.removeSync(servers.stateFile(name));
       const { node } = await servers.start(name);
-      assert(node.seat.memory !== memory);
-      await servers.until(`${name} has a vote`, () => node.seat.hasVote);
+      assert(node.voter.storageId !== memory);
+      await servers.until(`${name} has a vote`, () => node.voter.hasVote);
       assertEquals(node.state.machine.read(""), "precious");
     }
     assertEquals((await client.propose("still here")).outcome, "chosen");
@@ -56,10 +56,10 @@ systemTest("a removed member exits, and returns as a new member when started wit
   assertEquals(again.outcome === "not_chosen" && again.reason, "C is no member: the members are A, B");
   assertEquals(await (await servers.start("C")).finished, null, "its state says that it was removed");
   const { node } = await servers.start("C", { join: true });
-  await servers.until("C has a vote", () => node.seat.hasVote);
+  await servers.until("C has a vote", () => node.voter.hasVote);
   // D is not an initial member.
   const { node: other } = await servers.start("D", { join: true });
-  await servers.until("D has a vote", () => other.seat.hasVote);
+  await servers.until("D has a vote", () => other.voter.hasVote);
   assert((await client.status("D"))?.votes, "the client discovers D through the members");
   assertEquals(client.nodes, ["A", "B", "C", "D"]);
 });
@@ -72,7 +72,7 @@ systemTest("a node started from a superseded state file exits with advice", asyn
   const old = Deno.readFileSync(servers.stateFile("C"));
   Deno.removeSync(servers.stateFile("C"));
   const { node } = await servers.start("C");
-  await servers.until("the new C has a vote", () => node.seat.hasVote);
+  await servers.until("the new C has a vote", () => node.voter.hasVote);
   await servers.stop("C");
   Deno.writeFileSync(servers.stateFile("C"), old);
   const error = await (await servers.start("C")).finished;
@@ -98,7 +98,7 @@ systemTest(
         [() => Deno.writeFileSync(path, backup), "was changed or replaced while the node was running"],
       ] as const
     ) {
-      const { finished, node: { seat: { memory } } } = servers.running.get("C")!;
+      const { finished, node: { voter: { storageId: memory } } } = servers.running.get("C")!;
       assertEquals((await client.propose("x")).outcome, "chosen");
       injectFault();
       const error = await finished;
@@ -106,8 +106,8 @@ systemTest(
       assertStringIncludes(error.message, message);
       if (message.includes("replaced")) Deno.removeSync(path);
       const { node } = await servers.start("C");
-      assert(node.seat.memory !== memory);
-      await servers.until("C has a vote", () => node.seat.hasVote);
+      assert(node.voter.storageId !== memory);
+      await servers.until("C has a vote", () => node.voter.hasVote);
     }
   },
 );
@@ -201,7 +201,7 @@ systemTest(
       for (const name of names) {
         await servers.stop(name);
         const { node } = await servers.start(name, { master });
-        await servers.until(`node ${name} votes`, () => node.seat.hasVote);
+        await servers.until(`node ${name} votes`, () => node.voter.hasVote);
         assertEquals((await client.propose(`${name} ${master}`)).outcome, "chosen");
         const read = await client.get();
         assertEquals("value" in read && read.value, `${name} ${master}`);
@@ -221,7 +221,7 @@ systemTest("from protocol version 3, a node with another lease window is admitte
     () => [...servers.running.values()].every(({ node }) => node.state.version >= 3),
   );
   const other = await servers.start("D", { master: true, join: true, config: { leaseWindowMs: 3000 } });
-  await servers.until("D is a member", () => other.node.seat.isMember);
+  await servers.until("D is a member", () => other.node.voter.isMember);
   assertEquals(servers.events.filter(([, event]) => event.kind === "trouble" && /has leases/.test(event.text)), []);
 });
 
@@ -233,8 +233,8 @@ systemTest("a master transfers its lease before it stops", async () => {
   await servers.until("there is a master", () => masters().length === 1);
   const master = masters()[0]!;
   await servers.until(`node ${master} knows the others`, () => {
-    const { peers, introductions } = servers.running.get(master)!.node;
-    return peers.every((name) => introductions.of(name) !== null);
+    const { peers, heartbeats } = servers.running.get(master)!.node;
+    return peers.every((name) => heartbeats.of(name) !== null);
   });
   assertEquals(await servers.stop(master), null);
   const seen = servers.events.filter(([name]) => name === master).map(([, event]) => event);

@@ -49,10 +49,10 @@ Deno.test("a removed node rejoins only with --join and a new storage ID (M7)", (
   cluster.start("C");
   cluster.run(3000);
   assertEquals(cluster.node("A").state.members.names, ["A", "B"]);
-  assertStringIncludes(cluster.node("C").seat.troubles[0]!.text, "start it with --join");
+  assertStringIncludes(cluster.node("C").voter.troubles[0]!.text, "start it with --join");
   cluster.crash("C");
   cluster.start("C", { join: true });
-  assert(cluster.runUntil(() => cluster.node("C").seat.hasVote, 2000));
+  assert(cluster.runUntil(() => cluster.node("C").voter.hasVote, 2000));
   assertEquals(cluster.node("A").state.members.names, ["A", "B", "C"]);
 });
 
@@ -60,7 +60,7 @@ Deno.test("removal accepts an initial member that never ran, but refuses the las
   const cluster = new VirtualCluster({ nodes: ["A", "B", "C"], founded: false });
   cluster.start("A");
   cluster.start("B");
-  assert(cluster.runUntil(() => cluster.nodes.every(({ seat }) => seat.wasMember), 5000));
+  assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.wasMember), 5000));
   const late = { operation: "remove", member: "B", memory: "gone", timeoutMs: 1000 } as const;
   assertEquals(cluster.request("A", { ...late, requestId: "late" }).map(formatResult), ["refused"]);
   for (const member of ["C", "B"]) {

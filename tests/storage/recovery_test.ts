@@ -42,7 +42,7 @@ for (const version of [1, 2, 3]) {
     recover(cluster, "A");
     for (const name of "BC") cluster.wipe(name);
     for (const name of "BC") cluster.start(name, { join: true });
-    assert(cluster.runUntil(() => cluster.nodes.every(({ seat }) => seat.hasVote), 10_000));
+    assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.hasVote), 10_000));
     cluster.crash("A");
     assertEquals(read(cluster, "B"), "5");
     assert(cluster.node("B").instanceNumber > old.instanceNumber + 1_000_000);

@@ -70,7 +70,7 @@ Deno.test("golden: a node that has lost its disk is admitted again", async (t) =
   const cluster = quiet();
   cluster.wipe("C");
   cluster.start("C");
-  assert(cluster.runUntil(() => cluster.node("C").seat.hasVote, 1000));
+  assert(cluster.runUntil(() => cluster.node("C").voter.hasVote, 1000));
   await t.assertSnapshot(cluster.trace.join("\n"));
 });
 

@@ -81,9 +81,9 @@ const CASES: readonly (readonly [strategy: string, shipped: NodeClass, replaced:
 function assertHeartbeatsAndUpgrade(cluster: VirtualCluster): void {
   // Long enough for the heartbeats sent at startup to expire.
   cluster.run(12_000);
-  for (const { name, peers, introductions, state } of cluster.nodes) {
+  for (const { name, peers, heartbeats, state } of cluster.nodes) {
     assertEquals(state.version, NEWEST_VERSION);
-    assert(peers.every((peer) => introductions.of(peer) !== null), `${name} misses heartbeats`);
+    assert(peers.every((peer) => heartbeats.of(peer) !== null), `${name} misses heartbeats`);
   }
 }
 

@@ -8,7 +8,7 @@ import { formatMessage, formatResult } from "../support/story.ts";
 import type { VirtualCluster } from "../support/virtual_cluster.ts";
 
 /** A proposer whose ID a quorum has promised. */
-function leader(): StableProposer {
+function leader(): StableProposer<unknown> {
   const proposer = new StableProposer("A", 2);
   proposer.prepare();
   for (const name of ["A", "B"]) proposer.receivePromise(name, promise("1.A"));
@@ -58,7 +58,7 @@ Deno.test("the master gets a value chosen in one round trip, without a prepare",
 Deno.test("the master runs phase 1 again after a membership change (M6)", () => {
   const { cluster, master, sent } = tracedCluster();
   cluster.start("D", { join: true });
-  assert(cluster.runUntil(() => cluster.node("D").seat.hasVote, 2000));
+  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 2000));
   const changed = sent.length;
   cluster.propose(master, "x");
   cluster.run(10);

@@ -23,7 +23,7 @@ export class ClusterLog {
 
   /** Must be called periodically. */
   check(): void {
-    const { name: self, health, introductions, reach, settings, state: { members } } = this.node;
+    const { name: self, health, heartbeats, quorumCheck, settings, state: { members } } = this.node;
     const { peers, votes, uptimeMs } = health.status(null);
     this.#checkMembers(uptimeMs);
     this.#checkCopies();
@@ -37,12 +37,12 @@ export class ClusterLog {
         if (!this.#unreachable.includes(name)) this.log("peer_unreachable", `node ${name} is unreachable`);
       } else if (heardMs !== null) {
         if (this.#unreachable.includes(name)) this.log("peer_back", `node ${name} is reachable again`);
-        if (members.isVoter(name, introductions.of(name)?.memory ?? member.memory)) voters.push(name);
+        if (members.isVoter(name, heartbeats.of(name)?.memory ?? member.memory)) voters.push(name);
       }
     }
     this.#unreachable = unreachable;
 
-    const hasQuorum = reach.hasQuorum && members.hasQuorum((name) => voters.includes(name));
+    const hasQuorum = quorumCheck.hasQuorum && members.hasQuorum((name) => voters.includes(name));
     if (this.#hasQuorum === null) {
       if (!hasQuorum || !votes || members.isFounding) return;
       this.log("ready", `node ${self} is ready: it votes and reaches a quorum of ${members.names.join(", ")}`);

@@ -1,6 +1,7 @@
 // Helpers for scripting a run: actions, and predicates for `Run.until`.
 import type { Flight, Moment } from "./moment.ts";
 import type { Run } from "./run.ts";
+import { ANNOUNCE } from "../../strategies/distinguished_learner.ts";
 
 /** Submits a client write to a node. Unless `again` is set, it applies only if no value was chosen before. */
 export function submit(run: Run, node: string, value: string, again = false): boolean {
@@ -74,7 +75,7 @@ export function decide(run: Run, node: string, drink: string): void {
 
 /** Runs until no message is in flight. A master announces its decision a little later, so that is awaited too. */
 export function settle(run: Run): void {
-  const willAnnounce = (name: string) => run.world.timers(name).has("tell");
+  const willAnnounce = (name: string) => run.world.timers(name).has(ANNOUNCE);
   run.until(({ flights, nodes }) => flights.length === 0 && ![...nodes.keys()].some(willAnnounce));
 }
 

@@ -60,7 +60,7 @@ export function viewOf(host: Host, timers: ReadonlyMap<string, unknown>, off: st
     instanceNumber: state?.instanceNumber ?? 0,
     known: [],
     state,
-    hasVote: node?.seat.hasVote ?? false,
+    hasVote: node?.voter.hasVote ?? false,
   };
 }
 

@@ -11,6 +11,7 @@ import type { Schedule } from "../../sim/shrink/schedule.ts";
 import type { Subject } from "../../sim/subject.ts";
 import type { Shortcut } from "../../sim/world/world_options.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
+import { withParts } from "../../sim/with_parts.ts";
 
 /** The parameters of a run. Shared links contain these keys, so they must keep their names. */
 export interface Start {
@@ -90,9 +91,7 @@ export function subjectOf({ rule, master, model, nodes, byHand, upTo }: Classes)
 
 /** Disables the quorum check, which would mistake manual delivery for a partition, and adds messages that no lesson explains. */
 function withoutQuorumCheck(Base: NodeClass): NodeClass {
-  return class extends (Base as Constructor<Chain>) {
-    override readonly reach: QuorumCheck = new DisabledQuorumCheck(this);
-  } as NodeClass;
+  return withParts(Base as Constructor<Chain>, { QuorumCheck: DisabledQuorumCheck }) as NodeClass;
 }
 
 class DisabledQuorumCheck extends QuorumCheck {

@@ -1,48 +1,69 @@
-// How a member handles another node's request for a seat.
 import type { Applicant, JoinMessage } from "../messages.ts";
 import { NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
-import type { VoterNode } from "./voter_node.ts";
+import type { Context } from "../context.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
+import type { Upgrade } from "../versions/upgrade.ts";
+import type { MachineVersions } from "../versions/machine_versions.ts";
+import type { Bootstrap } from "./bootstrap.ts";
+import type { MemberChanges } from "./member_changes.ts";
 
-/** Returns the sender as an applicant if it wants a seat, supports the chain's versions and belongs to this cluster. */
-export function screenApplicant(node: VoterNode, from: string, message: JoinMessage): Applicant | null {
-  const { foundings, state: { members, version } } = node;
-  const { memory, address, instead } = message;
-  if (instead === null) return null;
-  // A repetition needs no second screening, which the heartbeats of a host that is being replaced would often fail.
-  if (node.memberChanges.isWaiting({ kind: "admit", name: from, address, memory, instead })) {
-    return { name: from, version };
-  }
-  node.introductions.expect(from, memory);
-  if (!node.upgrade.knows(from, memory, version) || !node.machines.knows(from, memory)) {
-    node.out.drop("join: its sender is not known to have the version of the chain");
-    return null;
-  }
-  // A request for any other seat quotes a storage ID, which already proves that the sender knows this cluster.
-  if (instead === OPEN_SEAT || instead === NO_SEAT) {
-    if (!members.allows({ kind: "admit", name: from, address, memory, instead })) return null;
-    if (!foundings.admits(from, message)) {
-      node.out.drop("join: its sender has not shown yet that it belongs to this cluster");
+/**
+ * Handles another node's request for a seat.
+ *
+ * @internal
+ */
+export class Admission {
+  constructor(
+    readonly node: Context,
+    private readonly heartbeats: Heartbeats,
+    private readonly upgrade: Upgrade,
+    private readonly machines: MachineVersions,
+    private readonly bootstrap: Bootstrap,
+    private readonly memberChanges: MemberChanges,
+  ) {}
+
+  /** Returns the sender as an applicant if it wants a seat, supports the chain's versions and belongs to this cluster. */
+  screen(from: string, message: JoinMessage): Applicant | null {
+    const { node, node: { state: { members, version } } } = this;
+    const { memory, address, instead } = message;
+    if (instead === null) return null;
+    // A repetition needs no second screening, which the heartbeats of a host that is being replaced would often fail.
+    if (this.memberChanges.isWaiting({ kind: "admit", name: from, address, memory, instead })) {
+      return { name: from, version };
+    }
+    this.heartbeats.expect(from, memory);
+    if (!this.upgrade.knows(from, memory, version) || !this.machines.knows(from, memory)) {
+      node.out.drop("join: its sender is not known to have the version of the chain");
       return null;
     }
+    // A request for any other seat quotes a storage ID, which already proves that the sender knows this cluster.
+    if (instead === OPEN_SEAT || instead === NO_SEAT) {
+      if (!members.allows({ kind: "admit", name: from, address, memory, instead })) return null;
+      if (!this.bootstrap.admits(from, message)) {
+        node.out.drop("join: its sender has not shown yet that it belongs to this cluster");
+        return null;
+      }
+    }
+    return { name: from, version };
   }
-  return { name: from, version };
-}
 
-/** Queues the membership change that gives the applicant its seat. */
-export function proposeAdmission(node: VoterNode, { name, version }: Applicant, message: JoinMessage): void {
-  const { memory, address, instead } = message;
-  if (instead === null || version < node.state.version) return;
-  const change = { kind: "admit", name, address, memory, instead } as const;
-  // Until the first entry, no storage ID has a seat that it could lose.
-  if (!node.state.members.isFounding) return node.memberChanges.admit(change);
-  node.proposals.addChange(change);
-  node.offerSoon();
-}
+  /** Queues the membership change that gives the applicant its seat. */
+  propose({ name, version }: Applicant, message: JoinMessage): void {
+    const { memory, address, instead } = message;
+    const { node } = this;
+    if (instead === null || version < node.state.version) return;
+    const change = { kind: "admit", name, address, memory, instead } as const;
+    // Until the first entry, no storage ID has a seat that it could lose.
+    if (!node.state.members.isFounding) return this.memberChanges.admit(change);
+    node.proposals.addChange(change);
+    node.offerSoon();
+  }
 
-/** Forwards a request to the master, which may be cut off from the applicant, or be the very node that it replaces. */
-export function forwardJoin(node: VoterNode, applicant: Applicant, message: JoinMessage): void {
-  const { delegate } = node;
-  if (delegate !== null && node.introductions.of(delegate) !== null) {
-    node.out.send(delegate, { ...message, for: applicant });
+  /** Forwards a request to the master, which may be cut off from the applicant, or be the very node that it replaces. */
+  forward(applicant: Applicant, message: JoinMessage): void {
+    const { delegate, out } = this.node;
+    if (delegate !== null && this.heartbeats.of(delegate) !== null) {
+      out.send(delegate, { ...message, for: applicant });
+    }
   }
 }

@@ -1,10 +1,11 @@
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { type MemberList, NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
-import type { PeerMessage, SnapshotMessage } from "../messages.ts";
+import type { PeerMessage, SnapshotHeader } from "../messages.ts";
 import type { NodeState } from "../node_state.ts";
-import type { NodeView } from "../node_view.ts";
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
 import { setBounded } from "../bounded_map.ts";
+import type { Context } from "../context.ts";
+import type { StorageIdentity } from "../storage_id.ts";
 
 /** Minimum interval between requests for a peer's member list. */
 const ASK_PAUSE_MS = 50;
@@ -12,19 +13,6 @@ const ASK_PAUSE_MS = 50;
 const MAX_KNOWN = 256;
 /** Maximum number of messages held for unverified senders. */
 const MAX_HELD = 32;
-
-/** The parts of a node that `Bootstrap` uses. */
-export interface BootstrapNode extends NodeView {
-  /** Provides the storage IDs of peers. */
-  readonly introductions: Heartbeats;
-  /** This node's voter. */
-  readonly seat: {
-    readonly memory: string;
-    readonly wasMember: boolean;
-    readonly hasLeftFounding: boolean;
-    leaveFounding(): void;
-  };
-}
 
 /** A peer that belongs to, or is bootstrapping, another cluster. */
 interface ForeignPeer {
@@ -51,6 +39,8 @@ interface Proof {
  *
  * A storage ID belongs to only one cluster, so two member lists that share one describe the same cluster. During bootstrap the lists have
  * no storage IDs yet, and must contain the same names.
+ *
+ * @internal
  */
 export class Bootstrap {
   #proofs = new Map<string, Proof>();
@@ -60,7 +50,11 @@ export class Bootstrap {
   #held = new Map<string, PeerMessage>();
 
   /** Starts with no verified peers. */
-  constructor(readonly node: BootstrapNode) {}
+  constructor(
+    readonly node: Context,
+    private readonly own: Readonly<StorageIdentity>,
+    private readonly heartbeats: Heartbeats,
+  ) {}
 
   /**
    * Returns whether the configured initial members changed before bootstrap finished. A node that has accepted a proposal keeps its saved
@@ -75,7 +69,7 @@ export class Bootstrap {
    * node's proposals in their own cluster, or admit its new storage ID.
    */
   maySend(to: string, message: PeerMessage): boolean {
-    if (!this.node.seat.hasLeftFounding || this.#hasId) return true;
+    if (!this.own.hasLeftBootstrap || this.#hasId) return true;
     const isUnasked = "proposalId" in message ? message.proposalId.node !== to : "decidedId" in message;
     const wantsFreeSeat = message.type === "join" && (message.instead === OPEN_SEAT || message.instead === NO_SEAT);
     if (!(isUnasked || wantsFreeSeat) || this.#hasProof(to)) return true;
@@ -123,23 +117,23 @@ export class Bootstrap {
   }
 
   #hasProof(name: string): boolean {
-    const { state: { members }, introductions } = this.node;
-    const memory = introductions.last(name)?.memory ?? null;
+    const { state: { members } } = this.node;
+    const memory = this.heartbeats.last(name)?.memory ?? null;
     const proof = this.#proofs.get(name);
     return proof !== undefined && proof.isFounding === members.isFounding &&
       (proof.memory === null || proof.memory === memory);
   }
 
   /** Classifies the sender by the member list in its snapshot. Returns whether the snapshot may be applied. */
-  hear(from: string, { snapshot: { members: theirs }, memory: applicant }: SnapshotMessage): boolean {
+  hear(from: string, { snapshot: { members: theirs }, memory: applicant }: SnapshotHeader): boolean {
     if (this.#hasId) return true;
-    const { options, state: { members }, introductions, seat } = this.node;
-    const memory = introductions.last(from)?.memory ?? null;
+    const { options, state: { members } } = this.node;
+    const memory = this.heartbeats.last(from)?.memory ?? null;
     const { isFounding } = members;
     const areFounding = areOpen(theirs);
     const names = namesOf(theirs);
     const [known, mine] = [theirs, members.save()].map(storageIdsOf);
-    const isKnown = known!.includes(seat.memory);
+    const isKnown = known!.includes(this.own.storageId);
     // The sender's own seat proves nothing: it may have joined another cluster since its last heartbeat.
     const haveCommon = () => isKnown || known!.some((one) => mine!.includes(one));
     const isForeign = isFounding === areFounding &&
@@ -159,7 +153,7 @@ export class Bootstrap {
     const isOther = !isKnown && names !== members.names.join(", ");
     if (isFounding && !areFounding && !options.join && isOther) {
       this.#proofs.clear();
-      seat.leaveFounding();
+      this.node.actOn("other cluster");
     }
     setBounded(this.#proofs, from, isForeign ? null : { memory, applicant, isFounding: areFounding }, MAX_KNOWN);
     return !isForeign || isFounding;
@@ -167,10 +161,10 @@ export class Bootstrap {
 
   /** Returns whether every member known to this never-admitted node has since been replaced, as after restoring a very old file. */
   #wereAllReplaced({ members, removed }: MemberList): boolean {
-    const { seat, instanceNumber, state } = this.node;
+    const { instanceNumber, state } = this.node;
     const isReplaced = (name: string) =>
       [...members, ...removed].some((member) => member.name === name && member.since >= instanceNumber);
-    return !seat.wasMember && state.members.save().members.every(({ name, memory }) => memory && isReplaced(name));
+    return !this.own.wasMember && state.members.save().members.every(({ name, memory }) => memory && isReplaced(name));
   }
 
   /** Peers that are bootstrapping with different initial members. Any such peer blocks the bootstrap. */
@@ -178,7 +172,7 @@ export class Bootstrap {
     if (!this.node.state.members.isFounding) return [];
     // A node started with `join` lists no initial members in its heartbeat.
     const differs = (name: string) => {
-      const hello = this.node.introductions.last(name);
+      const hello = this.heartbeats.last(name);
       return hello === null || (hello.founders !== undefined && hello.founders.join(", ") !== this.#configured);
     };
     return this.#recentForeignPeers.filter(([name, { isFounding }]) => isFounding && differs(name)).map(([name]) =>
@@ -211,7 +205,7 @@ export class Bootstrap {
   }
 
   #isSeated(name: string): boolean {
-    const memory = this.node.introductions.last(name)?.memory ?? null;
+    const memory = this.heartbeats.last(name)?.memory ?? null;
     const seated = this.node.state.members.find(name)?.memory ?? null;
     return seated !== null && (memory === null || memory === seated);
   }
@@ -223,10 +217,10 @@ export class Bootstrap {
 
   /** Asks a peer for its snapshot, at a limited rate. */
   requestMembers(name: string): void {
-    const { env, out, seat: { memory } } = this.node;
+    const { env, out } = this.node;
     if (env.now() - (this.#askedAtMs.get(name) ?? -Infinity) < ASK_PAUSE_MS) return;
     setBounded(this.#askedAtMs, name, env.now(), MAX_KNOWN);
-    out.send(name, { type: "join", memory, address: "", instead: null });
+    out.send(name, { type: "join", memory: this.own.storageId, address: "", instead: null });
   }
 }
 

@@ -1,21 +1,13 @@
 import type { Diagnostic } from "../diagnostic.ts";
 import type { Hello } from "../messages.ts";
 import type { NodeState } from "../node_state.ts";
-import type { NodeView } from "../node_view.ts";
 import { rulesOf } from "../../state/rules.ts";
+import type { Context } from "../context.ts";
+import type { StorageIdentity } from "../storage_id.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
 
 /** How long a process counts as running after its last heartbeat, in units of `syncIntervalMs`. Heartbeats are more frequent. */
 const RUNNING_INTERVALS = 4;
-
-/** The parts of a node that `CopyDetector` uses. */
-export interface CopyDetectorNode extends NodeView {
-  /** Decides whether the node may vote. */
-  readonly seat: { readonly memory: string; readonly address: string; renew(): void; review(): void };
-  /** Exchanges heartbeats. */
-  readonly introductions: { ask(name: string): void; of(name: string): Hello | null };
-  /** Whether the rollback check is still running. */
-  readonly recollections: { readonly isAsking: boolean };
-}
 
 /** What was heard from the processes that use a member's storage ID. */
 interface Sightings {
@@ -50,7 +42,11 @@ export class CopyDetector {
   readonly #sightings = new Map<string, Sightings>();
 
   /** Inactive before protocol version 3. */
-  constructor(readonly node: CopyDetectorNode) {}
+  constructor(
+    readonly node: Context,
+    private readonly own: Readonly<StorageIdentity>,
+    private readonly heartbeats: Heartbeats,
+  ) {}
 
   /** Returns the detector's fields of the state file. */
   save(): Pick<NodeState, "start" | "move"> {
@@ -72,7 +68,7 @@ export class CopyDetector {
   /** Whether this storage ID is listed at another address, and must not vote before that changes. */
   get isWaiting(): boolean {
     const from = this.#otherAddress;
-    return from !== null && !(this.#ownMove?.from === from && this.#ownMove.to === this.node.seat.address);
+    return from !== null && !(this.#ownMove?.from === from && this.#ownMove.to === this.own.address);
   }
 
   /** Whether the original may still be running. Until that is ruled out, this node must not take the seat in any way. */
@@ -101,16 +97,16 @@ export class CopyDetector {
   }
 
   /** Asks the peers about the original, and for the move. Called by the `move` timer. */
-  askAgain(): void {
+  askAgain(isCheckingRollback = false): void {
     if (this.#otherAddress === null) return;
-    const { env, introductions, out, peers, recollections, seat: { memory, address }, settings } = this.node;
+    const { node: { env, out, peers, settings }, own: { storageId, address } } = this;
     for (const name of peers) {
-      introductions.ask(name);
-      if (!this.isHeld) out.send(name, { type: "join", memory, address, instead: memory });
+      this.heartbeats.ask(name);
+      if (!this.isHeld) out.send(name, { type: "join", memory: storageId, address, instead: storageId });
     }
-    if (this.isWaiting && !this.isHeld && !recollections.isAsking && this.#isQuorumAway) {
+    if (this.isWaiting && !this.isHeld && !isCheckingRollback && this.#isQuorumAway) {
       this.#ownMove = { from: this.#otherAddress, to: address };
-      this.node.seat.review();
+      this.node.actOn("moved");
     }
     // The requests slow down, because the missing members may stay away for long.
     const pauseMs = Math.abs(this.#heldUntilMs - env.now()) + 1;
@@ -120,8 +116,8 @@ export class CopyDetector {
   /** Returns the heartbeat fields with this node's place, and with what it has heard under the recipient's name. */
   tell(to: string): Pick<Hello, "address" | "awayIn" | "start" | "sighted"> {
     if (!this.#isEnabled) return {};
-    const { name, env, instanceNumber, seat: { memory, address }, state: { members } } = this.node;
-    const isAway = !members.isVoter(name, memory) || this.#otherAddress !== null;
+    const { node: { name, env, instanceNumber, state: { members } }, own: { storageId, address } } = this;
+    const isAway = !members.isVoter(name, storageId) || this.#otherAddress !== null;
     const seen = this.#sightings.get(to);
     const runsForMs = seen === undefined ? 0 : Math.max(Math.ceil(seen.listedAtMs + this.#runningMs - env.now()), 0);
     return {
@@ -133,11 +129,11 @@ export class CopyDetector {
 
   /** Processes a heartbeat. */
   hear(from: string, hello: Hello): void {
-    const { name, env, out, seat, state: { members } } = this.node;
+    const { name, env, out, state: { members } } = this.node;
     if (members.isVoter(from, hello.memory)) this.#record(from, hello);
     if (!this.#isEnabled) return;
     const { sighted } = hello;
-    const isOwn = sighted?.memory === seat.memory;
+    const isOwn = sighted?.memory === this.own.storageId;
     if (this.isWaiting) {
       if (isOwn && sighted.runsForMs > 0) {
         this.#originalUntilMs = Math.max(this.#originalUntilMs, env.now() + sighted.runsForMs);
@@ -146,13 +142,13 @@ export class CopyDetector {
       const text = `node ${from} has heard another process start from the state file of node ${name}, or from a ` +
         "later copy of it. The others have to admit this one anew";
       out.put({ kind: "trouble", text });
-      seat.renew();
+      this.node.actOn("outdated");
     }
   }
 
   /** Reports why this node waits, and copies of its peers. */
   get troubles(): Diagnostic[] {
-    const { name, env, seat: { address }, state: { members } } = this.node;
+    const { node: { name, env, state: { members } }, own: { address } } = this;
     const duplicate = (about: string, at: string): Diagnostic => {
       const text = `a copy of the state file of node ${about} runs at ${at}, and has no vote while the original ` +
         `runs at ${members.find(about)?.address}: stop the copy at ${at}`;
@@ -185,15 +181,15 @@ export class CopyDetector {
 
   /** Without a quorum at the listed addresses nobody can record the move, and nobody can decide anything beside this node. */
   get #isQuorumAway(): boolean {
-    const { name: self, instanceNumber, introductions, state: { members } } = this.node;
-    return !members.hasQuorum((name) => name !== self && introductions.of(name)?.awayIn !== instanceNumber);
+    const { name: self, instanceNumber, state: { members } } = this.node;
+    return !members.hasQuorum((name) => name !== self && this.heartbeats.of(name)?.awayIn !== instanceNumber);
   }
 
   /** The address at which this storage ID is listed, if that is not the node's own. */
   get #otherAddress(): string | null {
-    const { name, seat: { memory, address }, state: { members } } = this.node;
+    const { node: { name, state: { members } }, own: { storageId, address } } = this;
     const member = members.find(name);
-    return member?.memory === memory && member.address !== address && this.#isEnabled ? member.address : null;
+    return member?.memory === storageId && member.address !== address && this.#isEnabled ? member.address : null;
   }
 
   get #isEnabled(): boolean {

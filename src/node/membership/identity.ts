@@ -1,31 +1,18 @@
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Hello, PeerMessage } from "../messages.ts";
-import type { NodeView } from "../node_view.ts";
-import type { ClientAddress, Env } from "../ports.ts";
+import type { ClientAddress } from "../ports.ts";
 import type { ClientRequest } from "../requests.ts";
 import { rulesOf } from "../../state/rules.ts";
+import type { Context } from "../context.ts";
+import { randomId, type StorageIdentity } from "../storage_id.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
+import type { Bootstrap } from "./bootstrap.ts";
 
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
 const MAX_FOREIGN = 16;
 /** How long a new node waits for a majority of one cluster before it looks for another, in units of `syncIntervalMs`. */
 const PATIENCE_INTERVALS = 2;
-
-/** The parts of a node that `Identity` uses. */
-export interface IdentityNode extends NodeView {
-  /** The current instance. It is reset when the node turns to another cluster. */
-  instanceNumber: number;
-  /** This node's voter. */
-  readonly seat: { readonly memory: string; readonly wasMember: boolean; leaveFounding(): void };
-  /** Provides the storage IDs of peers. */
-  readonly introductions: { of(name: string): Hello | null };
-  /** Asks a peer for its snapshot. */
-  readonly foundings: { requestMembers(name: string): void };
-  /** A peer is at an earlier instance. */
-  peerIsBehind(name: string): void;
-  /** Sends the replicated state to a peer. `answers` is the storage ID that requested it. */
-  sendSnapshot(to: string, answers: string | null): void;
-}
 
 /** A peer whose messages have another cluster ID, or none. */
 interface ForeignPeer {
@@ -37,18 +24,18 @@ interface ForeignPeer {
   conflict: "open" | "ended" | "shared";
 }
 
-/** Returns a random storage ID or cluster ID. */
-export function randomId(env: Pick<Env, "random">): string {
-  return Math.floor(env.random() * 2 ** 52).toString(36);
-}
-
 /** Keeps clusters of the same name apart by a random ID, which the chain chooses together with protocol version 3. */
 export class Identity {
   readonly #foreign = new Map<string, ForeignPeer>();
   #intervalsAlone = 0;
 
   /** `node` is the node whose messages are checked. */
-  constructor(readonly node: IdentityNode) {}
+  constructor(
+    readonly node: Context,
+    private readonly own: Readonly<StorageIdentity>,
+    private readonly heartbeats: Heartbeats,
+    private readonly bootstrap: Bootstrap,
+  ) {}
 
   /** Returns whether the message counts. Unless both sides have the same ID, only snapshots and requests for them get through. */
   admits(from: string, message: PeerMessage): boolean {
@@ -62,18 +49,18 @@ export class Identity {
     if (own === undefined) {
       // `Bootstrap` checks the snapshot. A node that has accepted the ID just does not know yet that it was chosen.
       if (type === "snapshot" || theirs === node.paxos.acceptor.acceptedValue?.clusterId) return true;
-      node.foundings.requestMembers(from);
+      this.bootstrap.requestMembers(from);
     } else if (theirs === undefined) {
       if (type === "join" && message.for === undefined) node.sendSnapshot(from, message.memory);
       if (type === "sync" || type === "prepare" || type === "accept") node.peerIsBehind(from);
-    } else if (type === "snapshot" && message.answers === node.seat.memory && this.isSearching) {
+    } else if (type === "snapshot" && message.answers === this.own.storageId && this.isSearching) {
       this.#intervalsAlone = 0;
       this.#foreign.clear();
       // An initial member may have been admitted to that cluster just before it met a node of an earlier one.
-      if (!message.snapshot.members.members.some(({ memory }) => memory === node.seat.memory)) {
-        node.seat.leaveFounding();
+      if (!message.snapshot.members.members.some(({ memory }) => memory === this.own.storageId)) {
+        this.node.actOn("other cluster");
       }
-      node.instanceNumber = 0;
+      node.forgetPosition();
       return true;
     } else {
       // An applicant that leaves gives up a seat that it may just have been given, so it needs a good prospect of one here.
@@ -95,14 +82,14 @@ export class Identity {
   }
 
   get #isAlone(): boolean {
-    const { seat, state: { clusterId } } = this.node;
-    return clusterId !== undefined && !seat.wasMember && !this.#hearsMajority;
+    const { state: { clusterId } } = this.node;
+    return clusterId !== undefined && !this.own.wasMember && !this.#hearsMajority;
   }
 
   get #hearsMajority(): boolean {
-    const { name: self, introductions, seat, state: { members } } = this.node;
+    const { name: self, state: { members } } = this.node;
     return members.hasQuorum((name) =>
-      members.isVoter(name, name === self ? seat.memory : introductions.of(name)?.memory ?? null)
+      members.isVoter(name, name === self ? this.own.storageId : this.heartbeats.of(name)?.memory ?? null)
     );
   }
 
@@ -120,7 +107,7 @@ export class Identity {
       ...this.isSearching ? [{ kind: "waiting", about: name, text } as const] : [],
       ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer)).map(([about, peer]): Diagnostic => {
         // If a second host has a member's name, nothing is wrong with that member's configuration.
-        const kind = this.node.introductions.of(about) === null ? "other_configuration" : "other";
+        const kind = this.heartbeats.of(about) === null ? "other_configuration" : "other";
         return { kind, about, text: this.#describe(about, peer) };
       }),
     ];

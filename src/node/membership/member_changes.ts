@@ -1,18 +1,8 @@
 import type { Entry } from "../../state/entry.ts";
-import type { NodeView } from "../node_view.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Poll, Polls } from "../peers/polls.ts";
 import type { MemberChange } from "../../state/members.ts";
-
-/** The parts of a node that `MemberChanges` uses. */
-export interface ChangingNode extends NodeView {
-  /** Asks peers for their position. */
-  readonly polls: Polls;
-  /** Provides round-trip times. */
-  readonly introductions: Heartbeats;
-  /** Schedules a proposal for the end of the current batch of inputs. */
-  offerSoon(): void;
-}
+import type { Context } from "../context.ts";
 
 /** How long a join request counts, in units of `syncIntervalMs`. An applicant repeats it at least once per unit. */
 const JOIN_INTERVALS = 2;
@@ -35,17 +25,17 @@ export class MemberChanges {
   readonly #waiting = new Map<string, Waiting>();
 
   /** `node` is the node that proposes the changes. */
-  constructor(readonly node: ChangingNode) {}
+  constructor(readonly node: Context, private readonly heartbeats: Heartbeats, private readonly polls: Polls) {}
 
   /** Handles an applicant's request for a seat, or its repetition. */
   admit(change: MemberChange & { kind: "admit" }): void {
-    const { env, settings, introductions, state: { members } } = this.node;
+    const { env, settings, state: { members } } = this.node;
     if (this.isWaiting(change)) {
       const known = this.#waiting.get(`admit ${change.name}`)!;
       known.isPresent ||= members.hasQuorum((name) => this.#votes(known, name));
       return this.#review();
     }
-    const validMs = JOIN_INTERVALS * Math.max(settings.syncIntervalMs, 2 * introductions.roundTrips.resendMs);
+    const validMs = JOIN_INTERVALS * Math.max(settings.syncIntervalMs, 2 * this.heartbeats.roundTrips.resendMs);
     this.add(change, env.now() + validMs, false);
   }
 
@@ -61,7 +51,7 @@ export class MemberChanges {
     this.#drop(key);
     if (!this.node.state.members.allows(change)) return;
     if (this.#waiting.size >= MAX_WAITING) this.#drop(this.#waiting.keys().next().value!);
-    const poll = isForced ? null : this.node.polls.begin(() => this.#review());
+    const poll = isForced ? null : this.polls.begin(() => this.#review());
     this.#waiting.set(key, { change, untilMs, versions: this.#versions, poll, isPresent: change.kind === "remove" });
     this.#review();
   }
@@ -112,7 +102,7 @@ export class MemberChanges {
 
   #drop(key: string): void {
     const poll = this.#waiting.get(key)?.poll;
-    if (poll) this.node.polls.end(poll);
+    if (poll) this.polls.end(poll);
     this.#waiting.delete(key);
   }
 }

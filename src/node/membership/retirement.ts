@@ -1,17 +1,25 @@
 import type { Poll } from "../peers/polls.ts";
-import type { VoterNode } from "./voter_node.ts";
+import type { Context } from "../context.ts";
+import type { StorageIdentity } from "../storage_id.ts";
+import type { Polls } from "../peers/polls.ts";
 
-/** Shuts down a removed or replaced node, but only after a majority has learned of the change: until then they may need its snapshot. */
+/**
+ * Shuts down a removed or replaced node, but only after a majority has learned of the change: until then they may need its snapshot.
+ *
+ * @internal
+ */
 export class Retirement {
   #poll: Poll | null = null;
   #isAnnounced = false;
 
-  /** Polls the members, and emits `retired` once a majority is past the change. `address` is this node's own. */
-  check(node: VoterNode, address: string): void {
-    const { name, polls, state: { members } } = node;
-    if (this.#poll !== null) polls.end(this.#poll);
+  constructor(readonly node: Context, private readonly own: Readonly<StorageIdentity>, private readonly polls: Polls) {}
+
+  /** Polls the members, and emits `retired` once a majority is past the change. */
+  check(): void {
+    const { node: { name, out, state: { members } }, own: { address } } = this;
+    if (this.#poll !== null) this.polls.end(this.#poll);
     const changedAt = members.changedAt(name);
-    const poll: Poll = polls.begin(() => {
+    const poll: Poll = this.polls.begin(() => {
       const isPast = (peer: string) => {
         const position = poll.answers.get(peer);
         return position !== undefined && position.instanceNumber > changedAt && members.isVoter(peer, position.voter);
@@ -25,7 +33,7 @@ export class Retirement {
         : isOldCopy
         ? `the state file of node ${name} is an older copy: another one has had its place since instance ${changedAt}`
         : `node ${name} runs at ${member.address} since instance ${changedAt}: disable this service`;
-      node.out.put({ kind: "retired", text, isReplaced: member !== undefined, isOldCopy });
+      out.put({ kind: "retired", text, isReplaced: member !== undefined, isOldCopy });
     });
     this.#poll = poll;
   }

@@ -1,25 +1,18 @@
 import { compareProposalIds, type ProposalId } from "../../paxos/proposal_id.ts";
 import type { ChainMessage, Hello, PeerProgress, Place, Progress } from "../messages.ts";
-import type { NodeView } from "../node_view.ts";
 import { ROLLBACK_CHECK_TIMEOUT, withoutV1Peers } from "../versions/protocol_v1.ts";
-
-/** The parts of a node that `RollbackDetector` uses. */
-export interface RollbackDetectorNode extends NodeView {
-  /** Decides whether the node may vote. */
-  readonly seat: { readonly memory: string; readonly hasVote: boolean; renew(): void };
-  /** Sends a heartbeat that requests a reply. */
-  readonly introductions: { ask(name: string): void };
-  /** Whether this node may be a copy whose original is still running. */
-  readonly copies: { readonly isHeld: boolean };
-  /** Schedules a proposal for the end of the current batch of inputs. */
-  offerSoon(): void;
-}
+import type { Context } from "../context.ts";
+import type { StorageIdentity } from "../storage_id.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
+import type { CopyDetector } from "./copy_detector.ts";
 
 /**
  * Detects a restart from an outdated copy of the state file, which has lost promises and votes.
  *
  * Each node records its peers' progress. A restarted node does not vote until all peers, or after a timeout a majority, have reported what
  * they recorded. If a report is ahead of the file, the node takes a new storage ID and must be readmitted, as after a disk loss.
+ *
+ * @internal
  */
 export class RollbackDetector {
   #peers = new Map<string, PeerProgress>();
@@ -33,7 +26,12 @@ export class RollbackDetector {
   #heardFrom = new Set<string>();
 
   /** Inactive unless the node has the `recalls` option. */
-  constructor(readonly node: RollbackDetectorNode) {}
+  constructor(
+    readonly node: Context,
+    private readonly own: Readonly<StorageIdentity>,
+    private readonly heartbeats: Heartbeats,
+    private readonly copies: CopyDetector,
+  ) {}
 
   /** Whether the rollback check is running. The node does not vote meanwhile. */
   get isAsking(): boolean {
@@ -77,7 +75,7 @@ export class RollbackDetector {
       this.#askFromMs = waitedMs + Math.min(waitedMs + joinIntervalMs, syncIntervalMs);
       for (const name of silent) {
         this.#answeredBy.delete(name);
-        node.introductions.ask(name);
+        this.heartbeats.ask(name);
       }
     }
     const deadlineMs = waitedMs < foundingMs ? foundingMs : timeoutMs;
@@ -128,7 +126,7 @@ export class RollbackDetector {
     if (!this.#isEnabled) return {};
     const known = this.#peers.get(name);
     return {
-      ...(this.node.seat.hasVote && { progress: this.#progress }),
+      ...(this.node.hasVote && { progress: this.#progress }),
       ...(memory !== undefined && { recalls: { memory, progress: known?.memory === memory ? known.progress : null } }),
     };
   }
@@ -137,9 +135,9 @@ export class RollbackDetector {
   hear(from: string, { memory, progress, recalls }: Hello): void {
     if (!this.#isEnabled) return;
     if (progress !== undefined) this.#remember({ name: from, memory, progress });
-    if (recalls?.memory !== this.node.seat.memory) return;
+    if (recalls?.memory !== this.own.storageId) return;
     // A copy is soon outdated. It must not apply for a new storage ID, which would evict the original.
-    if (this.node.copies.isHeld) return void this.#answeredBy.set(from, null);
+    if (this.copies.isHeld) return void this.#answeredBy.set(from, null);
     const mine = this.#restored ?? this.#progress;
     if (recalls.progress !== null && isBehind(mine, recalls.progress)) {
       return this.#handleRollback(from, mine, recalls.progress);
@@ -169,7 +167,7 @@ export class RollbackDetector {
       "The others have to admit it anew";
     node.out.put({ kind: "trouble", text });
     this.#restored = null;
-    node.seat.renew();
+    node.actOn("outdated");
   }
 }
 

@@ -1,12 +1,17 @@
 import type { Diagnostic } from "../diagnostic.ts";
-import { invariant } from "../invariant.ts";
-import type { JoinMessage, SnapshotMessage } from "../messages.ts";
+import { invariant } from "../../chain/invariant.ts";
+import type { JoinMessage, SnapshotHeader } from "../messages.ts";
 import type { NodeState } from "../node_state.ts";
-import { forwardJoin, proposeAdmission, screenApplicant } from "./admission.ts";
-import { randomId } from "./identity.ts";
 import { OPEN_SEAT } from "../../state/members.ts";
-import { Retirement } from "./retirement.ts";
-import type { VoterNode } from "./voter_node.ts";
+import type { Context } from "../context.ts";
+import { randomId, type StorageIdentity } from "../storage_id.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
+import type { Bootstrap } from "./bootstrap.ts";
+import type { Identity } from "./identity.ts";
+import type { CopyDetector } from "./copy_detector.ts";
+import type { RollbackDetector } from "./rollback_detector.ts";
+import type { Admission } from "./admission.ts";
+import type { Retirement } from "./retirement.ts";
 
 /** Whether a node votes, or why it does not. */
 export type VoterStatus =
@@ -23,44 +28,77 @@ export type VoterStatus =
 /**
  * Decides whether this node may vote, and requests admission if it may not.
  *
- * Every state file has a random storage ID, spelled `memory` in fields and JSON. A member's seat in the member list holds the one storage
+ * Every state file has a random storage ID, spelled `memory` in files and messages. A member's seat in the member list holds the one storage
  * ID that may vote under its name. So a node that loses its disk, and with it its promises, cannot vote until it is readmitted.
  *
  * Initial members start with open seats. Each claims its own once a majority, itself included, has reported that it is still open.
+ *
+ * @internal
  */
 export class Voter {
-  /** The storage ID of this node's state file. */
-  memory: string;
-  /** Whether this storage ID was ever a member. If so it never requests a seat again, which could evict its replacement. */
-  wasMember = false;
-  /** Whether this node abandoned the bootstrap of another cluster, where an earlier storage ID may hold a seat. */
-  hasLeftFounding = false;
   /** Whether a majority has confirmed that this initial member's seat is open. */
   isCleared = false;
   #pauseMs: number;
   #beganAtMs = Infinity;
   #answeredBy = new Set<string>();
   #askedBack = new Set<string>();
-  readonly #retirement = new Retirement();
 
-  /** Generates a storage ID, which `restore` replaces if a state file exists. */
-  constructor(readonly node: VoterNode) {
-    this.memory = randomId(node.env);
+  /** `own` has a new storage ID, which `restore` replaces if a state file exists. */
+  constructor(
+    readonly node: Context,
+    private readonly own: StorageIdentity,
+    private readonly heartbeats: Heartbeats,
+    private readonly bootstrap: Bootstrap,
+    private readonly identity: Identity,
+    private readonly copies: CopyDetector,
+    private readonly rollbackDetector: RollbackDetector,
+    private readonly admission: Admission,
+    private readonly retirement: Retirement,
+  ) {
     this.#pauseMs = node.settings.joinIntervalMs;
+  }
+
+  /** The storage ID of this node's state file. */
+  get storageId(): string {
+    return this.own.storageId;
+  }
+
+  /** Whether this storage ID was ever a member. */
+  get wasMember(): boolean {
+    return this.own.wasMember;
+  }
+  set wasMember(wasMember: boolean) {
+    this.own.wasMember = wasMember;
+  }
+
+  /** Whether this node abandoned the bootstrap of another cluster. */
+  get hasLeftFounding(): boolean {
+    return this.own.hasLeftBootstrap;
+  }
+  set hasLeftFounding(hasLeft: boolean) {
+    this.own.hasLeftBootstrap = hasLeft;
   }
 
   /** Returns the voter's fields of the state file. */
   save(): Pick<NodeState, "memory" | "wasMember" | "leaseWindowMs"> {
-    const { memory, wasMember, node: { leaseGuard, env } } = this;
-    return { memory, wasMember, leaseWindowMs: leaseGuard.windowToSave(env.now()) };
+    const { storageId, wasMember, node: { leaseGuard, env } } = this;
+    return { memory: storageId, wasMember, leaseWindowMs: leaseGuard.windowToSave(env.now()) };
   }
 
   /** Restores the voter's fields of the state file. */
   restore({ memory, wasMember, leaseWindowMs, hasLeftFounding = false }: NodeState): void {
     this.node.leaseGuard.savedWindowMs = leaseWindowMs;
     this.hasLeftFounding = hasLeftFounding;
-    this.memory = memory;
+    this.own.storageId = memory;
     this.wasMember = wasMember;
+  }
+
+  /** @deprecated Use `storageId`. */
+  get memory(): string {
+    return this.own.storageId;
+  }
+  set memory(storageId: string) {
+    this.own.storageId = storageId;
   }
 
   /** @deprecated Use `node.leaseGuard.savedWindowMs`. */
@@ -79,9 +117,9 @@ export class Voter {
   /** The single source of voting eligibility. It is derived on each call, so it cannot disagree with the member list. */
   get status(): VoterStatus {
     const { node } = this;
-    if (node.recollections.isAsking || node.copies.isWaiting) return "recovering";
+    if (this.rollbackDetector.isAsking || this.copies.isWaiting) return "recovering";
     if (this.isMember) return "voting";
-    if (this.#seat === OPEN_SEAT && this.isCleared && node.foundings.rivals.length === 0) return "voting";
+    if (this.#seat === OPEN_SEAT && this.isCleared && this.bootstrap.rivals.length === 0) return "voting";
     if (this.wasMember) return "retired";
     return node.state.members.isFounding && !node.options.join ? "bootstrapping" : "joining";
   }
@@ -93,7 +131,7 @@ export class Voter {
 
   /** Whether the member list contains this storage ID. */
   get isMember(): boolean {
-    return this.#seat === this.memory;
+    return this.#seat === this.storageId;
   }
 
   /** Called once at startup, after `restore`. */
@@ -104,38 +142,38 @@ export class Voter {
 
   /** Switches to a new storage ID, which needs admission, because the old one has lost promises or votes. */
   renew(): void {
-    const { env, introductions, leaseGuard, out } = this.node;
-    this.memory = randomId(env);
+    const { env, leaseGuard, out } = this.node;
+    this.own.storageId = randomId(env);
     this.wasMember = false;
-    introductions.renew();
-    leaseGuard.begin(this.memory, env.now(), Math.max(leaseGuard.windowMs, leaseGuard.savedWindowMs));
+    this.heartbeats.renew();
+    leaseGuard.begin(this.storageId, env.now(), Math.max(leaseGuard.windowMs, leaseGuard.savedWindowMs));
     out.setTimer("lease", leaseGuard.waitMs(env.now()) + 1);
     this.review();
   }
 
   /** Abandons a bootstrap, or a cluster that never admitted it, for another. The storage ID changes, because the abandoned cluster may still admit it. */
   leaveFounding(): void {
-    const { env, introductions, leaseGuard, paxos: { acceptor } } = this.node;
+    const { env, leaseGuard, paxos: { acceptor } } = this.node;
     this.hasLeftFounding = true;
     this.isCleared = false;
     this.#answeredBy.clear();
     this.node.proposals.dropChanges();
     if (acceptor.promisedId !== null) return this.renew();
-    this.memory = randomId(env);
-    leaseGuard.begin(this.memory, env.now(), leaseGuard.savedWindowMs);
-    introductions.renew();
+    this.own.storageId = randomId(env);
+    leaseGuard.begin(this.storageId, env.now(), leaseGuard.savedWindowMs);
+    this.heartbeats.renew();
   }
 
   /** Confirms membership, retires or requests a seat, depending on the member list. Also called by the `join` timer. */
   review(): void {
-    this.node.copies.review();
+    this.copies.review();
     if (this.isMember) return this.#confirmMembership();
     const { env, out, settings: { joinIntervalMs, foundingMs, syncIntervalMs } } = this.node;
     if (this.wasMember) {
-      this.#retirement.check(this.node, this.address);
+      this.retirement.check();
       return out.setTimer("join", joinIntervalMs);
     }
-    this.node.introductions.greet();
+    this.heartbeats.greet();
     this.#sendJoin(this.#joinRecipients);
     const bootstrapLeftMs = this.#beganAtMs + foundingMs - env.now();
     out.setTimer("join", bootstrapLeftMs > 0 ? Math.min(this.#pauseMs, bootstrapLeftMs + 1) : this.#pauseMs);
@@ -146,31 +184,31 @@ export class Voter {
   receiveJoin(from: string, message: JoinMessage): void {
     const { node } = this;
     if (message.for !== undefined) {
-      if (node.foundings.includes(from) && this.hasVote) proposeAdmission(node, message.for, message);
+      if (this.bootstrap.includes(from) && this.hasVote) this.admission.propose(message.for, message);
       return;
     }
     node.sendSnapshot(from, message.memory);
     // The peer may have just started. Ask back only once, or two nodes would never stop asking each other.
     if (!this.hasVote && !this.wasMember && !this.#askedBack.has(from)) this.#sendJoin([from]);
     this.#askedBack.add(from);
-    const applicant = screenApplicant(node, from, message);
+    const applicant = this.admission.screen(from, message);
     if (applicant === null) return;
-    if (this.hasVote) proposeAdmission(node, applicant, message);
-    forwardJoin(node, applicant, message);
+    if (this.hasVote) this.admission.propose(applicant, message);
+    this.admission.forward(applicant, message);
   }
 
   /** Counts a reply to this node's `join`. The snapshot in it has already been applied. */
-  receiveAnswer(from: string, { answers }: SnapshotMessage): void {
-    if (answers !== this.memory || this.hasVote || this.node.foundings.rivals.includes(from)) return;
+  receiveAnswer(from: string, { answers }: SnapshotHeader): void {
+    if (answers !== this.storageId || this.hasVote || this.bootstrap.rivals.includes(from)) return;
     this.#answeredBy.add(from);
     this.#claimOpenSeat();
   }
 
   /** Returns the reasons why this node cannot vote. */
   get troubles(): Diagnostic[] {
-    const { name, state: { members }, peers, copies, foundings, identity } = this.node;
-    const foreign = [...copies.troubles, ...foundings.troubles, ...identity.troubles];
-    if (this.hasVote || copies.isWaiting) return foreign;
+    const { name, state: { members }, peers } = this.node;
+    const foreign = [...this.copies.troubles, ...this.bootstrap.troubles, ...this.identity.troubles];
+    if (this.hasVote || this.copies.isWaiting) return foreign;
     if (this.isMember) {
       const text = `node ${name} has no vote yet and asks the others whether its state file is the newest`;
       return [{ kind: "waiting", about: name, text }, ...foreign];
@@ -205,45 +243,58 @@ export class Voter {
 
   /** The configured address of this node. */
   get address(): string {
-    const { name, options: { address, founders } } = this.node;
-    return address ?? founders.get(name) ?? "";
+    return this.own.address;
   }
 
   /** Recipients of `join`. Configured nodes are included in case every known member has been replaced. */
   get #joinRecipients(): string[] {
-    const { name, state: { members }, options: { founders }, foundings: { rivals } } = this.node;
-    return [...new Set([...members.names, ...founders.keys(), ...rivals])].filter((other) => other !== name);
+    const { name, state: { members }, options: { founders } } = this.node;
+    return [...new Set([...members.names, ...founders.keys(), ...this.bootstrap.rivals])].filter((other) =>
+      other !== name
+    );
   }
 
   #sendJoin(names: readonly string[]): void {
     invariant(this.status !== "retired", "a retired storage ID never asks for a seat");
-    const { memory, node: { out, options, peers, state: { members } } } = this;
+    const { storageId, node: { out, options, peers, state: { members } } } = this;
     // A storage ID may belong to only one cluster, so a joining node requests a seat only after it has seen a snapshot.
     const mayAsk = this.#mayRequestSeat && !(options.join && members.isFounding);
     const instead = mayAsk ? this.#seat : null;
-    for (const to of names) out.send(to, { type: "join", memory, address: this.address, instead });
+    for (const to of names) out.send(to, { type: "join", memory: storageId, address: this.address, instead });
     // With peers, only a reply may trigger the claim: after a process pause, the timeout can expire while replies are still unread.
     if (peers.length === 0) this.#claimOpenSeat();
   }
 
   /** Waits for all initial members to reply, or for a majority once `foundingMs` has passed. */
   #claimOpenSeat(): void {
-    const { node, memory, node: { state: { members }, peers, settings, env } } = this;
-    if (this.isCleared || node.options.join || this.#seat !== OPEN_SEAT || node.foundings.rivals.length > 0) return;
+    const { node, storageId, node: { state: { members }, peers, settings, env } } = this;
+    if (this.isCleared || node.options.join || this.#seat !== OPEN_SEAT || this.bootstrap.rivals.length > 0) return;
     const answers = peers.filter((peer) => this.#answeredBy.has(peer)).length;
     const isLate = env.now() - this.#beganAtMs >= settings.foundingMs;
     if (answers + 1 < members.quorumSize || (answers < peers.length && !isLate)) return;
     this.isCleared = true;
-    node.proposals.addChange({ kind: "admit", name: node.name, address: this.address, memory, instead: OPEN_SEAT });
+    node.proposals.addChange({
+      kind: "admit",
+      name: node.name,
+      address: this.address,
+      memory: storageId,
+      instead: OPEN_SEAT,
+    });
     node.offerSoon();
   }
 
   /** Records the membership, and proposes an address update if this node has moved. */
   #confirmMembership(): void {
-    const { node, memory } = this;
+    const { node, storageId } = this;
     this.wasMember = true;
-    const change = { kind: "admit", name: node.name, address: this.address, memory, instead: memory } as const;
-    if (node.copies.isWaiting || !node.state.members.allows(change)) return;
+    const change = {
+      kind: "admit",
+      name: node.name,
+      address: this.address,
+      memory: storageId,
+      instead: storageId,
+    } as const;
+    if (this.copies.isWaiting || !node.state.members.allows(change)) return;
     node.proposals.addChange(change);
     node.offerSoon();
   }

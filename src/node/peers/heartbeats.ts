@@ -1,9 +1,10 @@
-import type { Hello, StateChecksum } from "../messages.ts";
-import type { NodeView } from "../node_view.ts";
+import type { Hello } from "../messages.ts";
 import { RoundTrips } from "./round_trips.ts";
 import { MAX_PAUSE_INTERVALS } from "../versions/protocol_v1.ts";
 import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
 import { USUAL_MACHINE } from "../../state/state_machine.ts";
+import type { Context } from "../context.ts";
+import type { StorageIdentity } from "../storage_id.ts";
 
 /** Heartbeat interval for a responsive peer, in units of `syncIntervalMs`. */
 const REPEAT_INTERVALS = 2;
@@ -12,27 +13,22 @@ const VALID_INTERVALS = 8;
 /** Maximum number of tracked peers. Without a secret, senders can invent names. */
 const MAX_KNOWN = 256;
 
-/** The parts of a node that `Heartbeats` uses. */
-export interface HeartbeatNode extends NodeView {
-  /** The storage ID of the node. */
-  readonly seat: { readonly memory: string };
-  /** Reports whether the node may become master. */
-  leaseStatus(): { readonly mode: string };
-  /** The lease duration; 0 if the node ignores leases. */
-  readonly leaseGuard: { readonly windowMs: number };
-  /** Remembers checksums of the state. */
-  readonly stateChecksums: { readonly newest: StateChecksum | undefined; compare(name: string): void };
-  /** Detects copies of state files. */
-  readonly copies: { tell(name: string): Partial<Hello>; hear(from: string, hello: Hello): void };
-  /** Detects a restart from an outdated state file. */
-  readonly recollections: {
-    asks(name: string): boolean;
-    tell(name: string, memory: string | undefined): Partial<Hello>;
-    hear(from: string, hello: Hello): void;
-  };
+/**
+ * The fields of a heartbeat that belong to other parts.
+ *
+ * @internal
+ */
+export interface HeartbeatTopics {
+  /** Returns the fields for a peer, whose latest heartbeat is `known`. */
+  tell(to: string, known: Hello | null): Partial<Hello>;
+  hear(from: string, hello: Hello): void;
 }
 
-/** Exchanges periodic `hello` messages with each node's versions and configuration. Protocol version 1 nodes send none. */
+/**
+ * Exchanges periodic `hello` messages with each node's versions and configuration. Protocol version 1 nodes send none.
+ *
+ * @internal
+ */
 export class Heartbeats {
   /** Round-trip times measured from heartbeats. */
   readonly roundTrips: RoundTrips;
@@ -40,7 +36,11 @@ export class Heartbeats {
   #sent = new Map<string, { readonly atMs: number; readonly pauseMs: number }>();
 
   /** Sends nothing until `greet` is called or a heartbeat arrives. */
-  constructor(readonly node: HeartbeatNode) {
+  constructor(
+    readonly node: Context,
+    private readonly own: Readonly<StorageIdentity>,
+    private readonly topics: HeartbeatTopics,
+  ) {
     this.roundTrips = new RoundTrips(node);
   }
 
@@ -79,13 +79,10 @@ export class Heartbeats {
   /** Builds the heartbeat for a peer. */
   helloTo(name: string): Hello {
     const {
-      seat: { memory },
       options: { founders, join = false, program, newestVersion = NEWEST_VERSION },
       settings: { leaseWindowMs },
-      recollections,
       env,
       leaseGuard,
-      stateChecksums: { newest: checksum },
       state: { runner: { identity, wantsTime }, hasCustomValues, version },
     } = this.node;
     const timeMs = wantsTime ? env.wallNow?.() : undefined;
@@ -93,8 +90,8 @@ export class Heartbeats {
     const known = this.of(name);
     return {
       version: newestVersion,
-      memory,
-      asks: known === null || recollections.asks(name),
+      memory: this.own.storageId,
+      asks: known === null,
       ...(program !== undefined && { program }),
       ...(!join && { founders: [...founders.keys()].sort() }),
       mode,
@@ -103,10 +100,8 @@ export class Heartbeats {
       ...(hasCustomValues && { customValues: true }),
       ...(leaseGuard.windowMs > 0 && { follows: version }),
       ...(timeMs !== undefined && { timeMs: Math.round(timeMs) }),
-      ...(checksum !== undefined && { checksum }),
       ...this.roundTrips.stampsFor(name),
-      ...recollections.tell(name, known?.memory),
-      ...this.node.copies.tell(name),
+      ...this.topics.tell(name, known),
     };
   }
 
@@ -150,9 +145,7 @@ export class Heartbeats {
     const [oldest] = this.#received.keys();
     if (this.#received.size > MAX_KNOWN) this.#received.delete(oldest!);
     const isFar = this.roundTrips.hear(from, hello);
-    this.node.copies.hear(from, hello);
-    this.node.recollections.hear(from, hello);
-    this.node.stateChecksums.compare(from);
+    this.topics.hear(from, hello);
     if (hello.asks || isFar) this.#send(from, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
   }
 

@@ -1,22 +1,11 @@
 import type { Position, PositionMessage, PositionRequestMessage } from "../messages.ts";
 import type { Heartbeats } from "./heartbeats.ts";
-import type { NodeView } from "../node_view.ts";
 import type { QuorumCheck } from "./quorum_check.ts";
+import type { Context } from "../context.ts";
+import type { StorageIdentity } from "../storage_id.ts";
 
 /** After this many retransmissions, a poll is repeated only this rarely: its peers are down, or wait for admission. */
 const FAST_ROUNDS = 8;
-
-/** The parts of a node that `Polls` uses. */
-export interface PollingNode extends NodeView {
-  /** Provides peer versions and round-trip times. */
-  readonly introductions: Heartbeats;
-  /** Tracks whether a majority is reachable. */
-  readonly reach: QuorumCheck;
-  /** Whether the node votes, and its storage ID. */
-  readonly seat: { readonly hasVote: boolean; readonly memory: string };
-  /** A peer has reached a later instance. */
-  peerIsAhead(name: string): void;
-}
 
 /** A request for every member's position in the chain. */
 export interface Poll {
@@ -28,7 +17,11 @@ export interface Poll {
   readonly answered: () => void;
 }
 
-/** Asks all members for their position, and repeats the request until they answer. */
+/**
+ * Asks all members for their position, and repeats the request until they answer.
+ *
+ * @internal
+ */
 export class Polls {
   #open = new Map<number, Poll>();
   /** How often the timer has fired for each open poll. */
@@ -36,12 +29,17 @@ export class Polls {
   #lastNumber = 0;
 
   /** `node` is the node that asks. */
-  constructor(readonly node: PollingNode) {}
+  constructor(
+    readonly node: Context,
+    private readonly own: Readonly<StorageIdentity>,
+    private readonly heartbeats: Heartbeats,
+    private readonly quorumCheck: QuorumCheck,
+  ) {}
 
   /** The position of this node. */
   get position(): Position {
-    const { instanceNumber, paxos, seat } = this.node;
-    const voter = seat.hasVote ? seat.memory : null;
+    const { instanceNumber, paxos } = this.node;
+    const voter = this.node.hasVote ? this.own.storageId : null;
     return { instanceNumber, voter, hasAccepted: paxos.acceptor.acceptedId !== null };
   }
 
@@ -64,8 +62,8 @@ export class Polls {
 
   /** Answers a peer with the position of this node. */
   receiveRequest(from: string, { poll }: PositionRequestMessage): void {
-    const { introductions, out, reach: { hasQuorum } } = this.node;
-    const isKnown = introductions.of(from) !== null;
+    const { node: { out }, quorumCheck: { hasQuorum } } = this;
+    const isKnown = this.heartbeats.of(from) !== null;
     out.send(from, { type: "position", poll, ...this.position, ...(isKnown && { hasQuorum }) });
   }
 
@@ -93,18 +91,18 @@ export class Polls {
 
   /** Also asks peers that replied as non-voters, since they may have been admitted since. */
   #ask({ number, answers }: Poll): void {
-    const { name: self, peers, out, reach, instanceNumber } = this.node;
+    const { name: self, peers, out, instanceNumber } = this.node;
     answers.set(self, this.position);
     const open = peers.filter((name) => (answers.get(name)?.voter ?? null) === null);
     for (const name of open) out.send(name, { type: "position_request", poll: number });
-    reach.asked(open);
+    this.quorumCheck.asked(open);
     // The last snapshot request or its reply may have been lost.
     const ahead = peers.filter((name) => !open.includes(name) && answers.get(name)!.instanceNumber > instanceNumber);
     for (const name of ahead) this.node.peerIsAhead(name);
   }
 
   #setTimer(): void {
-    const { env, introductions: { roundTrips } } = this.node;
-    this.node.out.setTimer("poll", roundTrips.resendMs * (1 + env.random() / 2));
+    const { node: { env, out }, heartbeats: { roundTrips } } = this;
+    out.setTimer("poll", roundTrips.resendMs * (1 + env.random() / 2));
   }
 }

@@ -1,26 +1,18 @@
 import type { Heartbeats } from "./heartbeats.ts";
 import type { PeerMessage, Position } from "../messages.ts";
-import type { NodeView } from "../node_view.ts";
+import type { Context } from "../context.ts";
 
 /** Number of unanswered requests after which a peer counts as unreachable. */
 const MAX_UNANSWERED = 3;
 const NOT_ASKED = { times: 0, atMs: -Infinity };
-
-/** The parts of a node that `QuorumCheck` uses. */
-export interface QuorumCheckNode extends NodeView {
-  /** Provides peers' storage IDs and round-trip times. */
-  readonly introductions: Heartbeats;
-  /** A peer has reached a later instance. */
-  peerIsAhead(name: string): void;
-  /** A majority answers again. */
-  quorumAnswers(): void;
-}
 
 /**
  * Tracks whether a majority is reachable, like CheckQuorum and PreVote in Raft.
  *
  * In a partial partition, prepares from a node without a majority cannot succeed, but would preempt a node that has one. Such a node
  * therefore sends only probes until a majority replies, and redirects its clients meanwhile.
+ *
+ * @internal
  */
 export class QuorumCheck {
   /** Per peer, the number of unanswered requests and the time of the last one. */
@@ -34,12 +26,12 @@ export class QuorumCheck {
   #pauseMs = 0;
 
   /** `node` is the node that asks. */
-  constructor(readonly node: QuorumCheckNode) {}
+  constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
   /** Call this when these peers get a message that they should answer. */
   asked(names: readonly string[]): void {
-    const { env, introductions: { roundTrips: { resendMs } } } = this.node;
-    const atMs = env.now();
+    const { resendMs } = this.heartbeats.roundTrips;
+    const atMs = this.node.env.now();
     for (const name of names) {
       const { times, atMs: lastMs } = this.#asked.get(name) ?? NOT_ASKED;
       // Requests within one retransmission timeout count once, since their replies may still be in flight.
@@ -53,7 +45,7 @@ export class QuorumCheck {
   /** Starts probing if no majority is reachable. Call it after a membership change. */
   review(): void {
     if (this.#pauseMs > 0 || this.hasQuorum) return;
-    this.#pauseMs = this.node.introductions.roundTrips.resendMs;
+    this.#pauseMs = this.heartbeats.roundTrips.resendMs;
     this.askAgain();
   }
 
@@ -95,21 +87,21 @@ export class QuorumCheck {
 
   /** Probes all peers. Called by the `reach` timer. */
   askAgain(): void {
-    const { env, out, peers, introductions: { roundTrips } } = this.node;
+    const { env, out, peers } = this.node;
     if (this.#pauseMs === 0) return;
     // No real poll has number 0, and every protocol version answers this request.
     for (const name of peers) out.send(name, { type: "position_request", poll: 0 });
     // Count the probes too, so that clients are not redirected to a peer that has since become unreachable.
     this.asked(peers);
     out.setTimer("reach", this.#pauseMs * (1 + env.random() / 2));
-    this.#pauseMs = roundTrips.nextPauseMs(this.#pauseMs);
+    this.#pauseMs = this.heartbeats.roundTrips.nextPauseMs(this.#pauseMs);
   }
 
   /** A peer that has lost its disk replies to probes, but cannot vote until it is readmitted. Nor can one whose file is unconfirmed. */
   #hasLostSeat(name: string): boolean {
     const listed = this.node.state.members.find(name)?.memory ?? null;
     if (listed === null) return false;
-    const hello = this.node.introductions.of(name);
+    const hello = this.heartbeats.of(name);
     const isUnconfirmed = hello?.recalls !== undefined && hello.progress === undefined;
     return this.#requestedSeats.get(name) === listed || (hello?.memory ?? listed) !== listed || isUnconfirmed;
   }

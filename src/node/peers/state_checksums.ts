@@ -1,7 +1,8 @@
-import type { Hello, StateChecksum } from "../messages.ts";
-import type { NodeView } from "../node_view.ts";
+import type { StateChecksum } from "../messages.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Diagnostic } from "../diagnostic.ts";
+import type { Context } from "../context.ts";
+import type { Heartbeats } from "./heartbeats.ts";
 
 /** How many instances lie between two checksums. */
 export const CHECKSUM_INSTANCES = 1024;
@@ -12,13 +13,11 @@ const QUIET_INSTANCES = 16;
 /** How much of the state a quiet node hashes per sync interval on average, in UTF-16 units. */
 const QUIET_UNITS = 250_000;
 
-/** The parts of a node that `StateChecksums` uses. */
-export interface ComparingNode extends NodeView {
-  /** Knows the last checksum of each peer. */
-  readonly introductions: { of(name: string): Hello | null };
-}
-
-/** Detects diverged replicas, as caused by a state machine that reads its host's clock or files, or by an undetected copy of a disk. */
+/**
+ * Detects diverged replicas, as caused by a state machine that reads its host's clock or files, or by an undetected copy of a disk.
+ *
+ * @internal
+ */
 export class StateChecksums {
   #kept: StateChecksum[] = [];
   /** The instance after which each peer's state differed, until a later comparison succeeds. */
@@ -27,7 +26,7 @@ export class StateChecksums {
   #unitsOwed = 0;
 
   /** `node` is the node whose state is compared. */
-  constructor(readonly node: ComparingNode) {}
+  constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
   /** The checksum to send to peers, if there is one. */
   get newest(): StateChecksum | undefined {
@@ -56,8 +55,8 @@ export class StateChecksums {
 
   /** Compares the checksum in the peer's latest heartbeat, if this node has one for the same instance. */
   compare(name: string): void {
-    const { introductions, state: { members } } = this.node;
-    const theirs = introductions.of(name)?.checksum;
+    const { state: { members } } = this.node;
+    const theirs = this.heartbeats.of(name)?.checksum;
     const own = this.#kept.findLast(({ instanceNumber }) => instanceNumber === theirs?.instanceNumber);
     if (own === undefined || members.find(name) === undefined) return;
     if (own.sum === theirs?.sum) this.#differences.delete(name);
@@ -66,8 +65,8 @@ export class StateChecksums {
 
   /** One diagnostic for each running peer whose state differs. */
   get troubles(): Diagnostic[] {
-    const { name: self, peers, introductions } = this.node;
-    return peers.filter((name) => this.#differences.has(name) && introductions.of(name) !== null).map((name) => {
+    const { name: self, peers } = this.node;
+    return peers.filter((name) => this.#differences.has(name) && this.heartbeats.of(name) !== null).map((name) => {
       const text = `${[self, name].sort().join(" and ")} have different states after instance ` +
         `${this.#differences.get(name)}: stop the node that differs from the majority, and move its state file away. ` +
         "If the state machine is your own, compare its files, and test it with `paxos sim --node FILE.ts`";

@@ -2,38 +2,32 @@ import type { Snapshot } from "../../state/chain_state.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { PeerMessage } from "../messages.ts";
-import type { NodeView } from "../node_view.ts";
 import type { StatusResult } from "../requests.ts";
 import { rulesOf } from "../../state/rules.ts";
 import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } from "../../state/state_machine.ts";
 import type { Diagnostic } from "../diagnostic.ts";
-
-/** The parts of a node that `MachineVersions` uses. */
-export interface MachineNode extends NodeView {
-  /** Provides each peer's state machine name and versions. */
-  readonly introductions: Heartbeats;
-  /** Whether this node votes. */
-  readonly seat: { readonly hasVote: boolean };
-  /** Schedules a proposal for the end of the current batch of inputs. */
-  offerSoon(): void;
-}
+import type { Context } from "../context.ts";
+import { UpgradeSchedule } from "./upgrade_schedule.ts";
 
 /**
  * Upgrades the state machine once every member supports the next version. Messages for another state machine or an unsupported version are
  * dropped, so that no entry is applied incorrectly.
+ *
+ * @internal
  */
 export class MachineVersions {
   #mismatch: string | null = null;
-  #wasDue = false;
-  #isOverdue = false;
+  readonly #schedule: UpgradeSchedule;
 
   /** `node` is the node that runs the machine. */
-  constructor(readonly node: MachineNode) {}
+  constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {
+    this.#schedule = new UpgradeSchedule(node, () => this.#isDue);
+  }
 
   /** Returns whether the peer supports this state machine version. A `memory` of `null` matches any storage ID. */
   knows(name: string, memory: string | null, version: number = this.#current): boolean {
-    const { introductions, state: { runner: { identity } } } = this.node;
-    const hello = introductions.of(name);
+    const { state: { runner: { identity } } } = this.node;
+    const hello = this.heartbeats.of(name);
     if (hello === null || (memory !== null && memory !== hello.memory)) return version === identity.oldest;
     const theirs = hello.machine ?? USUAL_MACHINE;
     return !isOther(identity.name, theirs.name) && theirs.oldest <= version && version <= theirs.newest;
@@ -57,28 +51,22 @@ export class MachineVersions {
 
   /** Adds the next state machine version to an entry once all members support it. */
   addTo(entry: Entry | null): Entry | null {
-    if ((entry === null && !this.#isOverdue) || !this.#isDue) return entry;
-    // Nodes admitted by this entry must support the version too.
+    if (!this.#schedule.isDueWith(entry)) return entry;
     const machineVersion = this.#current + 1;
-    const areReady = (entry?.members ?? []).every((change) =>
-      change.kind === "remove" || change.name === this.node.name ||
-      this.knows(change.name, change.memory, machineVersion)
-    );
-    return areReady ? { ...entry, machineVersion } : entry;
+    const isReady = this.#schedule.admitsOnly(entry, (name, storageId) => this.knows(name, storageId, machineVersion));
+    return isReady ? { ...entry, machineVersion } : entry;
   }
 
   /** Call periodically. Proposes the upgrade by itself if no other entry has carried it for a full interval. */
   timePasses(): void {
-    this.#isOverdue = this.#wasDue && this.#isDue;
-    this.#wasDue = this.#isDue;
-    if (this.#isOverdue) this.node.offerSoon();
+    this.#schedule.timePasses();
   }
 
   /** Returns whether the message is compatible with this node's state machine. */
   understands(from: string, message: PeerMessage): boolean {
-    const { name: self, introductions, state: { runner: { identity } } } = this.node;
+    const { name: self, state: { runner: { identity } } } = this.node;
     if (from === self || message.type === "sync") return true;
-    const hello = introductions.of(from);
+    const hello = this.heartbeats.of(from);
     const theirs = hello === null ? null : hello.machine ?? USUAL_MACHINE;
     let mismatch = theirs !== null && isOther(identity.name, theirs.name)
       ? `node ${from} runs ${describe(theirs.name)}, and this node, ${self}, ${describe(identity.name)}: ${
@@ -109,14 +97,14 @@ export class MachineVersions {
 
   /** Returns why this node cannot take part. */
   get troubles(): Diagnostic[] {
-    const { name, seat, state: { runner: { upgradeFailure } } } = this.node;
+    const { name, state: { runner: { upgradeFailure } } } = this.node;
     if (upgradeFailure !== null) {
       // Fixing the file on only some nodes, under the same version number, would make replicas diverge.
       const text =
         `the state machine of node ${name} ${upgradeFailure}; go back to the old file on all nodes, then bring in a corrected one`;
       return [{ kind: "other", about: name, text }];
     }
-    return this.#mismatch === null || seat.hasVote ? [] : [{ kind: "other", about: name, text: this.#mismatch }];
+    return this.#mismatch === null || this.node.hasVote ? [] : [{ kind: "other", about: name, text: this.#mismatch }];
   }
 
   #refusal({ name, oldest, newest }: MachineIdentity, runs: RunningMachine): string | null {

@@ -1,34 +1,28 @@
 import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
-import type { MemberChange } from "../../state/members.ts";
 import type { PeerMessage } from "../messages.ts";
-import type { NodeView } from "../node_view.ts";
 import type { VersionReport } from "../requests.ts";
 import { NEWEST_VERSION } from "../../state/rules.ts";
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
-
-/** The parts of a node that `Upgrade` uses. */
-export interface UpgradingNode extends NodeView {
-  /** Tracks each peer's version and configuration. */
-  readonly introductions: Heartbeats;
-  /** Schedules a proposal for the end of the current batch of inputs. */
-  offerSoon(): void;
-}
+import type { Context } from "../context.ts";
+import { UpgradeSchedule } from "./upgrade_schedule.ts";
 
 /**
  * Upgrades the protocol version once every member is known to support the next one. Until then any node can be downgraded.
  *
  * A node without support for the new version drops the upgrade entry and all later snapshots.
+ *
+ * @internal
  */
 export class Upgrade {
   /** The unsupported version most recently seen from a peer. */
   #unknown: { readonly version: number; readonly atMs: number } | null = null;
-  #wasDue = false;
-  #isOverdue = false;
+  readonly #schedule: UpgradeSchedule;
   readonly #newest: number;
 
   /** `node` is the node that proposes the version. */
-  constructor(readonly node: UpgradingNode) {
+  constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {
+    this.#schedule = new UpgradeSchedule(node, () => this.#isDue);
     this.#newest = node.options.newestVersion ?? NEWEST_VERSION;
   }
 
@@ -40,7 +34,7 @@ export class Upgrade {
 
   /** Returns whether the peer supports this protocol version. A `memory` of `null` matches any storage ID. */
   knows(name: string, memory: string | null, version: number): boolean {
-    const hello = this.node.introductions.of(name);
+    const hello = this.heartbeats.of(name);
     if (hello === null || (memory !== null && memory !== hello.memory)) return version === 1;
     // Only before version 3 do `Values` and a subclass without transactions apply updates alike.
     const isAlike = (hello.customValues ?? false) === this.node.state.hasCustomValues;
@@ -49,13 +43,11 @@ export class Upgrade {
 
   /** Adds the highest protocol version that all members support to an entry, if it is newer than the current one. */
   addTo(entry: Entry | null): Entry | null {
-    if ((entry === null && !this.#isOverdue) || !this.#isDue) return entry;
+    if (!this.#schedule.isDueWith(entry)) return entry;
     let version = this.#newest;
     while (this.lacking(version).length > 0) version--;
-    // Nodes admitted by this entry must support the version too.
-    const isKnown = (change: MemberChange) =>
-      change.kind === "remove" || change.name === this.node.name || this.knows(change.name, change.memory, version);
-    return entry?.members?.every(isKnown) === false ? entry : { ...entry, version };
+    const isReady = this.#schedule.admitsOnly(entry, (name, storageId) => this.knows(name, storageId, version));
+    return isReady ? { ...entry, version } : entry;
   }
 
   get #isDue(): boolean {
@@ -65,9 +57,7 @@ export class Upgrade {
 
   /** Call periodically. Proposes the upgrade by itself if no other entry has carried it for a full interval. */
   timePasses(): void {
-    this.#isOverdue = this.#wasDue && this.#isDue;
-    this.#wasDue = this.#isDue;
-    if (this.#isOverdue) this.node.offerSoon();
+    this.#schedule.timePasses();
   }
 
   /** Returns whether this node supports the protocol version of the message's entry or snapshot. */

@@ -4,6 +4,7 @@ import { MasterNode, PlainNode } from "../../mod.ts";
 import { QuorumCheck } from "../../node/peers/quorum_check.ts";
 import { Health } from "../../service/health.ts";
 import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+import { withParts } from "../with_parts.ts";
 
 /** Believes that a majority always answers. */
 class DisabledQuorumCheck extends QuorumCheck {
@@ -12,9 +13,7 @@ class DisabledQuorumCheck extends QuorumCheck {
   }
 }
 
-class NoQuorumCheckNode extends PlainNode {
-  override readonly reach: QuorumCheck = new DisabledQuorumCheck(this);
-}
+const NoQuorumCheckNode = withParts(PlainNode, { QuorumCheck: DisabledQuorumCheck });
 
 /** Ignores join requests that a member forwards on behalf of another node. */
 class DropsForwardedJoinNode extends MasterNode {

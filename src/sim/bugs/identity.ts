@@ -5,40 +5,41 @@ import { Identity } from "../../node/membership/identity.ts";
 import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
 import type { Subject } from "../subject.ts";
 import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+import { withParts } from "../with_parts.ts";
 
 const WITH_TWINS: Subject = { ...PLAIN, faults: ["hosts"] };
 
-class IgnoresClusterIdNode extends PlainNode {
-  override readonly identity: Identity = new class extends Identity {
+const IgnoresClusterIdNode = withParts(PlainNode, {
+  Identity: class extends Identity {
     override admits(): boolean {
       return true;
     }
-  }(this);
-}
+  },
+});
 
-class KeepsFirstClusterNode extends PlainNode {
-  override readonly identity: Identity = new class extends Identity {
+const KeepsFirstClusterNode = withParts(PlainNode, {
+  Identity: class extends Identity {
     override get isSearching(): boolean {
       return false;
     }
-  }(this);
-}
+  },
+});
 
-class VotesAtAnyAddressNode extends PlainNode {
-  override readonly copies: CopyDetector = new class extends CopyDetector {
+const VotesAtAnyAddressNode = withParts(PlainNode, {
+  CopyDetector: class extends CopyDetector {
     override get isWaiting(): boolean {
       return false;
     }
-  }(this);
-}
+  },
+});
 
-class RollbackCheckTimesOutNode extends PlainNode {
-  override readonly recollections: RollbackDetector = new class extends RollbackDetector {
+const RollbackCheckTimesOutNode = withParts(PlainNode, {
+  RollbackDetector: class extends RollbackDetector {
     protected override get timesOut(): boolean {
       return true;
     }
-  }(this);
-}
+  },
+});
 
 export const IDENTITY_BUGS: readonly Bug[] = [
   {

@@ -96,7 +96,7 @@ class MasterByAdoptedGrantNode extends MasterNode {
   override readonly lease: Lease = new NeverWithdrawnLease(this.settings.leaseWindowMs);
 
   override acceptLeaves(message: AcceptMessage<Entry>): void {
-    if (message.value.lease?.memory === this.seat.memory) this.lease.originate(this.instanceNumber, this.env.now());
+    if (message.value.lease?.memory === this.voter.storageId) this.lease.originate(this.instanceNumber, this.env.now());
     super.acceptLeaves(message);
   }
 }
@@ -121,14 +121,14 @@ class StaleLeaseViewNode extends MasterNode {
 /** Votes for any candidate, although there is a master. */
 class VotesDespiteLeaseNode extends MasterNode {
   override mayVoteFor(_name: string): boolean {
-    return this.seat.hasVote && this.lease.waitMs(this.env.now()) === 0;
+    return this.voter.hasVote && this.lease.waitMs(this.env.now()) === 0;
   }
 }
 
 /** Becomes master by any lease that it learns, from that moment on. */
 class TransferStartsWhenLearnedNode extends MasterNode {
   override learn(entry: Entry): void {
-    const isOwn = entry.lease?.memory === this.seat.memory;
+    const isOwn = entry.lease?.memory === this.voter.storageId;
     if (isOwn) this.lease.originate(this.instanceNumber, this.env.now());
     super.learn(entry);
   }

@@ -9,6 +9,7 @@ import { SingleRoundTrip, StableProposer } from "../../strategies/single_round_t
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type Bug, PLAIN, REPLACING, SOURCES, WITH_CHURN, withChange } from "./bug.ts";
+import { withParts } from "../with_parts.ts";
 
 /** Votes as an initial member without confirming that the cluster is still bootstrapping. */
 class UnconfirmedBootstrapVoter extends Voter {
@@ -18,9 +19,7 @@ class UnconfirmedBootstrapVoter extends Voter {
   }
 }
 
-class UnconfirmedBootstrapNode extends UnpolledChanges(PlainNode) {
-  override readonly seat: Voter = new UnconfirmedBootstrapVoter(this);
-}
+const UnconfirmedBootstrapNode = withParts(UnpolledChanges(PlainNode), { Voter: UnconfirmedBootstrapVoter });
 
 /** Votes for others before it is admitted. */
 class VotesBeforeAdmissionNode extends PlainNode {
@@ -66,9 +65,7 @@ class AdmitsStaleJoinVoter extends Voter {
   }
 }
 
-class AdmitsStaleJoinNode extends UnpolledChanges(PlainNode) {
-  override readonly seat: Voter = new AdmitsStaleJoinVoter(this);
-}
+const AdmitsStaleJoinNode = withParts(UnpolledChanges(PlainNode), { Voter: AdmitsStaleJoinVoter });
 
 /** Stops as soon as it learns that it was removed. */
 class RetiresEarlyVoter extends Voter {
@@ -79,9 +76,7 @@ class RetiresEarlyVoter extends Voter {
   }
 }
 
-class RetiresEarlyNode extends UnpolledChanges(PlainNode) {
-  override readonly seat: Voter = new RetiresEarlyVoter(this);
-}
+const RetiresEarlyNode = withParts(UnpolledChanges(PlainNode), { Voter: RetiresEarlyVoter });
 
 /** Treats every sender as part of its own cluster, even one configured with different initial members. */
 class NoClusterCheckBootstrap extends Bootstrap {
@@ -96,9 +91,7 @@ class NoClusterCheckBootstrap extends Bootstrap {
   }
 }
 
-class NoClusterCheckNode extends PlainNode {
-  override readonly foundings: Bootstrap = new NoClusterCheckBootstrap(this);
-}
+const NoClusterCheckNode = withParts(PlainNode, { Bootstrap: NoClusterCheckBootstrap });
 
 /** Trusts its state file even when peers have seen a newer state from this node. */
 class DisabledRollbackDetector extends RollbackDetector {
@@ -107,9 +100,7 @@ class DisabledRollbackDetector extends RollbackDetector {
   }
 }
 
-class IgnoresRollbackNode extends PlainNode {
-  override readonly recollections: RollbackDetector = new DisabledRollbackDetector(this);
-}
+const IgnoresRollbackNode = withParts(PlainNode, { RollbackDetector: DisabledRollbackDetector });
 
 export const MEMBER_BUGS: readonly Bug[] = [
   {

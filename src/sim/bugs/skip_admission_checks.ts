@@ -4,6 +4,7 @@ import { MemberChanges } from "../../node/membership/member_changes.ts";
 import type { MemberChange } from "../../state/members.ts";
 import { Upgrade } from "../../node/versions/upgrade.ts";
 import type { Constructor } from "../../strategies/constructor.ts";
+import { withParts } from "../with_parts.ts";
 
 /** Assumes that every peer belongs to this cluster. */
 export class SingleClusterBootstrap extends Bootstrap {
@@ -24,10 +25,7 @@ class SingleVersionUpgrade extends Upgrade {
  * that depend on the timing of an admission are then found sooner, with shorter counterexamples.
  */
 export function SkipAdmissionChecks<B extends Constructor<Chain>>(Base: B): B {
-  return class SkipAdmissionChecks extends UnpolledChanges(Base) {
-    override readonly foundings: Bootstrap = new SingleClusterBootstrap(this);
-    override readonly upgrade: Upgrade = new SingleVersionUpgrade(this);
-  };
+  return withParts(UnpolledChanges(Base), { Bootstrap: SingleClusterBootstrap, Upgrade: SingleVersionUpgrade });
 }
 
 /** Queues these kinds of membership change at once and for good, without the poll of M14, which would lengthen other bugs' counterexamples. */
@@ -36,8 +34,6 @@ export function UnpolledChanges<B extends Constructor<Chain>>(
   kinds: readonly MemberChange["kind"][] = ["admit", "remove"],
 ): B {
   class Unpolled extends MemberChanges {
-    declare readonly node: Chain;
-
     override add(change: MemberChange, untilMs: number, isForced: boolean): void {
       if (!kinds.includes(change.kind)) return super.add(change, untilMs, isForced);
       this.node.proposals.addChange(change);
@@ -48,7 +44,5 @@ export function UnpolledChanges<B extends Constructor<Chain>>(
       return kinds.includes(change.kind) || super.keepsQuorum(change, isLive);
     }
   }
-  return class UnpolledChanges extends Base {
-    override readonly memberChanges: MemberChanges = new Unpolled(this);
-  };
+  return withParts(Base, { MemberChanges: Unpolled });
 }

@@ -2,6 +2,7 @@
 import { Upgrade } from "../../node/versions/upgrade.ts";
 import { PlainNode } from "../../mod.ts";
 import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+import { withParts } from "../with_parts.ts";
 
 /** Believes that all members have the next version. */
 class PrematureUpgrade extends Upgrade {
@@ -10,9 +11,7 @@ class PrematureUpgrade extends Upgrade {
   }
 }
 
-class PrematureUpgradeNode extends PlainNode {
-  override readonly upgrade: Upgrade = new PrematureUpgrade(this);
-}
+const PrematureUpgradeNode = withParts(PlainNode, { Upgrade: PrematureUpgrade });
 
 export const VERSION_BUGS: readonly Bug[] = [
   {

@@ -20,13 +20,13 @@ export class RollbackChecker implements Checker {
     const all = [...hosts];
     for (const { name, node } of all) {
       // Under protocol version 1 the check has a timeout. An original may not know yet that its clone has taken over.
-      if (!node?.seat.hasVote || node.state.version === 1 || all.filter((host) => host.name === name).length > 1) {
+      if (!node?.voter.hasVote || node.state.version === 1 || all.filter((host) => host.name === name).length > 1) {
         continue;
       }
-      const { instanceNumber, peers, seat, paxos: { acceptor: { promisedId, acceptedId } } } = node;
+      const { instanceNumber, peers, voter, paxos: { acceptor: { promisedId, acceptedId } } } = node;
       const remembers = (peer: string) =>
         this.#records.get(peer)?.some(({ memory, progress }) =>
-          memory === seat.memory && isBehind({ instanceNumber, promisedId, acceptedId }, progress)
+          memory === voter.storageId && isBehind({ instanceNumber, promisedId, acceptedId }, progress)
         );
       if (peers.length === 0 || !peers.every(remembers)) continue;
       const message = `node ${name} may vote in instance ${instanceNumber}, but its peers remember later votes of it`;

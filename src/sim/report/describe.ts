@@ -125,7 +125,7 @@ export function describeHost({ node, refusal, paused, retired }: Host): string {
   const { instanceNumber, snapshot: { machine }, acceptor: { promisedId, acceptedId, acceptedValue } } = node.save();
   return [
     `@${instanceNumber}`,
-    ...(node.seat.hasVote ? [] : ["no vote"]),
+    ...(node.voter.hasVote ? [] : ["no vote"]),
     ...(instanceNumber === 0 ? [] : [describeMachine(machine)]),
     `promised ${formatProposalId(promisedId)}`,
     describeAccepted(acceptedId, acceptedValue),

@@ -177,7 +177,7 @@ export class Host {
       this.node.restore(state);
       this.disk.renew();
       // Like the real server, save a new storage ID before sending anything.
-      if (this.node.seat.memory !== state.memory) this.disk.durable = encodeState(this.node.save(), this.owner);
+      if (this.node.voter.storageId !== state.memory) this.disk.durable = encodeState(this.node.save(), this.owner);
     }
     this.#loop = this.createLoop(this.node, this.store());
     this.#loop.push({ kind: "start" });

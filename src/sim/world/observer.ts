@@ -33,9 +33,9 @@ export class Observer {
   /** Checks an announcement of a host or its twin, and stops a node that retires. */
   announced(host: Host, effect: Announcement, nowMs: number): void {
     const { name } = host;
-    const { instanceNumber, state, seat } = host.node!;
+    const { instanceNumber, state, voter } = host.node!;
     // A new node may follow the earlier cluster for a while. A member of the live one must not.
-    if (state.clusterId === EARLIER_CLUSTER && (!seat.wasMember || host !== this.hosts.get(name))) return;
+    if (state.clusterId === EARLIER_CLUSTER && (!voter.wasMember || host !== this.hosts.get(name))) return;
     const witness = { name, instanceNumber, snapshot: state.save() };
     this.#checkNode(name, (checker) => checker.announced?.(witness, effect, nowMs));
     if (effect.kind !== "retired") return;

@@ -34,9 +34,9 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
     override timerFired(name: string): void {
       super.timerFired(name);
       if (name !== LEAVE || !this.isMaster) return;
-      const { introductions, out } = this;
+      const { heartbeats, out } = this;
       // Skip peers without a heartbeat: protocol version 1 has no tickets.
-      for (const peer of this.peers.filter((peer) => introductions.of(peer) !== null)) {
+      for (const peer of this.peers.filter((peer) => heartbeats.of(peer) !== null)) {
         out.send(peer, { type: "position_request", poll: 0, wantsTicket: true });
       }
     }
@@ -79,7 +79,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       if (entry.lease === undefined) return;
       this.#successor = null;
       // Announce the decision now, because this node is about to stop.
-      if (isHandedOver) this.timerFired("tell");
+      if (isHandedOver) this.announceDecision();
       // Run phase 1 now, so that the successor's first write takes one round trip.
       if (succeeds && this.isMaster) this.decisionWanted();
     }
@@ -100,7 +100,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
 
     #useTicket({ instanceNumber, value }: { instanceNumber: number; value: Entry }, number: number): void {
       const ticket = this.#ticket;
-      const isOwn = value.lease?.memory === this.seat.memory && instanceNumber === this.instanceNumber;
+      const isOwn = value.lease?.memory === this.voter.storageId && instanceNumber === this.instanceNumber;
       // The issue time is unreliable if the host has been suspended since.
       if (!isOwn || ticket?.number !== number || Math.abs(this.#aheadMs - ticket.aheadMs) >= 1) return;
       this.lease.originate(instanceNumber, ticket.atMs);

@@ -45,7 +45,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     /** A master that admits its own replacement learns of it first, and steps down immediately. */
     override get isMaster(): boolean {
       this.#detectSuspend();
-      return this.seat.hasVote && this.lease.isMaster(this.env.now());
+      return this.voter.hasVote && this.lease.isMaster(this.env.now());
     }
 
     /** Ages the lease after a suspend. A forward clock step looks the same, and costs at most one lease. */
@@ -70,10 +70,10 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     override nextEntry(): Entry | null {
       const entry = super.nextEntry();
       // Piggyback the renewal on an update slightly early, because an instance of its own would delay the next update.
-      const earlyMs = entry === null ? 0 : 3 * this.introductions.roundTrips.quorumMs;
+      const earlyMs = entry === null ? 0 : 3 * this.heartbeats.roundTrips.quorumMs;
       if (this.isMaster && !this.lease.isRenewalDue(this.env.now() + earlyMs)) return entry;
       const { updates = [], ...rest } = entry ?? {};
-      const self = { node: this.name, memory: this.seat.memory };
+      const self = { node: this.name, memory: this.voter.storageId };
       const { leaseHasDuration } = rulesOf(entry?.version ?? this.state.version);
       const lease = leaseHasDuration ? { ...self, windowMs: this.lease.windowMs } : self;
       return { ...rest, lease, ...(this.isMaster && updates.length > 0 && { updates }) };
@@ -81,7 +81,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
 
     override acceptLeaves(message: AcceptMessage<Entry>): void {
       super.acceptLeaves(message);
-      const isOwn = message.value.lease?.memory === this.seat.memory;
+      const isOwn = message.value.lease?.memory === this.voter.storageId;
       this.#detectSuspend();
       if (isOwn && this.paxos.proposer.free) this.lease.originate(this.instanceNumber, this.env.now());
     }
@@ -101,7 +101,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       this.tendLease();
       // A candidate that had to finish another proposal tries again at once. If it adopted an old lease for itself, it is not master, but
       // the others vote only for it. So nobody else can resolve this.
-      const isHolder = this.lease.holder(nowMs)?.memory === this.seat.memory;
+      const isHolder = this.lease.holder(nowMs)?.memory === this.voter.storageId;
       if ((hasDriven || isHolder) && !this.isMaster) this.decisionWanted();
     }
 
@@ -188,7 +188,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       if (!this.#isCandidate) return;
       const delayMs = Math.max(
         Math.min(this.lease.windowMs / 2, MAX_CANDIDACY_MS),
-        CANDIDACY_ROUND_TRIPS * this.introductions.roundTrips.quorumMs,
+        CANDIDACY_ROUND_TRIPS * this.heartbeats.roundTrips.quorumMs,
       );
       this.out.setTimer("election", delayMs * (1 + this.env.random()));
     }

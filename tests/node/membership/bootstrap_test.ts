@@ -16,7 +16,7 @@ function choose(cluster: VirtualCluster, name: string, value: string): void {
 
 /** What a node says about a peer that does not belong to its cluster. */
 function diagnosticAbout(cluster: VirtualCluster, name: string, about: string): string {
-  const { troubles } = cluster.node(name).seat;
+  const { troubles } = cluster.node(name).voter;
   return troubles.find((trouble) => trouble.kind === "other_configuration" && trouble.about === about)?.text ?? "";
 }
 
@@ -57,7 +57,7 @@ Deno.test("a joining node may be configured with different initial members (M12)
   cluster.start("D", { join: true, founders: listOf(["A", "B", "C", "D"]) });
   for (const name of ["A", "B", "C"]) cluster.start(name);
   choose(cluster, "A", "x");
-  assert(cluster.runUntil(() => cluster.node("D").seat.isMember, 5000));
+  assert(cluster.runUntil(() => cluster.node("D").voter.isMember, 5000));
 });
 
 Deno.test("separately bootstrapped clusters never merge, and report each other (M12)", () => {
@@ -113,7 +113,7 @@ Deno.test("a node that switches clusters leaks no state into the one it left (M1
   cluster.isLost = (_from, to, message) => to === "C" && "instanceNumber" in message && message.type !== "sync";
   for (const name of ["A", "B", "C"]) cluster.start(name, THREE);
   choose(cluster, "A", "x");
-  assert(cluster.runUntil(() => cluster.node("A").state.members.seatOf("C") === cluster.node("C").seat.memory));
+  assert(cluster.runUntil(() => cluster.node("A").state.members.seatOf("C") === cluster.node("C").voter.storageId));
 
   cluster.isLost = (from, to) => "AB".includes(from) !== "AB".includes(to);
   cluster.crash("C");
@@ -148,14 +148,14 @@ Deno.test("a bootstrap vote does not count after the configured initial members 
 
   for (const name of ["C", "E"]) cluster.start(name);
   choose(cluster, "D", "y");
-  assert(cluster.runUntil(() => cluster.node("A").seat.isMember && valueAt(cluster, "A") === "y", 10_000));
+  assert(cluster.runUntil(() => cluster.node("A").voter.isMember && valueAt(cluster, "A") === "y", 10_000));
 });
 
 Deno.test("a node that abandons a bootstrap does not admit its former peers to its new cluster (M12)", () => {
   const cluster = withStalledBootstrap();
   cluster.crash("A");
   cluster.heal();
-  assert(cluster.runUntil(() => cluster.node("B").seat.isMember, 20_000));
+  assert(cluster.runUntil(() => cluster.node("B").voter.isMember, 20_000));
   choose(cluster, "B", "x");
   assertEquals(cluster.node("B").state.members.seatOf("A"), "open");
 });
@@ -180,23 +180,23 @@ Deno.test("a node that abandons a bootstrap is not admitted under its former sto
   for (const name of "CDE") cluster.start(name);
   choose(cluster, "C", "y");
   cluster.start("A", THREE);
-  const former = cluster.node("A").seat.memory;
+  const former = cluster.node("A").voter.storageId;
   cluster.isLost = (from, _to, message) =>
     from === "A" && ("hello" in message || (message.type === "join" && message.memory !== former));
   cluster.run(3000);
   assertEquals([valueAt(cluster, "A"), cluster.node("C").state.members.seatOf("A")], ["y", "open"]);
   cluster.heal();
-  assert(cluster.runUntil(() => cluster.node("A").seat.isMember, 10_000));
+  assert(cluster.runUntil(() => cluster.node("A").voter.isMember, 10_000));
 });
 
 Deno.test("a node that abandons a bootstrap does not request admission from its former peers (M12)", () => {
   const cluster = withStalledBootstrap();
-  const former = cluster.node("A").seat.memory;
+  const former = cluster.node("A").voter.storageId;
   const asked = new Set<string>();
   cluster.isLost = (from, to, message) => {
     if (from === "A" && message.type === "join" && message.memory !== former && message.instead) asked.add(to);
     return from === "B" || to === "B";
   };
-  assert(cluster.runUntil(() => cluster.node("A").seat.isMember, 20_000));
+  assert(cluster.runUntil(() => cluster.node("A").voter.isMember, 20_000));
   assert(asked.size > 0 && !asked.has("B"), [...asked].join());
 });

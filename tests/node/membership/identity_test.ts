@@ -48,7 +48,7 @@ Deno.test("a node of an earlier cluster changes nothing, and both sides report i
   cluster.run(10_000);
   assertEquals([cluster.node("A").instanceNumber, acceptor.save()], [instanceNumber, before]);
   assertEquals(cluster.node("C").state.machine.read(""), "old");
-  const told = (name: string) => cluster.node(name).seat.troubles.map(({ text }) => text).join();
+  const told = (name: string) => cluster.node(name).voter.troubles.map(({ text }) => text).join();
   assertStringIncludes(told("A"), `node C at C has the cluster ID first, and node A has ${clusterId}`);
   assertStringIncludes(told("C"), `has the cluster ID ${clusterId}, and node C has first`);
 });
@@ -62,9 +62,9 @@ Deno.test("an empty node that first meets a node of an earlier cluster finds the
   cluster.run(5000);
   const node = cluster.node("B");
   assertEquals(node.state.clusterId, "first");
-  assertStringIncludes(node.seat.troubles.map(({ text }) => text).join(), "cluster with ID first, but no majority");
+  assertStringIncludes(node.voter.troubles.map(({ text }) => text).join(), "cluster with ID first, but no majority");
   cluster.heal();
-  assert(cluster.runUntil(() => node.seat.hasVote, 5000));
+  assert(cluster.runUntil(() => node.voter.hasVote, 5000));
   assertEquals([node.state.clusterId, node.state.machine.read("")], [
     cluster.node("A").state.clusterId,
     "new",
@@ -132,6 +132,6 @@ Deno.test("initial members that meet a node of an earlier cluster keep the seats
   cluster.run(10_000);
   assertEquals(cluster.node("B").state.clusterId, "first");
   cluster.heal();
-  assert(cluster.runUntil(() => cluster.nodes.every(({ seat }) => seat.isMember), 10_000));
+  assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.isMember), 10_000));
   choose(cluster, "B", "x");
 });

@@ -31,11 +31,11 @@ function withOldCopy(options: ClusterOptions = {}, prepare: (cluster: VirtualClu
 Deno.test("a node with a rolled-back state file does not vote until it is readmitted (M10)", () => {
   for (const nodeClass of [PlainNode, MasterNode]) {
     const { cluster, memory } = withOldCopy({ nodeClass });
-    const { seat } = cluster.node("B");
-    assertEquals([seat.hasVote, seat.memory], [false, memory]);
-    assertStringIncludes(seat.troubles[0]!.text, "asks the others whether its state file is the newest");
-    assert(cluster.runUntil(() => seat.hasVote, 10_000));
-    assert(seat.memory !== memory);
+    const { voter } = cluster.node("B");
+    assertEquals([voter.hasVote, voter.storageId], [false, memory]);
+    assertStringIncludes(voter.troubles[0]!.text, "asks the others whether its state file is the newest");
+    assert(cluster.runUntil(() => voter.hasVote, 10_000));
+    assert(voter.storageId !== memory);
     assertStringIncludes(cluster.trace.join("\n"), "node B has started from an older copy of its state file");
     write(cluster, "4");
   }
@@ -46,21 +46,21 @@ Deno.test("a rollback is detected even after all peers have restarted", () => {
     for (const name of ["A", "C"]) cluster.crash(name);
     for (const name of ["A", "C"]) cluster.start(name);
   });
-  assert(cluster.runUntil(() => cluster.node("B").seat.hasVote, 10_000));
-  assert(cluster.node("B").seat.memory !== memory);
+  assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, 10_000));
+  assert(cluster.node("B").voter.storageId !== memory);
 });
 
 Deno.test("a node with a current state file votes once all peers confirm it, or a majority after one second", () => {
   const cluster = new VirtualCluster({ recalls: true });
   cluster.run(5000);
   write(cluster, "1");
-  const { memory } = cluster.node("B").seat;
+  const { memory } = cluster.node("B").voter;
   const restart = (limitMs: number) => {
     cluster.crash("B");
     cluster.start("B");
     const beganMs = cluster.nowMs;
-    assert(cluster.runUntil(() => cluster.node("B").seat.hasVote, limitMs));
-    assertEquals(cluster.node("B").seat.memory, memory);
+    assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, limitMs));
+    assertEquals(cluster.node("B").voter.storageId, memory);
     return cluster.nowMs - beganMs;
   };
   assertEquals(restart(10), 2);
@@ -72,11 +72,11 @@ Deno.test("a node with a current state file votes once all peers confirm it, or 
 Deno.test("a rolled-back node that has been alone for long does not vote when a peer returns (M10)", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster, memory } = withOldCopy({ seed }, (cluster) => cluster.isolate("B"));
-    const { seat } = cluster.node("B");
-    const votesWithOldCopy = () => seat.hasVote && seat.memory === memory;
+    const { voter } = cluster.node("B");
+    const votesWithOldCopy = () => voter.hasVote && voter.storageId === memory;
     assert(!cluster.runUntil(votesWithOldCopy, 20_000));
     cluster.heal();
-    assert(cluster.runUntil(() => seat.hasVote, 3000) && !votesWithOldCopy());
+    assert(cluster.runUntil(() => voter.hasVote, 3000) && !votesWithOldCopy());
   }
 });
 
@@ -86,7 +86,7 @@ Deno.test("a peer that has lost its disk cannot vouch for a state file (M10)", (
     cluster.wipe("C");
     cluster.start("C");
   });
-  assert(!cluster.runUntil(() => cluster.node("B").seat.hasVote, 20_000));
+  assert(!cluster.runUntil(() => cluster.node("B").voter.hasVote, 20_000));
 });
 
 Deno.test("under protocol version 1, whose nodes never answer, the rollback check ends after five seconds", () => {
@@ -94,7 +94,7 @@ Deno.test("under protocol version 1, whose nodes never answer, the rollback chec
   for (const name of "ABC") cluster.crash(name);
   cluster.run(10);
   cluster.start("B");
-  assert(cluster.runUntil(() => cluster.node("B").seat.hasVote, 5200) && cluster.nowMs >= 5000);
+  assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, 5200) && cluster.nowMs >= 5000);
 });
 
 Deno.test("a restarted node votes after one second if its live peers speak protocol version 1", () => {
@@ -105,6 +105,6 @@ Deno.test("a restarted node votes after one second if its live peers speak proto
   cluster.run(10);
   for (const name of "ABC") cluster.start(name, { recalls: name === "B" });
   write(cluster, "1");
-  assertEquals([cluster.node("B").state.version, cluster.node("B").seat.hasVote], [1, false]);
-  assert(cluster.runUntil(() => cluster.node("B").seat.hasVote, 1100));
+  assertEquals([cluster.node("B").state.version, cluster.node("B").voter.hasVote], [1, false]);
+  assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, 1100));
 });

@@ -14,7 +14,7 @@ function choose(cluster: VirtualCluster, name: string, value: string): void {
 }
 
 function isVoter(cluster: VirtualCluster, name: string): boolean {
-  return cluster.isUp(name) && cluster.node(name).seat.hasVote;
+  return cluster.isUp(name) && cluster.node(name).voter.hasVote;
 }
 
 Deno.test("two of three initial members bootstrap in any start order, and the third joins later (M4)", () => {
@@ -40,7 +40,7 @@ Deno.test("bootstrap does not wait when all initial members are up, and records 
   for (const name of ["A", "B", "C"]) cluster.start(name);
   assert(cluster.runUntil(() => cluster.nodes.every(({ state }) => !state.members.isFounding), 500));
   cluster.run(500);
-  const memories = cluster.nodes.map(({ seat }) => seat.memory);
+  const memories = cluster.nodes.map(({ voter }) => voter.storageId);
   for (const { state } of cluster.nodes) {
     assertEquals(state.members.save().members.map(({ memory }) => memory), memories);
   }
@@ -63,9 +63,9 @@ Deno.test("a reply addressed to an earlier storage ID does not count towards boo
   const node = new PlainNode(optionsFor("A"));
   node.step({ kind: "start" });
   const snapshot = { type: "snapshot", instanceNumber: 0, snapshot: node.state.save(), lease: "none" } as const;
-  for (const memory of ["earlier", node.seat.memory]) {
+  for (const memory of ["earlier", node.voter.storageId]) {
     for (const peer of ["B", "C"]) answers(node, peer, { ...snapshot, answers: memory });
-    assertEquals(node.seat.hasVote, memory !== "earlier");
+    assertEquals(node.voter.hasVote, memory !== "earlier");
   }
 });
 
@@ -82,15 +82,15 @@ Deno.test("nodes with different initial members do not bootstrap, and both repor
   cluster.start("B", { founders: new Map([["A", "A"], ["B", "B"], ["C", "C"]]) });
   cluster.run(5000);
   assertEquals(cluster.chain.size, 0);
-  for (const { seat } of cluster.nodes) {
-    const trouble = seat.troubles.find(({ kind }) => kind === "other_configuration");
+  for (const { voter } of cluster.nodes) {
+    const trouble = voter.troubles.find(({ kind }) => kind === "other_configuration");
     assertStringIncludes(trouble?.text ?? "", "found a cluster of A, B");
   }
 });
 
 Deno.test("a node with an unlisted storage ID makes no promises and reports that it has no vote (M3)", () => {
   const node = begin(PlainNode);
-  node.seat.memory = "another";
+  node.voter.restore({ ...node.save(), memory: "another" });
   assertEquals(answers(node, "B", prepare("1.B")), ["ignores prepare: this node may not vote for its sender now"]);
   node.step({ kind: "message", from: "B", message: { type: "position_request", poll: 7 } });
   const [effect] = node.takeEffects();
@@ -132,7 +132,7 @@ Deno.test("a delayed join from a lost storage ID does not evict its successor (M
   cluster.heal();
   cluster.start("A");
   assert(cluster.runUntil(() => isVoter(cluster, "A"), 1000));
-  const { memory } = cluster.node("A").seat;
+  const { memory } = cluster.node("A").voter;
   for (const join of joins) cluster.send("A", "B", join);
   choose(cluster, "B", "x");
   assertEquals(cluster.node("B").state.members.seatOf("A"), memory);
@@ -144,7 +144,7 @@ Deno.test("a replaced storage ID does not vote, never requests readmission, and 
   cluster.wipe("A");
   cluster.start("A");
   assert(cluster.runUntil(() => isVoter(cluster, "A"), 1000));
-  const { memory } = cluster.node("A").seat;
+  const { memory } = cluster.node("A").voter;
   cluster.crash("A");
   cluster.crash("B");
   cluster.disks.set("A", old);
@@ -184,9 +184,9 @@ Deno.test("the voter status follows a node through bootstrap, restart, disk loss
   const cluster = new VirtualCluster({ founded: false, recalls: true });
   const startC = (): string[] => {
     cluster.start("C");
-    const { seat } = cluster.node("C");
+    const { voter } = cluster.node("C");
     const seen = new Set<string>();
-    assert(cluster.runUntil(() => seen.add(seat.status).has("voting")));
+    assert(cluster.runUntil(() => seen.add(voter.status).has("voting")));
     cluster.run(3000);
     return [...seen];
   };
@@ -197,8 +197,8 @@ Deno.test("the voter status follows a node through bootstrap, restart, disk loss
   assertEquals(startC(), ["recovering", "voting"]);
   cluster.wipe("C");
   assertEquals(startC(), ["bootstrapping", "joining", "voting"]);
-  const { seat } = cluster.node("C");
-  cluster.request("A", { operation: "remove", requestId: "r", member: "C", memory: seat.memory, timeoutMs: 5000 });
+  const { voter } = cluster.node("C");
+  cluster.request("A", { operation: "remove", requestId: "r", member: "C", memory: voter.storageId, timeoutMs: 5000 });
   assert(cluster.runUntil(() => cluster.retired.has("C")));
-  assertEquals([seat.status, seat.hasVote], ["retired", false]);
+  assertEquals([voter.status, voter.hasVote], ["retired", false]);
 });

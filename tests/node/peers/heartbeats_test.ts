@@ -6,16 +6,16 @@ const isHello = (message: { readonly type: string }) => "hello" in message;
 Deno.test("nodes learn their peers' versions and configuration at startup", () => {
   const cluster = new VirtualCluster({ settings: { leaseWindowMs: 500 } });
   cluster.run(10);
-  const { founders, mode, leaseWindowMs, memory, asks } = cluster.node("A").introductions.of("B")!;
+  const { founders, mode, leaseWindowMs, memory, asks } = cluster.node("A").heartbeats.of("B")!;
   assertEquals({ founders, mode, leaseWindowMs, memory }, {
     founders: ["A", "B", "C"],
     mode: "plain",
     leaseWindowMs: 500,
-    memory: cluster.node("B").seat.memory,
+    memory: cluster.node("B").voter.storageId,
   });
-  assertEquals([asks, cluster.node("B").introductions.of("nobody")], [false, null]);
+  assertEquals([asks, cluster.node("B").heartbeats.of("nobody")], [false, null]);
   cluster.run(60_000);
-  assertEquals(cluster.node("C").introductions.of("A")?.memory, cluster.node("A").seat.memory);
+  assertEquals(cluster.node("C").heartbeats.of("A")?.memory, cluster.node("A").voter.storageId);
 });
 
 Deno.test("a downgraded peer's heartbeat expires, and heartbeats to it back off", () => {
@@ -28,8 +28,8 @@ Deno.test("a downgraded peer's heartbeat expires, and heartbeats to it back off"
     return true;
   };
   cluster.run(10_000);
-  assertEquals(cluster.node("A").introductions.of("C"), null);
-  assertEquals(cluster.node("A").introductions.of("B") === null, false);
+  assertEquals(cluster.node("A").heartbeats.of("C"), null);
+  assertEquals(cluster.node("A").heartbeats.of("B") === null, false);
   asked.length = 0;
   cluster.run(600_000);
   assertEquals(asked.length < 16, true, `asked ${asked.length} times in ten minutes`);
@@ -37,7 +37,7 @@ Deno.test("a downgraded peer's heartbeat expires, and heartbeats to it back off"
   cluster.crash("C");
   cluster.start("C");
   cluster.run(10);
-  assertEquals(cluster.node("A").introductions.of("C") === null, false, "a new program says so at its start");
+  assertEquals(cluster.node("A").heartbeats.of("C") === null, false, "a new program says so at its start");
 });
 
 Deno.test("members that have restarted ask a long-waiting applicant for its heartbeat", () => {
@@ -49,5 +49,5 @@ Deno.test("members that have restarted ask a long-waiting applicant for its hear
   cluster.run(80_000);
   cluster.heal();
   for (const name of "ABC") cluster.start(name);
-  assert(cluster.runUntil(() => cluster.node("D").seat.hasVote, 5000));
+  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 5000));
 });

@@ -90,7 +90,7 @@ Deno.test("a protocol version 1 node is not admitted after the upgrade", () => {
   cluster.crash("C");
   cluster.start("C");
   cluster.run(2_000);
-  assertEquals(cluster.node("A").state.members.find("C")!.memory, cluster.node("C").seat.memory);
+  assertEquals(cluster.node("A").state.members.find("C")!.memory, cluster.node("C").voter.storageId);
 });
 
 Deno.test("a node ignores a chain with an unsupported protocol version, and reports what to install", () => {

@@ -1,0 +1,35 @@
+import type { AcceptMessage } from "../paxos/messages.ts";
+import type { BaseOptions } from "./ports.ts";
+
+/**
+ * The events that a chain reports to its strategies: subclasses that decide when to propose, retry or catch up. The defaults do nothing.
+ * An override calls `super`, so that the strategies below it can act too.
+ */
+export class BaseHooks<V> {
+  /** A node does nothing until it gets the input `start`. */
+  constructor(readonly options: BaseOptions) {}
+
+  /** Called when the current instance needs to be decided. */
+  decisionWanted(): void {}
+
+  /** Called just before this node broadcasts an accept. */
+  acceptLeaves(_message: AcceptMessage<V>): void {}
+
+  /** Called when an acceptor rejects this node's proposal because it has promised a higher ID. */
+  proposalRefused(): void {}
+
+  /** Called after replying to a peer's prepare or accept. `isNew` is true if its ID exceeded the previous promise. */
+  peerDrives(_isNew: boolean): void {}
+
+  /** Called when a peer is at a later instance. */
+  peerIsAhead(_name: string): void {}
+
+  /** Called when a peer is at an earlier instance. */
+  peerIsBehind(_name: string): void {}
+
+  /** Called when a quorum becomes reachable again. */
+  quorumAnswers(): void {}
+
+  /** Called about once per `syncIntervalMs`, for periodic work. */
+  syncIntervalElapsed(): void {}
+}

@@ -1,0 +1,60 @@
+import type { Typed } from "./messages.ts";
+import type { BaseEffect } from "./ports.ts";
+
+/** Collects the effects of a node until its host takes them. */
+export class BaseOutbox {
+  /** Whether the node has voted since `take` was last called, so that its vote may be unsaved. */
+  hasVoted = false;
+  #effects: BaseEffect[] = [];
+  #toSelf: Typed[] = [];
+
+  /** `name` is the name of the node. */
+  constructor(readonly name: string) {}
+
+  /** Sends a message. A message to the node itself is delivered within the same step. */
+  send(to: string, message: Typed | (Typed & Record<string, unknown>), beforeSave = false): void {
+    if (to === this.name) this.#toSelf.push(message);
+    else this.put(beforeSave ? { kind: "send", to, message, beforeSave } : { kind: "send", to, message });
+  }
+
+  /**
+   * Answers a client. A chosen value stays chosen even if this node forgets it, because a quorum knows it. So the answer need not wait for
+   * the save, unless this node has just voted: its own vote may be part of that quorum.
+   */
+  respond(to: string, response: unknown): void {
+    this.put(this.hasVoted ? { kind: "respond", to, response } : { kind: "respond", to, response, beforeSave: true });
+  }
+
+  /** Sets a timer, or resets it. */
+  setTimer(name: string, delayMs: number): void {
+    this.put({ kind: "set_timer", name, delayMs });
+  }
+
+  /** Cancels a timer. */
+  cancelTimer(name: string): void {
+    this.put({ kind: "cancel_timer", name });
+  }
+
+  /** Reports a dropped message. */
+  drop(reason: string): void {
+    this.put({ kind: "dropped", reason });
+  }
+
+  /** Adds an effect. */
+  put(effect: BaseEffect | (BaseEffect & Record<string, unknown>)): void {
+    this.#effects.push(effect);
+  }
+
+  /** Returns the next message from the node to itself. */
+  takeOwn(): Typed | undefined {
+    return this.#toSelf.shift();
+  }
+
+  /** Returns and removes all effects. */
+  take(): BaseEffect[] {
+    const effects = this.#effects;
+    this.#effects = [];
+    this.hasVoted = false;
+    return effects;
+  }
+}

@@ -1,0 +1,37 @@
+import type { LeaseGuard } from "./lease_guard.ts";
+import type { NodeView } from "./node_view.ts";
+import type { PendingUpdates } from "./pending_updates.ts";
+
+/**
+ * What a check has found out about this node's state file.
+ *
+ * @internal
+ */
+export type Verdict =
+  /** It has lost promises or votes, or a copy of it has started. */
+  | "outdated"
+  /** It was never admitted, and another cluster takes precedence. */
+  | "other cluster"
+  /** It may vote at its new address. */
+  | "moved";
+
+/**
+ * Everything that a part may ask of its node. It leads to no other part, so this is the only way for one to affect those built after it.
+ *
+ * @internal
+ */
+export interface Context extends NodeView {
+  readonly proposals: PendingUpdates;
+  readonly leaseGuard: LeaseGuard;
+  readonly promisedEarlier: boolean;
+  readonly hasVote: boolean;
+  readonly delegate: string | null;
+  leaseStatus(): { readonly mode: string };
+  offerSoon(): void;
+  sendSnapshot(to: string, answers: string | null): void;
+  peerIsAhead(name: string): void;
+  peerIsBehind(name: string): void;
+  quorumAnswers(): void;
+  actOn(verdict: Verdict): void;
+  forgetPosition(): void;
+}

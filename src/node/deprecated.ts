@@ -1,0 +1,163 @@
+// What programs written for earlier releases expect of a node: the former names of its parts, a way from each part to all others, and that
+// a subclass can replace a part by overriding its field. Nothing else in `src` relies on any of this.
+import type { Bootstrap as BootstrapPart } from "./membership/bootstrap.ts";
+import type { ClusterTime as ClusterTimePart } from "./cluster_time.ts";
+import type { Heartbeats as HeartbeatsPart } from "./peers/heartbeats.ts";
+import type { MachineVersions as MachineVersionsPart } from "./versions/machine_versions.ts";
+import type { Polls as PollsPart } from "./peers/polls.ts";
+import type { QuorumCheck as QuorumCheckPart } from "./peers/quorum_check.ts";
+import type { RollbackDetector as RollbackDetectorPart } from "./membership/rollback_detector.ts";
+import type { StateChecksums as StateChecksumsPart } from "./peers/state_checksums.ts";
+import type { Upgrade as UpgradePart } from "./versions/upgrade.ts";
+import type { Voter as VoterPart } from "./membership/voter.ts";
+import { Parts } from "./parts.ts";
+
+/** The former name of each renamed field. */
+const FORMER_NAMES: Readonly<Record<string, string>> = {
+  voter: "seat",
+  heartbeats: "introductions",
+  rollbackDetector: "recollections",
+  bootstrap: "foundings",
+  quorumCheck: "reach",
+};
+
+/**
+ * The former names that `ChainView` has.
+ *
+ * @internal
+ */
+export type FormerName = "seat" | "introductions" | "reach";
+
+type Fields = Record<string, unknown>;
+
+/** The parts of a node, also under their former names. */
+export abstract class Components extends Parts {
+  /** Keeps clusters apart that were bootstrapped under one name with different initial members. */
+  declare readonly bootstrap: Bootstrap;
+  /** Adds the cluster timestamp to proposed entries. */
+  declare readonly time: ClusterTime;
+  /** Exchanges each node's versions and configuration. */
+  declare readonly heartbeats: Heartbeats;
+  /** Upgrades the state machine once every member supports the next version. */
+  declare readonly machines: MachineVersions;
+  /** Asks all members for their position. */
+  declare readonly polls: Polls;
+  /** Tracks whether a majority is reachable. */
+  declare readonly quorumCheck: QuorumCheck;
+  /** Detects a restart from an outdated copy of the state file. */
+  declare readonly rollbackDetector: RollbackDetector;
+  /** Detects diverged replicas. */
+  declare readonly stateChecksums: StateChecksums;
+  /** Upgrades the protocol version once every member supports the next one. */
+  declare readonly upgrade: Upgrade;
+  /** Decides whether this node may vote, and requests admission if it may not. */
+  declare readonly voter: Voter;
+
+  /** @deprecated Use `voter`. */
+  readonly seat: Voter = (this as Components).voter;
+  /** @deprecated Use `heartbeats`. */
+  readonly introductions: Heartbeats = (this as Components).heartbeats;
+  /** @deprecated Use `rollbackDetector`. */
+  readonly recollections: RollbackDetector = (this as Components).rollbackDetector;
+  /** @deprecated Use `bootstrap`. */
+  readonly foundings: Bootstrap = (this as Components).bootstrap;
+  /** @deprecated Use `quorumCheck`. */
+  readonly reach: QuorumCheck = (this as Components).quorumCheck;
+
+  /** The parts as they were built, until `adoptReplacedParts` has run. */
+  #built: Fields | null = Object.fromEntries(WIRED_PARTS.map((name) => [name, this[name]]));
+
+  /**
+   * Connects the parts that a subclass has put in place of the built ones. No code of this class runs after the subclass's constructor, so
+   * the node calls this when it is first used.
+   *
+   * @internal
+   */
+  protected adoptReplacedParts(): void {
+    const built = this.#built;
+    if (built === null) return;
+    this.#built = null;
+    const node = this as unknown as Fields;
+    for (const [name, original] of Object.entries(built) as [string, Fields][]) {
+      const formerName = FORMER_NAMES[name] ?? name;
+      const replacement = (node[formerName] === original ? node[name] : node[formerName]) as Fields;
+      if (replacement === original) continue;
+      // Constructors used to take only the node, so the replacement may lack its collaborators.
+      for (const key of Object.keys(original)) replacement[key] ??= original[key];
+      node[name] = node[formerName] = replacement;
+      for (const part of WIRED_PARTS.map((name) => node[name] as Fields)) {
+        for (const holder of [part, part.admission, part.retirement] as (Fields | undefined)[]) {
+          if (holder?.[name] === original) holder[name] = replacement;
+        }
+      }
+    }
+  }
+}
+
+/** The fields whose parts have collaborators, or are collaborators. A part keeps each under the same name as the node. */
+const WIRED_PARTS = [
+  ...["heartbeats", "quorumCheck", "polls", "stateChecksums", "time", "syncSchedule", "upgrade", "machines"] as const,
+  ...["bootstrap", "identity", "copies", "rollbackDetector", "memberChanges", "voter"] as const,
+] as const;
+
+// The public types of the parts. Their `node` is the whole node, as it always was at run time.
+
+/** Keeps clusters apart that were bootstrapped under one name with different initial members. */
+export declare class Bootstrap extends BootstrapPart {
+  /** @deprecated Use the node directly. */
+  override readonly node: Components;
+}
+
+/** Adds the cluster timestamp to proposed entries. */
+export declare class ClusterTime extends ClusterTimePart {
+  /** @deprecated Use the node directly. */
+  override readonly node: Components;
+}
+
+/** Exchanges each node's versions and configuration. */
+export declare class Heartbeats extends HeartbeatsPart {
+  /** @deprecated Use the node directly. */
+  override readonly node: Components;
+}
+
+/** Upgrades the state machine once every member supports the next version. */
+export declare class MachineVersions extends MachineVersionsPart {
+  /** @deprecated Use the node directly. */
+  override readonly node: Components;
+}
+
+/** Asks all members for their position. */
+export declare class Polls extends PollsPart {
+  /** @deprecated Use the node directly. */
+  override readonly node: Components;
+}
+
+/** Tracks whether a majority is reachable. */
+export declare class QuorumCheck extends QuorumCheckPart {
+  /** @deprecated Use the node directly. */
+  override readonly node: Components;
+}
+
+/** Detects a restart from an outdated copy of the state file. */
+export declare class RollbackDetector extends RollbackDetectorPart {
+  /** @deprecated Use the node directly. */
+  override readonly node: Components;
+}
+
+/** Detects diverged replicas. */
+export declare class StateChecksums extends StateChecksumsPart {
+  /** @deprecated Use the node directly. */
+  override readonly node: Components;
+}
+
+/** Upgrades the protocol version once every member supports the next one. */
+export declare class Upgrade extends UpgradePart {
+  /** @deprecated Use the node directly. */
+  override readonly node: Components;
+}
+
+/** Decides whether this node may vote, and requests admission if it may not. */
+export declare class Voter extends VoterPart {
+  /** @deprecated Use the node directly. */
+  override readonly node: Components;
+}
