@@ -60,8 +60,13 @@ function filesOf(path: string): string[] {
   });
 }
 
-systemTest("the files of the Multi-Paxos reading list total about 1,200 lines", () => {
-  const rows = sectionOf(page(), "Multi-Paxos in 1,200 lines").matchAll(/^\| \[([\w/.]+)\]/gm);
-  const lines = [...rows].reduce((sum, [, path]) => sum + read(`src/${path}`).text.trimEnd().split("\n").length, 0);
-  assert(Math.abs(lines - 1200) < 100, `${lines} lines`);
+systemTest("each file of the reading list, and the example at its end, imports only files listed before it", () => {
+  const rows = sectionOf(page(), "Multi-Paxos in 1,500 lines").matchAll(/^\| \[([\w/.]+)\]/gm);
+  const listed = [...[...rows].map(([, path]) => `/src/${path}`), "/src/example.ts"];
+  assert(listed.includes("/src/chain/chain.ts") && listed.includes("/src/strategies/resolution.ts"));
+  for (const [index, path] of listed.entries()) {
+    for (const { text } of importsOf(tokensOf(read(path.slice(1)).text))) {
+      assert(listed.slice(0, index).includes(new URL(text, `file://${path}`).pathname), `${path} imports ${text}`);
+    }
+  }
 });

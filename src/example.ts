@@ -1,0 +1,121 @@
+// Three nodes that replicate one string, built from nothing but the files of the reading list. Kill any of them at any time.
+//
+//   deno task example A          runs node A, B or C, with its state in ./example-A.json
+//   deno task example A hello    asks node A to propose "hello"
+import { BaseChain } from "./chain/chain.ts";
+import { BaseEffectLoop } from "./chain/effect_loop.ts";
+import type { BaseInput, DurableState } from "./chain/ports.ts";
+import { Resolution } from "./strategies/resolution.ts";
+import { SingleRoundTrip } from "./strategies/single_round_trip.ts";
+import { Synchronization } from "./strategies/synchronization.ts";
+
+const NAMES = ["A", "B", "C"];
+const PORTS = (Deno.env.get("EXAMPLE_PORTS") ?? "1334,1335,1336").split(",").map(Number);
+/** Even with every character escaped, a promise with this value fits a datagram on every system. */
+const MAX_VALUE_LENGTH = 1000;
+const RETRIES = { retransmitMinMs: 200, retransmitMaxMs: 2000, backoffMinMs: 20, backoffMaxMs: 2000, takeoverMs: 3000 };
+
+/** The passive node. It proposes the latest value that a client has sent, until that value is chosen. */
+class ValueChain extends BaseChain<string, string | null> {
+  #pending: string | null = null;
+
+  override get voters(): readonly string[] {
+    return NAMES;
+  }
+  override nextEntry(): string | null {
+    return this.#pending;
+  }
+  protected override handleInput(input: BaseInput): void {
+    if (input.kind !== "request") return super.handleInput(input);
+    this.#pending = String(input.request);
+    this.offerSoon();
+  }
+  override advance(instanceNumber: number): void {
+    super.advance(instanceNumber);
+    if (this.state.save() === this.#pending) this.#pending = null;
+    else this.offerSoon();
+  }
+}
+
+/** Leave out a strategy to see what it is for. */
+class ExampleNode extends SingleRoundTrip(Resolution(Synchronization(ValueChain))) {}
+
+const [name = "", proposal, ...rest] = Deno.args;
+if (!NAMES.includes(name) || rest.length > 0 || (proposal ?? "").length > MAX_VALUE_LENGTH) {
+  fail(`Usage: deno task example A|B|C [VALUE], with one value of up to ${MAX_VALUE_LENGTH} characters`);
+}
+const addressOf = (
+  node: string,
+) => ({ transport: "udp", hostname: "127.0.0.1", port: PORTS[NAMES.indexOf(node)]! } as const);
+// Only one process can bind a port, so two never share a state file.
+const socket = Deno.listenDatagram({ ...addressOf(name), ...(proposal !== undefined && { port: 0 }) });
+const send = (to: string, input: BaseInput) =>
+  socket.send(new TextEncoder().encode(JSON.stringify(input)), addressOf(to));
+const print = (what: string, data: unknown) => console.log(what.padEnd(10), JSON.stringify(data));
+
+if (proposal !== undefined) {
+  await send(name, { kind: "request", from: "client", request: proposal });
+  console.log(`Sent to node ${name}. Its terminal shows whether the value is chosen.`);
+  Deno.exit();
+}
+
+let value: string | null = null;
+const set = (next: string | null) => void (value = next);
+const env = { now: () => performance.now(), random: Math.random };
+const settings = { ...RETRIES, syncIntervalMs: 5000 };
+const node = new ExampleNode({ name, env, settings }, { apply: set, restore: set, save: () => value });
+const file = `example-${name}.json`;
+try {
+  node.restore(JSON.parse(Deno.readTextFileSync(file)));
+} catch (error) {
+  if (!(error instanceof Deno.errors.NotFound)) {
+    fail(`Cannot read ${file}: ${error}. Delete all three files to start over.`);
+  }
+}
+
+/** After a crash at any point, the file holds either the old state or the new. A failed save ends the process. */
+function save(state: DurableState, done: (error: null) => void): void {
+  Deno.writeTextFileSync(`${file}.tmp`, JSON.stringify(state));
+  flush(`${file}.tmp`, { write: true });
+  Deno.renameSync(`${file}.tmp`, file);
+  if (Deno.build.os !== "windows") flush(".", { read: true });
+  print("saved", state);
+  done(null);
+}
+
+const timers = new Map<string, ReturnType<typeof setTimeout>>();
+const loop = new BaseEffectLoop<DurableState>(node, { save }, {
+  send(to, message) {
+    print(`${name} -> ${to}`, message);
+    // Paxos tolerates lost messages.
+    send(to, { kind: "message", from: name, message }).catch(() => {});
+  },
+  respond() {},
+  setTimer(timer, delayMs, fire) {
+    clearTimeout(timers.get(timer));
+    timers.set(timer, setTimeout(fire, delayMs));
+  },
+  cancelTimer: (timer) => clearTimeout(timers.get(timer)),
+  announce: ({ kind, beforeSave: _, ...event }) => print(kind, { ...event, value }),
+  stopped: (error) => fail(error.message),
+});
+print("started", { instanceNumber: node.instanceNumber, value });
+loop.push({ kind: "start" });
+
+while (true) {
+  // Skip what is not JSON, and the error with which Windows reports a peer that is down.
+  const input = await socket.receive().then(([bytes]) => JSON.parse(new TextDecoder().decode(bytes))).catch(() => null);
+  if (input?.kind !== "message" && input?.kind !== "request") continue;
+  print(`${name} <- ${input.from}`, input.message ?? input.request);
+  loop.push(input);
+}
+
+function flush(path: string, mode: Deno.OpenOptions): void {
+  using opened = Deno.openSync(path, mode);
+  opened.syncSync();
+}
+
+function fail(message: string): never {
+  console.error(message);
+  Deno.exit(2);
+}
