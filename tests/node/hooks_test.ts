@@ -1,22 +1,71 @@
-// The node's extension points: overridable methods and public components.
-import { MasterNode } from "../../src/mod.ts";
+// The node's extension points: overridable methods and public parts.
+import { BaseChain } from "../../src/chain/chain.ts";
+import { BaseHooks } from "../../src/chain/hooks.ts";
+import { Questions } from "../../src/chain/questions.ts";
+import { MasterLease, MasterNode, Resolution } from "../../src/mod.ts";
+import { Chain } from "../../src/node/chain.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { read, sectionOf } from "../support/documents.ts";
 import { elect } from "../support/masters.ts";
 import { formatResult } from "../support/story.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 
-/** The methods that released strategies may override. */
-const HOOKS = [
-  ...["start", "step", "takeEffects", "receive", "timerFired", "isCurrent", "vote", "broadcast", "sendSnapshot"],
-  ...["offerSoon", "offer", "nextEntry", "learn", "catchUp", "advance", "save", "restore", "createInstance"],
-  ...["mayVoteFor", "decisionWanted", "acceptLeaves", "proposalRefused", "peerDrives", "peerIsAhead", "peerIsBehind"],
-  ...["isMaster", "otherMaster", "promisedEarlier", "leaseView", "leaseStatus", "tendLease", "drive"],
-];
+/** Returns the methods in the guide's table, each with the class or strategy that it comes from. */
+function listedMethods(): Map<string, string> {
+  const section = sectionOf(read("src/docs/guides/strategies.md"), "Methods to override");
+  const rows = [...section.matchAll(/^\| (`.*?) \|.*\| `(\w+)` +\|$/gm)];
+  assert(rows.length > 20, section);
+  return new Map(rows.flatMap(([, names, from]) => names!.match(/\w+/g)!.map((name) => [name, from!] as const)));
+}
 
-Deno.test("a node calls each method that a strategy overrides", () => {
+function methodsOf(prototype: object): string[] {
+  return Object.getOwnPropertyNames(prototype).filter((name) => name !== "constructor");
+}
+
+/** Returns the prototypes that the strategies in src/strategies add to a node, including those that they apply themselves. */
+async function strategyPrototypes(folder = new URL("../../src/strategies/", import.meta.url)): Promise<object[]> {
+  const Base = MasterLease(Resolution(Chain));
+  const prototypes: object[] = [];
+  for (const { name, isDirectory } of [...Deno.readDirSync(folder)]) {
+    if (isDirectory) prototypes.push(...await strategyPrototypes(new URL(`${name}/`, folder)));
+    if (isDirectory || !name.endsWith(".ts")) continue;
+    const file = new URL(name, folder);
+    for (
+      const [, mixin] of Deno.readTextFileSync(file).matchAll(/^export function (\w+)<\s*\w+ extends Constructor</gm)
+    ) {
+      let { prototype } = (await import(file.href))[mixin!](Base);
+      for (; prototype !== Base.prototype; prototype = Object.getPrototypeOf(prototype)) {
+        prototypes.push(prototype);
+      }
+    }
+  }
+  return prototypes;
+}
+
+systemTest("the guide lists every hook, every question and every method that a strategy overrides", async () => {
+  const prototypes = await strategyPrototypes();
+  assert(new Set(prototypes.map(({ constructor }) => constructor.name)).size >= 9);
+  const overridden = prototypes.flatMap((prototype) =>
+    methodsOf(prototype).filter((name) => name in Object.getPrototypeOf(prototype))
+  );
+  const listed = listedMethods();
+  const expected = new Set([...methodsOf(BaseHooks.prototype), ...methodsOf(Questions.prototype), ...overridden]);
+  assertEquals([...expected].filter((name) => !listed.has(name)), []);
+});
+
+systemTest("the guide names the class or strategy that introduces each method", () => {
+  const origins = Object.entries({ BaseChain, Chain, Resolution: Resolution(Chain), MasterLease: MasterLease(Chain) });
+  for (const [name, from] of listedMethods()) {
+    assertEquals(from, origins.find(([, { prototype }]) => name in prototype)?.[0], name);
+  }
+});
+
+systemTest("a node calls each method that the guide lists", () => {
+  const methods = [...listedMethods().keys()];
   const called = new Set<string>();
   class Overriding extends MasterNode {}
-  for (const name of HOOKS) {
+  for (const name of methods) {
     let owner = MasterNode.prototype;
     while (!Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner);
     const { get, value } = Object.getOwnPropertyDescriptor(owner, name)!;
@@ -35,14 +84,28 @@ Deno.test("a node calls each method that a strategy overrides", () => {
   cluster.heal();
   cluster.run(3000);
   cluster.node(other).health.status(null);
-  // A proposal under a lower ID than the one of the master.
-  const [proposalId, { instanceNumber }] = [{ number: 1, node: master }, cluster.node(master)];
-  cluster.send(other, master, { type: "nack", instanceNumber, proposalId, promisedId: { number: 99, node: other } });
-  cluster.run(3000);
-  assertEquals(HOOKS.filter((name) => !called.has(name)), []);
+  // A peer asks for the master's position while the master still holds back a decision.
+  const before = cluster.node(master).instanceNumber;
+  cluster.propose(master, "y");
+  assert(cluster.runUntil(() => cluster.node(master).instanceNumber > before));
+  cluster.send(other, master, { type: "position_request", poll: 0 });
+  cluster.run(100);
+  // The master's accept is refused, and then the master loses and regains its quorum.
+  cluster.isolate(master);
+  cluster.propose(master, "z");
+  cluster.run(10);
+  const { instanceNumber, paxos: { proposer } } = cluster.node(master);
+  const [proposalId, promisedId] = [proposer.proposalId!, { number: 99, node: other }];
+  cluster.heal();
+  cluster.send(other, master, { type: "nack", instanceNumber, proposalId, promisedId });
+  cluster.isolate(master);
+  cluster.run(10_000);
+  cluster.heal();
+  cluster.run(10_000);
+  assertEquals(methods.filter((name) => !called.has(name)), []);
 });
 
-Deno.test("a node's public components can be called directly", () => {
+Deno.test("a node's public parts can be called directly", () => {
   const cluster = new VirtualCluster({ nodeClass: MasterNode });
   const node = cluster.node(elect(cluster));
   const asker = (requestId: string) => ({ address: "client", requestId });
