@@ -28,23 +28,40 @@ export declare class Hooks extends BaseHooks<Entry> {
 }
 
 /** @deprecated Use `Chain`. */
-export type BootstrapNode = NodeView & Pick<Components, "introductions" | "seat">;
+export type BootstrapNode = NodeView & Pick<Components, "introductions"> & {
+  readonly seat: Pick<Components["seat"], "memory" | "wasMember" | "hasLeftFounding" | "leaveFounding">;
+};
 /** @deprecated Use `Chain`. */
-export type ComparingNode = NodeView & Pick<Components, "introductions">;
+export type ComparingNode = NodeView & {
+  readonly introductions: Pick<Components["introductions"], "of">;
+};
 /** @deprecated Use `Chain`. */
-export type HeartbeatNode =
-  & NodeView
-  & Pick<Components, "seat" | "leaseStatus" | "leaseGuard" | "stateChecksums" | "copies" | "recollections">;
+export type HeartbeatNode = NodeView & {
+  leaseStatus(): { readonly mode: string };
+  readonly seat: Pick<Components["seat"], "memory">;
+  readonly leaseGuard: Pick<Components["leaseGuard"], "windowMs">;
+  readonly stateChecksums: Pick<Components["stateChecksums"], "newest" | "compare">;
+  readonly copies: Pick<Components["copies"], "tell" | "hear">;
+  readonly recollections: Pick<Components["recollections"], "asks" | "tell" | "hear">;
+};
 /** @deprecated Use `Chain`. */
-export type MachineNode = NodeView & Pick<Components, "introductions" | "seat" | "offerSoon">;
+export type MachineNode = NodeView & Pick<Components, "introductions" | "offerSoon"> & {
+  readonly seat: Pick<Components["seat"], "hasVote">;
+};
 /** @deprecated Use `Chain`. */
-export type PollingNode = NodeView & Pick<Components, "introductions" | "reach" | "seat" | "peerIsAhead">;
+export type PollingNode = NodeView & Pick<Components, "introductions" | "reach" | "peerIsAhead"> & {
+  readonly seat: Pick<Components["seat"], "hasVote" | "memory">;
+};
 /** @deprecated Use `Chain`. */
 export type ProposingNode = NodeView & Pick<Components, "proposals">;
 /** @deprecated Use `Chain`. */
 export type QuorumCheckNode = NodeView & Pick<Components, "introductions" | "peerIsAhead" | "quorumAnswers">;
 /** @deprecated Use `Chain`. */
-export type RollbackDetectorNode = NodeView & Pick<Components, "seat" | "introductions" | "copies" | "offerSoon">;
+export type RollbackDetectorNode = NodeView & Pick<Components, "offerSoon"> & {
+  readonly seat: Pick<Components["seat"], "memory" | "hasVote" | "renew">;
+  readonly introductions: Pick<Components["introductions"], "ask">;
+  readonly copies: Pick<Components["copies"], "isHeld">;
+};
 /** @deprecated Use `Chain`. */
 export type TimedNode = NodeView & Pick<Components, "introductions">;
 /** @deprecated Use `Chain`. */
@@ -65,10 +82,12 @@ export type VoterNode =
     | "machines"
     | "offerSoon"
     | "sendSnapshot"
-    | "copies"
-    | "identity"
-    | "recollections"
-  >;
+  >
+  & {
+    readonly copies: Pick<Components["copies"], "isWaiting" | "troubles" | "review">;
+    readonly identity: Pick<Components["identity"], "troubles">;
+    readonly recollections: Pick<Components["recollections"], "isAsking">;
+  };
 
 export type {
   /** @deprecated Use `Bootstrap`. */

@@ -11,8 +11,8 @@ import { Synchronization } from "./strategies/synchronization.ts";
 
 const NAMES = ["A", "B", "C"];
 const PORTS = (Deno.env.get("EXAMPLE_PORTS") ?? "1334,1335,1336").split(",").map(Number);
-/** Even with every character escaped, a promise with this value fits a datagram on every system. */
-const MAX_VALUE_LENGTH = 1000;
+/** A promise with a value of this size fits a datagram on every system, even if each character is escaped. */
+const MAX_VALUE_BYTES = 1000;
 const RETRIES = { retransmitMinMs: 200, retransmitMaxMs: 2000, backoffMinMs: 20, backoffMaxMs: 2000, takeoverMs: 3000 };
 
 /** The passive node. It proposes the latest value that a client has sent, until that value is chosen. */
@@ -25,8 +25,8 @@ class ValueChain extends BaseChain<string, string | null> {
   override nextEntry(): string | null {
     return this.#pending;
   }
-  protected override handleInput(input: BaseInput): void {
-    if (input.kind !== "request") return super.handleInput(input);
+  override step(input: BaseInput): void {
+    if (input.kind !== "request") return super.step(input);
     this.#pending = String(input.request);
     this.offerSoon();
   }
@@ -37,25 +37,29 @@ class ValueChain extends BaseChain<string, string | null> {
   }
 }
 
-/** Leave out a strategy to see what it is for. */
+/** Without `Resolution` nothing is proposed, without `Synchronization` a returning node stays behind, and the third saves a phase. */
 class ExampleNode extends SingleRoundTrip(Resolution(Synchronization(ValueChain))) {}
 
 const [name = "", proposal, ...rest] = Deno.args;
-if (!NAMES.includes(name) || rest.length > 0 || (proposal ?? "").length > MAX_VALUE_LENGTH) {
-  fail(`Usage: deno task example A|B|C [VALUE], with one value of up to ${MAX_VALUE_LENGTH} characters`);
+const encode = (text: string) => new TextEncoder().encode(text);
+if (!NAMES.includes(name) || rest.length > 0) fail("Usage: deno task example A|B|C [VALUE]");
+if (encode(proposal ?? "").length > MAX_VALUE_BYTES) {
+  fail(`The value is too long: use at most ${MAX_VALUE_BYTES} bytes.`);
 }
-const addressOf = (
-  node: string,
-) => ({ transport: "udp", hostname: "127.0.0.1", port: PORTS[NAMES.indexOf(node)]! } as const);
-// Only one process can bind a port, so two never share a state file.
-const socket = Deno.listenDatagram({ ...addressOf(name), ...(proposal !== undefined && { port: 0 }) });
-const send = (to: string, input: BaseInput) =>
-  socket.send(new TextEncoder().encode(JSON.stringify(input)), addressOf(to));
+if (PORTS.length !== 3 || new Set(PORTS.filter((port) => port > 0 && port === (port & 0xffff))).size !== 3) {
+  fail("EXAMPLE_PORTS must be three different ports, such as 2001,2002,2003.");
+}
+const addressOf = (node: string) => ({
+  transport: "udp" as const,
+  hostname: "127.0.0.1",
+  port: PORTS[NAMES.indexOf(node)]!,
+});
+const socket = listen(proposal === undefined ? addressOf(name).port : 0);
+const send = (to: string, input: BaseInput) => socket.send(encode(JSON.stringify(input)), addressOf(to));
 const print = (what: string, data: unknown) => console.log(what.padEnd(10), JSON.stringify(data));
-
 if (proposal !== undefined) {
   await send(name, { kind: "request", from: "client", request: proposal });
-  console.log(`Sent to node ${name}. Its terminal shows whether the value is chosen.`);
+  console.log(`Sent. Nothing answers: if node ${name} is running, its terminal shows what happens.`);
   Deno.exit();
 }
 
@@ -66,10 +70,12 @@ const settings = { ...RETRIES, syncIntervalMs: 5000 };
 const node = new ExampleNode({ name, env, settings }, { apply: set, restore: set, save: () => value });
 const file = `example-${name}.json`;
 try {
-  node.restore(JSON.parse(Deno.readTextFileSync(file)));
+  const saved = JSON.parse(Deno.readTextFileSync(file));
+  if (!Number.isInteger(saved?.instanceNumber) || !saved.acceptor) throw new Error("it is not a state file");
+  node.restore(saved);
 } catch (error) {
   if (!(error instanceof Deno.errors.NotFound)) {
-    fail(`Cannot read ${file}: ${error}. Delete all three files to start over.`);
+    fail(`Cannot read ${file}: ${error}. To start over, stop all nodes and delete all three files.`);
   }
 }
 
@@ -96,10 +102,10 @@ const loop = new BaseEffectLoop<DurableState>(node, { save }, {
     timers.set(timer, setTimeout(fire, delayMs));
   },
   cancelTimer: (timer) => clearTimeout(timers.get(timer)),
-  announce: ({ kind, beforeSave: _, ...event }) => print(kind, { ...event, value }),
+  announce: ({ kind, beforeSave: _, ...event }) => print(kind, kind === "caught_up" ? { ...event, value } : event),
   stopped: (error) => fail(error.message),
 });
-print("started", { instanceNumber: node.instanceNumber, value });
+print("started", { instanceNumber: node.instanceNumber, value, pid: Deno.pid });
 loop.push({ kind: "start" });
 
 while (true) {
@@ -108,6 +114,15 @@ while (true) {
   if (input?.kind !== "message" && input?.kind !== "request") continue;
   print(`${name} <- ${input.from}`, input.message ?? input.request);
   loop.push(input);
+}
+
+/** Only one process can bind a port, so two never share a state file. */
+function listen(port: number): Deno.DatagramConn {
+  try {
+    return Deno.listenDatagram({ ...addressOf(name), port });
+  } catch (error) {
+    fail(`Cannot use port ${port}: ${error}. If node ${name} is not running already, set EXAMPLE_PORTS.`);
+  }
 }
 
 function flush(path: string, mode: Deno.OpenOptions): void {

@@ -94,10 +94,23 @@ import { ReplicatedValue } from "./service/replicated_value.ts";
 import type { Constructor } from "./strategies/constructor.ts";
 import { type Followed, Following } from "./strategies/lease/following.ts";
 import { type Leasing, MasterLease } from "./strategies/lease/master_lease.ts";
-import { Resolution, type Resolving } from "./strategies/resolution.ts";
+import { Resolution as resolution, type Resolving } from "./strategies/resolution.ts";
 import { LeadershipTransfer } from "./strategies/lease/leadership_transfer.ts";
 import { type Leading, StableLeader } from "./strategies/stable_leader.ts";
-import { Synchronization } from "./strategies/synchronization.ts";
+import { Synchronization as synchronization } from "./strategies/synchronization.ts";
+import { SingleRoundTrip as singleRoundTrip } from "./strategies/single_round_trip.ts";
+import type { Chain } from "./node/chain.ts";
+
+// These three strategies work on any `BaseChain`. Their public types name `Chain`, which programs derive their own types from.
+
+/** Drives instances to a decision: it retransmits, backs off after a nack, and takes over from a silent proposer. */
+export const Resolution: <B extends Constructor<Chain>>(Base: B) => B & Constructor<Resolving> = resolution;
+
+/** Catches up on missed instances, from the snapshot of a peer that is ahead. */
+export const Synchronization: <B extends Constructor<Chain>>(Base: B) => B = synchronization;
+
+/** Lets a proposer skip the prepare in later instances, so that a decision takes one round trip. */
+export const SingleRoundTrip: <B extends Constructor<Chain>>(Base: B) => B = singleRoundTrip;
 
 /** The base class of `PlainNode`. It is exported so that the type has a name. */
 export const PlainNodeBase: typeof ReplicatedValue & Constructor<Resolving> = Resolution(
@@ -121,10 +134,9 @@ export const MasterNodeBase: typeof PlainNode & Constructor<Leasing> = Leadershi
 /** A node with leases. Only the master proposes updates, in one round trip. It also answers reads alone. */
 export class MasterNode extends MasterNodeBase {}
 
-export { Following, LeadershipTransfer, MasterLease, ReplicatedValue, Resolution, StableLeader, Synchronization };
+export { Following, LeadershipTransfer, MasterLease, ReplicatedValue, StableLeader };
 export type { Leading };
 export { DistinguishedLearner } from "./strategies/distinguished_learner.ts";
-export { SingleRoundTrip } from "./strategies/single_round_trip.ts";
 export { EffectLoop } from "./node/effect_loop.ts";
 export { describeEntry } from "./state/entry.ts";
 export { DEFAULT_SETTINGS } from "./node/ports.ts";
@@ -136,7 +148,7 @@ export type * from "./paxos/core.ts";
 export type { BaseChain, ReplicatedState } from "./chain/chain.ts";
 export type { BaseEffectLoop } from "./chain/effect_loop.ts";
 export type { BaseHooks } from "./chain/hooks.ts";
-export type { BaseMessage, BasePlace, BaseSnapshotMessage, InstanceMessage, Typed } from "./chain/messages.ts";
+export type { BaseMessage, BasePosition, BaseSnapshotMessage, InstanceMessage, Typed } from "./chain/messages.ts";
 export type { BaseOutbox } from "./chain/outbox.ts";
 export type {
   BaseEffect,
@@ -162,7 +174,7 @@ export type {
   Upgrade,
   Voter,
 } from "./node/deprecated.ts";
-export type { Chain } from "./node/chain.ts";
+export type { Chain };
 export type { ChainState, Snapshot } from "./state/chain_state.ts";
 export type { IdleSessions } from "./node/idle_sessions.ts";
 export type {

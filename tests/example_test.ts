@@ -29,6 +29,7 @@ class Example implements AsyncDisposable {
   /** What the nodes have printed, including those that were killed. */
   readonly lines: Line[] = [];
   readonly #reserved = new ReservedPorts(NAMES.length);
+  portList = this.#reserved.ports.join(",");
   readonly #socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
   readonly #running = new Map<string, { child: Deno.ChildProcess; ended: Promise<unknown> }>();
   #onLine = () => {};
@@ -41,7 +42,7 @@ class Example implements AsyncDisposable {
     return new Deno.Command(Deno.execPath(), {
       args: [...words, "--quiet", `--config=${pathOf("deno.json")}`, script, ...args],
       cwd: this.directory,
-      env: { EXAMPLE_PORTS: this.#reserved.ports.join(","), NO_COLOR: "1" },
+      env: { EXAMPLE_PORTS: this.portList, NO_COLOR: "1" },
       stdin: "null",
       stdout: "piped",
       stderr,
@@ -234,11 +235,25 @@ systemTest("the example exits with code 2 on invalid arguments", async () => {
 systemTest("the example exits with code 2 on a damaged state file, and leaves it unchanged", async () => {
   await using example = new Example();
   const file = `${example.directory}/example-A.json`;
-  for (const content of ["", '{"instanceNumber":1,"snap', "null"]) {
+  for (const content of ["", '{"instanceNumber":1,"snap', "null", "{}"]) {
     Deno.writeTextFileSync(file, content);
     const { code, stderr } = await example.run("A");
     assertEquals(code, 2, stderr);
     assertMatch(stderr, /^Cannot read example-A\.json/);
     assertEquals(Deno.readTextFileSync(file), content);
+  }
+});
+
+systemTest("the example exits with code 2 if its port is in use, or the list of ports is invalid", async () => {
+  await using example = new Example();
+  await example.start("A");
+  const second = await example.run("A");
+  assertEquals(second.code, 2, second.stderr);
+  assertMatch(second.stderr, /^Cannot use port/);
+  const [a, b, c] = example.portList.split(",");
+  for (example.portList of ["", "abc", `${a},${b}`, `${a},${b},${b}`, `0,${b},${c}`, `70000,${b},${c}`]) {
+    const { code, stderr } = await example.run("B");
+    assertEquals(code, 2, stderr);
+    assertMatch(stderr, /^EXAMPLE_PORTS must be/);
   }
 });

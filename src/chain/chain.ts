@@ -3,7 +3,7 @@ import { type Chosen, PaxosInstance } from "../paxos/instance.ts";
 import type { AcceptMessage, PaxosMessage } from "../paxos/messages.ts";
 import { compareProposalIds, type ProposalId, sameProposalId } from "../paxos/proposal_id.ts";
 import { invariant } from "./invariant.ts";
-import type { BaseMessage, BaseSnapshotMessage, InstanceMessage, Typed } from "./messages.ts";
+import type { BaseMessage, BasePosition, BaseSnapshotMessage, InstanceMessage, Typed } from "./messages.ts";
 import { BaseOutbox } from "./outbox.ts";
 import type { BaseEffect, BaseInput, BaseOptions, DurableState } from "./ports.ts";
 import { Questions } from "./questions.ts";
@@ -12,7 +12,7 @@ import { Questions } from "./questions.ts";
 export interface ReplicatedState<V, S> {
   /** Applies the entry that an instance chose, and returns its results. All nodes must get the same. */
   apply(entry: V, instanceNumber: number): unknown;
-  /** Returns a snapshot, as plain data. */
+  /** Returns a snapshot, as plain data that is never modified afterwards. */
   save(): S;
   /** Restores what `save` returned, here or on another node. */
   restore(snapshot: S): void;
@@ -35,7 +35,7 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
   paxos: PaxosInstance<V>;
   #isOfferScheduled = false;
 
-  /** `state` is the replicated state before instance 0. A subclass whose `createInstance` needs its own fields passes a stand-in as `paxos`. */
+  /** `state` is the replicated state before instance 0. Passing `paxos` avoids a call of `createInstance` before a subclass is constructed. */
   constructor(options: BaseOptions, readonly state: ReplicatedState<V, S>, paxos?: PaxosInstance<V>) {
     super(options);
     this.paxos = paxos ?? this.createInstance();
@@ -43,25 +43,20 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
 
   // Inputs.
 
-  /** Processes one input without waiting. Call `takeEffects` afterwards. */
+  /** Processes one input without waiting. Call `takeEffects` afterwards. Requests are left to a subclass. */
   step(input: BaseInput): void {
-    this.handleInput(input);
-    this.#deliverToSelf();
-  }
-
-  /** Passes an input to its method. Requests are left to a subclass. */
-  protected handleInput(input: BaseInput): void {
     if (input.kind === "start") this.start();
     if (input.kind === "timer") this.timerFired(input.name);
     if (input.kind === "message") this.receive(input.from, input.message);
+    this.deliverToSelf();
   }
 
-  /** Makes the proposal that `offerSoon` has scheduled, then returns all effects since the last call. */
+  /** Ends a batch of inputs: makes the proposal that they have scheduled, then returns all their effects. */
   takeEffects(): BaseEffect[] {
     while (this.#isOfferScheduled) {
       this.#isOfferScheduled = false;
       this.offer();
-      this.#deliverToSelf();
+      this.deliverToSelf();
     }
     return this.out.take();
   }
@@ -86,38 +81,36 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
   /** Handles a message from a peer or from this node. It ignores types that it does not know. */
   receive(from: string, given: Typed): void {
     const message = given as BaseMessage<V, S>;
-    if ("decidedId" in message && message.decidedId) this.#learnFromPeer(message.instanceNumber, message.decidedId);
-    this.dispatch(from, message);
-  }
-
-  /** Passes a message to the role or method that handles it. */
-  protected dispatch(from: string, given: Typed): void {
-    const message = given as BaseMessage<V, S>;
+    if ("decidedId" in message) this.learnFromPeer(from, message);
     if ("proposalId" in message && !this.isCurrent(from, message)) return;
     switch (message.type) {
       case "prepare":
       case "accept":
         return this.vote(from, message);
       case "promise":
-        if (this.voters.includes(from)) this.sendAccept(this.paxos.receivePromise(from, message));
+        if (this.voters.includes(from)) this.broadcastAcceptIfAny(this.paxos.receivePromise(from, message));
         return;
       case "nack":
         if (this.paxos.receiveNack(message)) this.proposalRefused();
         return;
       case "accepted": {
         const chosen = this.voters.includes(from) ? this.paxos.receiveAccepted(from, message) : null;
-        if (chosen !== null) return this.decided(chosen);
+        if (chosen !== null) return this.learnFromRoles(chosen);
         // A quorum accepted a proposal whose value never arrived here, so fetch the result from a voter.
         if (this.paxos.learner.chosenId !== null) this.peerIsAhead(from);
         return;
       }
       case "sync":
-        if (message.instanceNumber < this.instanceNumber) this.peerIsBehind(from);
-        if (message.instanceNumber > this.instanceNumber) this.peerIsAhead(from);
-        return;
+        return this.comparePositions(from, message.instanceNumber);
       case "snapshot":
         return this.catchUp(from, message);
     }
+  }
+
+  /** Tells the strategies if a peer at this instance is behind or ahead. */
+  comparePositions(name: string, instanceNumber: number): void {
+    if (instanceNumber < this.instanceNumber) this.peerIsBehind(name);
+    if (instanceNumber > this.instanceNumber) this.peerIsAhead(name);
   }
 
   /** Returns whether the message is about the current instance. The roles only work on that one. */
@@ -146,12 +139,12 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
   offer(): void {
     if (this.paxos.proposer.accept !== null) return;
     const entry = this.nextEntry();
-    this.sendAccept(this.paxos.proposeValue(entry));
+    this.broadcastAcceptIfAny(this.paxos.proposeValue(entry));
     if (entry !== null) this.decisionWanted();
   }
 
   /** Broadcasts the accept, if the proposer has made one. */
-  protected sendAccept(message: AcceptMessage<V> | null): void {
+  protected broadcastAcceptIfAny(message: AcceptMessage<V> | null): void {
     if (message === null) return;
     this.acceptLeaves(message);
     // The ID was saved before the prepare left, and stands for only one value. So the others may accept while this node saves.
@@ -180,30 +173,31 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
 
   // Learning.
 
-  /** A peer reports that `proposalId` was chosen in the instance before `next`. If this node accepted it, it knows the value. */
-  #learnFromPeer(next: number, proposalId: ProposalId): void {
-    const { instanceNumber, paxos: { acceptor } } = this;
-    if (next !== instanceNumber + 1 || !sameProposalId(proposalId, acceptor.acceptedId)) return;
-    const chosen = this.paxos.receiveDecision(proposalId);
-    if (chosen !== null) this.decided(chosen);
+  /** A peer may report which proposal decided the instance before its own. If this node accepted that one, it knows the entry. */
+  protected learnFromPeer(_from: string, { instanceNumber, decidedId }: BasePosition): void {
+    if (!decidedId || instanceNumber !== this.instanceNumber + 1) return;
+    const chosen = sameProposalId(decidedId, this.paxos.acceptor.acceptedId)
+      ? this.paxos.receiveDecision(decidedId)
+      : null;
+    if (chosen !== null) this.learnFromRoles(chosen);
   }
 
   /** Called when the roles have found the decision of the current instance. */
-  protected decided({ value }: Chosen<V>): void {
+  protected learnFromRoles({ value }: Chosen<V>): void {
     this.learn(value);
   }
 
   /** Applies the decision of the current instance, and moves on. */
   learn(entry: V): void {
     const { instanceNumber } = this;
-    const { results, next } = this.applyEntry(entry);
+    const { results, next } = this.applyChosenEntry(entry);
     // If this node has just voted, the quorum may include its unsaved vote.
     this.out.put({ kind: "chosen", instanceNumber, entry, results, ...(!this.out.hasVoted && { beforeSave: true }) });
     this.advance(next);
   }
 
-  /** Applies a chosen entry. Returns its results, and the instance that follows. */
-  protected applyEntry(entry: V): { results: unknown; next: number } {
+  /** Applies a chosen entry. Returns its results, and the instance that follows: a subclass may skip numbers. */
+  protected applyChosenEntry(entry: V): { results: unknown; next: number } {
     return { results: this.state.apply(entry, this.instanceNumber), next: this.instanceNumber + 1 };
   }
 
@@ -255,7 +249,8 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
     this.out.send(to, { type: "snapshot", instanceNumber: this.instanceNumber, snapshot: this.state.save() });
   }
 
-  #deliverToSelf(): void {
+  /** Handles the messages that this node has sent to itself. */
+  protected deliverToSelf(): void {
     for (let message = this.out.takeOwn(); message !== undefined; message = this.out.takeOwn()) {
       this.receive(this.name, message);
     }

@@ -96,6 +96,7 @@ export class BaseEffectLoop<State extends DurableState> {
       case "set_timer":
         return this.#setTimer(effect.name, effect.delayMs);
       case "cancel_timer":
+        // There is nothing to do if the timer is neither set nor waiting in the inbox.
         if (this.#inbox.length === 0 && !this.#timers.get(effect.name)) return;
         this.#forgetTimer(effect.name);
         return this.outside.cancelTimer(effect.name);
@@ -115,7 +116,7 @@ export class BaseEffectLoop<State extends DurableState> {
     });
   }
 
-  /** If the saved step has reset or cancelled a timer, its expiry during the save no longer counts. */
+  /** A timer may expire during a save, after the node has reset or cancelled it. That input no longer counts. */
   #forgetTimer(name: string): void {
     this.#timers.set(name, null);
     if (this.#inbox.length > 0) {

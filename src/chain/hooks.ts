@@ -18,7 +18,10 @@ export class BaseHooks<V> {
   /** Called when an acceptor rejects this node's proposal because it has promised a higher ID. */
   proposalRefused(): void {}
 
-  /** Called after replying to a peer's prepare or accept. `isNew` is true if its ID exceeded the previous promise. */
+  /**
+   * Called after replying to a peer's prepare or accept, which shows that the peer drives the instance towards a decision. `isNew` is
+   * false if its ID was no higher than the previous promise, as in a retransmission.
+   */
   peerDrives(_isNew: boolean): void {}
 
   /** Called when a peer is at a later instance. */

@@ -1,15 +1,16 @@
 // The messages between the nodes of a chain: a sequence of Paxos instances, numbered from 0.
+// Each instance chooses one entry, and all nodes apply the entries in order to a replicated state.
 import type { PaxosMessage } from "../paxos/messages.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 
-/** Any message. A subclass of the chain may add its own types. */
+/** Any message. A program may add its own types to those below. */
 export interface Typed<Type extends string = string> {
   /** The type of the message. */
   readonly type: Type;
 }
 
 /** The sender's position in the chain. */
-export interface BasePlace {
+export interface BasePosition {
   /** Its current instance. */
   readonly instanceNumber: number;
   /** The proposal that decided the previous instance, if the sender knows it. */
@@ -17,10 +18,10 @@ export interface BasePlace {
 }
 
 /** A message of Paxos, together with its instance. */
-export type InstanceMessage<V> = PaxosMessage<V> & BasePlace;
+export type InstanceMessage<V> = PaxosMessage<V> & BasePosition;
 
 /** Brings a node up to date. The snapshot is the replicated state after all instances before `instanceNumber`. */
 export type BaseSnapshotMessage<S> = Typed<"snapshot"> & { readonly instanceNumber: number; readonly snapshot: S };
 
 /** The messages that a chain handles. `sync` only tells the sender's position. */
-export type BaseMessage<V, S> = InstanceMessage<V> | (Typed<"sync"> & BasePlace) | BaseSnapshotMessage<S>;
+export type BaseMessage<V, S> = InstanceMessage<V> | (Typed<"sync"> & BasePosition) | BaseSnapshotMessage<S>;

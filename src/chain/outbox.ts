@@ -3,7 +3,7 @@ import type { BaseEffect } from "./ports.ts";
 
 /** Collects the effects of a node until its host takes them. */
 export class BaseOutbox {
-  /** Whether the node has voted since `take` was last called, so that its vote may be unsaved. */
+  /** Whether the acceptor has answered since `take` was last called, so that its promise or vote may be unsaved. */
   hasVoted = false;
   #effects: BaseEffect[] = [];
   #toSelf: Typed[] = [];
@@ -11,7 +11,7 @@ export class BaseOutbox {
   /** `name` is the name of the node. */
   constructor(readonly name: string) {}
 
-  /** Sends a message. A message to the node itself is delivered within the same step. */
+  /** Sends a message. A message to the node itself is delivered before the next input. */
   send(to: string, message: Typed | (Typed & Record<string, unknown>), beforeSave = false): void {
     if (to === this.name) this.#toSelf.push(message);
     else this.put(beforeSave ? { kind: "send", to, message, beforeSave } : { kind: "send", to, message });

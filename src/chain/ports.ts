@@ -1,4 +1,5 @@
 // A node has no sockets, files or timers. Its host gives it inputs, and performs the effects that it returns.
+// Names that begin with `Base` have a larger counterpart in the full server, which you do not need here.
 import type { AcceptorState } from "../paxos/acceptor.ts";
 import type { Typed } from "./messages.ts";
 
@@ -22,7 +23,7 @@ export interface BaseSettings {
   readonly backoffMinMs: number;
   /** The maximum backoff window. */
   readonly backoffMaxMs: number;
-  /** How long after an accept another node takes over the instance. */
+  /** How long after an accept an undecided instance is left to its proposer. */
   readonly takeoverMs: number;
 }
 
@@ -36,7 +37,7 @@ export type BaseInput =
   | { readonly kind: "timer"; readonly name: string }
   | { readonly kind: "request"; readonly from: string; readonly request: unknown };
 
-/** An action for the host, or an event for it to report. It waits until the state is saved, unless it has `beforeSave`. */
+/** An action for the host, or an event for it to report. `beforeSave` marks one that reveals nothing unsaved. */
 export type BaseEffect = { readonly kind: string; readonly beforeSave?: boolean };
 
 /** The effects that the host acts on. All others are events. */

@@ -1,7 +1,7 @@
 import { BaseHooks } from "./hooks.ts";
 import type { BaseEnv, BaseSettings } from "./ports.ts";
 
-/** What a chain and its strategies ask about the cluster. From `peers` on, the default answers suit a fixed group of nodes on a fast network. */
+/** What a chain and its strategies ask about the cluster. For fixed nodes on a fast network, override only `voters` and `nextEntry`. */
 export class Questions<V> extends BaseHooks<V> {
   /** The name of this node. */
   readonly name: string = this.options.name;
@@ -30,17 +30,17 @@ export class Questions<V> extends BaseHooks<V> {
     return Math.floor(this.voters.length / 2) + 1;
   }
 
-  /** Plain data that changes whenever a voter is added, removed or replaced. */
+  /** Plain data that changes whenever a voter is added or removed, or another host takes its name. */
   get voterIdentities(): unknown {
     return this.voters;
   }
 
-  /** Returns whether this node may vote for proposals of the named node, which may be itself. */
+  /** Returns whether this node may vote for proposals of the named node, which may be itself. One that has lost its disk may not. */
   mayVoteFor(_name: string): boolean {
     return true;
   }
 
-  /** Whether the current proposal uses promises from an earlier instance. */
+  /** Whether the current proposal has skipped phase 1, because promises from an earlier instance still hold. */
   get promisedEarlier(): boolean {
     return false;
   }
@@ -60,6 +60,11 @@ export class Questions<V> extends BaseHooks<V> {
     return this.settings.retransmitMinMs;
   }
 
+  /** Returns how long to wait before the next retransmission, given the previous wait. */
+  nextResendMs(previousMs: number): number {
+    return Math.min(2 * previousMs, this.settings.retransmitMaxMs);
+  }
+
   /** Notes that these peers owe a reply. An override can derive `reachesQuorum` from this. */
   expectReplies(_names: readonly string[]): void {}
 
@@ -71,7 +76,10 @@ export class Questions<V> extends BaseHooks<V> {
     return this.peers[Math.floor(this.env.random() * this.peers.length)];
   }
 
-  /** Whether this node knows everything that a snapshot tells. If not, it asks for one even if it is not behind, and sends none. */
+  /**
+   * A subclass may add facts to its snapshot messages that a restart forgets. While it lacks them it answers `false`, sends no snapshots,
+   * and asks for one although it is not behind.
+   */
   get isFullyInformed(): boolean {
     return true;
   }

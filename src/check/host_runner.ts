@@ -105,9 +105,9 @@ export class HostRunner {
     this.#host.start();
   }
 
-  #wipe(memory: string): void {
+  #wipe(storageId: string): void {
     this.#host.wipe();
-    this.#host.disk.durable = encodeState(emptyState(this.#options.founders, memory), this.#host.owner);
+    this.#host.disk.durable = encodeState(emptyState(this.#options.founders, storageId), this.#host.owner);
     this.#host.start();
   }
 

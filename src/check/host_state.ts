@@ -28,10 +28,10 @@ export interface HostState {
 }
 
 /** Returns the state of a node with an empty disk. */
-export function emptyState(founders: ReadonlyMap<string, string>, memory: string): NodeState {
+export function emptyState(founders: ReadonlyMap<string, string>, storageId: string): NodeState {
   const snapshot = new ChainState(new Members(founders)).save();
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
-  return { memory, wasMember: false, instanceNumber: 0, snapshot, acceptor, leaseWindowMs: 0 };
+  return { memory: storageId, wasMember: false, instanceNumber: 0, snapshot, acceptor, leaseWindowMs: 0 };
 }
 
 export function stateOf(node: ReplicatedValue, disk: string, nowMs: number): HostState {

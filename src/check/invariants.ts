@@ -49,7 +49,7 @@ export function checkValidity({ instanceNumber, entry }: Ballot, { numbers }: Bo
   const { lease, updates }: Entry = JSON.parse(entry);
   const wasProposed = updates === undefined
     ? lease !== undefined && lease.node in numbers
-    : updates.every(({ value, session: [, memory] }) => value === valueOf(memory, instanceNumber));
+    : updates.every(({ value, session: [, storageId] }) => value === valueOf(storageId, instanceNumber));
   if (wasProposed) return null;
   return {
     kind: "validity",

@@ -27,9 +27,9 @@ class GeneratedUpdates extends PendingUpdates {
   }
 
   override nextEntry(members: Members): Entry {
-    const { node: { instanceNumber, voter: { storageId: memory } }, plan: { removes: name } } = this;
+    const { node: { instanceNumber, voter: { storageId } }, plan: { removes: name } } = this;
     if (name !== undefined) this.addChange({ kind: "remove", name, instead: members.seatOf(name) });
-    const update = { value: valueOf(memory, instanceNumber), session: [0, memory, instanceNumber] } as const;
+    const update = { value: valueOf(storageId, instanceNumber), session: [0, storageId, instanceNumber] } as const;
     return { ...super.nextEntry(members), updates: [update] };
   }
 }

@@ -12,8 +12,8 @@ function ownerOf(entry: string): string {
 }
 
 /** Returns whether the node's member list contains this storage ID. */
-function listsStorageId({ snapshot }: Facts, memory: string): boolean {
-  return JSON.parse(snapshot).members.members.some((member: Member) => member.memory === memory);
+function listsStorageId({ snapshot }: Facts, storageId: string): boolean {
+  return JSON.parse(snapshot).members.members.some((member: Member) => member.memory === storageId);
 }
 
 const chosen: Sometimes = {

@@ -66,22 +66,22 @@ class ScheduleRecorder {
     return this.#events;
   }
 
-  #wipe(node: string, memory: string): void {
+  #wipe(node: string, storageId: string): void {
     this.#record({ kind: "wipe", node });
     this.#record({ kind: "restart", node });
-    this.#mapStorageId(node, memory);
+    this.#mapStorageId(node, storageId);
   }
 
   /** Maps the model's deterministic storage ID to the random one that the simulator generated. */
-  #mapStorageId(node: string, memory: string): void {
-    this.#storageIds.set(memory, this.#run.world.hosts.get(node)!.node!.voter.storageId);
+  #mapStorageId(node: string, storageId: string): void {
+    this.#storageIds.set(storageId, this.#run.world.hosts.get(node)!.node!.voter.storageId);
   }
 
   /** Rewrites a datagram to use the simulator's storage IDs. */
   #translate({ from, to, text: written, message }: Envelope): Letter {
     let text = written;
-    for (const [memory, simulatedId] of this.#storageIds) {
-      text = text.replaceAll(new RegExp(`"${memory}(?=["@])`, "g"), `"${simulatedId}`);
+    for (const [storageId, simulatedId] of this.#storageIds) {
+      text = text.replaceAll(new RegExp(`"${storageId}(?=["@])`, "g"), `"${simulatedId}`);
     }
     const sent = this.#run.world.inFlight.values().find((one) => one.to === to && one.text === text);
     return { from, to, type: sent?.type ?? message.type, text, sentBy: 0 };

@@ -1,20 +1,22 @@
 import type { Chosen, PaxosInstance } from "../paxos/instance.ts";
-import type { AcceptMessage, PaxosMessage } from "../paxos/messages.ts";
+import type { AcceptMessage } from "../paxos/messages.ts";
 import type { Entry } from "../state/entry.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { Components } from "./deprecated.ts";
-import { deliver, reasonToDrop, route, serve } from "./inbound.ts";
+import { reasonToDrop, route, serve } from "./inbound.ts";
 import { instanceAfter } from "./instance_skip.ts";
 import * as lifecycle from "./lifecycle.ts";
-import type { ChainMessage, PeerMessage, SnapshotMessage } from "./messages.ts";
+import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "./messages.ts";
 import type { NodeState } from "./node_state.ts";
-import type { Effect, Input } from "./ports.ts";
+import type { Input } from "./ports.ts";
+import { isPrematureSnapshot } from "./versions/protocol_v1.ts";
+import type { Typed } from "../chain/messages.ts";
 
 /** The chain of a server. It answers the questions of `BaseChain` from its parts, and tells them what happens. It is still passive. */
 export class Chain extends Components {
   /** The roles of the current instance. The first is created here, because an override of `createInstance` may use the parts. */
   override paxos: PaxosInstance<Entry> = this.createInstance();
-  /** The results of the latest entry, on their way from `applyEntry` to the clients. */
+  /** The results of the latest entry, on their way from `applyChosenEntry` to the clients. */
   #results: readonly UpdateResult[] = [];
 
   // Answers.
@@ -66,6 +68,11 @@ export class Chain extends Components {
     return this.heartbeats.roundTrips.resendMs;
   }
 
+  /** Backs off, but never to less than `resendMs`. */
+  override nextResendMs(previousMs: number): number {
+    return this.heartbeats.roundTrips.nextPauseMs(previousMs);
+  }
+
   /** Counts a request to each of these peers. */
   override expectReplies(names: readonly string[]): void {
     this.quorumCheck.asked(names);
@@ -91,23 +98,22 @@ export class Chain extends Components {
   /** Processes one input without waiting. Call `takeEffects` afterwards. */
   override step(input: Input): void {
     this.adoptReplacedParts();
-    super.step(input);
-  }
-
-  /** Screens what comes from the network. */
-  protected override handleInput(input: Input): void {
     if (input.kind === "request") serve(this, input.from, input.request);
-    else if (input.kind === "message") deliver(this, input.from, input.message);
-    else super.handleInput(input);
-  }
-
-  /** Batches the pending updates into one proposal, then returns all effects since the last call. */
-  override takeEffects(): Effect[] {
-    return super.takeEffects() as Effect[];
+    if (input.kind !== "message") return super.step(input);
+    const { from, message } = input;
+    // No part or strategy sees a message from the network earlier.
+    if (this.identity.admits(from, message)) {
+      this.clients.heard(from);
+      this.rollbackDetector.heard(from);
+      if (!isPrematureSnapshot(message)) this.receive(from, message);
+      this.quorumCheck.heard(from, message);
+    }
+    this.deliverToSelf();
   }
 
   /** Called once at startup, after `restore`. */
   override start(): void {
+    this.adoptReplacedParts();
     lifecycle.startParts(this);
     super.start();
   }
@@ -121,18 +127,13 @@ export class Chain extends Components {
   /** Handles a message from a peer or from this node, unless it is for another version or cluster. */
   override receive(from: string, message: PeerMessage): void {
     const reason = reasonToDrop(this, from, message);
-    if (reason === null) super.receive(from, message);
-    else this.out.drop(`${message.type}: ${reason}`);
-  }
-
-  /** Passes a message to the parts, and to the base class if it is one of its own. */
-  protected override dispatch(from: string, message: PeerMessage): void {
-    if ("decidedId" in message && message.decidedId) {
-      this.rollbackDetector.heardDecision(from, message, message.decidedId);
+    if (reason !== null) return this.out.drop(`${message.type}: ${reason}`);
+    if ("proposalId" in message) {
+      if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
+      return super.receive(from, message);
     }
-    if (!("proposalId" in message)) return route(this, from, message, () => super.dispatch(from, message));
-    if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
-    super.dispatch(from, message);
+    if ("decidedId" in message) this.learnFromPeer(from, message);
+    route(this, from, message);
   }
 
   /** Returns whether the message is about the current instance. */
@@ -145,23 +146,24 @@ export class Chain extends Components {
   // Proposing and learning.
 
   /** Records the promises behind the accept. */
-  protected override sendAccept(message: AcceptMessage<Entry> | null): void {
+  protected override broadcastAcceptIfAny(message: AcceptMessage<Entry> | null): void {
     if (message !== null) this.decisions.proposed(message.proposalId);
-    super.sendAccept(message);
-  }
-
-  /** Adds the instance number to a message, and the previous decision to an instance's first one. */
-  override addressed(message: PaxosMessage<Entry>): ChainMessage {
-    return super.addressed(message);
+    super.broadcastAcceptIfAny(message);
   }
 
   /** Tells the peers the latest decision now, if a strategy has held it back. */
   announceDecision(): void {}
 
+  /** A reported decision also shows how far the peer has come. */
+  protected override learnFromPeer(from: string, message: Place & Typed): void {
+    super.learnFromPeer(from, message);
+    if (message.decidedId) this.rollbackDetector.heardDecision(from, message, message.decidedId);
+  }
+
   /** Records the votes behind the decision. */
-  protected override decided(chosen: Chosen<Entry>): void {
+  protected override learnFromRoles(chosen: Chosen<Entry>): void {
     this.decisions.record(chosen);
-    super.decided(chosen);
+    super.learnFromRoles(chosen);
   }
 
   /** Applies the decision of the current instance, moves on, and answers the clients. */
@@ -174,7 +176,7 @@ export class Chain extends Components {
   }
 
   /** An entry may skip instances. */
-  protected override applyEntry(entry: Entry): { results: unknown; next: number } {
+  protected override applyChosenEntry(entry: Entry): { results: unknown; next: number } {
     const { instanceNumber } = this;
     this.#results = this.state.apply(entry, instanceNumber);
     lifecycle.auditStateMachine(this, instanceNumber);

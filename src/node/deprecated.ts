@@ -1,16 +1,20 @@
 // What programs written for earlier releases expect of a node: the former names of its parts, a way from each part to all others, and that
-// a subclass can replace a part by overriding its field. Nothing else in `src` relies on any of this.
-import type { Bootstrap as BootstrapPart } from "./membership/bootstrap.ts";
-import type { ClusterTime as ClusterTimePart } from "./cluster_time.ts";
-import type { Heartbeats as HeartbeatsPart } from "./peers/heartbeats.ts";
-import type { MachineVersions as MachineVersionsPart } from "./versions/machine_versions.ts";
-import type { Polls as PollsPart } from "./peers/polls.ts";
-import type { QuorumCheck as QuorumCheckPart } from "./peers/quorum_check.ts";
-import type { RollbackDetector as RollbackDetectorPart } from "./membership/rollback_detector.ts";
-import type { StateChecksums as StateChecksumsPart } from "./peers/state_checksums.ts";
-import type { Upgrade as UpgradePart } from "./versions/upgrade.ts";
-import type { Voter as VoterPart } from "./membership/voter.ts";
-import { Parts } from "./parts.ts";
+// a subclass can replace a part by overriding its field.
+import { Bootstrap as BootstrapPart } from "./membership/bootstrap.ts";
+import { ClusterTime as ClusterTimePart } from "./cluster_time.ts";
+import { Heartbeats as HeartbeatsPart } from "./peers/heartbeats.ts";
+import { MachineVersions as MachineVersionsPart } from "./versions/machine_versions.ts";
+import { Polls as PollsPart } from "./peers/polls.ts";
+import { QuorumCheck as QuorumCheckPart } from "./peers/quorum_check.ts";
+import { RollbackDetector as RollbackDetectorPart } from "./membership/rollback_detector.ts";
+import { StateChecksums as StateChecksumsPart } from "./peers/state_checksums.ts";
+import { Upgrade as UpgradePart } from "./versions/upgrade.ts";
+import { Voter as VoterPart } from "./membership/voter.ts";
+import { type PartClasses, Parts } from "./parts.ts";
+import type { NodeView } from "./node_view.ts";
+import { Identity } from "./membership/identity.ts";
+import { CopyDetector } from "./membership/copy_detector.ts";
+import { MemberChanges } from "./membership/member_changes.ts";
 
 /** The former name of each renamed field. */
 const FORMER_NAMES: Readonly<Record<string, string>> = {
@@ -65,7 +69,12 @@ export abstract class Components extends Parts {
   readonly reach: QuorumCheck = (this as Components).quorumCheck;
 
   /** The parts as they were built, until `adoptReplacedParts` has run. */
-  #built: Fields | null = Object.fromEntries(WIRED_PARTS.map((name) => [name, this[name]]));
+  #built: readonly unknown[] | null = WIRED_PARTS.map((name) => this[name]);
+
+  /** @internal */
+  override partClasses(): PartClasses {
+    return RELEASED_CLASSES;
+  }
 
   /**
    * Connects the parts that a subclass has put in place of the built ones. No code of this class runs after the subclass's constructor, so
@@ -78,16 +87,15 @@ export abstract class Components extends Parts {
     if (built === null) return;
     this.#built = null;
     const node = this as unknown as Fields;
-    for (const [name, original] of Object.entries(built) as [string, Fields][]) {
+    for (const [index, name] of WIRED_PARTS.entries()) {
+      const original = built[index];
       const formerName = FORMER_NAMES[name] ?? name;
-      const replacement = (node[formerName] === original ? node[name] : node[formerName]) as Fields;
+      const replacement = node[formerName] === original ? node[name] : node[formerName];
       if (replacement === original) continue;
-      // Constructors used to take only the node, so the replacement may lack its collaborators.
-      for (const key of Object.keys(original)) replacement[key] ??= original[key];
       node[name] = node[formerName] = replacement;
       for (const part of WIRED_PARTS.map((name) => node[name] as Fields)) {
         for (const holder of [part, part.admission, part.retirement] as (Fields | undefined)[]) {
-          if (holder?.[name] === original) holder[name] = replacement;
+          if (holder !== undefined && holder[name] === original) holder[name] = replacement;
         }
       }
     }
@@ -96,9 +104,48 @@ export abstract class Components extends Parts {
 
 /** The fields whose parts have collaborators, or are collaborators. A part keeps each under the same name as the node. */
 const WIRED_PARTS = [
-  ...["heartbeats", "quorumCheck", "polls", "stateChecksums", "time", "syncSchedule", "upgrade", "machines"] as const,
-  ...["bootstrap", "identity", "copies", "rollbackDetector", "memberChanges", "voter"] as const,
+  "heartbeats",
+  "quorumCheck",
+  "polls",
+  "stateChecksums",
+  "time",
+  "syncSchedule",
+  "upgrade",
+  "machines",
+  "bootstrap",
+  "identity",
+  "copies",
+  "rollbackDetector",
+  "memberChanges",
+  "voter",
 ] as const;
+
+/** Lets a part be constructed from the node alone, as in earlier releases. It takes the collaborators of the part in the named field. */
+function fromNodeAlone<Class>(Part: Class, field: keyof Parts): Class {
+  return class extends (Part as new (...given: unknown[]) => Fields) {
+    constructor(node: Parts, ...collaborators: unknown[]) {
+      super(node, ...collaborators);
+      if (collaborators.length > 0) return;
+      for (const [key, value] of Object.entries(node[field]!)) this[key] ??= value;
+    }
+  } as Class;
+}
+
+const RELEASED_CLASSES: PartClasses = {
+  Heartbeats: fromNodeAlone(HeartbeatsPart, "heartbeats"),
+  QuorumCheck: fromNodeAlone(QuorumCheckPart, "quorumCheck"),
+  Polls: fromNodeAlone(PollsPart, "polls"),
+  StateChecksums: fromNodeAlone(StateChecksumsPart, "stateChecksums"),
+  ClusterTime: fromNodeAlone(ClusterTimePart, "time"),
+  Upgrade: fromNodeAlone(UpgradePart, "upgrade"),
+  MachineVersions: fromNodeAlone(MachineVersionsPart, "machines"),
+  Bootstrap: fromNodeAlone(BootstrapPart, "bootstrap"),
+  Identity: fromNodeAlone(Identity, "identity"),
+  CopyDetector: fromNodeAlone(CopyDetector, "copies"),
+  RollbackDetector: fromNodeAlone(RollbackDetectorPart, "rollbackDetector"),
+  MemberChanges: fromNodeAlone(MemberChanges, "memberChanges"),
+  Voter: fromNodeAlone(VoterPart, "voter"),
+};
 
 // The public types of the parts. Their `node` is the whole node, as it always was at run time.
 
@@ -106,58 +153,78 @@ const WIRED_PARTS = [
 export declare class Bootstrap extends BootstrapPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
+  /** Takes the collaborators of the part that it replaces. */
+  constructor(node: NodeView);
 }
 
 /** Adds the cluster timestamp to proposed entries. */
 export declare class ClusterTime extends ClusterTimePart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
+  /** Takes the collaborators of the part that it replaces. */
+  constructor(node: NodeView);
 }
 
 /** Exchanges each node's versions and configuration. */
 export declare class Heartbeats extends HeartbeatsPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
+  /** Takes the collaborators of the part that it replaces. */
+  constructor(node: NodeView);
 }
 
 /** Upgrades the state machine once every member supports the next version. */
 export declare class MachineVersions extends MachineVersionsPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
+  /** Takes the collaborators of the part that it replaces. */
+  constructor(node: NodeView);
 }
 
 /** Asks all members for their position. */
 export declare class Polls extends PollsPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
+  /** Takes the collaborators of the part that it replaces. */
+  constructor(node: NodeView);
 }
 
 /** Tracks whether a majority is reachable. */
 export declare class QuorumCheck extends QuorumCheckPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
+  /** Takes the collaborators of the part that it replaces. */
+  constructor(node: NodeView);
 }
 
 /** Detects a restart from an outdated copy of the state file. */
 export declare class RollbackDetector extends RollbackDetectorPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
+  /** Takes the collaborators of the part that it replaces. */
+  constructor(node: NodeView);
 }
 
 /** Detects diverged replicas. */
 export declare class StateChecksums extends StateChecksumsPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
+  /** Takes the collaborators of the part that it replaces. */
+  constructor(node: NodeView);
 }
 
 /** Upgrades the protocol version once every member supports the next one. */
 export declare class Upgrade extends UpgradePart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
+  /** Takes the collaborators of the part that it replaces. */
+  constructor(node: NodeView);
 }
 
 /** Decides whether this node may vote, and requests admission if it may not. */
 export declare class Voter extends VoterPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
+  /** Takes the collaborators of the part that it replaces. */
+  constructor(node: NodeView);
 }

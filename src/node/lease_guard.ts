@@ -11,7 +11,7 @@ export class LeaseGuard {
   constructor(readonly windowMs: number = 0) {}
 
   /** Starts the wait for a lease from before the restart. */
-  begin(_memory: string, nowMs: number, savedWindowMs: number): void {
+  begin(_storageId: string, nowMs: number, savedWindowMs: number): void {
     this.savedWindowMs = savedWindowMs;
     this.#beganAtMs = nowMs;
   }

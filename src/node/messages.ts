@@ -4,10 +4,10 @@ import type { PaxosMessage } from "../paxos/messages.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { Snapshot } from "../state/chain_state.ts";
 import type { Entry, Holder, Update } from "../state/entry.ts";
-import type { BasePlace, Typed } from "../chain/messages.ts";
+import type { BasePosition, Typed } from "../chain/messages.ts";
 
 /** The sender's position in the chain. */
-export interface Place extends BasePlace {
+export interface Place extends BasePosition {
   /** In a leadership transfer: the receiver's ticket, which proves that the proposal was made after the ticket was issued. */
   readonly ticket?: number;
 }

@@ -16,7 +16,7 @@ import { MemberChanges } from "./membership/member_changes.ts";
 import { Retirement } from "./membership/retirement.ts";
 import { RollbackDetector } from "./membership/rollback_detector.ts";
 import { Voter } from "./membership/voter.ts";
-import type { LeaseView } from "./messages.ts";
+import type { ChainMessage, LeaseView, PeerMessage } from "./messages.ts";
 import { Outbox } from "./outbox.ts";
 import { Heartbeats } from "./peers/heartbeats.ts";
 import { Polls } from "./peers/polls.ts";
@@ -24,22 +24,26 @@ import { QuorumCheck } from "./peers/quorum_check.ts";
 import { StateChecksums } from "./peers/state_checksums.ts";
 import { SyncSchedule } from "./peers/sync_schedule.ts";
 import { PendingUpdates } from "./pending_updates.ts";
-import type { Env, NodeOptions, Settings } from "./ports.ts";
+import type { Effect, Env, NodeOptions, Settings } from "./ports.ts";
 import type { StatusResult } from "./requests.ts";
 import { NO_SERVICE, type Service } from "./service.ts";
 import { randomId, type StorageIdentity } from "./storage_id.ts";
 import { MachineVersions } from "./versions/machine_versions.ts";
 import { Upgrade } from "./versions/upgrade.ts";
 import { PaxosInstance } from "../paxos/instance.ts";
+import type { PaxosMessage } from "../paxos/messages.ts";
 
 /**
- * The classes that planted bugs and the model checker replace.
+ * Replacements for the classes of parts, as in planted bugs and the model checker.
  *
  * @internal
  */
 export interface PartClasses {
   readonly Heartbeats?: typeof Heartbeats;
   readonly QuorumCheck?: typeof QuorumCheck;
+  readonly Polls?: typeof Polls;
+  readonly StateChecksums?: typeof StateChecksums;
+  readonly ClusterTime?: typeof ClusterTime;
   readonly Upgrade?: typeof Upgrade;
   readonly MachineVersions?: typeof MachineVersions;
   readonly Bootstrap?: typeof Bootstrap;
@@ -50,9 +54,21 @@ export interface PartClasses {
   readonly Voter?: typeof Voter;
 }
 
+/** Gives inherited methods the types of a server's messages and effects. */
+export interface Parts {
+  /** Handles a message from a peer or from this node. */
+  receive(from: string, message: PeerMessage): void;
+  /** Runs the acceptor on a prepare or an accept, and sends its reply. */
+  vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void;
+  /** Adds the instance number to a message, and the previous decision to an instance's first one. */
+  addressed(message: PaxosMessage<Entry>): ChainMessage;
+  /** Batches the pending updates into one proposal, then returns all effects since the last call. */
+  takeEffects(): Effect[];
+}
+
 /**
  * Builds the parts that a server adds to the chain. Each gets the node as a `Context`, and the parts that it uses. The compiler rejects a
- * field that uses a later one, so they form no cycle.
+ * field that uses a later one, so no part holds a later one. Calls in the other direction pass through this class.
  */
 export abstract class Parts extends BaseChain<Entry, Snapshot> {
   /** The node's options. */
@@ -75,7 +91,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   readonly #own: StorageIdentity = {
     storageId: randomId(this.#node.env),
     wasMember: false,
-    hasLeftBootstrap: false,
+    hasLeftFounding: false,
     address: this.#node.options.address ?? this.#node.options.founders.get(this.name) ?? "",
   };
 
@@ -109,11 +125,14 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   /** Tracks whether a majority is reachable. */
   readonly quorumCheck: QuorumCheck = new (this.#classes.QuorumCheck ?? QuorumCheck)(this.#node, this.heartbeats);
   /** Asks peers for their position. */
-  readonly polls: Polls = new Polls(this.#node, this.#own, this.heartbeats, this.quorumCheck);
+  readonly polls: Polls = new (this.#classes.Polls ?? Polls)(this.#node, this.#own, this.heartbeats, this.quorumCheck);
   /** Detects diverged replicas. */
-  readonly stateChecksums: StateChecksums = new StateChecksums(this.#node, this.heartbeats);
+  readonly stateChecksums: StateChecksums = new (this.#classes.StateChecksums ?? StateChecksums)(
+    this.#node,
+    this.heartbeats,
+  );
   /** Adds the cluster timestamp to proposed entries. */
-  readonly time: ClusterTime = new ClusterTime(this.#node, this.heartbeats);
+  readonly time: ClusterTime = new (this.#classes.ClusterTime ?? ClusterTime)(this.#node, this.heartbeats);
   /**
    * Picks the peer for each periodic sync request.
    *

@@ -16,7 +16,7 @@ export interface StorageIdentity {
   /** Whether this storage ID was ever a member. If so it never requests a seat again, which could evict its replacement. */
   wasMember: boolean;
   /** Whether this node abandoned the bootstrap of another cluster, where an earlier storage ID may hold a seat. */
-  hasLeftBootstrap: boolean;
+  hasLeftFounding: boolean;
   /** The configured address of this node. */
   readonly address: string;
 }

@@ -1,4 +1,4 @@
-// The messages of one instance of Paxos. The layers above add the instance, the sender and the network.
+// The messages of one instance of Paxos, which chooses one value. They name neither the instance nor their sender.
 import type { ProposalId } from "./proposal_id.ts";
 
 /** The fields common to all Paxos messages. */
@@ -20,9 +20,9 @@ export interface PromiseMessage<V = string> extends ProposalMessage<"promise"> {
   readonly acceptedValue: V | null;
 }
 
-/** Refuses a prepare or an accept, because a higher ID was promised. */
+/** Refuses a prepare or an accept, because a higher ID was promised, or the same ID came with another value. */
 export interface NackMessage extends ProposalMessage<"nack"> {
-  /** The higher ID that the acceptor has promised. */
+  /** The ID that the acceptor has promised. */
   readonly promisedId: ProposalId | null;
 }
 
@@ -32,7 +32,7 @@ export interface AcceptMessage<V = string> extends ProposalMessage<"accept"> {
   readonly value: V;
 }
 
-/** Phase 2b: tells every learner that this acceptor has accepted. It contains no value, because the accept already did. */
+/** Phase 2b: tells every learner that this acceptor has accepted. This is its vote. The accept already carried the value. */
 export type AcceptedMessage = ProposalMessage<"accepted">;
 
 /** Any message between the roles of one instance. */

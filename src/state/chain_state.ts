@@ -117,8 +117,7 @@ export class ChainState {
     for (const change of members) this.members.apply(change, instanceNumber);
     // Proposers estimate the time independently, and cluster time must not go backwards.
     this.now = Math.max(now, this.now);
-    // This leads to `applyUpdates`, unless a subclass of the sessions intercepts it.
-    const results = this.sessions.apply(updates, instanceNumber, before);
+    const results = this.applyUpdates(updates, instanceNumber, before);
     // Expiry comes last, so that a renewal in the same entry defeats it.
     if (expired !== undefined && this.store !== null) applyExpiry(this.store, expired, instanceNumber);
     this.#setVersion(Math.max(version, this.#version));

@@ -5,6 +5,7 @@ import type { Rules } from "./rules.ts";
 import type { SessionsState, UpdateResult } from "./session_records.ts";
 import type { MachineIdentity, RunningMachine, StateMachine } from "./state_machine.ts";
 import type { Changes, Store } from "./store.ts";
+import { revisionAt } from "./steps.ts";
 
 /**
  * The `ChainState` that holds the sessions.
@@ -28,17 +29,41 @@ export interface SessionOwner extends
  * @internal
  */
 export class DeprecatedSessionMembers {
-  protected state: SessionOwner;
+  #state: SessionOwner;
+  /** The methods of the state itself, without the redirection that `attachTo` sets up. */
+  #direct: Pick<SessionOwner, "applyUpdates" | "read" | "saveContent" | "restoreContent">;
 
   /** Earlier releases passed the state machine. It waits here until the sessions are given to a `ChainState`. */
   constructor(state: SessionOwner | StateMachine) {
-    this.state = "saveContent" in state ? state : { machine: state } as SessionOwner;
+    this.#direct = this.#state = "saveContent" in state ? state : { machine: state } as SessionOwner;
   }
 
-  /** Completes `new ChainState(members, sessions)`, the form of earlier releases. */
+  protected get state(): SessionOwner {
+    return this.#state;
+  }
+
+  /** Completes `new ChainState(members, sessions)`, the form of earlier releases. The state then calls the overrides of a subclass. */
   attachTo(state: SessionOwner): this {
-    this.state = state;
+    this.#state = state;
+    this.#direct = {
+      applyUpdates: state.applyUpdates.bind(state),
+      read: state.read.bind(state),
+      saveContent: state.saveContent.bind(state),
+      restoreContent: state.restoreContent.bind(state),
+    };
+    Object.assign(state, {
+      applyUpdates: this.apply.bind(this),
+      read: this.read.bind(this),
+      saveContent: this.save.bind(this),
+      restoreContent: this.restore.bind(this),
+      revisionAt: this.revisionAt.bind(this),
+    });
     return this;
+  }
+
+  /** @deprecated Override it in `ChainState`. */
+  protected revisionAt(instanceNumber: number, position: number): number {
+    return revisionAt(instanceNumber, position);
   }
 
   /** @deprecated Use `state.rules`. */
@@ -110,12 +135,12 @@ export class DeprecatedSessionMembers {
 
   /** @deprecated Use `state.read`. */
   read(key: string, instanceNumber = 0): string | null {
-    return this.state.read(key, instanceNumber);
+    return this.#direct.read(key, instanceNumber);
   }
 
   /** @deprecated Use `state.apply`. */
   apply(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[] {
-    return this.state.applyUpdates(updates, instanceNumber, before);
+    return this.#direct.applyUpdates(updates, instanceNumber, before);
   }
 
   /** @deprecated Use `state.apply`, with `machineVersion` in the entry. */
@@ -130,11 +155,11 @@ export class DeprecatedSessionMembers {
 
   /** @deprecated Use `state.save`. */
   save(): SessionsState {
-    return this.state.saveContent();
+    return this.#direct.saveContent();
   }
 
   /** @deprecated Use `state.restore`. */
   restore(state: SessionsState, machineVersion?: number): void {
-    this.state.restoreContent(state, machineVersion);
+    this.#direct.restoreContent(state, machineVersion);
   }
 }

@@ -87,9 +87,9 @@ export class Members {
   }
 
   /** Returns whether this storage ID may vote for the node, according to the list. Any storage ID may take an open seat. */
-  isVoter(name: string, memory: string | null): boolean {
+  isVoter(name: string, storageId: string | null): boolean {
     const member = this.find(name);
-    return member !== undefined && memory !== null && (member.memory === null || member.memory === memory);
+    return member !== undefined && storageId !== null && (member.memory === null || member.memory === storageId);
   }
 
   /** Returns whether a majority of the members passes the test. */

@@ -35,13 +35,13 @@ export function recoveredState(survivor: Survivor, member: FirstMember): NodeSta
       `Cannot continue at instance ${instanceNumber}: the limit is ${MAX_SKIP_TO}. Check this host's clock and the instance to exceed.`,
     );
   }
-  const memory = randomId({ random });
-  const members = { members: [{ name, address, memory, since: instanceNumber - 1 }], removed: [] };
+  const storageId = randomId({ random });
+  const members = { members: [{ name, address, memory: storageId, since: instanceNumber - 1 }], removed: [] };
   const identity = rulesOf(snapshot.version ?? 1).hasClusterId && { clusterId: randomId({ random }) };
   // The survivor's last vote may have completed a write that a client saw succeed. Paxos finishes it in the new cluster.
   const { updates, now } = accepted ?? {};
   return {
-    ...{ memory, wasMember: true, leaseWindowMs: 0, instanceNumber },
+    ...{ memory: storageId, wasMember: true, leaseWindowMs: 0, instanceNumber },
     snapshot: { ...snapshot, members, ...identity },
     acceptor: acceptor === undefined || updates === undefined
       ? { promisedId: null, acceptedId: null, acceptedValue: null }

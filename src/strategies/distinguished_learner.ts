@@ -68,9 +68,8 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       }
     }
 
-    /** Expires the timer early, so that a subclass sees every announcement in one place. */
+    /** Expires the timer early. That reaches every strategy, so `super` is not called. */
     override announceDecision(): void {
-      super.announceDecision();
       this.timerFired(ANNOUNCE);
     }
 

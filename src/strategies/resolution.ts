@@ -128,7 +128,7 @@ export function Resolution<B extends Constructor<BaseChain>>(Base: B): B & Const
       else if (!leading) this.#sendAgain({ type: "prepare", proposalId }, answeredBy);
       // A quorum has promised, but there is nothing to propose.
       else this.#phase = "idle";
-      this.#retransmitMs = Math.max(Math.min(2 * this.#retransmitMs, this.settings.retransmitMaxMs), this.resendMs);
+      this.#retransmitMs = this.nextResendMs(this.#retransmitMs);
       if (this.#phase === "driving") this.#setRetransmitTimer();
     }
 

@@ -37,7 +37,7 @@ export class StableProposer<V> extends Proposer<V> {
     return super.prepare();
   }
 
-  /** Revoters an ID in use. A higher one ends the validity of the earlier promises. */
+  /** Remembers an ID in use. A higher one ends the validity of the earlier promises. */
   override observe(id: ProposalId | null): void {
     super.observe(id);
     if (compareProposalIds(id, this.proposalId) > 0) this.overtaken = true;

@@ -13,9 +13,9 @@ export function Synchronization<B extends Constructor<BaseChain>>(Base: B): B {
     #askedAtMs = new Map<string, number>();
     #snapshotSentAtMs = new Map<string, number>();
     /** The instance at which this node asked last. */
-    #askedAt = -1;
+    #askedInInstance = -1;
     /** A peer that was seen to be ahead again while requests were rate-limited. */
-    #ahead: { readonly name: string; readonly of: number } | null = null;
+    #ahead: { readonly name: string; readonly inInstance: number } | null = null;
 
     override start(): void {
       super.start();
@@ -36,21 +36,21 @@ export function Synchronization<B extends Constructor<BaseChain>>(Base: B): B {
     override peerIsAhead(name: string): void {
       super.peerIsAhead(name);
       this.#ask(name);
-      if (this.#askedAt === this.instanceNumber || this.#ahead?.of === this.instanceNumber) return;
+      if (this.#askedInInstance === this.instanceNumber || this.#ahead?.inInstance === this.instanceNumber) return;
       // Without a retry, this node could trail by one instance forever and never vote.
-      this.#ahead = { name, of: this.instanceNumber };
+      this.#ahead = { name, inInstance: this.instanceNumber };
       this.out.setTimer("catch up", SYNC_PAUSE_MS + 1);
     }
 
     override timerFired(name: string): void {
       super.timerFired(name);
-      if (name === "catch up" && this.#ahead?.of === this.instanceNumber) this.#ask(this.#ahead.name);
+      if (name === "catch up" && this.#ahead?.inInstance === this.instanceNumber) this.#ask(this.#ahead.name);
     }
 
-    /** Sends this node's position to the peer. Understating it fetches a snapshot from a peer at the same instance too. */
+    /** Sends this node's position to the peer. A node that is not fully informed claims to be behind, to get a snapshot anyway. */
     #ask(name: string): void {
       if (!this.#passesRateLimit(this.#askedAtMs, name)) return;
-      this.#askedAt = this.instanceNumber;
+      this.#askedInInstance = this.instanceNumber;
       const instanceNumber = this.isFullyInformed ? this.instanceNumber : Math.max(this.instanceNumber - 1, 0);
       this.out.send(name, { type: "sync", instanceNumber });
     }

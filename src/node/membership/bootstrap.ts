@@ -26,7 +26,7 @@ interface ForeignPeer {
 /** Evidence from a peer's member list that it belongs to this cluster. */
 interface Proof {
   /** The storage ID in the peer's latest heartbeat at that time. */
-  readonly memory: string | null;
+  readonly storageId: string | null;
   /** The storage ID sent with the member list. */
   readonly applicant: string | undefined;
   readonly isFounding: boolean;
@@ -69,7 +69,7 @@ export class Bootstrap {
    * node's proposals in their own cluster, or admit its new storage ID.
    */
   maySend(to: string, message: PeerMessage): boolean {
-    if (!this.own.hasLeftBootstrap || this.#hasId) return true;
+    if (!this.own.hasLeftFounding || this.#hasId) return true;
     const isUnasked = "proposalId" in message ? message.proposalId.node !== to : "decidedId" in message;
     const wantsFreeSeat = message.type === "join" && (message.instead === OPEN_SEAT || message.instead === NO_SEAT);
     if (!(isUnasked || wantsFreeSeat) || this.#hasProof(to)) return true;
@@ -87,8 +87,8 @@ export class Bootstrap {
   }
 
   /** A delayed `join` may date from the sender's bootstrap of another cluster. */
-  #isCurrentApplicant(name: string, memory: string): boolean {
-    return (this.#proofs.get(name)?.applicant ?? memory) === memory;
+  #isCurrentApplicant(name: string, storageId: string): boolean {
+    return (this.#proofs.get(name)?.applicant ?? storageId) === storageId;
   }
 
   /** On each sync message, requests the sender's member list unless it is known to be in this cluster. */
@@ -118,17 +118,17 @@ export class Bootstrap {
 
   #hasProof(name: string): boolean {
     const { state: { members } } = this.node;
-    const memory = this.heartbeats.last(name)?.memory ?? null;
+    const storageId = this.heartbeats.last(name)?.memory ?? null;
     const proof = this.#proofs.get(name);
     return proof !== undefined && proof.isFounding === members.isFounding &&
-      (proof.memory === null || proof.memory === memory);
+      (proof.storageId === null || proof.storageId === storageId);
   }
 
   /** Classifies the sender by the member list in its snapshot. Returns whether the snapshot may be applied. */
   hear(from: string, { snapshot: { members: theirs }, memory: applicant }: SnapshotHeader): boolean {
     if (this.#hasId) return true;
     const { options, state: { members } } = this.node;
-    const memory = this.heartbeats.last(from)?.memory ?? null;
+    const storageId = this.heartbeats.last(from)?.memory ?? null;
     const { isFounding } = members;
     const areFounding = areOpen(theirs);
     const names = namesOf(theirs);
@@ -155,7 +155,7 @@ export class Bootstrap {
       this.#proofs.clear();
       this.node.actOn("other cluster");
     }
-    setBounded(this.#proofs, from, isForeign ? null : { memory, applicant, isFounding: areFounding }, MAX_KNOWN);
+    setBounded(this.#proofs, from, isForeign ? null : { storageId, applicant, isFounding: areFounding }, MAX_KNOWN);
     return !isForeign || isFounding;
   }
 
@@ -205,9 +205,9 @@ export class Bootstrap {
   }
 
   #isSeated(name: string): boolean {
-    const memory = this.heartbeats.last(name)?.memory ?? null;
+    const storageId = this.heartbeats.last(name)?.memory ?? null;
     const seated = this.node.state.members.find(name)?.memory ?? null;
-    return seated !== null && (memory === null || memory === seated);
+    return seated !== null && (storageId === null || storageId === seated);
   }
 
   get #recentForeignPeers(): [string, ForeignPeer][] {

@@ -122,12 +122,13 @@ export class RollbackDetector {
   }
 
   /** Returns the heartbeat fields with this node's progress and the progress recorded for the recipient. */
-  tell(name: string, memory: string | undefined): Pick<Hello, "progress" | "recalls"> {
+  tell(name: string, storageId: string | undefined): Pick<Hello, "progress" | "recalls"> {
     if (!this.#isEnabled) return {};
     const known = this.#peers.get(name);
     return {
       ...(this.node.hasVote && { progress: this.#progress }),
-      ...(memory !== undefined && { recalls: { memory, progress: known?.memory === memory ? known.progress : null } }),
+      ...(storageId !== undefined &&
+        { recalls: { memory: storageId, progress: known?.memory === storageId ? known.progress : null } }),
     };
   }
 

@@ -73,10 +73,10 @@ export class Voter {
 
   /** Whether this node abandoned the bootstrap of another cluster. */
   get hasLeftFounding(): boolean {
-    return this.own.hasLeftBootstrap;
+    return this.own.hasLeftFounding;
   }
   set hasLeftFounding(hasLeft: boolean) {
-    this.own.hasLeftBootstrap = hasLeft;
+    this.own.hasLeftFounding = hasLeft;
   }
 
   /** Returns the voter's fields of the state file. */

@@ -130,11 +130,11 @@ export class Heartbeats {
   }
 
   /** Requests a heartbeat from an applicant. After a long partition, backoff could otherwise delay its admission by a minute. */
-  expect(name: string, memory: string): void {
+  expect(name: string, storageId: string): void {
     const { env, settings: { syncIntervalMs }, state: { version } } = this.node;
     const sent = this.#sent.get(name);
     // Under protocol version 1, a stranger may be a program that logs every heartbeat.
-    if ((sent === undefined && version === 1) || this.of(name)?.memory === memory) return;
+    if ((sent === undefined && version === 1) || this.of(name)?.memory === storageId) return;
     if (env.now() - (sent?.atMs ?? -Infinity) > REPEAT_INTERVALS * syncIntervalMs) this.ask(name);
   }
 

@@ -24,11 +24,11 @@ export class MachineVersions {
     this.#schedule = new UpgradeSchedule(node, () => this.#isDue);
   }
 
-  /** Returns whether the peer supports this state machine version. A `memory` of `null` matches any storage ID. */
-  knows(name: string, memory: string | null, version: number = this.#current): boolean {
+  /** Returns whether the peer supports this state machine version. A `storageId` of `null` matches any storage ID. */
+  knows(name: string, storageId: string | null, version: number = this.#current): boolean {
     const { state: { runner: { identity } } } = this.node;
     const hello = this.heartbeats.of(name);
-    if (hello === null || (memory !== null && memory !== hello.memory)) return version === identity.oldest;
+    if (hello === null || (storageId !== null && storageId !== hello.memory)) return version === identity.oldest;
     const theirs = hello.machine ?? USUAL_MACHINE;
     return !isOther(identity.name, theirs.name) && theirs.oldest <= version && version <= theirs.newest;
   }

@@ -32,10 +32,10 @@ export class Upgrade {
     return members.names.filter((name) => name !== self && !this.knows(name, members.find(name)!.memory, version));
   }
 
-  /** Returns whether the peer supports this protocol version. A `memory` of `null` matches any storage ID. */
-  knows(name: string, memory: string | null, version: number): boolean {
+  /** Returns whether the peer supports this protocol version. A `storageId` of `null` matches any storage ID. */
+  knows(name: string, storageId: string | null, version: number): boolean {
     const hello = this.heartbeats.of(name);
-    if (hello === null || (memory !== null && memory !== hello.memory)) return version === 1;
+    if (hello === null || (storageId !== null && storageId !== hello.memory)) return version === 1;
     // Only before version 3 do `Values` and a subclass without transactions apply updates alike.
     const isAlike = (hello.customValues ?? false) === this.node.state.hasCustomValues;
     return version <= (isAlike ? hello.version : Math.min(hello.version, 2));

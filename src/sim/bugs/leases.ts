@@ -49,8 +49,8 @@ class StartsWhenLearnedLease extends Lease {
 
 /** Forgets about leases when it restarts. */
 class NoRestartWaitLease extends Lease {
-  override begin(memory: string, nowMs: number, _savedWindowMs: number): void {
-    super.begin(memory, nowMs, 0);
+  override begin(storageId: string, nowMs: number, _savedWindowMs: number): void {
+    super.begin(storageId, nowMs, 0);
   }
 }
 
@@ -73,9 +73,9 @@ class UnknownAsNoneLease extends Lease {
 class MasterFromSnapshotLease extends Lease {
   #storageId = "";
 
-  override begin(memory: string, nowMs: number, savedWindowMs: number): void {
-    this.#storageId = memory;
-    super.begin(memory, nowMs, savedWindowMs);
+  override begin(storageId: string, nowMs: number, savedWindowMs: number): void {
+    this.#storageId = storageId;
+    super.begin(storageId, nowMs, savedWindowMs);
   }
 
   override hear(view: LeaseView, nowMs: number): void {

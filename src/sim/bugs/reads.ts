@@ -38,8 +38,8 @@ class AnyStorageIdReads extends Reads {
   }
 
   #trusted([name, position]: readonly [string, Position]): readonly [string, Position] {
-    const memory = this.node.state.members.find(name)?.memory ?? position.voter;
-    return [name, this.trusts(position) ? { ...position, voter: memory } : position];
+    const storageId = this.node.state.members.find(name)?.memory ?? position.voter;
+    return [name, this.trusts(position) ? { ...position, voter: storageId } : position];
   }
 
   protected trusts(_position: Position): boolean {

@@ -15,8 +15,8 @@ export class SingleClusterBootstrap extends Bootstrap {
 
 /** Assumes that every peer supports the chain's protocol version. */
 class SingleVersionUpgrade extends Upgrade {
-  override knows(name: string, memory: string | null, version: number): boolean {
-    return version <= this.node.state.version || super.knows(name, memory, version);
+  override knows(name: string, storageId: string | null, version: number): boolean {
+    return version <= this.node.state.version || super.knows(name, storageId, version);
   }
 }
 

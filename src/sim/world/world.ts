@@ -173,13 +173,13 @@ export class World {
         return true;
       case "remove": {
         const { member } = event;
-        const memory = host.node?.state.members.find(member)?.memory;
-        if (memory === undefined) return false;
+        const storageId = host.node?.state.members.find(member)?.memory;
+        if (storageId === undefined) return false;
         const request = {
           operation: "remove",
           requestId: `${this.events}`,
           member,
-          memory,
+          memory: storageId,
           timeoutMs: 10_000,
         } as const;
         this.#transmit("operator", host.name, "requests", requests(request));

@@ -41,7 +41,7 @@ const NOTHING: LeaseState = {
  */
 export class Lease extends LeaseGuard {
   #state: LeaseState = NOTHING;
-  #memory = "";
+  #storageId = "";
   /** The duration that the last lease in the chain stated. */
   #lastWindowMs: number | undefined;
 
@@ -95,9 +95,9 @@ export class Lease extends LeaseGuard {
    * Starts with this storage ID. `savedWindowMs` is the length of a lease that may be left from an earlier run; 0 if there is none, so that
    * the node can vote at once.
    */
-  override begin(memory: string, nowMs: number, savedWindowMs: number): void {
-    super.begin(memory, nowMs, savedWindowMs);
-    this.#memory = memory;
+  override begin(storageId: string, nowMs: number, savedWindowMs: number): void {
+    super.begin(storageId, nowMs, savedWindowMs);
+    this.#storageId = storageId;
     this.#state = NOTHING;
     if (savedWindowMs > 0) this.wait(nowMs, Math.max(savedWindowMs, this.windowMs, this.#lastWindowMs ?? 0));
   }
@@ -140,7 +140,7 @@ export class Lease extends LeaseGuard {
     const known = { holder, untilMs: nowMs + durationMs };
     this.#lastWindowMs = holder.windowMs;
     this.#state = { ...NOTHING, known, origin };
-    if (holder.memory !== this.#memory || !this.makesMaster(instanceNumber)) return;
+    if (holder.memory !== this.#storageId || !this.makesMaster(instanceNumber)) return;
     const sinceMs = this.masterSinceMs(nowMs);
     this.#state = {
       ...this.#state,
@@ -156,7 +156,7 @@ export class Lease extends LeaseGuard {
   skipped(view: LeaseView, nowMs: number, lastWindowMs?: number): void {
     const { known, origin, masterUntilMs, renewFromMs } = this.#state;
     // No other lease can begin before this one ends. So a master that has only missed some instances remains master.
-    const isStill = typeof view === "object" && view.memory === this.#memory && this.isMaster(nowMs) &&
+    const isStill = typeof view === "object" && view.memory === this.#storageId && this.isMaster(nowMs) &&
       this.#durationOf(view) >= this.#durationOf(known?.holder);
     this.#lastWindowMs = lastWindowMs;
     this.#state = { ...NOTHING, origin, ...(isStill && { masterUntilMs, renewFromMs }) };
