@@ -37,7 +37,8 @@ class ValueChain extends BaseChain<string, string | null> {
   }
 }
 
-/** Without `Resolution` nothing is proposed, without `Synchronization` a returning node stays behind, and the third saves a phase. */
+// Try leaving one out. Without `Resolution` nothing is proposed, without `Synchronization` a returning node stays behind, and
+// without `SingleRoundTrip` every value needs a prepare.
 class ExampleNode extends SingleRoundTrip(Resolution(Synchronization(ValueChain))) {}
 
 const [name = "", proposal, ...rest] = Deno.args;

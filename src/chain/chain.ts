@@ -173,7 +173,7 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
 
   // Learning.
 
-  /** A peer may report which proposal decided the instance before its own. If this node accepted that one, it knows the entry. */
+  /** A peer may report which proposal decided its previous instance. If this node accepted that proposal, it knows the entry. */
   protected learnFromPeer(_from: string, { instanceNumber, decidedId }: BasePosition): void {
     if (!decidedId || instanceNumber !== this.instanceNumber + 1) return;
     const chosen = sameProposalId(decidedId, this.paxos.acceptor.acceptedId)

@@ -3,7 +3,7 @@ import type { BaseOptions } from "./ports.ts";
 
 /**
  * The events that a chain reports to its strategies: subclasses that decide when to propose, retry or catch up. The defaults do nothing.
- * An override calls `super`, so that the strategies below it can act too.
+ * An override calls `super`, so that the strategies that it extends can act too.
  */
 export class BaseHooks<V> {
   /** A node does nothing until it gets the input `start`. */
@@ -15,7 +15,7 @@ export class BaseHooks<V> {
   /** Called just before this node broadcasts an accept. */
   acceptLeaves(_message: AcceptMessage<V>): void {}
 
-  /** Called when an acceptor rejects this node's proposal because it has promised a higher ID. */
+  /** Called when an acceptor rejects this node's proposal with a nack. */
   proposalRefused(): void {}
 
   /**
@@ -24,13 +24,13 @@ export class BaseHooks<V> {
    */
   peerDrives(_isNew: boolean): void {}
 
-  /** Called when a peer is at a later instance. */
+  /** Called when a peer is at a later instance, or has a chosen entry that this node lacks. */
   peerIsAhead(_name: string): void {}
 
   /** Called when a peer is at an earlier instance. */
   peerIsBehind(_name: string): void {}
 
-  /** Called when a quorum becomes reachable again. */
+  /** Called when a quorum replies again after the node had found none. */
   quorumAnswers(): void {}
 
   /** Called about once per `syncIntervalMs`, for periodic work. */

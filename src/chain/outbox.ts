@@ -18,7 +18,7 @@ export class BaseOutbox {
   }
 
   /**
-   * Answers a client. A chosen value stays chosen even if this node forgets it, because a quorum knows it. So the answer need not wait for
+   * Answers a client. A chosen value stays chosen even if this node forgets it, because a quorum has accepted it. So the answer need not wait for
    * the save, unless this node has just voted: its own vote may be part of that quorum.
    */
   respond(to: string, response: unknown): void {

@@ -35,7 +35,7 @@ export class Questions<V> extends BaseHooks<V> {
     return this.voters;
   }
 
-  /** Returns whether this node may vote for proposals of the named node, which may be itself. One that has lost its disk may not. */
+  /** Returns whether this node may vote for proposals of the named node, which may be itself. After losing its disk, it must not. */
   mayVoteFor(_name: string): boolean {
     return true;
   }

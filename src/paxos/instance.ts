@@ -118,7 +118,7 @@ export class PaxosInstance<V = string> {
     this.learner.restore(state.learner);
   }
 
-  /** Restores what survived a crash, or what an earlier instance promised. The proposer continues above every number in it. */
+  /** Starts the acceptor from a saved state, as after a crash. The proposer continues above every number in it. */
   restoreAcceptor(state: AcceptorState<V>): void {
     this.acceptor.restore(state);
     this.proposer.observe(state.promisedId);

@@ -42,7 +42,10 @@ export class DeprecatedSessionMembers {
     return this.#state;
   }
 
-  /** Completes `new ChainState(members, sessions)`, the form of earlier releases. The state then calls the overrides of a subclass. */
+  /**
+   * Completes `new ChainState(members, sessions)`, the form of earlier releases. The state then calls `apply`, `read`, `save`, `restore`
+   * and `revisionAt` here, where a subclass may have overridden them.
+   */
   attachTo(state: SessionOwner): this {
     this.#state = state;
     this.#direct = {
