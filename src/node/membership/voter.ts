@@ -2,7 +2,7 @@ import type { Diagnostic } from "../diagnostic.ts";
 import { invariant } from "../../chain/invariant.ts";
 import type { JoinMessage, SnapshotHeader } from "../messages.ts";
 import type { NodeState } from "../node_state.ts";
-import { OPEN_SEAT } from "../../state/members.ts";
+import { type MemberChange, OPEN_SEAT } from "../../state/members.ts";
 import type { Context } from "../context.ts";
 import { randomId, type StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
@@ -267,19 +267,13 @@ export class Voter {
 
   /** Waits for all initial members to reply, or for a majority once `foundingMs` has passed. */
   #claimOpenSeat(): void {
-    const { node, storageId, node: { state: { members }, peers, settings, env } } = this;
+    const { node, node: { state: { members }, peers, settings, env } } = this;
     if (this.isCleared || node.options.join || this.#seat !== OPEN_SEAT || this.bootstrap.rivals.length > 0) return;
     const answers = peers.filter((peer) => this.#answeredBy.has(peer)).length;
     const isLate = env.now() - this.#beganAtMs >= settings.foundingMs;
     if (answers + 1 < members.quorumSize || (answers < peers.length && !isLate)) return;
     this.isCleared = true;
-    node.proposals.addChange({
-      kind: "admit",
-      name: node.name,
-      address: this.address,
-      memory: storageId,
-      instead: OPEN_SEAT,
-    });
+    node.proposals.addChange(this.#ownAdmission(OPEN_SEAT));
     node.offerSoon();
   }
 
@@ -287,15 +281,13 @@ export class Voter {
   #confirmMembership(): void {
     const { node, storageId } = this;
     this.wasMember = true;
-    const change = {
-      kind: "admit",
-      name: node.name,
-      address: this.address,
-      memory: storageId,
-      instead: storageId,
-    } as const;
+    const change = this.#ownAdmission(storageId);
     if (this.copies.isWaiting || !node.state.members.allows(change)) return;
     node.proposals.addChange(change);
     node.offerSoon();
+  }
+
+  #ownAdmission(instead: string): MemberChange {
+    return { kind: "admit", name: this.node.name, address: this.address, memory: this.storageId, instead };
   }
 }
