@@ -94,7 +94,8 @@ systemTest("an executable may read exactly the environment variables that the pr
   const visit = (folder: URL): void => {
     for (const { name, isDirectory } of Deno.readDirSync(folder)) {
       if (isDirectory) visit(new URL(`${name}/`, folder));
-      else if (name.endsWith(".ts")) {
+      // The example is a program of its own, which no layer may import.
+      else if (name.endsWith(".ts") && name !== "example.ts") {
         for (const variable of lookedUp(Deno.readTextFileSync(new URL(name, folder)))) named.add(variable);
       }
     }
