@@ -1,6 +1,6 @@
 import { type ClusterConfiguration, nodeAddress } from "../config/configuration.ts";
 import { writeAddress } from "../net/addresses.ts";
-import { instanceAfterRecovery, MAX_SKIP_TO } from "../node/instance_skip.ts";
+import { instanceAfterRecovery, MAX_SKIP_TO } from "../node/instance_numbers.ts";
 import { StateDamage } from "../node/node_state.ts";
 import { ConfigurationError, osReason, ReportedError, UsageError } from "../platform/errors.ts";
 import { installState, recoveredState, type Survivor } from "../storage/recovery.ts";

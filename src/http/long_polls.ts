@@ -1,4 +1,4 @@
-import { maySpanRecovery } from "../node/instance_skip.ts";
+import { maySpanRecovery } from "../node/instance_numbers.ts";
 import type { UpdatesResult } from "../node/requests.ts";
 import type { Target } from "../service/change_history.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";

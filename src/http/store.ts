@@ -1,5 +1,5 @@
 // What the routes of the key-value store share: reads that can wait for a change, and the status of each outcome.
-import { maySpanRecovery } from "../node/instance_skip.ts";
+import { maySpanRecovery } from "../node/instance_numbers.ts";
 import type { GetOutcome, KvListing, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
 import { excerptOf } from "../state/limits.ts";
 import { revisionAt } from "../state/steps.ts";

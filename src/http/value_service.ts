@@ -1,6 +1,6 @@
 import type { GetOutcome, KvPutOptions, ProposeOutcome } from "../client/client.ts";
 import { encodeValue } from "../client/kv/encoding.ts";
-import { maySpanRecovery } from "../node/instance_skip.ts";
+import { maySpanRecovery } from "../node/instance_numbers.ts";
 import { jsonBytes, keyError, tooLarge } from "../state/limits.ts";
 import { instanceOf } from "../state/steps.ts";
 import { ALL_VALUES } from "../state/values.ts";

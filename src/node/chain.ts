@@ -4,7 +4,7 @@ import type { Entry } from "../state/entry.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { Components } from "./deprecated.ts";
 import { reasonToDrop, route, serve } from "./inbound.ts";
-import { instanceAfter } from "./instance_skip.ts";
+import { instanceAfter } from "./instance_numbers.ts";
 import * as lifecycle from "./lifecycle.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "./messages.ts";
 import type { NodeState } from "./node_state.ts";

@@ -1,6 +1,6 @@
 // Schemas of client requests and responses. Unknown keys are rejected in requests, to expose typos, and ignored in
 // responses, for forward compatibility.
-import { MAX_SKIP_TO } from "../node/instance_skip.ts";
+import { MAX_SKIP_TO } from "../node/instance_numbers.ts";
 import { anything, listOf, oneOf, orNull, record, type Shape, text, tuple, typed, variant, whole } from "./shapes.ts";
 import { member, name, proposalId, update } from "./peer_shapes.ts";
 import { keyLease, leaseId, revision, row } from "./store_shapes.ts";

@@ -1,5 +1,5 @@
 // Schemas of peer messages. Unknown keys are tolerated for forward compatibility.
-import { MAX_SKIP_TO } from "../node/instance_skip.ts";
+import { MAX_SKIP_TO } from "../node/instance_numbers.ts";
 import {
   anything,
   listOf,

@@ -1,5 +1,5 @@
 import type { PaxosClient } from "../../client/client.ts";
-import { instanceAfterRecovery } from "../../node/instance_skip.ts";
+import { instanceAfterRecovery } from "../../node/instance_numbers.ts";
 import { escapeForTerminal } from "./escape.ts";
 import { answersOf, askNodes } from "./reports.ts";
 import type { Terminal } from "./terminal.ts";
