@@ -31,6 +31,8 @@ export const STATE_FORMAT = 2;
 const LATER_FORMAT = 3;
 /** The file format from protocol version 3: a checkpoint and a log of changes. */
 export const LOG_FORMAT = 4;
+/** The file format from protocol version 4: the same layout, with more in the snapshot. */
+const NEWEST_FORMAT = 5;
 
 /** The state cannot be used. The node must not start without it, because it would forget its promises. */
 export class StateDamage extends Error {
@@ -65,7 +67,8 @@ export function encodeState(state: NodeState, { name, cluster }: Owner): string 
 
 /** Returns the format in which to save a state. It follows the protocol version, so a node can be downgraded until that rises. */
 export function formatOf(state: NodeState): number {
-  if ((state.snapshot.version ?? 1) >= 3) return LOG_FORMAT;
+  const { version = 1 } = state.snapshot;
+  if (version >= 3) return version === 3 ? LOG_FORMAT : NEWEST_FORMAT;
   return versionOf(state) > 1 ? LATER_FORMAT : STATE_FORMAT;
 }
 
@@ -78,8 +81,10 @@ export function ownerOf(text: string): Owner {
 /** Reads the text of a state file whose checksum is correct. Throws `StateDamage` if it cannot be used. */
 export function decodeState(text: string, owner: Owner): NodeState {
   const { format, cluster, node, ...state } = parse(text);
-  if (format !== STATE_FORMAT && format !== LATER_FORMAT && format !== LOG_FORMAT) {
-    const message = `it has format ${JSON.stringify(format)}, and this program reads ${STATE_FORMAT} to ${LOG_FORMAT}`;
+  if (![STATE_FORMAT, LATER_FORMAT, LOG_FORMAT, NEWEST_FORMAT].includes(format as number)) {
+    const message = `it has format ${
+      JSON.stringify(format)
+    }, and this program reads ${STATE_FORMAT} to ${NEWEST_FORMAT}`;
     throw new StateDamage("newer", `${message}: use the program that wrote it`);
   }
   if (node !== owner.name || cluster !== owner.cluster) {

@@ -93,8 +93,13 @@ const VERSION_3: Rules = {
   forwardsUpdates: true,
 };
 
+/** Protocol version 4. Its state is saved in format 5. */
+const VERSION_4: Rules = {
+  ...VERSION_3,
+};
+
 /** The rules in version order. Never change a released version; append a new one. */
-const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3];
+const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3, VERSION_4];
 
 /** The highest version that this program knows. */
 export const NEWEST_VERSION: number = VERSIONS.length;

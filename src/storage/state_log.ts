@@ -1,10 +1,10 @@
-// Encodes the saves of state format 4, in which each slot holds a checkpoint and a log of patches. This module does no I/O.
+// Encodes the saves of state formats 4 and 5, in which each slot holds a checkpoint and a log of patches. This module does no I/O.
 //
 // The log records how the state changed, not the entries that changed it: replaying entries would need the state machine, and would give
 // another result once its code has been edited.
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { checkInvariants, encodeState, type NodeState, type Owner } from "../node/node_state.ts";
+import { checkInvariants, encodeState, formatOf, type NodeState, type Owner } from "../node/node_state.ts";
 import { COPIES } from "../node/state_copies.ts";
 import { diff } from "./json_patch.ts";
 import { logPreamble, logTrailer, MAX_HEADER_BYTES } from "./state_slots.ts";
@@ -37,12 +37,12 @@ export class StateLog {
   #fields = new Map<string, string>();
   #lastPatch = "";
 
-  private constructor(readonly owner: Owner, readonly slotBytes: number) {}
+  private constructor(readonly owner: Owner, readonly slotBytes: number, private readonly format: number) {}
 
   /** Returns the content of a new file, with the state as save 0 in every slot, and the log that continues it. */
   static create(state: NodeState, owner: Owner): { log: StateLog; content: Uint8Array } {
     const checkpoint = encodeState(state, owner);
-    const log = new StateLog(owner, slotBytesFor(checkpoint));
+    const log = new StateLog(owner, slotBytesFor(checkpoint), formatOf(state));
     const slot = Buffer.alloc(log.slotBytes, " ").fill("\n", log.slotBytes - 1);
     slot.set(log.#append(0, EMPTY, `${logPreamble(log.slotBytes)}${checkpoint}\n`).bytes);
     log.#tails[1] = log.#tails[0]!;
@@ -51,8 +51,9 @@ export class StateLog {
     return { log, content: Buffer.alloc(COPIES * log.slotBytes, slot) };
   }
 
-  /** Returns the write for the next save; `null` if the state needs a file of another size. */
+  /** Returns the write for the next save; `null` if the state needs a file of another size or format. */
   next(save: number, state: NodeState): SlotWrite | null {
+    if (formatOf(state) !== this.format) return null;
     checkInvariants(state);
     const tail = this.#tails[save % 2]!;
     // The pairs alternate, so this one also lacks the previous patch.

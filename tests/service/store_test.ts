@@ -272,7 +272,7 @@ Deno.test("a cluster that mixes Values with a subclass without transactions work
     assertAgree(cluster);
     assertEquals([cluster.node("C").state.read(""), cluster.node("C").state.version], [
       name,
-      index < 2 ? 2 : 3,
+      index < 2 ? 2 : 4,
     ]);
   }
   const plain = new VirtualCluster().node("A");

@@ -76,7 +76,7 @@ Deno.test("a member that missed the choice of the ID catches up (M13)", () => {
   cluster.run(100);
   cluster.isolate("C");
   choose(cluster, "A", "x");
-  assertEquals([cluster.node("A").state.version, cluster.node("C").state.clusterId], [3, undefined]);
+  assertEquals([cluster.node("A").state.version, cluster.node("C").state.clusterId], [4, undefined]);
   cluster.heal();
   assert(cluster.runUntil(() => cluster.node("C").state.clusterId === cluster.node("A").state.clusterId, 3000));
   cluster.crash("B");

@@ -27,7 +27,7 @@ Deno.test("the next update carries the protocol upgrade once all members support
   cluster.propose("B", "y");
   cluster.run(100);
   assertEquals(cluster.chain.get(2)?.version, undefined);
-  assertEquals(formats(cluster), [4, 4, 4]);
+  assertEquals(formats(cluster), [5, 5, 5]);
 });
 
 Deno.test("an idle cluster upgrades its protocol version", () => {
