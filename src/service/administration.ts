@@ -14,6 +14,8 @@ const [MIN_POLL_MS, POLL_RESENDS] = [1000, 4];
 interface Task {
   readonly asker: Asker;
   readonly request: RemoveRequest | AdvanceRequest;
+  /** Whether the client sends it to other nodes too; see `HedgingClients`. */
+  readonly isHedged: boolean;
   readonly deadlineMs: number;
   readonly refuseAtMs: number;
   poll: Poll | null;
@@ -32,7 +34,7 @@ export class Administration {
   constructor(readonly node: ChainView) {}
 
   /** Handles a request or its retransmission. */
-  receive(asker: Asker, request: RemoveRequest | AdvanceRequest): void {
+  receive(asker: Asker, request: RemoveRequest | AdvanceRequest, isHedged = false): void {
     const { node, node: { env, heartbeats: { roundTrips } } } = this;
     const known = this.#tasks.get(asker.requestId);
     if (known !== undefined && env.now() < known.deadlineMs) {
@@ -42,7 +44,15 @@ export class Administration {
     if (evicted !== undefined) this.#forget(evicted);
     const pollMs = Math.min(Math.max(MIN_POLL_MS, POLL_RESENDS * roundTrips.resendMs), request.timeoutMs / 2);
     const times = { deadlineMs: env.now() + request.timeoutMs, refuseAtMs: env.now() + pollMs };
-    this.#tasks.set(asker.requestId, { asker, request, ...times, poll: null, isProposed: false, answer: null });
+    this.#tasks.set(asker.requestId, {
+      asker,
+      request,
+      isHedged,
+      ...times,
+      poll: null,
+      isProposed: false,
+      answer: null,
+    });
     this.#isIdle = false;
     this.review();
   }
@@ -91,7 +101,8 @@ export class Administration {
       return cannot(members.names.length === 1 ? "it is the only member" : "it has another storage ID by now");
     }
     const redirect = isListed ? redirection(node, node.delegate) : null;
-    if (redirect !== null) return redirect;
+    // Only this node may know that the client hedges, so it checks the quorum before it redirects.
+    if (redirect !== null && !task.isHedged) return redirect;
     if (!isListed || !force) {
       const { answers } = task.poll ??= node.polls.begin(() => this.review());
       const votes = (name: string) => members.isVoter(name, answers.get(name)?.voter ?? null);
@@ -99,9 +110,13 @@ export class Administration {
       const agrees = (name: string) => votes(name) && answers.get(name)!.instanceNumber <= node.instanceNumber;
       if (!isListed && members.hasQuorum(agrees)) return chosen(members.changedAt(member));
       if (!isListed || !memberChanges.keepsQuorum(change, votes)) {
-        return node.env.now() < task.refuseAtMs ? null : cannot(this.#whyNoQuorum(member, votes));
+        if (node.env.now() < task.refuseAtMs) return null;
+        const refusal = cannot(this.#whyNoQuorum(member, votes));
+        if (!task.isHedged) return refusal;
+        return { result: "proposed", outcome: "unknown", instanceNumber: null, text: refusal.reason };
       }
     }
+    if (redirect !== null) return redirect;
     this.#endPoll(task);
     task.isProposed = true;
     memberChanges.add(change, task.deadlineMs, force);
@@ -135,6 +150,6 @@ function chosen(instanceNumber: number): ClientResult {
   return { result: "proposed", outcome: "chosen", instanceNumber, text: null };
 }
 
-function refused(reason: string): ClientResult {
+function refused(reason: string): Extract<ClientResult, { result: "refused" }> {
   return { result: "refused", reason, cause: "refused" };
 }

@@ -5,6 +5,7 @@ import type { Service } from "../node/service.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";
 import type { Health } from "./health.ts";
+import { HedgingClients } from "./hedging_clients.ts";
 import type { LeaseExpiry } from "./lease_expiry.ts";
 import type { Reads } from "./reads.ts";
 import { respond, respondValue } from "./replies.ts";
@@ -30,6 +31,8 @@ export interface ServingNode extends ChainView {
 
 /** Routes client requests and chain events to the request handlers. */
 export class Clients implements Service {
+  readonly #hedging = new HedgingClients();
+
   /** `writes` handles updates and member removals; `node` provides the other handlers. */
   constructor(readonly node: ServingNode, readonly writes: Writes = new Writes(node)) {}
 
@@ -52,6 +55,7 @@ export class Clients implements Service {
       case "watch":
         return node.watchers.add(asker, request);
       case "status":
+        this.#hedging.sawStatusRequest(address, request.reach);
         return node.health.ask(asker, request.reach);
       case "explain": {
         const decision = node.decisions.recall(request.instanceNumber);
@@ -62,7 +66,7 @@ export class Clients implements Service {
         });
       }
       case "remove":
-        return this.writes.remove(asker, request);
+        return this.writes.remove(asker, request, this.#hedging.hasSent(address, request));
       case "advance":
         return this.writes.advance(asker, request);
     }

@@ -151,9 +151,9 @@ export class Writes {
     return { result: "proposed", outcome: "unknown", instanceNumber: null, text: TIMED_OUT };
   }
 
-  /** Proposes a member's removal if it is safe, and responds once it is applied. */
-  remove(asker: Asker, request: RemoveRequest): void {
-    this.#administration.receive(asker, request);
+  /** Proposes a member's removal if it is safe, and responds once it is applied. `isHedged`: other nodes get it too. */
+  remove(asker: Asker, request: RemoveRequest, isHedged = false): void {
+    this.#administration.receive(asker, request, isHedged);
   }
 
   /** Moves the instance number forward, and responds once it is reached. */

@@ -1,4 +1,5 @@
 // Removing members, and rejoining after removal.
+import { MasterNode, PlainNode } from "../../src/mod.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { formatResult } from "../support/story.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
@@ -70,3 +71,46 @@ Deno.test("removal accepts an initial member that never ran, but refuses the las
   assertEquals(remove(cluster, "A", "A").map(formatResult), ["refused"]);
   assertEquals(cluster.node("A").state.members.names, ["A"]);
 });
+
+for (const nodeClass of [PlainNode, MasterNode]) {
+  /** Asks for the status first, as every release of the client does. Those that send it to all nodes omit `reach`. */
+  const removeAfterStatus = (cluster: VirtualCluster, via: string, member: string, reach: boolean): Answers => {
+    cluster.request(via, { operation: "status", requestId: "status", reach });
+    const answers = remove(cluster, via, member);
+    cluster.run(1500);
+    return answers;
+  };
+  const start = (): [cluster: VirtualCluster, master: string, follower: string, third: string] => {
+    const cluster = new VirtualCluster({ nodeClass });
+    cluster.run(1000);
+    const master = cluster.masters[0] ?? "A";
+    const [follower, third] = ["A", "B", "C"].filter((name) => name !== master);
+    return [cluster, master, follower!, third!];
+  };
+
+  Deno.test(`${nodeClass.name}: a client that sends a removal to all nodes gets the reason, but no final answer`, () => {
+    for (const isMasterAsked of [true, false]) {
+      const [cluster, master, follower, third] = start();
+      cluster.crash(third);
+      const [answer] = removeAfterStatus(cluster, isMasterAsked ? master : follower, follower, false);
+      assert(answer?.result === "proposed" && answer.outcome === "unknown", JSON.stringify(answer));
+      assertStringIncludes(answer.text!, `would have no quorum (no vote from ${third})`);
+      assertEquals(cluster.node(master).state.members.names, ["A", "B", "C"]);
+    }
+  });
+
+  Deno.test(`${nodeClass.name}: a client that sends a removal to one node gets a refusal`, () => {
+    const [cluster, master, follower, third] = start();
+    cluster.crash(third);
+    cluster.request(master, { operation: "status", requestId: "first", reach: true });
+    // The command asks again without `reach` to explain a long wait.
+    assertEquals(removeAfterStatus(cluster, master, follower, false).map(formatResult), ["refused"]);
+  });
+
+  Deno.test(`${nodeClass.name}: a safe removal that is sent to all nodes is made, or redirected to the master`, () => {
+    const [cluster, , follower, third] = start();
+    const [answer] = removeAfterStatus(cluster, follower, third, false);
+    assertEquals(answer?.result, nodeClass === MasterNode ? "redirected" : "proposed");
+    assertEquals(cluster.node(follower).state.members.names.length, nodeClass === MasterNode ? 3 : 2);
+  });
+}

@@ -1,0 +1,29 @@
+// Recognizes the clients of `ed101d4` and `cc7f528`, which send one removal to all nodes.
+import type { ClientAddress } from "../node/ports.ts";
+import type { RemoveRequest } from "../node/requests.ts";
+
+/** A removal follows its status request at once, so few addresses need to be remembered. */
+const MAX_ADDRESSES = 64;
+
+/**
+ * Such a client discards a refusal unless every node refuses, which a node that is down never does. `not_chosen` could be
+ * false, because another node may accept the removal. So it gets the reason with the outcome `unknown`.
+ *
+ * Its removal looks like that of a newer client. The status request before it differs: it lacks `reach`.
+ */
+export class HedgingClients {
+  /** Whether any status request from the address had `reach`, the most recent address last. */
+  readonly #hasAskedReach = new Map<ClientAddress, boolean>();
+
+  sawStatusRequest(address: ClientAddress, reach: boolean): void {
+    const known = this.#hasAskedReach;
+    const hasAsked = reach || known.get(address) === true;
+    known.delete(address);
+    known.set(address, hasAsked);
+    if (known.size > MAX_ADDRESSES) known.delete(known.keys().next().value!);
+  }
+
+  hasSent(address: ClientAddress, { clusterId }: RemoveRequest): boolean {
+    return clusterId === undefined && this.#hasAskedReach.get(address) === false;
+  }
+}
