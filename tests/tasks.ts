@@ -29,7 +29,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
       "--allow-write=src/docs/reference/commands.md",
     ]],
     "pictures": ["tests/pictures/make.ts", "The pictures in the documents"],
-    "pin": ["tests/sim/bugs/pin.ts", "A new seed for each planted bug"],
+    "pin": ["tests/sim/bugs/pin.ts", "New seeds for the planted bugs whose pins no longer hold"],
     "record": ["tests/promises/record.ts", "A recording of a release, for the compatibility tests"],
   },
 };

@@ -1,17 +1,22 @@
-// Each planted bug shrinks to a short counterexample, which is harmless when replayed without the bug.
+// Each pinned bug shrinks to a short counterexample, which is harmless when replayed without the bug.
 import { paxos } from "../cli/fake_terminal.ts";
-import { BUGS } from "../../src/sim/bugs/index.ts";
 import { replay } from "../../src/sim/shrink/replay.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
-import { maxCounterexampleEvents, parseGenes, PIN_AGAIN, readPins, shortCounterexample } from "../sim/bugs/pins.ts";
+import {
+  MAX_STORY_EVENTS,
+  parseGenes,
+  PIN_AGAIN,
+  PINNED_BUGS,
+  readPins,
+  shortCounterexample,
+} from "../sim/bugs/pins.ts";
 
-for (const bug of BUGS) {
-  const most = maxCounterexampleEvents(bug.name);
-  longTest(`${bug.name} shrinks to at most ${most} events, which a correct node survives`, () => {
+for (const bug of PINNED_BUGS) {
+  longTest(`${bug.name} shrinks to at most ${MAX_STORY_EVENTS} events, which a correct node survives`, () => {
     const pin = readPins()[bug.name];
-    const story = pin && shortCounterexample(bug, parseGenes(pin.story));
-    assert(story, `the pinned storm does not shrink to at most ${most} events: ${PIN_AGAIN}`);
+    const story = pin?.story && shortCounterexample(bug, parseGenes(pin.story));
+    assert(story, `the pinned storm does not shrink to at most ${MAX_STORY_EVENTS} events: ${PIN_AGAIN}`);
     assertEquals(replay(story.schedule, bug.control ?? {}).violation, null);
   });
 }

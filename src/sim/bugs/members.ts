@@ -10,16 +10,9 @@ import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type Bug, PLAIN, REPLACING, SOURCES, WITH_CHURN, withChange } from "./bug.ts";
 import { withParts } from "../with_parts.ts";
-import { randomId } from "../../node/storage_id.ts";
 
 /** Votes as an initial member without confirming that the cluster is still bootstrapping. */
 class UnconfirmedBootstrapVoter extends Voter {
-  /** Any storage ID will do. Few storms shrink to a short counterexample, and the pinned one depends on this second draw. */
-  constructor(...given: ConstructorParameters<typeof Voter>) {
-    super(...given);
-    given[1].storageId = randomId(this.node.env);
-  }
-
   override get hasVote(): boolean {
     const { name, state: { members } } = this.node;
     return super.hasVote || members.seatOf(name) === OPEN_SEAT;

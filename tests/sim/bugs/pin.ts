@@ -1,38 +1,66 @@
-// `deno task generate pin [BUG...]` finds a storm for each planted bug and writes `pins.json`. Run it when a protocol change
-// invalidates the pinned seeds.
-import { BUGS } from "../../../src/sim/bugs/index.ts";
-import { parseGenes, type Pin, PINS_FILE, readPins } from "./pins.ts";
+// `deno task generate pin [BUG...]` replaces the pins in `pins.json` that no longer hold, on all cores, and checks the
+// scenarios. Run it after changing the nodes or the storms, and after adding a planted bug.
+import { BUGS, findBug } from "../../../src/sim/bugs/index.ts";
+import { type Found, MAX_STORY_EVENTS, parseGenes, type Pin, PINNED_BUGS, PINS_FILE, readPins } from "./pins.ts";
+import { faultOfScenario, SCENARIOS } from "./scenarios.ts";
 
+/** A bug that takes more storms than this slows down every later run of this tool. */
+const MANY_STORMS = 1000;
+const SCENARIO_HINT = "give it a scenario in tests/sim/bugs/scenarios.ts";
+
+const unknown = Deno.args.find((name) => findBug(name) === undefined);
+if (unknown !== undefined) {
+  console.error(`error: there is no bug ${JSON.stringify(unknown)}: paxos sim --list-bugs shows the names`);
+  Deno.exit(2);
+}
+const names = Deno.args.length > 0 ? Deno.args : BUGS.map(({ name }) => name);
 const old = readPins();
-const pins: Record<string, Partial<Pin>> = Object.fromEntries(BUGS.map(({ name }) => [name, old[name] ?? {}]));
+const pins: Record<string, Partial<Pin>> = Object.fromEntries(PINNED_BUGS.map(({ name }) => [name, old[name] ?? {}]));
+const problems: string[] = [];
 
 /** Estimates search time from the previous seed, so that the slowest searches start first. */
 const effort = (name: string): number => old[name]?.story ? parseGenes(old[name].story).seed : Infinity;
-const waiting = Deno.args.length > 0 ? [...Deno.args] : Object.keys(pins).sort((a, b) => effort(b) - effort(a) || 0);
+const waiting = names.filter((name) => name in pins).sort((a, b) => effort(b) - effort(a) || 0);
+const secondsSince = (ms: number): string => ((performance.now() - ms) / 1000).toFixed(1);
+const save = (): void => Deno.writeTextFileSync(PINS_FILE, `${JSON.stringify(pins, null, 2)}\n`);
+
+function report(name: string, { pin: { storm, story }, storms, controlViolation }: Found, beganMs: number): void {
+  if (controlViolation !== null) {
+    problems.push(`${name}: the correct node breaks a rule in storm ${storm}: ${controlViolation.message}`);
+  }
+  if (storm === undefined) {
+    problems.push(`${name}: no storm shows it: check whether a checker or fault has regressed, or ${SCENARIO_HINT}`);
+  } else if (story === undefined) {
+    problems.push(`${name}: no storm shrinks to ${MAX_STORY_EVENTS} events: ${SCENARIO_HINT}`);
+  } else if (storm !== old[name]?.storm || story !== old[name]?.story) {
+    const hint = storms > MANY_STORMS ? `; it is rare, so ${SCENARIO_HINT}` : "";
+    console.log(`${name}: storm ${storm}, story ${story} (${storms} storms, ${secondsSince(beganMs)} s)${hint}`);
+  }
+}
 
 async function work(): Promise<void> {
   const worker = new Worker(new URL("pin_worker.ts", import.meta.url), { type: "module" });
   for (let name = waiting.shift(); name !== undefined; name = waiting.shift()) {
     const beganMs = performance.now();
-    const pin = await new Promise<Partial<Pin>>((resolve, reject) => {
+    const found = await new Promise<Found>((resolve, reject) => {
       worker.onmessage = ({ data }) => resolve(data);
-      worker.onerror = ({ message }) => reject(new Error(message));
+      worker.onerror = ({ message }) => reject(new Error(`${name}: ${message}`));
       worker.postMessage(name);
     });
-    pins[name] = pin;
-    // A search takes minutes, and may be interrupted.
-    Deno.writeTextFileSync(PINS_FILE, `${JSON.stringify(pins, null, 2)}\n`);
-    const { storm = "not found", story = "not found" } = pin;
-    console.log(
-      `${name}: storm ${storm}, short story ${story} (${((performance.now() - beganMs) / 1000).toFixed(1)} s)`,
-    );
+    pins[name] = found.pin;
+    // The run may be interrupted.
+    save();
+    report(name, found, beganMs);
   }
   worker.terminate();
 }
 
-await Promise.all(Array.from({ length: navigator.hardwareConcurrency }, work));
-const missing = BUGS.filter(({ name }) => pins[name]?.storm === undefined || pins[name]?.story === undefined);
-for (const { name } of missing) {
-  console.error(`${name}: found no storm with a short counterexample; check whether a checker or fault has regressed`);
+save();
+for (const name of names.filter((name) => Object.hasOwn(SCENARIOS, name))) {
+  const fault = faultOfScenario(findBug(name)!);
+  if (fault !== null) problems.push(`${name}: ${fault}`);
 }
-if (missing.length > 0) Deno.exit(1);
+await Promise.all(Array.from({ length: Math.min(navigator.hardwareConcurrency, waiting.length) }, work));
+console.log(`Checked ${names.length} of ${BUGS.length} bugs in ${secondsSince(0)} s.`);
+for (const problem of problems) console.error(problem);
+if (problems.length > 0) Deno.exit(1);

@@ -1,11 +1,11 @@
-// Worker for `deno task generate pin`: receives a bug's name and replies with its pin.
+// Worker for `deno task generate pin`: receives a bug's name and replies with what the search found.
 import { BUGS } from "../../../src/sim/bugs/index.ts";
-import { findPin, type Pin, readPins } from "./pins.ts";
+import { findPin, type Found, readPins } from "./pins.ts";
 
 /** The part of a worker's global scope that is used here. */
 interface WorkerScope {
   onmessage: ((event: MessageEvent<string>) => void) | null;
-  postMessage(pin: Partial<Pin>): void;
+  postMessage(found: Found): void;
 }
 
 const scope = globalThis as unknown as WorkerScope;

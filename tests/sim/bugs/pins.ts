@@ -1,22 +1,24 @@
-// `pins.json` stores a failing storm for each planted bug. Replaying one takes milliseconds; finding it can take
-// minutes.
+// `pins.json` stores a failing storm for each planted bug that has no scenario. Replaying one takes milliseconds;
+// finding it takes seconds.
 import type { Bug } from "../../../src/sim/bugs/bug.ts";
+import { BUGS } from "../../../src/sim/bugs/index.ts";
 import { replay } from "../../../src/sim/shrink/replay.ts";
 import { record } from "../../../src/sim/shrink/schedule.ts";
 import { blockOf, Search } from "../../../src/sim/search.ts";
 import { shrink, type Shrunk } from "../../../src/sim/shrink/shrink.ts";
 import { type Genes, runStorm } from "../../../src/sim/storm.ts";
+import type { Violation } from "../../../src/sim/world/events.ts";
+import { SCENARIOS } from "./scenarios.ts";
+
+/** The bugs that need a pin. */
+export const PINNED_BUGS: readonly Bug[] = BUGS.filter(({ name }) => !Object.hasOwn(SCENARIOS, name));
 
 /** The hint shown when a pinned storm no longer detects its bug. */
-export const PIN_AGAIN = "if the nodes have changed, search all bugs again: deno task generate pin";
+export const PIN_AGAIN = "if the nodes have changed, renew the pins: deno task generate pin";
 
-/** Maximum length of a bug's shrunk counterexample. */
-export const maxCounterexampleEvents = (name: string): number =>
-  TWO_ELECTIONS.includes(name) || name === REPLACEMENT ? 30 : 20;
-/** This bug needs a member to be replaced while two nodes propose. */
-const REPLACEMENT = "prepare-outlives-members";
-/** These bugs need two elections and a restart. */
-const TWO_ELECTIONS = ["adopts-own-grant", "never-voted-need-not-wait", "old-view", "view-while-waiting"];
+/** Maximum length of a pinned bug's shrunk counterexample. */
+export const MAX_STORY_EVENTS = 20;
+/** As many as `paxos sim --bug` tries. */
 const MAX_SEEDS = 20_000;
 /** Storms in a block are forks of each other and shrink alike, so only a few are worth trying. */
 const SHRINKS_PER_BLOCK = 4;
@@ -62,7 +64,7 @@ export function shows(bug: Bug, genes: Genes): boolean {
 /** Shrinks the storm. Returns `null` if the counterexample is still too long. */
 export function shortCounterexample(bug: Bug, genes: Genes): Shrunk | null {
   const shrunk = shrink(record(genes, bug.subject).schedule, bug.subject);
-  return shrunk !== null && shrunk.schedule.events.length <= maxCounterexampleEvents(bug.name) ? shrunk : null;
+  return shrunk !== null && shrunk.schedule.events.length <= MAX_STORY_EVENTS ? shrunk : null;
 }
 
 /**
@@ -71,25 +73,40 @@ export function shortCounterexample(bug: Bug, genes: Genes): Shrunk | null {
  */
 function hasShortCounterexample(bug: Bug, genes: Genes): boolean {
   const story = shortCounterexample(bug, genes);
-  return story !== null && replay(story.schedule, bug.control ?? {}).violation === null;
+  return story !== null && replay(story.schedule, bug.control).violation === null;
 }
 
-/** Reuses the parts of the old pin that are still valid and searches for the rest, omitting any not found. */
-export function findPin(bug: Bug, old: Partial<Pin> = {}): Partial<Pin> {
-  let storm = old.storm !== undefined && shows(bug, parseGenes(old.storm)) ? old.storm : undefined;
-  let story =
-    old.story !== undefined && shows(bug, parseGenes(old.story)) && hasShortCounterexample(bug, parseGenes(old.story))
-      ? old.story
-      : undefined;
+/** What a search found. It omits the parts of the pin that it did not find. */
+export interface Found {
+  readonly pin: Partial<Pin>;
+  /** The number of new storms that were tried. */
+  readonly storms: number;
+  /** The rule that the correct node breaks in the pinned storm, if any. */
+  readonly controlViolation: Violation | null;
+}
+
+/** Reuses the parts of the old pin that are still valid and searches for the rest. */
+export function findPin(bug: Bug, old: Partial<Pin> = {}): Found {
+  const showing = (text?: string) => text !== undefined && shows(bug, parseGenes(text)) ? text : undefined;
+  let story = showing(old.story);
+  let storm = showing(old.storm) ?? story;
+  if (story !== undefined && !hasShortCounterexample(bug, parseGenes(story))) story = undefined;
   const search = new Search(bug.subject);
-  for (let seed = 0, shrunk = 0; seed < MAX_SEEDS && (storm === undefined || story === undefined); seed++) {
-    if (seed % blockOf(bug.subject) === 0) shrunk = 0;
-    const { genes, violation } = search.run(seed);
-    if (violation === null || !bug.kinds.includes(violation.kind)) continue;
-    storm ??= formatGenes(genes);
-    if (story === undefined && shrunk++ < SHRINKS_PER_BLOCK && hasShortCounterexample(bug, genes)) {
-      story = formatGenes(genes);
+  const block = blockOf(bug.subject);
+  let storms = 0;
+  for (let first = 0; first < MAX_SEEDS && story === undefined; first += block) {
+    for (let seed = first, shrinks = 0; seed < first + block && shrinks < SHRINKS_PER_BLOCK && !story; seed++) {
+      const { genes, violation } = search.run(seed);
+      storms++;
+      if (violation === null || !bug.kinds.includes(violation.kind)) continue;
+      storm ??= formatGenes(genes);
+      shrinks++;
+      if (hasShortCounterexample(bug, genes)) story = formatGenes(genes);
     }
   }
-  return { ...(storm !== undefined && { storm }), ...(story !== undefined && { story }) };
+  return {
+    pin: { ...(storm !== undefined && { storm }), ...(story !== undefined && { story }) },
+    storms,
+    controlViolation: storm === undefined ? null : runStorm(parseGenes(storm), bug.control).violation,
+  };
 }

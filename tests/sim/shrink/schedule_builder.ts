@@ -12,18 +12,11 @@ export function write(client: number, node: string, value: string): Step {
   return { kind: "call", client, node, operation: { type: "write", value } };
 }
 
-/** Clock rates and random seeds for A, B and C. */
-export interface HostParameters {
-  readonly rates?: readonly number[];
-  readonly seeds?: readonly number[];
-}
-
 /** Builds a schedule for three bootstrapped nodes, with all shortcuts and `stepMs` between events. */
 export function scheduleOf(
   steps: readonly Step[],
   judge: Violation["kind"] = "agreement",
   stepMs = 100,
-  { rates = [1, 1, 1], seeds = [0, 1, 2] }: HostParameters = {},
 ): Schedule {
   const events: ScheduledEvent[] = [];
   let atMs = 0;
@@ -38,7 +31,7 @@ export function scheduleOf(
     founded: true,
     maxSessions: 512,
     hosts: ["A", "B", "C"].map((name, at) => (
-      { name, clock: { rate: rates[at]!, offsetMs: 0 }, seed: seeds[at]!, joins: false }
+      { name, clock: { rate: 1, offsetMs: 0 }, seed: at, joins: false }
     )),
     clients: 3,
     shortcuts: ["saves", "joins", "clients"],

@@ -1,0 +1,142 @@
+// Scenarios for the planted bugs that storms take too long to find. These bugs have no pin.
+import type { Bug } from "../../../src/sim/bugs/bug.ts";
+import { LEASE_SCENARIOS } from "./lease_scenarios.ts";
+import { play, type Scenario } from "./scenario.ts";
+import {
+  catchesUp,
+  cuts,
+  drives,
+  hasAccepted,
+  hasCaughtUp,
+  hasPrepared,
+  hasPromised,
+  hasValue,
+  hasVote,
+  isAhead,
+  isAnswered,
+  losesDisk,
+  reads,
+  restarts,
+  writes,
+} from "./steps.ts";
+
+/** A and B choose x, and C hears nothing of it. */
+const C_MISSES_X = [writes(0, "A", "x"), drives("A", "B", isAnswered(0))];
+
+export const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  ...LEASE_SCENARIOS,
+  "founds-unasked": {
+    holdsJoins: true,
+    steps: [
+      drives("C", "A", hasAccepted("C", "C")),
+      "B>C",
+      "A>B",
+      "B>A",
+      drives("A", "B", isAhead("A", "C")),
+      catchesUp("C", "A"),
+      ...losesDisk("B"),
+      // All that C sent during bootstrap reaches the new B.
+      "C>B welcome",
+      "C>B hello",
+      "C>B accept",
+    ],
+  },
+  "late-request-evicts": {
+    holdsJoins: true,
+    steps: [
+      ...losesDisk("B"),
+      drives("B", "AC", hasCaughtUp("B", "A"), "B>A join", "B>C join"),
+      "B>C hello",
+      ...losesDisk("B"),
+      drives("B", "A", hasPrepared("A")),
+      drives("A", "C", isAhead("A", "B")),
+      drives("B", "A", hasVote("B")),
+      "B>C join",
+    ],
+  },
+  "learner-mixes-instances": {
+    steps: [
+      writes(0, "A", "x"),
+      drives("A", "BC", hasValue("C", "x"), "B>A accepted", "C>A accepted"),
+      catchesUp("A", "C"),
+      writes(1, "A", "y"),
+      drives("A", "C", hasAccepted("A", "A")),
+      "B>A accepted",
+      "C>A accepted",
+    ],
+  },
+  "prepare-outlives-members": {
+    holdsJoins: true,
+    steps: [
+      // One entry admits D and removes A. B takes no part, so its proposal ID stays below C's.
+      drives("D", "C", hasPrepared("C")),
+      { kind: "remove", node: "C", member: "A" },
+      drives("C", "A", isAhead("C", "B")),
+      catchesUp("B", "C"),
+      catchesUp("D", "C"),
+      writes(0, "B", "x"),
+      drives("B", "D", hasAccepted("D", "B")),
+      writes(1, "C", "y"),
+      drives("C", "D", hasAccepted("D", "C")),
+    ],
+  },
+  "read-counts-any-memory": {
+    steps: [...C_MISSES_X, cuts("A", "B"), ...losesDisk("B"), reads(1, "C"), drives("C", "B", isAnswered(1))],
+  },
+  "read-counts-old-memory": {
+    steps: [
+      ...losesDisk("C"),
+      drives("B", "A", isAhead("B", "C")),
+      catchesUp("A", "B"),
+      drives("C", "B", hasVote("C")),
+      writes(0, "C", "x"),
+      drives("C", "B", isAnswered(0)),
+      reads(1, "A"),
+      drives("A", "C", isAnswered(1), "C>A snapshot"),
+    ],
+  },
+  "read-counts-strangers": {
+    holdsJoins: true,
+    // D is not a member yet, and counts its own answer.
+    steps: [...C_MISSES_X, catchesUp("D", "C"), reads(1, "D"), drives("D", "C", isAnswered(1))],
+  },
+  "session-table-forgets": {
+    maxSessions: 1,
+    steps: [
+      writes(0, "A", "x"),
+      cuts("A", "client0"),
+      drives("A", "B", hasValue("A", "x")),
+      writes(1, "A", "y"),
+      drives("A", "B", isAnswered(1)),
+      { kind: "retry", client: 0, node: "A" },
+      drives("A", "B", hasValue("A", "x")),
+    ],
+  },
+  "stale-promise-counts": {
+    steps: [
+      writes(0, "A", "x"),
+      drives("A", "B", hasPromised("B", "A")),
+      writes(1, "C", "y"),
+      drives("C", "B", hasAccepted("B", "C")),
+      ...restarts("A"),
+      writes(2, "A", "z"),
+      "B>A promise",
+      drives("A", "B", hasAccepted("B", "A")),
+    ],
+  },
+};
+
+/** The nodes' random delays may spoil a run, so each scenario is played with several seeds. */
+const SEEDS = [0, 1, 2, 3, 4, 5, 6, 7];
+
+/** Returns what is wrong with the scenario; `null` if some seed shows the bug, and the correct node passes them all. */
+export function faultOfScenario({ name, subject, control, kinds }: Bug, scenario = SCENARIOS[name]!): string | null {
+  const judge = kinds[0]!;
+  for (const seed of SEEDS) {
+    const { violation, log } = play(scenario, control, judge, seed);
+    if (violation !== null) return `the correct node breaks a rule with seed ${seed}: ${violation.message}\n${log}`;
+  }
+  if (SEEDS.some((seed) => play(scenario, subject, judge, seed).violation?.kind === judge)) return null;
+  const { violation, log } = play(scenario, subject, judge, SEEDS[0]!);
+  return `the scenario violates ${violation?.kind ?? "nothing"} instead of ${judge}: adapt its steps\n${log}`;
+}
