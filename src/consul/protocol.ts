@@ -4,6 +4,7 @@ import { encodeValue } from "../client/kv/encoding.ts";
 import { parseDuration, parseJson, parseNumber, RequestError, validate } from "../http/requests.ts";
 import { type Body, HEADERS, withBody } from "../http/responses.ts";
 import {
+  CUT_OFF,
   type KeyQuery,
   type ReadFailure,
   readKeys,
@@ -30,8 +31,14 @@ export function waitOf({ signal }: Request, query: URLSearchParams): Wait | null
   return after === 0 ? null : { after, timeoutMs: Math.min(timeoutMs, MAX_WAIT_MS), signal };
 }
 
+/** Go's client retries a failed read several times before it gives up its lock, so each must fail fast. */
+export async function requireQuorum({ quorum }: StoreOptions): Promise<void> {
+  if (quorum.isCutOff && await quorum.staysCutOff()) throw failureOf(CUT_OFF);
+}
+
 /** Reads keys linearizably, whatever consistency mode the client asks for. */
 export async function read(options: StoreOptions, query: KeyQuery<View>, wait: Wait | null = null): Promise<Response> {
+  await requireQuorum(options);
   let found = await readKeys(options, query, wait);
   if (found === "busy") throw new RequestError(TOO_MANY_POLLS, 500);
   if (wait?.signal.aborted) throw new RequestError("the client disconnected", 500);

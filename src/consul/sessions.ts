@@ -2,12 +2,12 @@
 import type { KeyLease } from "../client/client.ts";
 import { bodyOf, decodeKey, parseDuration, RequestError, validate } from "../http/requests.ts";
 import { json, notAllowed, text } from "../http/responses.ts";
-import { type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
+import { CUT_OFF, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
 import type { Route } from "../http/store_routes.ts";
 import { ALL_VALUES } from "../state/values.ts";
 import { listOf, oneOf, record, type Shape, text as textShape, whole } from "../wire/shapes.ts";
 import { leaseId } from "../wire/store_shapes.ts";
-import { booleanResponse, commit, failureOf, parseBody, respond, waitOf } from "./protocol.ts";
+import { booleanResponse, commit, failureOf, parseBody, requireQuorum, respond, waitOf } from "./protocol.ts";
 
 /** Consul ends a session after twice its TTL. Patroni relies on that: it asks for half the time that it needs. */
 const TTL_FACTOR = 2;
@@ -90,6 +90,7 @@ interface Filter {
 
 async function list(options: StoreOptions, filter: Filter, wait: Wait | null): Promise<Response> {
   const { polls, stopping } = options;
+  await requireQuorum(options);
   const [readId, read] = [`sessions ${JSON.stringify(filter)}`, readSessions(options, filter)];
   const deadlineMs = performance.now() + (wait?.timeoutMs ?? 0);
   while (wait !== null && !wait.signal.aborted && !stopping.aborted && performance.now() < deadlineMs) {
@@ -98,6 +99,7 @@ async function list(options: StoreOptions, filter: Filter, wait: Wait | null): P
     const poll = { key: ALL_VALUES, readId, read, timeoutMs, signal: wait.signal };
     const found = await polls.until({ ...poll, isNew: ({ index }) => index !== wait.after });
     if (found === "busy") throw new RequestError(TOO_MANY_POLLS, 500);
+    if (found === "cut_off") throw failureOf(CUT_OFF);
     if (found !== "timeout") break;
   }
   const { body, index } = await polls.read(readId, read);

@@ -9,6 +9,8 @@ const MAX_BUFFERED = 2048;
 const EVENT_UNITS = 1000;
 /** Idle time after which a keepalive comment is sent. */
 const PING_MS = 10_000;
+const QUORUM_LOST = { change: "quorum_lost", text: "quorum lost: this stream may miss decisions" };
+const QUORUM_REGAINED = { change: "quorum_regained", text: "quorum regained" };
 
 interface Reader {
   readonly stream: ReadableStreamDefaultController<string>;
@@ -22,6 +24,7 @@ interface Reader {
 export class EventFeed implements NodeLog {
   readonly #readers = new Set<Reader>();
   #pingTimer: ReturnType<typeof setTimeout> | undefined;
+  #hasQuorum = true;
 
   /** `name` is the name of the node. */
   constructor(readonly name: string) {}
@@ -49,6 +52,12 @@ export class EventFeed implements NodeLog {
     else this.#publish(event.kind, eventFields(event));
   }
 
+  /** Publishes changes. Streams stay open without a quorum, because they serve to diagnose the node. */
+  reportQuorum(hasQuorum: boolean): void {
+    if (hasQuorum !== this.#hasQuorum) this.#publish("cluster", hasQuorum ? QUORUM_REGAINED : QUORUM_LOST);
+    this.#hasQuorum = hasQuorum;
+  }
+
   /** Opens a stream that begins with the current state; `null` if there are too many readers. */
   open(state: Readonly<Record<string, unknown>>): ReadableStream<string> | null {
     if (this.#readers.size >= MAX_READERS) return null;
@@ -58,6 +67,7 @@ export class EventFeed implements NodeLog {
         reader = { stream, missed: 0 };
         this.#readers.add(reader);
         stream.enqueue(toMessage(logLine(this.name, "state", { ...this.extraFields(), ...state, save_ms: null })));
+        if (!this.#hasQuorum) stream.enqueue(toMessage(logLine(this.name, "cluster", QUORUM_LOST)));
         this.#schedulePing();
       },
       cancel: () => this.#unsubscribe(reader),

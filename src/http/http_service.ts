@@ -20,6 +20,7 @@ import { PauseDetector } from "./pause_detector.ts";
 import { crossSiteRefusal } from "./cross_site.ts";
 import { ValueService } from "./value_service.ts";
 import { LongPolls } from "./long_polls.ts";
+import { CHECK_INTERVAL_MS, QuorumMonitor } from "./quorum_monitor.ts";
 import { Admission } from "./admission.ts";
 import { HttpListener } from "./listener.ts";
 import { responseTo } from "./requests.ts";
@@ -83,6 +84,7 @@ export class HttpService {
   readonly #health: Health;
   readonly #requests: RequestCounts = new RequestCounts();
   readonly #pauseDetector: PauseDetector = new PauseDetector();
+  readonly #quorumTimer: ReturnType<typeof setInterval>;
   readonly #stopping: AbortController = new AbortController();
 
   /** Starts the service. Rejects with a `NetworkError` if it cannot listen. */
@@ -103,8 +105,9 @@ export class HttpService {
     const { feed, observed: { node }, address: { host, port }, name, configuration, certificate, token } = options;
     this.#options = options;
     this.#hosts = [host, ...options.hosts ?? [], ...Array.from(configuration.nodes.values(), ({ host }) => host)];
-    const polls = new LongPolls(node, this.#stopping.signal);
-    this.#store = { client, name, polls, stopping: this.#stopping.signal };
+    const stopping = this.#stopping.signal;
+    const quorum = new QuorumMonitor(node, client, stopping);
+    this.#store = { client, name, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
     this.#values = new ValueService(this.#store);
     this.#health = new Health(client, name);
     feed.extraFields = () => {
@@ -137,12 +140,17 @@ export class HttpService {
     const isEncrypted = certificate !== undefined;
     this.url = `${isEncrypted ? "https" : "http"}://${isIpv6(hostname) ? `[${hostname}]` : hostname}:${bound}`;
     this.#access = { isLocal: isLoopback(hostname), isEncrypted, token: token ?? null, mayWrite: options.mayWrite };
+    this.#quorumTimer = setInterval(() => {
+      quorum.check(feed.showsMessages);
+      feed.reportQuorum(!quorum.isCutOff);
+    }, CHECK_INTERVAL_MS);
   }
 
   /** Drains in-flight requests and stops. Call it before stopping the node, so that pending writes get definite outcomes. */
   async close(): Promise<void> {
     if (this.#stopping.signal.aborted) return;
     this.#stopping.abort();
+    clearInterval(this.#quorumTimer);
     this.#pauseDetector.close();
     this.#options.feed.close();
     await this.#server.close();

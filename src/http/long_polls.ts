@@ -2,6 +2,7 @@ import { maySpanRecovery } from "../node/instance_numbers.ts";
 import type { UpdatesResult } from "../node/requests.ts";
 import type { Target } from "../service/change_history.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
+import type { QuorumMonitor } from "./quorum_monitor.ts";
 
 /** Maximum number of pending long polls per node. */
 export const MAX_LONG_POLLS = 5120;
@@ -13,6 +14,8 @@ const MAX_SAME_READS = 4;
 export interface LongPoll<T> extends Target {
   /** The first instance of interest. Without it, the poll begins with a read. */
   readonly from?: number;
+  /** Whether the client has asked for this node's copy, which needs no quorum. */
+  readonly local?: boolean;
   /** Polls with the same ID share the results of `read`. */
   readonly readId: string;
   readonly read: () => Promise<T>;
@@ -33,39 +36,54 @@ export class LongPolls {
 
   constructor(
     private readonly node: Pick<ReplicatedValue, "watchers" | "instanceNumber" | "health">,
+    private readonly quorum: QuorumMonitor,
     private readonly stopping: AbortSignal,
   ) {
     stopping.addEventListener("abort", () => this.#pending.forEach((end) => end()));
   }
 
-  /** Reads after each change until the result is new. A disconnect or shutdown counts as a timeout. */
-  async until<T extends object>(poll: LongPoll<T>): Promise<T | "timeout" | "busy"> {
+  /**
+   * Reads after each change until the result is new. A disconnect or shutdown counts as a timeout. A lock holder takes
+   * silence to mean that it still has its lock, so the poll ends as soon as the node is cut off.
+   */
+  async until<T extends object>(poll: LongPoll<T>): Promise<T | "timeout" | "busy" | "cut_off"> {
+    const { node, quorum } = this;
+    if (!poll.local && quorum.isCutOff && await quorum.staysCutOff()) return "cut_off";
     if (this.#pending.size >= MAX_LONG_POLLS) return "busy";
-    const { node } = this;
-    let { from } = poll;
+    const { from: given } = poll;
     // Only a read can tell whether such a position belongs to an earlier cluster.
-    if (from !== undefined && (from > node.instanceNumber || maySpanRecovery(from, node.instanceNumber))) {
-      from = undefined;
-    }
+    const mayBeForeign = given !== undefined &&
+      (given > node.instanceNumber || maySpanRecovery(given, node.instanceNumber));
+    let from = given ?? 0;
+    let mustRead = given === undefined || mayBeForeign || (!poll.local && !node.health.isInTouch);
     let isOver = poll.signal.aborted || this.stopping.aborted;
-    let interrupt = () => {};
+    let isCutOff = false;
+    let interruptWait = () => {};
+    let interruptRead = () => {};
     const end = () => {
       isOver = true;
-      interrupt();
+      interruptWait();
     };
+    const unsubscribe = poll.local ? null : quorum.subscribe((finding) => {
+      if (finding === "none") return;
+      mustRead = true;
+      interruptWait();
+      isCutOff ||= finding === "cut_off";
+      if (isCutOff) interruptRead();
+    });
     const timer = setTimeout(end, poll.timeoutMs);
     poll.signal.addEventListener("abort", end);
     this.#pending.add(end);
     try {
-      while (!isOver) {
+      while (!isOver && !isCutOff) {
         let hasChanged = false;
-        if (from !== undefined) {
+        if (!mustRead) {
           const { promise, resolve } = Promise.withResolvers<UpdatesResult | null>();
-          interrupt = () => resolve(null);
+          interruptWait = () => resolve(null);
           const cancel = node.watchers.subscribe(poll, from, resolve);
           const found = await promise;
           cancel?.();
-          if (found === null) break;
+          if (found === null) continue;
           hasChanged = found.updates.length > 0;
           if (!hasChanged && found.from === from) {
             from = found.next;
@@ -73,15 +91,17 @@ export class LongPolls {
           }
         }
         // The read covers everything that this node has applied so far.
-        from = Math.max(node.instanceNumber, poll.from ?? 0);
-        const result = await this.read(poll.readId, poll.read);
-        if (poll.isNew(result, hasChanged)) return result;
+        from = Math.max(node.instanceNumber, given ?? 0);
+        mustRead = false;
+        const result = await new Promise<T | null>((resolve, reject) => {
+          interruptRead = () => resolve(null);
+          this.read(poll.readId, poll.read).then(resolve, reject);
+        });
+        if (result !== null && poll.isNew(result, hasChanged)) return result;
       }
-      if (node.health.isInTouch || poll.signal.aborted || this.stopping.aborted) return "timeout";
-      // A node that is cut off has seen no change, but the others may have.
-      const result = await this.read(poll.readId, poll.read);
-      return poll.isNew(result, false) ? result : "timeout";
+      return isCutOff ? "cut_off" : "timeout";
     } finally {
+      unsubscribe?.();
       clearTimeout(timer);
       poll.signal.removeEventListener("abort", end);
       this.#pending.delete(end);

@@ -5,6 +5,7 @@ import { excerptOf } from "../state/limits.ts";
 import { revisionAt } from "../state/steps.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";
+import type { QuorumMonitor } from "./quorum_monitor.ts";
 import { json, TRY_AGAIN } from "./responses.ts";
 import { storeOutcomeToJson } from "./store_json.ts";
 
@@ -18,6 +19,7 @@ export interface StoreOptions {
   /** The local node. */
   readonly name: string;
   readonly polls: LongPolls;
+  readonly quorum: QuorumMonitor;
   /** Aborts when the node stops. */
   readonly stopping: AbortSignal;
 }
@@ -25,6 +27,11 @@ export interface StoreOptions {
 export type ReadFailure = Exclude<GetOutcome, { outcome: "value" }>;
 
 export const TOO_MANY_POLLS = `this node has ${MAX_LONG_POLLS} long polls, which is the limit`;
+
+export const CUT_OFF: ReadFailure = {
+  outcome: "unknown",
+  reason: "this node reaches no quorum, so it cannot tell what has changed: try again, or ask another node",
+};
 
 export interface KeyQuery<View> {
   readonly key: string;
@@ -76,7 +83,8 @@ export function readKeys<View>(
     found.outcome !== "value" || found.revision > wait.after ||
     (!local && wait.after > revisionAt(found.nodeInstanceNumber)) ||
     (found.revision !== wait.after && maySpanRecovery(wait.after / revisionAt(0), found.nodeInstanceNumber));
-  return polls.until({ key, prefix, readId, read, isNew, ...wait });
+  return polls.until({ key, prefix, local, readId, read, isNew, ...wait })
+    .then((found) => found === "cut_off" ? CUT_OFF : found);
 }
 
 export function readFailureResponse(failure: ReadFailure): Response {

@@ -20,6 +20,7 @@ import { allowHarmless } from "./parameters.ts";
 import { bodyOf, decodeKey, parseNumber, RequestError, validate } from "./requests.ts";
 import { type Body, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import {
+  CUT_OFF,
   LONG_POLL_MS,
   type ReadFailure,
   readFailureResponse,
@@ -155,6 +156,7 @@ export class ValueService {
     return this.options.polls.until({
       ...(key === ALL_VALUES ? { key: "", prefix: true } : { key }),
       from: after + 1,
+      local: isLocal,
       ...source,
       isNew: (found, hasChanged) => {
         if (found.outcome !== "value") return true;
@@ -164,11 +166,13 @@ export class ValueService {
         // Waiting for an ETag of another cluster would hide changes, or a return to an older value.
         const isForeign = (!isLocal && after >= nodeInstanceNumber) ||
           maySpanRecovery(after, nodeInstanceNumber);
-        return hasChanged || (instanceNumber ?? Infinity) > after || (isForeign && instanceNumber !== after);
+        // A missing key may have been deleted in any instance, unless there has been none.
+        if (instanceNumber === null) return hasChanged || nodeInstanceNumber - 1 !== after;
+        return hasChanged || instanceNumber > after || (isForeign && instanceNumber !== after);
       },
       timeoutMs: LONG_POLL_MS,
       signal,
-    });
+    }).then((found) => found === "cut_off" ? CUT_OFF : found);
   }
 
   async #write(key: string, query: URLSearchParams, request: Request): Promise<Response> {

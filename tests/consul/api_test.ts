@@ -1,11 +1,11 @@
 // The Consul API, without third-party programs.
 import { CONSUL_API } from "../../src/consul/api.ts";
-import { LongPolls, MAX_LONG_POLLS } from "../../src/http/long_polls.ts";
+import { MAX_LONG_POLLS } from "../../src/http/long_polls.ts";
 import { responseTo } from "../../src/http/requests.ts";
 import type { StoreOptions } from "../../src/http/store.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
-import { HttpCluster } from "../http/service.ts";
+import { HttpCluster, pollsOf } from "../http/service.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
@@ -209,10 +209,9 @@ longTest("without a quorum, reads, writes and the end of a blocking query fail w
 
 Deno.test("blocking queries count towards the limit on long polls", async () => {
   const stopping = new AbortController();
-  const polls = new LongPolls(new VirtualCluster().node("A"), stopping.signal);
   const found = { outcome: "value", entries: [], leases: [], revision: 1, nodeInstanceNumber: 1 };
   const client = { kv: { get: () => found, leases: () => found } };
-  const options = { client, polls, stopping: stopping.signal } as unknown as StoreOptions;
+  const options = pollsOf(new VirtualCluster().node("A"), client, stopping.signal);
   const block = (path: string) => {
     const url = new URL(`http://localhost/v1/${path}?index=1`);
     return Promise.try(CONSUL_API.route, options, new Request(url), url, null).catch(responseTo);

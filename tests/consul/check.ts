@@ -2,19 +2,12 @@
 import { HttpCluster } from "../http/service.ts";
 import { SCENARIOS } from "./clients.ts";
 import { patroniFaults } from "./patroni.ts";
-import { all } from "./programs.ts";
+import { all, range } from "./programs.ts";
 
 const partitions = Number(Deno.args[0] ?? 10);
 if (!Number.isInteger(partitions) || partitions < 1) {
   console.error("error: give the number of partitions, as in: deno task fault consul 10");
   Deno.exit(2);
-}
-
-function range(seconds: number[]): string {
-  const at = (index: number) => seconds.toSorted((a, b) => a - b)[index]!;
-  const middle = (seconds.length - 1) / 2;
-  const median = (at(Math.floor(middle)) + at(Math.ceil(middle))) / 2;
-  return `${at(0).toFixed(1)} to ${at(seconds.length - 1).toFixed(1)} s, median ${median.toFixed(1)} s`;
 }
 
 await all([false, true].map(async (master) => {

@@ -19,6 +19,14 @@ export async function all<T>(tasks: readonly Promise<T>[]): Promise<T[]> {
   return await Promise.all(tasks);
 }
 
+/** Formats the range and the median of some times. */
+export function range(seconds: number[]): string {
+  const at = (index: number) => seconds.toSorted((a, b) => a - b)[index]!;
+  const middle = (seconds.length - 1) / 2;
+  const median = (at(Math.floor(middle)) + at(Math.ceil(middle))) / 2;
+  return `${at(0).toFixed(1)} to ${at(seconds.length - 1).toFixed(1)} s, median ${median.toFixed(1)} s`;
+}
+
 /** Disposal kills the programs and removes the directory. */
 export class Programs implements AsyncDisposable {
   readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-consul-" });

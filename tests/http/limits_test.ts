@@ -1,18 +1,21 @@
 import { Admission, MAX_BODY_BYTES, MAX_HTTP_REQUESTS } from "../../src/http/admission.ts";
-import { LongPolls, MAX_LONG_POLLS } from "../../src/http/long_polls.ts";
+import { MAX_LONG_POLLS } from "../../src/http/long_polls.ts";
 import { text } from "../../src/http/responses.ts";
 import { assertEquals } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
+import { pollsOf } from "./service.ts";
 
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 
 Deno.test("long polls are bounded, released on disconnect, and share one read after a change", async () => {
   const cluster = new VirtualCluster();
-  const polls = new LongPolls(cluster.node("A"), new AbortController().signal);
+  cluster.run(3000);
+  const from = cluster.node("A").instanceNumber;
+  const polls = pollsOf(cluster.node("A")).polls;
   let reads = 0;
   const read = () => Promise.resolve({ read: ++reads });
   const poll = ({ signal } = new AbortController()) =>
-    polls.until({ key: "k", from: 1, readId: "k", read, isNew: () => true, timeoutMs: 60_000, signal });
+    polls.until({ key: "k", from, readId: "k", read, isNew: () => true, timeoutMs: 60_000, signal });
   const client = new AbortController();
   const abandoned = poll(client);
   const waiting = Array.from({ length: MAX_LONG_POLLS - 1 }, () => poll());
@@ -30,7 +33,7 @@ Deno.test("long polls are bounded, released on disconnect, and share one read af
 });
 
 Deno.test("a caller never shares a read that began before its call", async () => {
-  const polls = new LongPolls(new VirtualCluster().node("A"), new AbortController().signal);
+  const polls = pollsOf(new VirtualCluster().node("A")).polls;
   const slow = Promise.withResolvers<string>();
   const first = polls.read("k", () => slow.promise);
   await settle();
@@ -52,19 +55,4 @@ Deno.test("large responses wait for earlier ones, and requests beyond the limit 
   assertEquals((await get(small)).status, 503);
   resolve();
   assertEquals((await Promise.all(waiting)).every(({ ok }) => ok), true);
-});
-
-Deno.test("a long poll reads at its timeout only if the node is cut off", async () => {
-  const cluster = new VirtualCluster();
-  cluster.run(3000);
-  const { signal } = new AbortController();
-  const polls = new LongPolls(cluster.node("A"), signal);
-  const fromOthers = { value: "new" };
-  const read = () => Promise.resolve(fromOthers);
-  const from = cluster.node("A").instanceNumber;
-  const poll = () => polls.until({ key: "x", from, readId: "x", read, isNew: () => true, timeoutMs: 1, signal });
-  assertEquals(await poll(), "timeout");
-  cluster.isolate("A");
-  cluster.run(10_000);
-  assertEquals(await poll(), fromOthers);
 });

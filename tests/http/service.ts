@@ -1,12 +1,28 @@
 import { CONSUL_API } from "../../src/consul/api.ts";
 import { EventFeed } from "../../src/http/event_feed.ts";
 import { type HttpOptions, HttpService } from "../../src/http/http_service.ts";
+import type { PaxosClient } from "../../src/client/client.ts";
+import { LongPolls } from "../../src/http/long_polls.ts";
+import { QuorumMonitor } from "../../src/http/quorum_monitor.ts";
+import type { StoreOptions } from "../../src/http/store.ts";
+import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import { Servers, type StartOptions } from "../support/servers.ts";
 
 /** Options applied to every node and its HTTP service. */
 interface HttpClusterOptions extends Partial<HttpOptions>, Pick<StartOptions, "master" | "createMachine" | "config"> {
   readonly host?: string;
+}
+
+/** What the routes need, for a virtual node and a fake client. Only the test calls `quorum.check`. */
+export function pollsOf(
+  node: ReplicatedValue,
+  fake: object = {},
+  stopping = new AbortController().signal,
+): StoreOptions {
+  const client = fake as PaxosClient;
+  const quorum = new QuorumMonitor(node, client, stopping);
+  return { client, name: node.name, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
 }
 
 /** Three nodes in this process, each with its HTTP service. */

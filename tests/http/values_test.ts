@@ -1,6 +1,6 @@
 import { assertEquals, assertMatch } from "../assert.ts";
 import type { PaxosClient, ProposeOutcome } from "../../src/client/client.ts";
-import type { LongPolls } from "../../src/http/long_polls.ts";
+import type { StoreOptions } from "../../src/http/store.ts";
 import { ValueService } from "../../src/http/value_service.ts";
 import type { Command } from "../../src/state/state_machine.ts";
 import { Values } from "../../src/state/values.ts";
@@ -81,12 +81,7 @@ systemTest("every write outcome maps to a documented status code, with Retry-Aft
   ];
   for (const [result, status, retryAfter] of cases) {
     const client = { propose: () => Promise.resolve(result) } as unknown as PaxosClient;
-    const service = new ValueService({
-      client,
-      name: "A",
-      polls: {} as LongPolls,
-      stopping: new AbortController().signal,
-    });
+    const service = new ValueService({ client, name: "A", stopping: new AbortController().signal } as StoreOptions);
     const response = await service.answer(new Request("http://localhost/value", { method: "PUT", body: "x" }), null);
     assertEquals([response.status, response.headers.get("retry-after")], [status, retryAfter], JSON.stringify(result));
     assertMatch(read("src/docs/reference/http.md").text, new RegExp(`^\\| ${status} `, "m"));
