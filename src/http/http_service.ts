@@ -23,6 +23,7 @@ import { LongPolls } from "./long_polls.ts";
 import { CHECK_INTERVAL_MS, QuorumMonitor } from "./quorum_monitor.ts";
 import { Admission } from "./admission.ts";
 import { HttpListener } from "./listener.ts";
+import { type RequestTarget, targetOf } from "./request_target.ts";
 import { responseTo } from "./requests.ts";
 import type { StoreOptions } from "./store.ts";
 import { leaseRoute, prefixRoute, type Route, transactionRoute } from "./store_routes.ts";
@@ -31,7 +32,7 @@ import { leaseRoute, prefixRoute, type Route, transactionRoute } from "./store_r
 export interface Adapter {
   readonly route: Route;
   /** Returns the token, if the client has sent it in that API's own way. */
-  readonly tokenOf: (headers: Headers, url: URL) => string | null;
+  readonly tokenOf: (headers: Headers, url: RequestTarget) => string | null;
   /** Rewrites every response, including refusals. */
   readonly translate: (response: Response) => Response;
 }
@@ -125,7 +126,10 @@ export class HttpService {
           onListen: () => {},
           onError: () => text(500, "this request has failed"),
         },
-        (request, info) => this.#requests.count(request, () => this.#handle(request, info)),
+        (request, info) => {
+          const url = targetOf(request);
+          return this.#requests.count(request.method, url, () => this.#handle(request, url, info));
+        },
         options.warn ?? (() => {}),
       );
     } catch (error) {
@@ -157,14 +161,13 @@ export class HttpService {
     this.client.close();
   }
 
-  #handle(request: Request, info: Deno.ServeHandlerInfo): Promise<Response> {
-    const url = new URL(request.url);
+  #handle(request: Request, url: RequestTarget, info: Deno.ServeHandlerInfo): Promise<Response> {
     const adapter = url.pathname.startsWith("/v1/") ? this.#options.adapter : undefined;
     const response = this.#admission.handle(request, info, () => this.#route(request, url, adapter)).catch(responseTo);
     return adapter === undefined ? response : response.then(adapter.translate);
   }
 
-  async #route(request: Request, url: URL, adapter: Adapter | undefined): Promise<Response> {
+  async #route(request: Request, url: RequestTarget, adapter: Adapter | undefined): Promise<Response> {
     const refusal = crossSiteRefusal(request.headers, this.#hosts, request.url);
     if (refusal !== null) return text(403, refusal);
     const { pathname } = url;
@@ -194,17 +197,17 @@ export class HttpService {
     }
   }
 
-  #storeRoute({ pathname, searchParams }: URL): Route | null {
+  #storeRoute({ pathname, searchParams }: RequestTarget): Route | null {
     if (pathname === "/txn") return transactionRoute;
     if (pathname === "/leases" || pathname.startsWith("/leases/")) return leaseRoute;
     if (pathname === "/values" && searchParams.has("prefix")) return prefixRoute;
     return /^\/values?(\/|$)/.test(pathname)
-      ? (_, request, __, refusal) => this.#values.answer(request, refusal)
+      ? (_, request, url, refusal) => this.#values.answer(request, url, refusal)
       : null;
   }
 
   /** Not async: thousands of long polls may be pending, and each `await` would keep a frame in memory. */
-  #answer(route: Route, request: Request, url: URL, token: string | null): Response | Promise<Response> {
+  #answer(route: Route, request: Request, url: RequestTarget, token: string | null): Response | Promise<Response> {
     const refusal = readRefusal(this.#access, request.headers, token);
     if (refusal !== null) return refusal;
     const mayBeStale = this.#pauseDetector.hasStaleRequests;

@@ -3,6 +3,7 @@ import type { Step } from "../state/steps.ts";
 import { leaseId, steps } from "../wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
 import { allowOnly } from "./parameters.ts";
+import type { RequestTarget } from "./request_target.ts";
 import { bodyOf, parseDuration, parseJson, parseNumber, RequestError, validate } from "./requests.ts";
 import { notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import {
@@ -22,7 +23,7 @@ const CALL = { timeoutMs: TIMEOUT_MS };
 export type Route = (
   options: StoreOptions,
   request: Request,
-  url: URL,
+  url: RequestTarget,
   refusal: Response | null,
 ) => Response | Promise<Response>;
 

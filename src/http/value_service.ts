@@ -17,6 +17,7 @@ import {
   tagOfWrite,
 } from "./entity_tags.ts";
 import { allowHarmless } from "./parameters.ts";
+import type { RequestTarget } from "./request_target.ts";
 import { bodyOf, decodeKey, parseNumber, RequestError, validate } from "./requests.ts";
 import { type Body, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import {
@@ -59,8 +60,7 @@ export class ValueService {
   constructor(readonly options: StoreOptions) {}
 
   /** Handles `/value`, `/values` and `/values/NAME`. `refusal`, if set, is the response to any write. */
-  answer(request: Request, refusal: Response | null): Response | Promise<Response> {
-    const url = new URL(request.url);
+  answer(request: Request, url: RequestTarget, refusal: Response | null): Response | Promise<Response> {
     const key = keyOf(url.pathname);
     if (key === null) return text(404, "name a value, as in /values/primary");
     const invalid = key === ALL_VALUES ? null : keyError(key);

@@ -82,7 +82,8 @@ systemTest("every write outcome maps to a documented status code, with Retry-Aft
   for (const [result, status, retryAfter] of cases) {
     const client = { propose: () => Promise.resolve(result) } as unknown as PaxosClient;
     const service = new ValueService({ client, name: "A", stopping: new AbortController().signal } as StoreOptions);
-    const response = await service.answer(new Request("http://localhost/value", { method: "PUT", body: "x" }), null);
+    const url = new URL("http://localhost/value");
+    const response = await service.answer(new Request(url, { method: "PUT", body: "x" }), url, null);
     assertEquals([response.status, response.headers.get("retry-after")], [status, retryAfter], JSON.stringify(result));
     assertMatch(read("src/docs/reference/http.md").text, new RegExp(`^\\| ${status} `, "m"));
   }
