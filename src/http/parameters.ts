@@ -1,20 +1,20 @@
 // Refuses query parameters that a route would ignore, because the client may rely on a condition, an expiry or a filter.
-import { editDistance } from "../platform/spelling.ts";
 import { RequestError } from "./requests.ts";
 
-const STORE_PARAMETERS = ["prefix", "cas", "ttl", "lease", "binary", "json", "recurse"];
-
-/** What other APIs call our parameters, in lower case without punctuation. On reads, `revision` or `expires` may be cache busters. */
-const READ_SYNONYMS = {
-  prefix: /^(keys(only)?|recursive|filter|match|pattern|startswith)$/,
-  after: /^(wait(index)?|watch)$/,
-};
-const WRITE_SYNONYMS = {
+/**
+ * The names that ask for each of our features: ours, those of other APIs, and misspellings that mean nothing else. They
+ * are in lower case without punctuation.
+ */
+const NAMES = {
+  prefix: /^(prefix|prefx|perfix|recurse|recursive|keys(only)?|filter|match|pattern|startswith)$/,
+  after: /^(afer|aftr)$/,
   cas:
-    /^(if(not|none)?(revision|value|exists?|absent|lease|match)|expect.*|prev(value|exist|index)|rev(ision)?|[nx]x|acquire)$/,
-  ttl: /^(ttl.*|expir.*|maxage|[ep]x)$/,
-  prefix: READ_SYNONYMS.prefix,
+    /^(cas|if(not|none)?(revision|value|exists?|absent|lease|match)|expect.*|prev(value|exist|index)|rev(ision)?|[nx]x|acquire)$/,
+  ttl: /^(ttl.*|tll|expir.*|maxage|[ep]x)$/,
+  lease: /^(lease|laese|lesae)$/,
 };
+/** The features whose absence changes the result. On a read, `revision` or `ttl` can only be meant for a cache. */
+const RELIED_ON = { read: ["prefix", "after"], write: ["cas", "ttl", "lease", "prefix"] } as const;
 
 /** Throws if the query has any other parameter, or repeats one. */
 export function allowOnly(query: URLSearchParams, ...allowed: string[]): void {
@@ -24,22 +24,16 @@ export function allowOnly(query: URLSearchParams, ...allowed: string[]): void {
   }
 }
 
-/** Like `allowOnly`, but ignores parameters that resemble none of ours. Released programs may send cache busters. */
+/** Refuses only what asks for a feature that the route lacks. Released programs may send any other parameter. */
 export function allowHarmless(query: URLSearchParams, access: "read" | "write", ...allowed: string[]): void {
-  const synonyms = Object.entries(access === "read" ? READ_SYNONYMS : WRITE_SYNONYMS);
-  for (const name of query.keys()) {
+  for (const [name, value] of query) {
     const word = name.toLowerCase().replace(/[-_]/g, "");
-    const meant = synonyms.find(([known, pattern]) => pattern.test(word) || isTypo(word, known))?.[0] ??
-      STORE_PARAMETERS.find((known) => known === word || (allowed.includes(known) && isTypo(word, known)));
-    if (meant !== undefined && !allowed.includes(name)) refuse(name, allowed, meant);
+    const meant = RELIED_ON[access].find((feature) => NAMES[feature].test(word));
+    if (meant === undefined) continue;
+    if (allowed.includes(name)) {
+      if (value !== query.get(name)) throw new RequestError(`?${name} is repeated: give it once`);
+    } else if (meant !== "prefix" || value !== "false") refuse(name, allowed, meant);
   }
-  allowOnly(new URLSearchParams([...query].filter(([name]) => STORE_PARAMETERS.includes(name))), ...allowed);
-}
-
-/** One wrong letter, or the right ones in another order. */
-function isTypo(word: string, known: string): boolean {
-  if (Math.abs(word.length - known.length) > 1) return false;
-  return editDistance(word, known) <= 1 || [...word].sort().join() === [...known].sort().join();
 }
 
 function refuse(name: string, allowed: readonly string[], meant?: string): never {

@@ -29,7 +29,7 @@ export type Route = (
 
 /** Handles `/values?prefix=`. The ETag of a listing is its revision. */
 export const prefixRoute: Route = async (options, { method, headers, signal }, { searchParams: query }, refusal) => {
-  allowOnly(query, "prefix", ...method === "DELETE" ? [] : ["keys", "after", "local"]);
+  allowOnly(query, "prefix", ...method === "DELETE" ? [] : ["keys", "after", "local", "json"]);
   const key = query.get("prefix")!;
   if (method === "DELETE") {
     if (key === "") throw new RequestError("the prefix is empty, which would delete every key: use /txn for that");

@@ -74,14 +74,9 @@ export class ValueService {
   }
 
   async #read(key: string, query: URLSearchParams, request: Request): Promise<Response> {
-    const format = query.has("binary") ? "binary" : query.has("json") ? "json" : "text";
-    allowHarmless(
-      query,
-      "read",
-      "after",
-      "local",
-      ...key === ALL_VALUES ? ["prefix"] : format === "text" ? ["binary", "json"] : [format],
-    );
+    // `/values` has only one representation.
+    const format = key === ALL_VALUES ? "text" : query.has("binary") ? "binary" : query.has("json") ? "json" : "text";
+    allowHarmless(query, "read", "after", "local", ...key === ALL_VALUES ? ["prefix", "recurse", "recursive"] : []);
     const after = query.has("after") ? instanceSeen(query.get("after")!) : undefined;
     if (after === null) return text(400, "use the number of an instance, as in ?after=7");
     const isLocal = query.has("local");
@@ -250,7 +245,7 @@ async function writeOf(request: Request, query: URLSearchParams): Promise<Write>
     ...(query.has("lease") && { lease: validate<string>("?lease", leaseId, query.get("lease")) }),
   };
   const body = await bodyOf(request);
-  if (query.has("binary")) return { value: body, store };
+  if (query.has("binary") && !isDelete) return { value: body, store };
   const { value, binary } = isDelete ? { value: null, binary: false } : encodeValue(body);
   if (binary) throw new RequestError("the value is not UTF-8 text: encode it, for example with base64, or add ?binary");
   return Object.keys(store).length === 0 ? { value, store: null } : { value, store };

@@ -117,7 +117,7 @@ systemTest("misplaced parameters and malformed transactions are refused, never i
   await using http = await HttpCluster.start();
   await http.ask("PUT", "/values/k", { body: "kept" });
   const cases: [request: string, status: number, more?: Record<string, string>][] = [
-    ...["ttl=0", "ttl=0s", "ttl=", "ttl=1s&ttl=2s", "ttl=1s&lease=x", "cas=x", "cas=", "prefix=k", "lease=a b", "json"]
+    ...["ttl=0", "ttl=0s", "ttl=", "ttl=1s&ttl=2s", "ttl=1s&lease=x", "cas=x", "cas=", "prefix=k", "lease=a b"]
       .map((query): [string, number] => [`PUT /values/k?${query}`, 400]),
     ...["ifRevision=1", "revision=1", "expect=zz", "if-match=1", "CAS=1", "TTL=30s", "tll=30s", "expires=30", "laese=x"]
       .map((query): [string, number] => [`PUT /values/k?${query}`, 400]),
@@ -139,8 +139,6 @@ systemTest("misplaced parameters and malformed transactions are refused, never i
     ["DELETE /values?prefix=k", 400, { "if-match": '"1"' }],
     ["PUT /values?prefix=k", 405],
     ["GET /values/k?prefix", 400],
-    ["GET /values/k?json&binary", 400],
-    ["GET /values?binary", 400],
     ["GET /values?prefix=k&after=soon", 400],
     ["GET /txn", 405],
     ["POST /txn", 400, { body: "[" }],
@@ -156,6 +154,28 @@ systemTest("misplaced parameters and malformed transactions are refused, never i
     assertEquals((await http.ask(method!, path.join(" "), more))[0], status, request);
   }
   assertEquals((await call(http, "GET", "/values")).json, { k: "kept" });
+});
+
+systemTest("parameters that ask for no condition, expiry or filter are ignored", async () => {
+  await using http = await HttpCluster.start();
+  for (const query of ["json", "JSON", "case=17", "car=1", "asc", "tty=1", "least=1", "wait=30", "recursive=false"]) {
+    assertEquals((await http.ask("PUT", `/values/k?${query}`, { body: query }))[0], 200, query);
+    assertEquals((await http.ask("GET", "/values/k"))[2], query);
+  }
+  await http.ask("PUT", "/values/k", { body: "on" });
+  for (const query of ["after=0&wait=30", "watch", "ttl=60", "cas=1", "lease=x", "alter=1", "json&binary"]) {
+    const { status, json } = await call(http, "GET", `/values/k?${query}`);
+    assertEquals([status, json], [200, "on"], query);
+  }
+  for (const query of ["json", "json&json", "binary", "recurse", "recursive=true"]) {
+    assertEquals((await call(http, "GET", `/values?${query}`)).json, { k: "on" }, query);
+  }
+  assertEquals((await call(http, "GET", "/values?prefix=k&keys&json")).json, ["k"]);
+  for (const query of ["json", "binary"]) {
+    await http.ask("PUT", "/values/k", { body: "on" });
+    assertEquals((await http.ask("DELETE", `/values/k?${query}`))[0], 200, query);
+    assertEquals((await http.ask("GET", "/values/k"))[0], 404, query);
+  }
 });
 
 Deno.test("durations need units, and may combine them", () => {
