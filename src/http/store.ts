@@ -81,7 +81,7 @@ export function readKeys<View>(
   // A revision that this cluster has not reached is from another cluster. Waiting for it would hide every change.
   const isNew = (found: Rendered<View> | ReadFailure) =>
     found.outcome !== "value" || found.revision > wait.after ||
-    (!local && wait.after > revisionAt(found.nodeInstanceNumber)) ||
+    (!local && wait.after >= revisionAt(found.nodeInstanceNumber)) ||
     (found.revision !== wait.after && maySpanRecovery(wait.after / revisionAt(0), found.nodeInstanceNumber));
   return polls.until({ key, prefix, local, readId, read, isNew, ...wait })
     .then((found) => found === "cut_off" ? CUT_OFF : found);

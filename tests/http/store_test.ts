@@ -1,5 +1,6 @@
 // Revisions, prefixes, transactions, leases and binary values over HTTP.
 import { parseDuration, RequestError } from "../../src/http/requests.ts";
+import { revisionAt } from "../../src/state/steps.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { readMetrics } from "./open_metrics.ts";
@@ -175,6 +176,17 @@ systemTest("parameters that ask for no condition, expiry or filter are ignored",
     await http.ask("PUT", "/values/k", { body: "on" });
     assertEquals((await http.ask("DELETE", `/values/k?${query}`))[0], 200, query);
     assertEquals((await http.ask("GET", "/values/k"))[0], 404, query);
+  }
+});
+
+systemTest("a watch on the revision that the next write will get is answered at once", async () => {
+  await using http = await HttpCluster.start();
+  const { json } = await call(http, "PUT", "/values/k", { body: "old" });
+  // A client of an earlier cluster may hold it. Waiting would hide the write that gets this revision.
+  const next = revisionAt(json.instance_number + 1);
+  for (const path of [`/values?prefix=k&after=${next}`, `/v1/kv/k?index=${next}`]) {
+    const response = await fetch(http.url(path), { signal: AbortSignal.timeout(20_000) });
+    assertEquals([response.status, (await response.json()).length], [200, 1], path);
   }
 });
 
