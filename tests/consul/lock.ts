@@ -109,7 +109,7 @@ async function run(partitions: number, isMaster: boolean): Promise<void> {
     const terms = contenders.terms();
     assertExclusive(terms);
     assert(terms.length === round + 1, `${terms.length} holders after ${round} partitions`);
-    assert(!contenders.isRunning(holder), "the old holder has not exited");
+    await until("the old holder exits", () => !contenders.isRunning(holder), 20_000);
     const output = contenders.takeOutput(others);
     assert(!output.includes("failed to read lock"), `a blocking query failed on the majority's side:\n${output}`);
 

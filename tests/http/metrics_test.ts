@@ -35,7 +35,7 @@ const CLASSIC = metricsType(null);
 async function metrics(status: StatusResult | null, type = OPEN_METRICS): Promise<string> {
   const requests = new RequestCounts();
   const url = "http://localhost/values/x";
-  await requests.count(new Request(url, { method: "PUT" }), () => Promise.resolve(new Response(null, { status: 412 })));
+  await requests.count("PUT", new URL(url), () => Promise.resolve(new Response(null, { status: 412 })));
   return metricsText({ name: "A", status, counts: counts(), traffic: TRAFFIC, requests }, type);
 }
 
