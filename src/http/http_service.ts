@@ -1,9 +1,9 @@
-import { PaxosClient } from "../client/client.ts";
+import type { PaxosClient } from "../client/client.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { defaultKeyValue } from "../service/replies.ts";
 import type { StatusResult } from "../node/requests.ts";
 import { isIpv6, isLoopback } from "../net/addresses.ts";
-import { type ClusterConfiguration, nodeAddress } from "../config/configuration.ts";
+import type { ClusterConfiguration } from "../config/configuration.ts";
 import { BACKLOG } from "../net/connection_listener.ts";
 import { NetworkError, osReason } from "../platform/errors.ts";
 import type { Traffic } from "../server/messenger.ts";
@@ -14,6 +14,7 @@ import { stateFields } from "./event_json.ts";
 import { Health } from "./health.ts";
 import { statusToJson } from "./json.ts";
 import { metricsText, metricsType } from "./metrics.ts";
+import { openOwnClient } from "./own_client.ts";
 import { RequestCounts } from "./request_counts.ts";
 import { HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
 import { PauseDetector } from "./pause_detector.ts";
@@ -90,10 +91,7 @@ export class HttpService {
 
   /** Starts the service. Rejects with a `NetworkError` if it cannot listen. */
   static async start(options: HttpOptions): Promise<HttpService> {
-    const { name, configuration, configuration: { cluster, nodes, secretFile } } = options;
-    // Listing the local node first makes the client prefer it.
-    const own = { [name]: nodeAddress(configuration, name), ...Object.fromEntries(nodes) };
-    const client = await PaxosClient.open({ cluster, nodes: own, ...(secretFile !== undefined && { secretFile }) });
+    const client = await openOwnClient(options.configuration, options.name, options.feed.listensOn);
     try {
       return new HttpService(options, client);
     } catch (error) {
