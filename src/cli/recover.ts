@@ -6,6 +6,7 @@ import { ConfigurationError, osReason, ReportedError, UsageError } from "../plat
 import { installState, recoveredState, type Survivor } from "../storage/recovery.ts";
 import { readState } from "../storage/saved_state.ts";
 import { statePath } from "../storage/state_store.ts";
+import { warnIfAheadOfClock } from "./shared/advance.ts";
 import { withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
@@ -24,8 +25,7 @@ export const recover: Command = command(
     parameters: ["NODE"],
     options: {
       "from FILE": "a state file of any node, or a backup (default: the newest state file on this host)",
-      "above INSTANCE":
-        "the highest fencing token that was ever seen, if the cluster averaged over 1,000 instances a second",
+      "above INSTANCE": "the highest fencing token that was ever seen; needed only after a wrong clock or extreme load",
       "dry-run": "say what would happen, and change nothing",
       ...CONFIG,
       "state-dir DIR": "the state directory, if the nodes were started with this option",
@@ -33,7 +33,7 @@ export const recover: Command = command(
     help: [
       'Stop all nodes, set "join": true in the configuration of every host, and run this on one host only. It makes NODE ' +
       "the first member of a new cluster with the surviving data. The other nodes then join with empty disks.",
-      "Writes after the surviving copy are lost. Old state files are kept. Fencing tokens and ETags continue far above the old ones.",
+      "Writes after the surviving copy are lost. Old state files are kept. Fencing tokens and ETags continue above the old ones.",
       "Exit codes: 0 prepared, 1 a node is still running or a file cannot be written, 2 nothing to recover from.",
     ],
     examples: {
@@ -65,6 +65,7 @@ export const recover: Command = command(
       if (local[0] !== undefined && local[0].instanceNumber > source.instanceNumber) {
         print(`${local[0].path} is newer, at instance ${local[0].instanceNumber}: to use it, leave out --from`);
       }
+      warnIfAheadOfClock(state.instanceNumber, nowMs, "pass the highest token with --above", terminal);
       if (isDryRun) return EXIT.done;
 
       const running = answersOf(await askNodes(client, { timeoutMs: STATUS_MS, reach: false }));

@@ -4,25 +4,40 @@ import type { Entry } from "../state/entry.ts";
 /** The furthest skip. It leaves as many instances again before revisions stop being safe integers. */
 export const MAX_SKIP_TO: number = 2 ** 41;
 
-/** The minimum distance between a rebuilt cluster and the last known instance of the old one. */
-const MIN_GAP = 10_000_000;
-/** The start of 2026, in Unix milliseconds. */
-const EPOCH_MS = 1_767_225_600_000;
+/** The distance from a copy that is ahead of the clock. */
+export const FALLBACK_GAP: number = 10_000_000;
+
+/** The starts of 2026 and 2034, in Unix milliseconds. */
+const [EPOCH_MS, SLOW_FROM_MS] = [1_767_225_600_000, 2_019_686_400_000];
+/** The clock counts this many instances per millisecond until 2034, and then one, so that it stays below `MAX_SKIP_TO` until 2063. */
+const FAST_RATE = 5;
 
 /**
- * Returns where a cluster that is rebuilt from a copy at `instanceNumber` continues. The old one went on for an unknown time, and one copy
- * may be used twice. So the clock sets a floor, which no cluster reaches that averages less than one instance per millisecond.
+ * Returns the wall clock as an instance number. No cluster overtakes it, as long as each starts at or below it and chooses
+ * instances more slowly than it counts. It is far above the one instance per millisecond of `e2bfcbf`.
  */
-export function instanceAfterRecovery(instanceNumber: number, wallMs: number): number {
-  return Math.max(instanceNumber + MIN_GAP, Math.floor(wallMs) - EPOCH_MS);
+export function clockInstance(wallMs: number): number {
+  const elapsedMs = Math.floor(wallMs) - EPOCH_MS;
+  return elapsedMs + (FAST_RATE - 1) * Math.min(elapsedMs, SLOW_FROM_MS - EPOCH_MS);
 }
 
 /**
- * Returns whether the cluster may have been rebuilt between these instances, so that a value can be older than one seen at the first. The
- * old cluster may have run on after the copy was taken, which shortens the distance.
+ * Returns where a cluster that is rebuilt from a copy at `instanceNumber` continues. The copy says nothing about other
+ * clusters that were rebuilt from it or from a later one, so only the clock is above them all. Adding a margin would put
+ * this cluster ahead of the clock, where the next recovery could not know of it.
+ */
+export function instanceAfterRecovery(instanceNumber: number, wallMs: number): number {
+  const now = clockInstance(wallMs);
+  // The values of a backup are written in the instance before the first one.
+  return now - 1 > instanceNumber ? now : instanceNumber + FALLBACK_GAP;
+}
+
+/**
+ * Returns whether the cluster may have been rebuilt between these instances, so that a value can be older than one seen at
+ * the first. Two recoveries can be as close as a second of the clock.
  */
 export function maySpanRecovery(earlier: number, current: number): boolean {
-  return current - earlier > MIN_GAP / 2;
+  return current - earlier >= FAST_RATE * 1000;
 }
 
 /** Returns the instance that follows the one that chose this entry. Those in between never exist. */

@@ -1,5 +1,6 @@
 // Disaster recovery and refused removals, through the command line.
 import type { PaxosClient } from "../../src/client/client.ts";
+import { readState } from "../../src/storage/saved_state.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
@@ -133,3 +134,22 @@ systemTest("restore warns when it cannot move the instance number forward", asyn
   assertEquals(code, 0);
   assertStringIncludes(noted.join(), "warning: fencing tokens and ETags may repeat");
 });
+
+systemTest(
+  "recover keeps rising from a backup of a recovered cluster, and warns if that is ahead of the clock",
+  async () => {
+    const recover = async (instance: number) => {
+      await using servers = new Servers();
+      const file = `${servers.directory}/values.json`;
+      Deno.writeTextFileSync(file, JSON.stringify({ instance, values: { k: "v" } }));
+      const { code, noted } = await paxos(["recover", "A", "--from", file, ...configure(servers, { join: true })]);
+      assertEquals(code, 0);
+      return { noted, first: readState(servers.stateFile("A"))!.state.instanceNumber };
+    };
+    const { first } = await recover(9);
+    const [second, third] = [await recover(first + 3), await recover(first + 3)];
+    assert(first + 3 < second.first && second.first + 1000 < third.first, `${first}, ${second.first}, ${third.first}`);
+    assertEquals([...second.noted, ...third.noted], []);
+    assertStringIncludes((await recover(first + 1e9)).noted.join(), "is ahead of this host's clock");
+  },
+);

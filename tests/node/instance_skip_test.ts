@@ -1,5 +1,5 @@
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
-import { instanceAfterRecovery, MAX_SKIP_TO } from "../../src/node/instance_numbers.ts";
+import { MAX_SKIP_TO } from "../../src/node/instance_numbers.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { formatResult } from "../support/story.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
@@ -29,13 +29,4 @@ Deno.test("a skip is refused while a member lacks protocol version 3, and beyond
   cluster.run(3000);
   assertEquals(advance(cluster, "A", 1000).map(formatResult), ["refused"]);
   assertThrows(() => advance(cluster, "A", MAX_SKIP_TO + 1), Error, "the codec refuses");
-});
-
-Deno.test("recoveries rise with the clock, and revisions stay safe integers after 100,000 of them", () => {
-  const nowMs = Date.UTC(2027, 0);
-  assert(instanceAfterRecovery(52, nowMs + 1000) >= instanceAfterRecovery(52, nowMs) + 1000, "one backup, used twice");
-  assert(instanceAfterRecovery(52, 0) > 1_000_000, "a clock that was never set");
-  let instance = 0;
-  for (let count = 0; count < 100_000; count++) instance = instanceAfterRecovery(instance, Date.UTC(2060, 0));
-  assert(instance <= MAX_SKIP_TO && Number.isSafeInteger((2 * MAX_SKIP_TO - 2) * 2048));
 });

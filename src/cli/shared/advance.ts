@@ -1,5 +1,5 @@
 import type { PaxosClient } from "../../client/client.ts";
-import { instanceAfterRecovery } from "../../node/instance_numbers.ts";
+import { clockInstance, instanceAfterRecovery } from "../../node/instance_numbers.ts";
 import { escapeForTerminal } from "./escape.ts";
 import { answersOf, askNodes } from "./reports.ts";
 import type { Terminal } from "./terminal.ts";
@@ -18,10 +18,25 @@ export async function advancePastBackup(
     const ids = answersOf(reports).map((answer) => "clusterId" in answer ? answer.clusterId : null);
     if (ids.length > 0 && ids.every((id) => id === clusterId)) return;
   }
-  const outcome = await client.advance(instanceAfterRecovery(instance, Date.now()), { timeoutMs });
-  if (outcome.outcome === "chosen") return;
+  const nowMs = Date.now();
+  const target = instanceAfterRecovery(instance, nowMs);
+  const outcome = await client.advance(target, { timeoutMs });
+  if (outcome.outcome === "chosen") {
+    return warnIfAheadOfClock(target, nowMs, 'raise "instance" in the backup to the highest token', terminal);
+  }
   terminal.note(escapeForTerminal(
     `warning: fencing tokens and ETags may repeat those of the old cluster, because the instance number was not moved forward: ` +
       `${outcome.reason}. Repeat the restore when that is fixed, before clients return`,
   ));
+}
+
+/** Only the clock orders the clusters that are rebuilt from different copies, or twice from one. */
+export function warnIfAheadOfClock(instance: number, nowMs: number, remedy: string, terminal: Terminal): void {
+  if (instance <= clockInstance(nowMs)) return;
+  terminal.note(
+    `warning: instance ${instance} is ahead of this host's clock (${
+      new Date(nowMs).toISOString()
+    }), so fencing tokens ` +
+      `and ETags may repeat if the cluster is rebuilt more than once. Correct the clock, or each time ${remedy}`,
+  );
 }

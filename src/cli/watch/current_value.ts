@@ -1,6 +1,6 @@
 import type { PaxosClient, WatchEvent } from "../../client/client.ts";
 import type { WatchOptions } from "../../client/options.ts";
-import { maySpanRecovery } from "../../node/instance_numbers.ts";
+import { FALLBACK_GAP } from "../../node/instance_numbers.ts";
 import { ReportedError } from "../../platform/errors.ts";
 
 const READ_MS = 60_000;
@@ -16,7 +16,8 @@ export async function* watchAcrossRecovery(
   let isReplayStart = from === 0;
   for await (const event of client.watch(options)) {
     yield event;
-    if (event.kind === "gap" && !isReplayStart && (event.from === 0 || maySpanRecovery(event.from, event.to))) {
+    // Before protocol version 3, only the size of the gap shows a recovery. A smaller limit would repeat values.
+    if (event.kind === "gap" && !isReplayStart && (event.from === 0 || event.to - event.from > FALLBACK_GAP / 2)) {
       const found = await Promise.race([client.get({ ...target, timeoutMs: READ_MS }), aborted]);
       if (found === null) return;
       if (found.outcome !== "value") {
