@@ -25,6 +25,7 @@ export interface Backup {
 }
 
 const FIELDS: readonly (keyof Backup)[] = ["cluster", "cluster_id", "instance", "value", "values", "binary", "flags"];
+const NO_INSTANCE = "is ignored, because it is no integer: fencing tokens and ETags may repeat";
 const USE_STRING = "values are strings, so put it in double quotes, or remove the key";
 
 export function backupOf(items: readonly Item[]): Backup {
@@ -47,16 +48,21 @@ export function itemsOf({ value, values, binary = {}, flags = {} }: Backup): Ite
   return items.map((item) => Object.hasOwn(flags, item.key) ? { ...item, flags: flags[item.key]! } : item);
 }
 
-/** Also accepts a flat JSON object, such as the output of `paxos get --all --json`. */
-export function parseBackup(text: string, source: string): Backup {
+/**
+ * Also accepts a flat JSON object, such as the output of `paxos get --all --json`. Notes and repeated keys only cause a
+ * warning, because earlier releases restored such files.
+ */
+export function parseBackup(text: string, source: string, warn: (text: string) => void): Backup {
   const document = parseJson(text, source);
-  const [repeated] = document.repeated;
-  if (repeated !== undefined) {
-    throw new ConfigurationError(`${document.locate(repeated)}: the key ${repeated} appears twice: keep one of them.`);
-  }
+  const warnAt = (path: string, problem: string) => warn(`warning: ${document.locate(path)}: ${path} ${problem}`);
+  for (const path of document.repeated) warnAt(path, "appears twice, and only the last one counts");
   const fields = fieldsOf(document, "", document.value);
   if (typeof fields.values !== "object") return { value: null, values: parseValues(document, "", fields) };
-  const { value = null, instance, cluster_id, binary, flags } = fieldsOf(document, "", fields, FIELDS);
+  for (const name of Object.keys(fields).filter((name) => isNote(name, fields))) {
+    warnAt(name, name === "instance" ? NO_INSTANCE : 'is ignored: to restore it as a key, move it into "values"');
+    delete fields[name];
+  }
+  const { value = null, instance, cluster_id, binary, flags } = fields;
   if (value !== null && typeof value !== "string") return refuse(document, "value", value, USE_STRING);
   const section = (name: string) => parseValues(document, `${name}.`, fieldsOf(document, name, fields[name]));
   const backup: Backup = {
@@ -64,7 +70,7 @@ export function parseBackup(text: string, source: string): Backup {
     values: section("values"),
     ...(binary !== undefined && { binary: section("binary") }),
     ...(flags !== undefined && { flags: section("flags") }),
-    ...(Number.isSafeInteger(instance) && { instance: instance as number }),
+    ...(instance !== undefined && { instance: instance as number }),
     ...(typeof cluster_id === "string" && { cluster_id }),
   };
   const seen = new Set<string>();
@@ -76,6 +82,16 @@ export function parseBackup(text: string, source: string): Backup {
     seen.add(item.key);
   }
   return backup;
+}
+
+function isNote(name: string, fields: Record<string, unknown>): boolean {
+  const field = fields[name];
+  if (name === "instance") return !Number.isSafeInteger(field);
+  // These sections came with the cluster ID. In a file that has one, they are damaged if they are no objects.
+  if (name === "binary" || name === "flags") {
+    return fields.cluster_id === undefined && (typeof field !== "object" || field === null || Array.isArray(field));
+  }
+  return !FIELDS.some((known) => known === name);
 }
 
 function parseValues(document: JsonDocument, path: string, values: Record<string, unknown>): ByKey {

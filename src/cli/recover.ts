@@ -45,16 +45,17 @@ export const recover: Command = command(
   ({ NODE: name, from, above = "0", "dry-run": isDryRun, config, "state-dir": directory }, terminal) =>
     withClient(terminal, config, async (client, configuration) => {
       const print = (text: string) => terminal.print(escapeForTerminal(text));
+      const note = (text: string) => terminal.note(escapeForTerminal(text));
       if (!/^\d+$/.test(above) || Number(above) > MAX_SKIP_TO) {
         throw new UsageError(`--above is ${JSON.stringify(above)}: use an instance number up to ${MAX_SKIP_TO}`);
       }
       const { cluster, nodes } = configuration;
       const address = writeAddress(nodeAddress(configuration, name));
       const stateDir = stateDirectory(directory, configuration, terminal);
-      const local = localSurvivors(configuration, stateDir, (text) => terminal.note(escapeForTerminal(text)));
+      const local = localSurvivors(configuration, stateDir, note);
       const [nowMs, highest] = [Date.now(), Math.max(Number(above), local[0]?.instanceNumber ?? 0)];
       const writtenAt = (instanceNumber: number) => instanceAfterRecovery(Math.max(instanceNumber, highest), nowMs) - 1;
-      const source = from === undefined ? local[0] : { path: from, ...readSurvivor(from, writtenAt) };
+      const source = from === undefined ? local[0] : { path: from, ...readSurvivor(from, writtenAt, note) };
       if (source === undefined) {
         throw new ConfigurationError(
           `${stateDir} has no data of cluster ${cluster}: run this on a host that has some, or name a state file or a backup with --from.`,
@@ -126,7 +127,11 @@ function votesOf({ acceptor }: Survivor): number {
   return acceptor?.acceptedId?.number ?? -1;
 }
 
-function readSurvivor(path: string, writtenAt: (instanceNumber: number) => number): Survivor {
+function readSurvivor(
+  path: string,
+  writtenAt: (instanceNumber: number) => number,
+  note: (text: string) => void,
+): Survivor {
   let damage = "it does not exist";
   try {
     const state = readState(path)?.state;
@@ -137,7 +142,7 @@ function readSurvivor(path: string, writtenAt: (instanceNumber: number) => numbe
     damage = error.message;
   }
   try {
-    return survivorOfBackup(path, writtenAt);
+    return survivorOfBackup(path, writtenAt, note);
   } catch (error) {
     if (!(error instanceof ReportedError)) throw error;
     throw new ConfigurationError(`${path} is no state file (${damage}), and no backup: ${error.message}`);

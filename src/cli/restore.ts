@@ -28,7 +28,7 @@ export const restore: Command = command({
 }, async ({ FILE: file, overwrite, config, timeout }, terminal) => {
   const options = { timeoutMs: timeoutMs(timeout) };
   const [text, source] = await readFileOrInput(terminal, file, "the backup", "Name a file that `paxos backup` wrote");
-  const backup = parseBackup(text, source);
+  const backup = parseBackup(text, source, (warning) => terminal.note(escapeForTerminal(warning)));
   const items = itemsOf(backup);
   let code: number = EXIT.done;
   const fail = (key: string | null, reason: string, exitCode: number = EXIT.no): number => {

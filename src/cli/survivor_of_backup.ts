@@ -7,8 +7,12 @@ import type { Survivor } from "../storage/recovery.ts";
 import { itemsOf, parseBackup } from "./backup_file.ts";
 
 /** Loads a backup into a state. `writtenAt` maps the backup's instance to one that the old cluster never reached, for the ETags. */
-export function survivorOfBackup(path: string, writtenAt: (instanceNumber: number) => number): Survivor {
-  const backup = parseBackup(readText(path, "the backup", "Name a state file or a backup"), path);
+export function survivorOfBackup(
+  path: string,
+  writtenAt: (instanceNumber: number) => number,
+  warn: (text: string) => void,
+): Survivor {
+  const backup = parseBackup(readText(path, "the backup", "Name a state file or a backup"), path, warn);
   const { instance: instanceNumber = 0 } = backup;
   const steps = itemsOf(backup).map((item) => ({ op: "set", ...item } as const));
   const state = new ChainState(new Members([]));

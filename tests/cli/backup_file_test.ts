@@ -1,9 +1,12 @@
-import { parseBackup } from "../../src/cli/backup_file.ts";
+import { type Backup, parseBackup as parse } from "../../src/cli/backup_file.ts";
 import { MAX_FILE_BYTES, readText } from "../../src/config/text_file.ts";
 import { ConfigurationError } from "../../src/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 
+/** Parses a backup that must cause no warning. */
+const parseBackup = (text: string, source: string): Backup =>
+  parse(text, source, (warning) => assertEquals(warning, undefined));
 const readBackup = (file: string) => parseBackup(readText(file, "the backup", "Name another"), file);
 
 Deno.test("a backup may have comments, trailing commas and no unnamed value", () => {
@@ -11,12 +14,30 @@ Deno.test("a backup may have comments, trailing commas and no unnamed value", ()
   assertEquals(Object.keys(parseBackup('{"values":"x","__proto__":"y"}', "b.json").values), ["values", "__proto__"]);
 });
 
+Deno.test("notes and repeated keys in a backup cause a warning with their line, and the values are kept", () => {
+  const warnings = {
+    '"comment": "before the move"': "b.json:2: comment is ignored",
+    '"owner": {"team": ["db"]}': "b.json:2: owner is ignored",
+    '"flags": "of production"': "b.json:2: flags is ignored",
+    '"instance": "9"': "b.json:2: instance is ignored, because it is no integer",
+    '"value": null': "b.json:2: value appears twice",
+  };
+  for (const [field, expected] of Object.entries(warnings)) {
+    const found: string[] = [];
+    const backup = parse(`{"value": null, "values": {"a": "b"},\n${field}}`, "b.json", (text) => found.push(text));
+    assertEquals(backup, { value: null, values: { a: "b" } });
+    assertEquals(found.map((text) => text.startsWith(`warning: ${expected}`)), [true], found.join());
+  }
+  assertEquals(parse('{"a": "1", "a": "2"}', "b.json", () => {}).values, { a: "2" });
+});
+
 Deno.test("an invalid backup is refused with the key and its line", () => {
   const errors = {
     '{\n"port": 5432}': "b.json:2: port is 5432: values are strings",
     '{"values": {\n\n"a": null}}': "b.json:3: values.a is null",
-    '{"a": "1",\n"a": "2"}': "b.json:2: the key a appears twice",
-    '{"values": {}, "b": "c"}': "this key is unknown",
+    '{"values": {"a": "b"': "ends too early",
+    '{"cluster": "c", "instance": 9, "value": null, "valeus": {}}': "instance is 9: values are strings",
+    '{"cluster_id": "c", "values": {}, "binary": null}': "binary is null: use a JSON object",
     '{"*": "c"}': "is reserved",
     '{"values": {}, "binary": {"a": "?"}}': "the key a is invalid: its value must be padded base64",
     '{"values": {"a": ""}, "binary": {"a": "/w=="}}': "both text and binary",
