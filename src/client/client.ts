@@ -15,7 +15,7 @@ import type { Question } from "./exchange.ts";
 import type { Verdict } from "./failover.ts";
 import { createKvClient, type KvClient } from "./kv/kv.ts";
 import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
-import { DEFAULT_TIMEOUT_MS, refuseIgnored } from "./options.ts";
+import { DEFAULT_TIMEOUT_MS, readOptions, refuseIgnored } from "./options.ts";
 import { OutageMonitor } from "./outages.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
 import { WatchRefusedError } from "./outcomes.ts";
@@ -172,17 +172,13 @@ export class PaxosClient extends ComposedCalls {
     ...args: [string | null, (string | ProposeOptions)?, ConditionOptions?]
   ): Promise<ProposeOutcome> {
     const [value, options] = proposeArguments(...args);
-    refuseIgnored(
-      "propose",
-      options,
-      "use expect, expectInstance, or kv.put and kv.delete",
-      "expect",
-      "expectInstance",
-    );
+    const advice = "use expect, expectInstance, or kv.put and kv.delete";
+    // `ttlMs` is an option of `acquire`, and programs pass the same object here.
+    refuseIgnored("write", "propose", options, advice, "expect", "expectInstance", "ttlMs");
     const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     const outcome = this.#withAuthFailure(await proposeUpdate(this.#router, value, options));
     if (!options.current || outcome.outcome !== "not_chosen") return outcome;
-    const found = await this.get({ ...options, timeoutMs: untilMs - performance.now() });
+    const found = await this.get(readOptions(options, untilMs - performance.now()));
     if (found.outcome !== "value") return outcome;
     return { ...outcome, current: { value: found.value, instanceNumber: found.instanceNumber } };
   }
@@ -192,9 +188,9 @@ export class PaxosClient extends ComposedCalls {
   /** Reads a value. */
   override get(options?: GetOptions): Promise<GetOutcome>;
   override async get(first?: string | null | GetOptions, second?: GetOptions): Promise<GetOutcome> {
-    const options: GetOptions & WatchOptions = optionsOf(first, second);
-    const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false, prefix } = options;
-    refuseIgnored("get", { prefix }, "use kv.list");
+    const options: GetOptions = optionsOf(first, second);
+    const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false } = options;
+    refuseIgnored("read", "get", options, "use kv.list", "revision");
     const named = key !== undefined && { key };
     const request: Question = { operation: "get", local, timeoutMs: nodeTimeoutMs(timeoutMs), ...named };
     const call = { timeoutMs, ...(node !== undefined && { node }) };

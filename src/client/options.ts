@@ -79,13 +79,47 @@ export interface WatchOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Names of conditions, expiry and filters. Other unknown options are harmless, and have always been ignored. */
-const MEANINGFUL = /^(if[A-Z_]|ttl|TTL|expir|expect|(cas|condition|revision|lease|prefix)$)/;
+/** Returns the options of the read that belongs to a write, which checks the others. */
+export function readOptions({ node, key, local }: GetOptions, timeoutMs: number): GetOptions {
+  return { timeoutMs, ...(node !== undefined && { node }), ...(key !== undefined && { key }), ...(local && { local }) };
+}
 
-/** Throws a `TypeError` if a method would ignore an option that the caller relies on. JavaScript callers get no type error. */
-export function refuseIgnored(method: string, options: object, advice: string, ...supported: string[]): void {
+/** Conditions of this API and of similar ones. `null` and `false` are conditions too. */
+const CONDITION =
+  /^(if(Revision|Instance|Version|Value|Lease|(Not)?Exists|Absent|(None)?Match)|expect(ed)?(Value|Instance|Revision|Version)?)$/;
+const EXPIRY = /^(ttl(Ms|Sec|Seconds)?|TTL|expir(e|es|y|ation)(At|In|Ms|Ttl)?)$/;
+
+/** Returns whether the option selects other data than the current value of one key. */
+function isFilter(name: string, value: unknown, { key }: { readonly key?: unknown }): boolean {
+  if (name === "revision") return typeof value === "number";
+  // Beside a key, a string is the program's own setting.
+  return name === "prefix" && Boolean(value) && (typeof value !== "string" || key === undefined);
+}
+
+/** Returns whether the option restricts a write, or limits how long it lasts. */
+function isRestriction(name: string, value: unknown): boolean {
+  if (CONDITION.test(name)) return value !== undefined;
+  if (name === "cas" || name === "revision") return typeof value === "number" || (name === "cas" && Boolean(value));
+  // An object is the result of `acquire`, not the ID of a lease.
+  if (name === "lease") return Boolean(value) && typeof value !== "object";
+  if (name === "prefix") return Boolean(value) && typeof value !== "string";
+  return (name === "condition" || EXPIRY.test(name)) && Boolean(value);
+}
+
+/**
+ * Throws a `TypeError` if a call would ignore a condition, an expiry or a filter. JavaScript callers get no type error.
+ * Programs share one object between calls, so all other unknown options are harmless, and so are those in `allowed`.
+ */
+export function refuseIgnored(
+  kind: "read" | "write",
+  method: string,
+  options: object,
+  advice: string,
+  ...allowed: string[]
+): void {
+  const matters = kind === "read" ? isFilter : isRestriction;
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || supported.includes(name) || !MEANINGFUL.test(name)) continue;
+    if (allowed.includes(name) || !matters(name, value, options)) continue;
     throw new TypeError(`${method} does not support the option ${name}: ${advice}`);
   }
 }

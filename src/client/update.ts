@@ -1,6 +1,6 @@
 // Read-modify-write with compare-and-set retries.
 import { isRefusedByMachine } from "./answers.ts";
-import { DEFAULT_TIMEOUT_MS, type UpdateOptions } from "./options.ts";
+import { DEFAULT_TIMEOUT_MS, readOptions, type UpdateOptions } from "./options.ts";
 import type { UpdateOutcome } from "./outcomes.ts";
 import { type ValueCalls, withinOneCluster } from "./same_cluster.ts";
 import { within } from "./within.ts";
@@ -40,7 +40,7 @@ async function update(
   const leftMs = () => Math.ceil(beganMs + timeoutMs - performance.now());
   if (earlier !== undefined) await within(LAST_ATTEMPT * timeoutMs, earlier);
   while (true) {
-    const old = await client.get({ ...options, timeoutMs: leftMs() });
+    const old = await client.get(readOptions(options, leftMs()));
     if (old.outcome !== "value") {
       return notTried(`the value cannot be read: ${old.reason}`, isRefusedByMachine(old) ? "refused" : "busy");
     }

@@ -169,9 +169,11 @@ Deno.test("an option that would be ignored is refused if it means a condition, a
   using network = new VirtualNetwork({ A: () => value("hello") });
   const client = await network.client();
   const calls = [
-    ...["ifRevision", "ifExists", "ttl", "ttlMs", "lease", "expected", "prefix"]
+    ...["ifRevision", "ifExists", "ttl", "cas", "lease", "expected", "prefix"]
       .map((name) => () => client.propose("x", { [name]: 1 })),
-    () => client.update(() => "x", { ttlMs: 1 } as never),
+    () => client.update(() => "x", { ttl: 1 } as never),
+    () => client.propose("x", { ifExists: false } as never),
+    () => client.get({ prefix: "l/" } as never),
     () => client.get({ prefix: true } as never),
     () => client.kv.get("l/", { prefix: true } as never),
     () => client.kv.txn([], { ifRevision: 1 } as never),
@@ -182,6 +184,27 @@ Deno.test("an option that would be ignored is refused if it means a condition, a
     assertEquals(error instanceof TypeError && /does not support the option/.test(error.message), true, `${error}`);
   }
   assertEquals((await network.run(client.get({ label: "harmless" } as never))).outcome, "value");
+  client.close();
+});
+
+Deno.test("calls ignore the options that they share with other calls, or with the program", async () => {
+  using network = new VirtualNetwork({
+    A: withSessions(({ operation }) => operation === "get" ? value("hello") : CHOSEN),
+  });
+  const client = await network.client();
+  const shared = [
+    { value: "host", ttlMs: 5000, signal: new AbortController().signal },
+    { lease: { fence: 7 }, ifName: "eth0", expectedNodes: 3, expiryWarnings: true, revision: "4f2a" },
+    { prefix: "app/", ttl: 0, cas: false, condition: null, lease: null },
+    { prefix: false },
+  ];
+  for (const more of shared) {
+    const options = { key: "k", timeoutMs: 1000, ...more };
+    assertEquals((await network.run(client.propose("x", options))).outcome, "chosen");
+    assertEquals((await network.run(client.update(() => "x", options))).outcome, "chosen");
+    assertEquals((await network.run(client.get(options))).outcome, "value");
+  }
+  assertEquals((await network.run(client.update(() => "x", { prefix: "app/" } as never))).outcome, "chosen");
   client.close();
 });
 

@@ -55,6 +55,12 @@ for (const master of [false, true]) {
       assertEquals(await listed(client, "t/"), []);
     });
 
+    await t.step("an undefined option counts as absent, unless it is a condition", async () => {
+      assertEquals((await kv.put("u", "v", { ifRevision: undefined } as never)).outcome, "not_chosen");
+      chosen(await kv.put("u", "v", { lease: undefined } as never));
+      chosen(await kv.delete("u", { prefix: undefined } as never));
+    });
+
     await t.step("invalid arguments are refused as such, and not as busy", async () => {
       for (
         const outcome of [

@@ -107,7 +107,7 @@ export function createKvClient(transport: Transport): KvClient {
   }
 
   async function txn(steps: readonly Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
-    refuseIgnored("this method", options, "conditions and ttlMs belong to kv.put, kv.grant or a step");
+    refuseIgnored("write", "this method", options, "conditions and ttlMs belong to kv.put, kv.grant or a step");
     const encoded = steps.map((step) => step.op === "set" ? { ...step, ...encodeValue(step.value) } : step);
     const outcome = await ifSupported(options, (timeoutMs) => transport.propose(encoded, { ...options, timeoutMs }));
     if (outcome.outcome === "refused") return { ...outcome, outcome: "not_chosen", node: null };
@@ -163,7 +163,7 @@ export function createKvClient(transport: Transport): KvClient {
       return withNewLease({ ttlMs, endsWhenEmpty: true }, (lease) => [{ ...step, lease }], call);
     },
     async get(key, options = {}) {
-      refuseIgnored("kv.get", options, "it reads one key; for a prefix, use kv.list");
+      refuseIgnored("read", "kv.get", options, "it reads one key; for a prefix, use kv.list");
       const found = await read(key, false, options);
       return found.outcome === "value" ? { ...found, entry: found.entries[0] ?? null } : found;
     },
@@ -196,7 +196,9 @@ export function createKvClient(transport: Transport): KvClient {
 function split<Options extends CallOptions>(
   { node, timeoutMs = DEFAULT_TIMEOUT_MS, ...fields }: Options,
 ): [CallOptions, Omit<Options, keyof CallOptions>] {
-  return [{ timeoutMs, ...(node !== undefined && { node }) }, fields];
+  // An undefined condition stays, and is refused: `ifRevision: entry?.revision` must not become an unconditional write.
+  const given = Object.entries(fields).filter(([name, value]) => value !== undefined || name.startsWith("if"));
+  return [{ timeoutMs, ...(node !== undefined && { node }) }, Object.fromEntries(given) as typeof fields];
 }
 
 /** Returns `null` if the cluster supports the store's operations, and the cause `busy` if it may soon. */
