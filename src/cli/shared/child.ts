@@ -18,6 +18,15 @@ export function startCommand(
   }
 }
 
+/** Signals a child, unless it has exited. Deno throws then, even before the code that awaits its status has run. */
+export function signalChild(child: Deno.ChildProcess, signal: Deno.Signal): void {
+  try {
+    child.kill(signal);
+  } catch (error) {
+    if (!(error instanceof TypeError || error instanceof Deno.errors.NotFound)) throw error;
+  }
+}
+
 /** Runs a command with this standard input, and returns its exit code. When `signal` aborts, it gets SIGTERM. */
 export async function runWithInput(
   command: readonly string[],
@@ -28,8 +37,9 @@ export async function runWithInput(
 ): Promise<number> {
   const child = startCommand(command, { env, stdin: "piped", stdout: "inherit", stderr: "inherit" }, terminal);
   if (typeof child === "number") return child;
-  const stop = () => child.kill("SIGTERM");
+  const stop = () => signalChild(child, "SIGTERM");
   signal.addEventListener("abort", stop);
+  if (signal.aborted) stop();
   // The command need not read its input.
   new Blob([input]).stream().pipeTo(child.stdin).catch(() => {});
   const { code } = await child.status;

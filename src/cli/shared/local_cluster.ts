@@ -5,6 +5,7 @@ import { NetworkError } from "../../platform/errors.ts";
 import { join } from "../../platform/paths.ts";
 import { newSecret } from "../../security/secret.ts";
 import { statePath } from "../../storage/state_store.ts";
+import { signalChild } from "./child.ts";
 import { linesOf } from "./lines.ts";
 import { selfCommand } from "./self.ts";
 
@@ -76,7 +77,7 @@ export class LocalCluster implements AsyncDisposable {
   async kill(name: string): Promise<void> {
     const running = this.#processes.get(name);
     if (running === undefined) return;
-    running.child.kill("SIGKILL");
+    signalChild(running.child, "SIGKILL");
     await running.ended;
   }
 

@@ -1,3 +1,4 @@
+import { signalChild } from "../shared/child.ts";
 import { streamType } from "../shared/stdio.ts";
 
 /**
@@ -12,13 +13,7 @@ export function onStdoutClosed(onClosed: () => void): () => void {
     const tail = new Deno.Command("tail", { args, stdin: "null", stdout: "inherit", stderr: "null" }).spawn();
     // Non-GNU `tail` lacks --pid and exits with an error, which is ignored.
     tail.status.then(({ signal }) => signal === "SIGPIPE" && onClosed());
-    return () => {
-      try {
-        tail.kill();
-      } catch {
-        // Already exited.
-      }
-    };
+    return () => signalChild(tail, "SIGTERM");
   } catch {
     return () => {};
   }
