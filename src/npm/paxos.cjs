@@ -18,7 +18,7 @@ const map = fs.existsSync(join(root, "node_modules/deno-std")) ? "global_import_
 const start = [...flags.split(" "), "--no-config", `--import-map=${join(__dirname, map)}`, join(root, "main.ts")];
 
 if (process.platform !== "win32") bypassNode(process.argv[1]);
-run([...start, ...process.argv.slice(2)]);
+run(keepNohup([deno, ...start, ...process.argv.slice(2)]));
 
 function fail(message) {
   console.error(`error: ${message}`);
@@ -54,10 +54,19 @@ function bypassNode(link) {
   }
 }
 
-function run(args) {
+/** Node.js resets the disposition that `nohup` sets. Without a terminal, assume that it was set. */
+function keepNohup(command) {
+  const { isatty } = require("node:tty");
+  const mayBeNohup = process.platform !== "win32" && !isatty(1) && !isatty(2) && fs.existsSync("/bin/sh");
+  return mayBeNohup ? ["/bin/sh", "-c", 'trap "" HUP; exec "$@"', "sh", ...command] : command;
+}
+
+function run([program, ...args]) {
   // Node.js 20 and Windows have no execve.
-  if (process.execve !== undefined && process.platform !== "win32") process.execve(deno, [deno, ...args], process.env);
-  const child = require("node:child_process").spawn(deno, args, { stdio: "inherit" });
+  if (process.execve !== undefined && process.platform !== "win32") {
+    process.execve(program, [program, ...args], process.env);
+  }
+  const child = require("node:child_process").spawn(program, args, { stdio: "inherit" });
   child.on("error", ({ message }) => fail(`cannot start Deno: ${message}`));
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {
     // A terminal sends Ctrl+C to the child too, and a second SIGINT would force it to exit.

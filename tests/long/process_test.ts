@@ -29,6 +29,21 @@ systemTest("serve, watch and elect survive SIGHUP under nohup, and SIGUSR1 leave
   assertEquals(await run(script), "4\n0");
 }, NEEDS);
 
+systemTest("without nohup, SIGHUP stops every command but serve, even if it has no terminal", async () => {
+  const script = `
+    "$@" serve A --state-dir . --http 80 >/dev/null & "$@" serve B --state-dir . >/dev/null &
+    "$@" watch -- touch watching >log 2>&1 & pids=$!
+    "$@" elect w --key e -- sh -c 'touch elected; exec sleep 60' >log 2>&1 & pids="$pids $!"
+    "$@" serve C --state-dir . >/dev/null &
+    until "$@" kv put k v >/dev/null 2>&1; do sleep 0.1; done
+    "$@" kv watch k -- touch changed >log 2>&1 & pids="$pids $!"
+    "$@" kv put --ttl 10 --keep-alive held v >log 2>&1 & pids="$pids $!"
+    until [ -e watching -a -e elected -a -e changed ] && "$@" kv get held >/dev/null 2>&1; do sleep 0.1; done
+    kill -HUP $(jobs -p); wait $pids
+    jobs -r | wc -l; "$@" kv get e 2>/dev/null; echo $?`;
+  assertEquals(await run(script), "3\n1");
+}, NEEDS);
+
 systemTest("a node keeps voting when HTTP clients use up its file descriptors", async () => {
   const script = `
     (ulimit -n 128; exec "$@" serve A --state-dir . --http 80 >log) & "$@" serve B --state-dir . >/dev/null &

@@ -46,7 +46,7 @@ class Guard {
     this.#deadline = new Deadline(stopMs);
     this.#graceMs = killMs - stopMs;
     // The guard must outlive the rest of its process group, so it ignores signals sent to the group.
-    onStopSignal(() => {});
+    onStopSignal(() => {}, true);
   }
 
   async run(command: readonly string[], deadlines: AsyncGenerator<number, void, void>): Promise<number> {

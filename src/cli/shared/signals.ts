@@ -1,5 +1,9 @@
 // The signals that ask a command to stop.
 
+const SHELL = "/bin/sh";
+
+let isUnderNohup: boolean | undefined;
+
 /** Windows has Ctrl+C and Ctrl+Break, but no SIGTERM. */
 export function stopSignals(os: typeof Deno.build.os): readonly Deno.Signal[] {
   return os === "windows" ? ["SIGINT", "SIGBREAK"] : ["SIGINT", "SIGTERM"];
@@ -7,19 +11,34 @@ export function stopSignals(os: typeof Deno.build.os): readonly Deno.Signal[] {
 
 /**
  * Calls `stop` on a stop signal, and returns a function that removes the listeners. SIGHUP also stops the command,
- * unless it has no terminal, as under `nohup`, or `survives` is set.
+ * unless it runs under `nohup`, or `survives` is set.
  */
 export function onStopSignal(stop: (signal: Deno.Signal) => void, survives = false): () => void {
   const listeners = stopSignals(Deno.build.os).map((signal): [Deno.Signal, () => void] => [signal, () => stop(signal)]);
   if (Deno.build.os !== "windows") {
-    // Deno replaces the disposition that `nohup` sets, but `nohup` also moves both output streams off the terminal.
-    const ignoresHangUp = survives || !(Deno.stdout.isTerminal() || Deno.stderr.isTerminal());
+    // Deno's first listener, for any signal, replaces the disposition that `nohup` has set.
+    const ignoresHangUp = survives || (isUnderNohup ??= inheritsIgnoredHangUp());
     listeners.push(["SIGHUP", ignoresHangUp ? () => {} : () => stop("SIGHUP")], ["SIGUSR1", closeDebugger]);
   }
   for (const [signal, listener] of listeners) Deno.addSignalListener(signal, listener);
   return () => {
     for (const [signal, listener] of listeners) Deno.removeSignalListener(signal, listener);
   };
+}
+
+/**
+ * Returns whether SIGHUP is ignored, by letting a child that inherits the disposition send it to itself. /proc would need
+ * `--allow-all`, and macOS has none. Without a shell, it guesses: `nohup` moves both output streams off the terminal.
+ */
+function inheritsIgnoredHangUp(): boolean {
+  try {
+    if (Deno.permissions.querySync({ name: "run", command: SHELL }).state === "granted") {
+      return new Deno.Command(SHELL, { args: ["-c", "kill -HUP $$"], clearEnv: true }).outputSync().success;
+    }
+  } catch {
+    // A minimal container has no shell.
+  }
+  return !(Deno.stdout.isTerminal() || Deno.stderr.isTerminal());
 }
 
 /**
