@@ -254,7 +254,9 @@ export class Operator {
   /** Adds a busy client of one node for each configuration. */
   async #withClients(configurations: readonly Addresses[], node: string, during: () => Promise<void>): Promise<void> {
     const end = new AbortController();
-    const clients = await Promise.all(configurations.map((nodes) => PaxosClient.open({ cluster: CLUSTER, nodes })));
+    const { secretFile } = this.site;
+    const clients: PaxosClient[] = [];
+    for (const nodes of configurations) clients.push(await PaxosClient.open({ cluster: CLUSTER, nodes, secretFile }));
     for (const client of clients) this.load.work(client, end.signal, node, 300).then(() => client.close());
     await during();
     end.abort();

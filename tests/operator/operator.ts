@@ -1,7 +1,7 @@
 /**
  * Runs an erratic operator against real servers and clients, in virtual time:
  *
- *   deno task fault operator [--seeds FIRST..LAST] [--only ACTION] [--plant FAULT] [--trace]
+ *   deno task fault operator [--seeds FIRST..LAST] [--only ACTION] [--plant FAULT] [--secret] [--trace]
  *
  * Odd seeds begin with a master. A seed always gives the same run.
  *
@@ -13,7 +13,7 @@ import { Load } from "./load.ts";
 import { type Action, ACTIONS, Operator } from "./mistakes.ts";
 import { Site, type SiteOptions, Violation } from "./site.ts";
 
-export interface RunOptions extends Pick<SiteOptions, "trace"> {
+export interface RunOptions extends Pick<SiteOptions, "trace" | "secret"> {
   readonly actions?: readonly Action[];
   /** The number of actions. */
   readonly count?: number;
@@ -57,12 +57,13 @@ export async function runOperator(
 }
 
 if (import.meta.main) {
-  const { seeds, only, plant, trace } = parseArgs({
+  const { seeds, only, plant, secret, trace } = parseArgs({
     args: Deno.args,
     options: {
       seeds: { type: "string", default: "1..500" },
       only: { type: "string" },
       plant: { type: "string" },
+      secret: { type: "boolean" },
       trace: { type: "boolean" },
     },
   }).values;
@@ -76,7 +77,7 @@ if (import.meta.main) {
   }
   let [runs, operations, violations] = [0, 0, 0];
   for (let seed = Number(first); seed <= Number(last); seed++, runs++) {
-    const report = await runOperator(seed, { actions, fault, trace: trace ? console.log : undefined });
+    const report = await runOperator(seed, { actions, fault, secret, trace: trace ? console.log : undefined });
     operations += report.operations;
     if (report.violation === null) continue;
     violations++;

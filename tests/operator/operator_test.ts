@@ -14,12 +14,14 @@ Deno.test("the cluster and its clients survive each action of an erratic operato
   for (const [seed, action] of ACTIONS.entries()) await assertPasses(seed + 1, { actions: [action], count: 1 });
 });
 
-Deno.test("an operator run depends only on its seed", async () => {
-  const traces: string[][] = [[], []];
-  for (const trace of traces) await runOperator(3, { count: 1, trace: (line) => trace.push(line) });
-  assert(traces[0]!.length > 3);
-  assertEquals(traces[0], traces[1]);
-});
+for (const secret of [false, true]) {
+  Deno.test(`an operator run ${secret ? "with" : "without"} a secret passes, and depends only on its seed`, async () => {
+    const traces: string[][] = [[], []];
+    for (const trace of traces) await assertPasses(3, { count: 1, secret, trace: (line) => trace.push(line) });
+    assert(traces[0]!.length > 3);
+    assertEquals(traces[0], traces[1]);
+  });
+}
 
 longTest("the cluster and its clients survive an erratic operator's actions in random order", async () => {
   for (let seed = 1; seed <= 12; seed++) await assertPasses(seed);

@@ -25,6 +25,7 @@ export class Scheduler implements Disposable {
   current: Process = this.main;
   /** The next task is last. */
   readonly #tasks: Task[] = [];
+  readonly #realWork = new Set<Promise<unknown>>();
   readonly #undo = new DisposableStack();
 
   constructor(seed: number) {
@@ -80,6 +81,12 @@ export class Scheduler implements Disposable {
     }
   }
 
+  /** Stops virtual time until real work, such as a dynamic import, is done. Otherwise its duration would change the run. */
+  pauseFor<T>(work: Promise<T>): Promise<T> {
+    this.#realWork.add(work);
+    return work.finally(() => this.#realWork.delete(work));
+  }
+
   /** Advances time until the promise settles. */
   async run<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false;
@@ -87,6 +94,7 @@ export class Scheduler implements Disposable {
     while (true) {
       await new Promise((resolve) => realSetImmediate(resolve));
       if (isSettled) return await promise;
+      if (this.#realWork.size > 0) continue;
       let task = this.#tasks.pop();
       while (task !== undefined && (task.run === null || !task.process.isAlive)) task = this.#tasks.pop();
       if (task === undefined) throw new Error("deadlock: the promise is pending and no timer is set");

@@ -9,6 +9,7 @@ import type { NodeEvent } from "../../src/server/log.ts";
 import { Server } from "../../src/server/server.ts";
 import { Network } from "./network.ts";
 import { type Process, Scheduler } from "./scheduler.ts";
+import { installSecret } from "./secret.ts";
 import { Volume } from "./volume.ts";
 
 export const CLUSTER = "site";
@@ -29,6 +30,8 @@ export interface SiteOptions {
   readonly seed: number;
   readonly master?: boolean;
   readonly size?: number;
+  /** Whether nodes and clients encrypt with a shared secret. */
+  readonly secret?: boolean | undefined;
   /** Receives a line for each action and each event of a node. */
   readonly trace?: ((line: string) => void) | undefined;
 }
@@ -52,6 +55,7 @@ export class Site implements Disposable {
     nodes: {},
     join: false,
   };
+  readonly secretFile: string | undefined;
   master: boolean;
   /** The node that the operator means by each name. It may have stopped. */
   readonly nodes = new Map<string, Node>();
@@ -66,6 +70,7 @@ export class Site implements Disposable {
     this.network = new Network(this.scheduler, seed);
     this.random = new Random(seed);
     this.master = master;
+    this.secretFile = options.secret ? installSecret(this.scheduler) : undefined;
     this.names = [..."ABCDEFG".slice(0, size)];
     for (const name of this.names) this.config.nodes[name] = this.newAddress();
   }
@@ -113,6 +118,7 @@ export class Site implements Disposable {
   async startStray(name: string, original: Volume, nodes: Addresses): Promise<Node> {
     const [address, volume] = [nodes[name]!, original.copy()];
     const process = { host: address.host, isAlive: true };
+    const { secretFile } = this;
     let started: Server | null = null;
     let isRetired = false;
     const event = (event: NodeEvent) => {
@@ -124,9 +130,12 @@ export class Site implements Disposable {
     const server = started = await this.scheduler.within(process, () =>
       Server.start({
         name,
-        configuration: parseConfiguration(JSON.stringify({ ...this.config, cluster: CLUSTER, nodes }), "paxos.json"),
+        configuration: parseConfiguration(
+          JSON.stringify({ ...this.config, cluster: CLUSTER, nodes, secretFile }),
+          "paxos.json",
+        ),
         stateDir: STATE_DIR,
-        insecure: true,
+        insecure: secretFile === undefined,
         composition: { nodeClass: this.master ? MasterNode : FollowingNode },
         machine: { files: volume, os: "linux" },
         log: { showsMessages: false, sent() {}, received() {}, event },
@@ -178,6 +187,7 @@ export class Site implements Disposable {
       ...options,
       cluster: CLUSTER,
       nodes: this.config.nodes,
+      secretFile: this.secretFile,
       locate: () => this.config.nodes,
     });
   }
