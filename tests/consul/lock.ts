@@ -9,6 +9,8 @@ import { range, sleep, until } from "./programs.ts";
 const JOB = 'while kill -0 $PPID; do echo "$0 $(date +%s%3N)" >> "$1"; sleep 0.1; done';
 /** `consul lock` renews its session at this interval. */
 const RENEWAL_MS = 7500;
+/** The session and its lock delay last 48 s. On a busy host, a stalled peer can add a grace period to each. */
+const SUCCESSOR_MS = 180_000;
 /** What the holder's host loses, in turn. */
 const CUTS = ["all packets", "outgoing packets", "incoming packets"] as const;
 
@@ -86,7 +88,7 @@ async function run(partitions: number, isMaster: boolean): Promise<void> {
     until(`holder ${number} starts`, () => {
       contenders.start(on);
       return contenders.terms().length >= number;
-    }, 90_000);
+    }, SUCCESSOR_MS);
   await untilTerm(1, SERVERS);
 
   const [stops, starts]: [number[], number[]] = [[], []];
