@@ -2,7 +2,7 @@ import type { PaxosClient, ProposeOutcome } from "../client/client.ts";
 import { outcomeToJson } from "../http/json.ts";
 import { jsonBytes, MAX_COMMAND_BYTES, tooLarge } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
-import { integerInRange } from "./shared/arguments.ts";
+import { integerInRange, refuseGarbled } from "./shared/arguments.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
@@ -47,6 +47,7 @@ export const propose: Command = command({
   const { key } = given;
   const isValueAlone = given.VALUE === undefined && !given.delete;
   const [node, typed] = isValueAlone ? [undefined, given.NODE] : [given.NODE, given.VALUE];
+  if (!given.delete) refuseGarbled({ value: typed, key });
   const value = await valueOf(typed, given.delete, terminal);
   const problem = tooLarge(jsonBytes({ value, ...(key !== undefined && { key }), ...condition }));
   if (problem !== null) throw new UsageError(problem);

@@ -89,11 +89,14 @@ const CONDITION =
   /^(if(Revision|Instance|Version|Value|Lease|(Not)?Exists|Absent|(None)?Match)|expect(ed)?(Value|Instance|Revision|Version)?)$/;
 const EXPIRY = /^(ttl(Ms|Sec|Seconds)?|TTL|expir(e|es|y|ation)(At|In|Ms|Ttl)?)$/;
 
+/** Beside a key, a string is the program's own setting. */
+export function asksForPrefix({ key, prefix }: { readonly key?: unknown; readonly prefix?: unknown }): boolean {
+  return Boolean(prefix) && (typeof prefix !== "string" || key === undefined);
+}
+
 /** Returns whether the option selects other data than the current value of one key. */
-function isFilter(name: string, value: unknown, { key }: { readonly key?: unknown }): boolean {
-  if (name === "revision") return typeof value === "number";
-  // Beside a key, a string is the program's own setting.
-  return name === "prefix" && Boolean(value) && (typeof value !== "string" || key === undefined);
+function isFilter(name: string, value: unknown, options: object): boolean {
+  return name === "revision" ? typeof value === "number" : name === "prefix" && asksForPrefix(options);
 }
 
 /** Returns whether the option restricts a write, or limits how long it lasts. */

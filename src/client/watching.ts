@@ -4,7 +4,7 @@ import { judgeUpdates } from "./answers.ts";
 import type { ClusterTracker } from "./cluster_tracker.ts";
 import type { Question } from "./exchange.ts";
 import type { BestResponse, Verdict } from "./failover.ts";
-import type { WatchOptions } from "./options.ts";
+import { asksForPrefix, type WatchOptions } from "./options.ts";
 import { type WatchEvent, WatchRefusedError } from "./outcomes.ts";
 
 /** Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has silently died. */
@@ -28,7 +28,7 @@ export async function* watchEvents(
   { key, prefix, signal, from: start }: WatchOptions,
   epoch: number = tracker.epoch,
 ): AsyncGenerator<WatchEvent, void, void> {
-  const target = { ...(key !== undefined && { key }), ...(prefix && { prefix }) };
+  const target = { ...(key !== undefined && { key }), ...(prefix && asksForPrefix({ key, prefix }) && { prefix }) };
   let from = start ?? null;
   let isReplaced = false;
   await ready();

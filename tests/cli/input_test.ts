@@ -9,6 +9,8 @@ systemTest("invalid keys and garbled arguments exit with code 2 before the confi
     "200 is the limit": ["elect", "w", "--key", "k".repeat(201), "--", "true"],
     "is reserved": ["elect", "w", "--key", "*", "--", "true"],
     "not UTF-8": ["propose", "A", "caf\ufffd"],
+    "the value is not UTF-8": ["propose", "caf\ufffd"],
+    "the key is not UTF-8": ["propose", "A", "v", "--key", "caf\ufffd"],
   };
   for (const [error, args] of Object.entries(cases)) {
     const { code, noted } = await paxos(args.toSpliced(1, 0, "--config", "missing.json"));
@@ -34,5 +36,12 @@ systemTest("a token file may be UTF-16, but may have no comment", () => {
     assertThrows(() => read(`# ours\n${token}`), ConfigurationError, "without comments");
   } finally {
     Deno.removeSync(file);
+  }
+});
+
+systemTest("a key with U+FFFD can be read and deleted, because it may have been stored", async () => {
+  for (const args of [["get"], ["watch"], ["propose", "A", "--delete"]]) {
+    const { noted } = await paxos([...args, "--key", "caf\ufffd", "--config", "missing.json"]);
+    assertStringIncludes(noted[0]!, "Cannot read the configuration file");
   }
 });

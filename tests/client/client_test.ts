@@ -188,8 +188,9 @@ Deno.test("an option that would be ignored is refused if it means a condition, a
 });
 
 Deno.test("calls ignore the options that they share with other calls, or with the program", async () => {
+  const updates = { result: "updates", from: 1, next: 2, updates: [[1, "x"]] } as const;
   using network = new VirtualNetwork({
-    A: withSessions(({ operation }) => operation === "get" ? value("hello") : CHOSEN),
+    A: withSessions(({ operation }) => operation === "get" ? value("hello") : operation === "watch" ? updates : CHOSEN),
   });
   const client = await network.client();
   const shared = [
@@ -203,6 +204,7 @@ Deno.test("calls ignore the options that they share with other calls, or with th
     assertEquals((await network.run(client.propose("x", options))).outcome, "chosen");
     assertEquals((await network.run(client.update(() => "x", options))).outcome, "chosen");
     assertEquals((await network.run(client.get(options))).outcome, "value");
+    assertEquals((await network.run(client.watch(options as never).next())).value?.kind, "update");
   }
   assertEquals((await network.run(client.update(() => "x", { prefix: "app/" } as never))).outcome, "chosen");
   client.close();

@@ -2,7 +2,7 @@ import { TTL_MS } from "../../client/leases/election.ts";
 import { type ValueCalls, withinOneCluster } from "../../client/same_cluster.ts";
 import { excerptOf, jsonBytes, keyError, tooLarge } from "../../state/limits.ts";
 import { UsageError } from "../../platform/errors.ts";
-import { duration } from "../shared/arguments.ts";
+import { duration, refuseGarbled } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
@@ -60,6 +60,7 @@ export const elect: Command = command({
 }, async (given, terminal) => {
   const { COMMAND: program, key, config } = given;
   if (program.length === 0) throw new UsageError("COMMAND is missing: write it after --");
+  refuseGarbled({ value: given.value });
   const isJob = given.once !== undefined;
   const onceMs = isJob ? duration("--once", given.once!, 0.001, MAX_ONCE_SECONDS) : 0;
   if (given["no-retry"] && !isJob) throw new UsageError("--no-retry is for jobs: add --once");

@@ -4,7 +4,7 @@ import { parseJson } from "../../config/json_document.ts";
 import { MAX_COMMAND_BYTES, MAX_LEASE_MS } from "../../state/limits.ts";
 import { ConfigurationError, UsageError } from "../../platform/errors.ts";
 import { steps as stepsShape } from "../../wire/store_shapes.ts";
-import { duration, type Given, integerInRange } from "../shared/arguments.ts";
+import { duration, type Given, integerInRange, refuseGarbled } from "../shared/arguments.ts";
 import { timeoutMs, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { hintPrefix } from "../shared/hints.ts";
@@ -37,6 +37,7 @@ export const put: Command = command({
   examples: { "paxos kv put flags/dark on": "prints the new revision" },
 }, async (given, terminal) => {
   const key = checkKey(given.KEY);
+  refuseGarbled({ value: given.VALUE, key });
   const ttlMs = given.ttl === undefined ? undefined : duration("--ttl", given.ttl, 0.1, MAX_LEASE_MS / 1000);
   if (given["keep-alive"] && ttlMs === undefined) throw new UsageError("--keep-alive needs --ttl");
   const options = { ...conditionsOf(given), ...(ttlMs && { ttlMs }), ...(given["expect-none"] && { ifExists: false }) };

@@ -56,13 +56,6 @@ export function parseCommandLine<const S extends Syntax>(args: readonly string[]
     given[name!] = value === undefined ? all.length > 0 : all[0];
   }
   Object.assign(given, nameParameters(values, tail, syntax.parameters ?? []));
-  // The runtime has already replaced invalid bytes, so the original text is lost.
-  const garbled = ["VALUE", "KEY", "value", "key"].find((name) => String(given[name]).includes("\ufffd"));
-  if (garbled !== undefined) {
-    throw new UsageError(
-      `the ${garbled.toLowerCase()} is not UTF-8 text: convert it with iconv. To store U+FFFD itself, use standard input or HTTP`,
-    );
-  }
   // The names come from the syntax, but the compiler cannot verify that.
   return given as Given<S>;
 }
@@ -149,4 +142,17 @@ function nameParameters(
   if (left.length === 0) return named;
   const extra = left.map((value) => JSON.stringify(value)).join(" ");
   throw new UsageError(`unexpected argument ${extra}; quote values that contain spaces`);
+}
+
+/**
+ * Throws if an argument that is about to be stored was not UTF-8. The runtime has already replaced the invalid bytes, so
+ * it looks like U+FFFD itself. Reads and deletions take such a key, because it may exist.
+ */
+export function refuseGarbled(stored: Readonly<Record<string, string | undefined>>): void {
+  for (const [name, text] of Object.entries(stored)) {
+    if (!text?.includes("\ufffd")) continue;
+    throw new UsageError(
+      `the ${name} is not UTF-8 text: convert it with iconv. To store U+FFFD itself, use standard input or HTTP`,
+    );
+  }
 }
