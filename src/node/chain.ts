@@ -193,6 +193,12 @@ export class Chain extends Components {
     lifecycle.resumeWaitingWork(this);
   }
 
+  /** Begins another instance. */
+  override advance(instanceNumber: number): void {
+    this.rollbackDetector.leavesInstance();
+    super.advance(instanceNumber);
+  }
+
   // Saving and restoring.
 
   /** Returns everything that must survive a crash. */

@@ -12,12 +12,16 @@ import type { CopyDetector } from "./copy_detector.ts";
  * Each node records its peers' progress. A restarted node does not vote until all peers, or after a timeout a majority, have reported what
  * they recorded. If a report is ahead of the file, the node takes a new storage ID and must be readmitted, as after a disk loss.
  *
+ * Under protocol version 1 the check may end without that majority. It then resumes as soon as the node reaches a later version.
+ *
  * @internal
  */
 export class RollbackDetector {
   #peers = new Map<string, PeerProgress>();
   /** The progress in the state file at startup; `null` once the check has ended. */
   #restored: Progress | null = null;
+  /** Whether the check has ended only because the peers may be too old to answer. */
+  #isSuspended = false;
   #beganAtMs = 0;
   /** When to ask again, in milliseconds after the start. */
   #askFromMs = 0;
@@ -58,16 +62,15 @@ export class RollbackDetector {
   /** Queries the peers that have not replied, or ends the check. Called by the `recall` timer. */
   review(): void {
     if (this.#restored === null) return;
-    const { node, node: { peers, env, state: { members }, settings: { foundingMs, joinIntervalMs, syncIntervalMs } } } =
-      this;
-    const silent = peers.filter((name) => !this.#hasAnswered(name));
+    const { node, node: { env, settings: { foundingMs, joinIntervalMs, syncIntervalMs } } } = this;
+    const silent = this.#silent;
     const waitedMs = env.now() - this.#beganAtMs;
     const missing = withoutV1Peers(silent, this.#heardFrom, node.state.version);
-    const hasMajority = peers.length - missing.length + 1 >= members.quorumSize;
-    const isEnough = silent.length === 0 || (waitedMs >= foundingMs && hasMajority);
+    const isEnough = silent.length === 0 || (waitedMs >= foundingMs && this.#isMajorityWithout(missing));
     const timeoutMs = this.timesOut ? ROLLBACK_CHECK_TIMEOUT * foundingMs : Infinity;
     if (isEnough || waitedMs >= timeoutMs) {
       this.#restored = null;
+      this.#isSuspended = !this.#isMajorityWithout(silent);
       return node.offerSoon();
     }
     // Back off, because protocol version 1 nodes log every query.
@@ -80,6 +83,27 @@ export class RollbackDetector {
     }
     const deadlineMs = waitedMs < foundingMs ? foundingMs : timeoutMs;
     node.out.setTimer("recall", Math.min(this.#askFromMs, deadlineMs) - waitedMs + 1);
+  }
+
+  /**
+   * Resumes a suspended check once the peers can answer. Call it when the state has changed, but before the next instance begins: the
+   * progress until then covers all that this process has voted, whereas the instance of a snapshot could hide lost votes.
+   */
+  leavesInstance(): void {
+    if (!this.#isSuspended || this.timesOut) return;
+    this.#isSuspended = false;
+    if (this.#isMajorityWithout(this.#silent)) return;
+    this.#restored = this.#progress;
+    this.#askFromMs = 0;
+    this.node.out.setTimer("recall", 0);
+  }
+
+  get #silent(): string[] {
+    return this.node.peers.filter((name) => !this.#hasAnswered(name));
+  }
+
+  #isMajorityWithout(missing: readonly string[]): boolean {
+    return this.node.peers.length - missing.length + 1 >= this.node.state.members.quorumSize;
   }
 
   /** Whether the check may end without a majority, because the peers may be too old to answer. */

@@ -108,3 +108,23 @@ Deno.test("a restarted node votes after one second if its live peers speak proto
   assertEquals([cluster.node("B").state.version, cluster.node("B").voter.hasVote], [1, false]);
   assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, 1100));
 });
+
+Deno.test("a check that has timed out under protocol version 1 resumes when a snapshot brings a later one (M10)", () => {
+  const cluster = new VirtualCluster({ recalls: true, founded: false });
+  cluster.start("B");
+  const copy = cluster.disks.get("B")!;
+  for (const name of "AC") cluster.start(name);
+  cluster.run(5000);
+  write(cluster, "1", "2");
+  cluster.run(3000);
+  cluster.crash("B");
+  cluster.disks.set("B", copy);
+  cluster.isolate("B");
+  cluster.start("B");
+  cluster.run(10_000);
+  const { voter } = cluster.node("B");
+  const { memory } = JSON.parse(copy);
+  cluster.heal();
+  assert(cluster.runUntil(() => voter.hasVote, 10_000));
+  assert(voter.storageId !== memory);
+});
