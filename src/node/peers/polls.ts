@@ -62,9 +62,12 @@ export class Polls {
 
   /** Answers a peer with the position of this node. */
   receiveRequest(from: string, { poll }: PositionRequestMessage): void {
-    const { node: { out }, quorumCheck: { hasQuorum } } = this;
+    const { node: { out, state: { version } }, quorumCheck: { hasQuorum } } = this;
+    const answer = { type: "position", poll, ...this.position } as const;
     const isKnown = this.heartbeats.of(from) !== null;
-    out.send(from, { type: "position", poll, ...this.position, ...(isKnown && { hasQuorum }) });
+    // A version 1 node drops a message with `hasQuorum`, and the peer may have been downgraded since its last heartbeat.
+    if (!isKnown || version === 1) out.send(from, answer);
+    if (isKnown) out.send(from, { ...answer, hasQuorum });
   }
 
   /** Records a reply to an open poll. */
