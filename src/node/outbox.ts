@@ -29,6 +29,15 @@ export class Outbox extends BaseOutbox {
     else if (this.maySend(to, message)) super.send(to, this.#withClusterId(message), beforeSave);
   }
 
+  /**
+   * Sends a message that a peer of any cluster accepts.
+   *
+   * @internal
+   */
+  sendWithoutClusterId(to: string, message: PeerMessage): void {
+    if (this.maySend(to, message)) super.send(to, message);
+  }
+
   /** All recipients of a broadcast get the same object, which hosts encode only once. */
   #withClusterId(message: PeerMessage): PeerMessage {
     const { clusterId } = this.node.state;

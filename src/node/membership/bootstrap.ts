@@ -127,9 +127,11 @@ export class Bootstrap {
   /** Classifies the sender by the member list in its snapshot. Returns whether the snapshot may be applied. */
   hear(from: string, { snapshot: { members: theirs }, memory: applicant }: SnapshotHeader): boolean {
     if (this.#hasId) return true;
-    const { options, state: { members } } = this.node;
+    const { options, instanceNumber, state: { members } } = this.node;
     const storageId = this.heartbeats.last(from)?.memory ?? null;
     const { isFounding } = members;
+    // Only `startOver` leaves a node with members at instance 0.
+    if (instanceNumber === 0 && !isFounding) return true;
     const areFounding = areOpen(theirs);
     const names = namesOf(theirs);
     const [known, mine] = [theirs, members.save()].map(storageIdsOf);
@@ -157,6 +159,14 @@ export class Bootstrap {
     }
     setBounded(this.#proofs, from, isForeign ? null : { storageId, applicant, isFounding: areFounding }, MAX_KNOWN);
     return !isForeign || isFounding;
+  }
+
+  /** Forgets all peers, and trusts the next snapshot. Call it when this node turns to another cluster. */
+  startOver(): void {
+    this.#proofs.clear();
+    this.#foreignPeers.clear();
+    this.#held.clear();
+    this.node.forgetPosition();
   }
 
   /** Returns whether every member known to this never-admitted node has since been replaced, as after restoring a very old file. */
@@ -233,6 +243,6 @@ function namesOf({ members }: MemberList): string {
 }
 
 /** Includes removed members, which may be the only ones that a long-absent node knows. */
-function storageIdsOf({ members, removed }: MemberList): string[] {
+export function storageIdsOf({ members, removed }: MemberList): string[] {
   return [...members, ...removed].flatMap(({ memory }) => memory ?? []);
 }

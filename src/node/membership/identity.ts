@@ -1,6 +1,6 @@
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
 import type { Entry } from "../../state/entry.ts";
-import type { Hello, PeerMessage } from "../messages.ts";
+import type { Hello, PeerMessage, SnapshotHeader } from "../messages.ts";
 import type { ClientAddress } from "../ports.ts";
 import type { ClientRequest } from "../requests.ts";
 import { rulesOf } from "../../state/rules.ts";
@@ -8,6 +8,7 @@ import type { Context } from "../context.ts";
 import { randomId, type StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Bootstrap } from "./bootstrap.ts";
+import { ClusterSearch } from "./cluster_search.ts";
 
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
 const MAX_FOREIGN = 16;
@@ -27,6 +28,7 @@ interface ForeignPeer {
 /** Keeps clusters of the same name apart by a random ID, which the chain chooses together with protocol version 3. */
 export class Identity {
   readonly #foreign = new Map<string, ForeignPeer>();
+  readonly #search: ClusterSearch;
   #intervalsAlone = 0;
 
   /** `node` is the node whose messages are checked. */
@@ -35,12 +37,17 @@ export class Identity {
     private readonly own: Readonly<StorageIdentity>,
     private readonly heartbeats: Heartbeats,
     private readonly bootstrap: Bootstrap,
-  ) {}
+  ) {
+    this.#search = new ClusterSearch(node, own);
+  }
 
   /** Returns whether the message counts. Unless both sides have the same ID, only snapshots and requests for them get through. */
   admits(from: string, message: PeerMessage): boolean {
     const { node, node: { state: { clusterId: own } } } = this;
     const { clusterId: theirs, type } = message;
+    if (type === "snapshot" && this.#intervalsAlone > 0 && this.isBetterCluster(from, message)) {
+      return this.#turnTo(message);
+    }
     if (own === theirs) {
       const peer = this.#foreign.get(from);
       if (peer?.conflict === "open") peer.conflict = "ended";
@@ -53,15 +60,6 @@ export class Identity {
     } else if (theirs === undefined) {
       if (type === "join" && message.for === undefined) node.sendSnapshot(from, message.memory);
       if (type === "sync" || type === "prepare" || type === "accept") node.peerIsBehind(from);
-    } else if (type === "snapshot" && message.answers === this.own.storageId && this.isSearching) {
-      this.#intervalsAlone = 0;
-      this.#foreign.clear();
-      // An initial member may have been admitted to that cluster just before it met a node of an earlier one.
-      if (!message.snapshot.members.members.some(({ memory }) => memory === this.own.storageId)) {
-        this.node.actOn("other cluster");
-      }
-      node.forgetPosition();
-      return true;
     } else {
       // An applicant that leaves gives up a seat that it may just have been given, so it needs a good prospect of one here.
       const invites = type === "join" && (this.#hearsMajority || node.state.members.isVoter(from, message.memory));
@@ -76,14 +74,32 @@ export class Identity {
     return false;
   }
 
+  /** Returns whether a searching node should leave its cluster for that of the snapshot. */
+  protected isBetterCluster(from: string, message: SnapshotHeader): boolean {
+    const { state: { clusterId: own }, paxos: { acceptor } } = this.node;
+    const { clusterId: theirs } = message.snapshot;
+    if (!this.isSearching) return false;
+    if (own !== undefined && theirs !== undefined) return own !== theirs && message.answers === this.own.storageId;
+    // Without an ID, an initial member may vote in its open seat, and must not take that vote away.
+    return (own !== undefined || acceptor.promisedId === null) && this.#search.findsCluster(from, message);
+  }
+
+  #turnTo({ snapshot: { members } }: SnapshotHeader): true {
+    this.#intervalsAlone = 0;
+    this.#foreign.clear();
+    // An initial member may have been admitted to that cluster just before it met a node of an earlier one.
+    if (!members.members.some(({ memory }) => memory === this.own.storageId)) this.node.actOn("other cluster");
+    this.bootstrap.startOver();
+    return true;
+  }
+
   /** Whether this storage ID was never admitted, and reaches no majority of its cluster. The first peer that it met may be left from an earlier one. */
   get isSearching(): boolean {
     return this.#intervalsAlone >= PATIENCE_INTERVALS && this.#isAlone;
   }
 
   get #isAlone(): boolean {
-    const { state: { clusterId } } = this.node;
-    return clusterId !== undefined && !this.own.wasMember && !this.#hearsMajority;
+    return !this.own.wasMember && !this.node.state.members.isFounding && !this.#hearsMajority;
   }
 
   get #hearsMajority(): boolean {
@@ -96,15 +112,17 @@ export class Identity {
   /** Call once per sync interval. */
   timePasses(): void {
     this.#intervalsAlone = this.#isAlone ? this.#intervalsAlone + 1 : 0;
+    if (this.isSearching) this.#search.probe();
   }
 
   /** Reports the peers of other clusters, and a search. */
   get troubles(): Diagnostic[] {
     const { name, state: { clusterId } } = this.node;
     const text = `node ${name} has found the cluster with ID ${clusterId}, but no majority of it: start its members. ` +
-      `If that cluster is obsolete, stop its nodes and move their state files away, also that of node ${name}`;
+      `If that cluster is obsolete, stop its nodes, and node ${name} turns to a running one in its configuration`;
     return [
-      ...this.isSearching ? [{ kind: "waiting", about: name, text } as const] : [],
+      // Without an ID, the members may be running and too old to send heartbeats.
+      ...this.isSearching && clusterId !== undefined ? [{ kind: "waiting", about: name, text } as const] : [],
       ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer)).map(([about, peer]): Diagnostic => {
         // If a second host has a member's name, nothing is wrong with that member's configuration.
         const kind = this.heartbeats.of(about) === null ? "other_configuration" : "other";

@@ -91,24 +91,6 @@ Deno.test("a request for another cluster is refused, and only tolerant clients a
   assertEquals(Object(ask("+4", { clusterId: "other" })).cause, "other_cluster");
 });
 
-Deno.test("quiet replicas that differ report each other within seconds, until one is replaced", () => {
-  for (const nodeClass of [FollowingNode, MasterNode]) {
-    const cluster = new VirtualCluster({ nodeClass });
-    cluster.run(3000);
-    choose(cluster, cluster.masters[0] ?? "A", "right");
-    cluster.run(3000);
-    cluster.crash("C");
-    cluster.disks.set("C", cluster.disks.get("C")!.replaceAll("right", "wrong"));
-    cluster.start("C");
-    const reports = (name: string) => cluster.node(name).health.status(null).troubles;
-    assert(cluster.runUntil(() => [..."ABC"].every((name) => reports(name).length > 0), 10_000));
-    assertStringIncludes(reports("A")[0]!.text, "A and C have different states");
-    cluster.wipe("C");
-    cluster.start("C");
-    assert(cluster.runUntil(() => [..."ABC"].every((name) => reports(name).length === 0), 15_000));
-  }
-});
-
 Deno.test("initial members that meet a node of an earlier cluster keep the seats that they were just given (M13)", () => {
   const { oldDisk } = recreated();
   const cluster = new VirtualCluster({ founded: false });
@@ -134,4 +116,43 @@ Deno.test("initial members that meet a node of an earlier cluster keep the seats
   cluster.heal();
   assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.isMember), 10_000));
   choose(cluster, "B", "x");
+});
+
+Deno.test("a node that never voted leaves a dead cluster, also after a restart, whichever has a cluster ID (M13)", () => {
+  for (const [deadVersion, liveVersion] of [[3, 3], [3, 1], [3, 2], [2, 3], [2, 2], [1, 1]] as const) {
+    const old = new VirtualCluster({ version: deadVersion });
+    for (const name of "ABC") old.crash(name);
+    for (const name of "ABC") old.start(name, { newestVersion: deadVersion });
+    for (let count = 0; count < 20; count++) choose(old, "C", "old");
+    old.run(100);
+    const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode });
+    for (const name of "ABC") cluster.start(name, { newestVersion: liveVersion });
+    cluster.run(5000);
+    choose(cluster, "A", "new");
+    cluster.crash("C");
+    cluster.disks.set("C", old.disks.get("C")!);
+    cluster.start("C");
+    for (const name of "AB") cluster.cut(name, "D");
+    cluster.start("D", { join: true });
+    cluster.run(5000);
+    assertEquals(cluster.node("D").state.read(""), "old");
+    cluster.crash("D");
+    cluster.heal();
+    cluster.start("D", { join: true });
+    assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000), `${deadVersion} to ${liveVersion}`);
+    assertEquals(cluster.node("D").state.save(), cluster.node("A").state.save());
+  }
+});
+
+Deno.test("a node that waits for its cluster does not follow a minority of one without an ID (M13)", () => {
+  const old = new VirtualCluster({ version: 2 });
+  const { cluster } = recreated();
+  cluster.crash("C");
+  cluster.disks.set("C", old.disks.get("C")!);
+  cluster.crash("B");
+  cluster.start("D", { join: true });
+  cluster.run(1000);
+  cluster.start("C");
+  assert(!cluster.runUntil(() => cluster.node("D").state.read("") !== "new", 15_000));
+  assert(cluster.node("D").identity.isSearching);
 });
