@@ -102,7 +102,7 @@ export class Chain extends Components {
     if (input.kind !== "message") return super.step(input);
     const { from, message } = input;
     // No part or strategy sees a message from the network earlier.
-    if (this.identity.admits(from, message)) {
+    if (this.stateChecksums.allows(message) && this.identity.admits(from, message)) {
       this.clients.heard(from);
       this.rollbackDetector.heard(from);
       if (!isPrematureSnapshot(message)) this.receive(from, message);
@@ -188,6 +188,7 @@ export class Chain extends Components {
     if (message.instanceNumber <= this.instanceNumber) return;
     const { clusterId } = this.state;
     super.catchUp(from, message);
+    this.stateChecksums.clear();
     if (message.snapshot.clusterId !== clusterId) lifecycle.enterCluster(this);
     this.clients.skipped();
     lifecycle.resumeWaitingWork(this);
@@ -215,5 +216,6 @@ export class Chain extends Components {
     super.restore(state);
     this.rollbackDetector.restore(state.peers ?? []);
     this.copies.restore(state);
+    this.stateChecksums.restore(state);
   }
 }

@@ -25,6 +25,7 @@ export interface Context extends NodeView {
   readonly leaseGuard: LeaseGuard;
   readonly promisedEarlier: boolean;
   readonly hasVote: boolean;
+  readonly isOutvoted: boolean;
   readonly delegate: string | null;
   leaseStatus(): { readonly mode: string };
   offerSoon(): void;

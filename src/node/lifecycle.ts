@@ -47,7 +47,6 @@ export function resumeWaitingWork(node: Parts): void {
 
 /** Called when a snapshot has brought a cluster ID. The peers have ignored all earlier heartbeats. */
 export function enterCluster(node: Parts): void {
-  node.stateChecksums.clear();
   node.heartbeats.renew();
 }
 
@@ -62,7 +61,7 @@ export function auditStateMachine(node: Parts, instanceNumber: number): void {
 
 /** Adds the durable state of the parts to that of the chain. */
 export function saveParts(
-  { voter, rollbackDetector, copies }: Parts,
+  { voter, rollbackDetector, copies, stateChecksums: { outvotedAt } }: Parts,
   { instanceNumber, snapshot, acceptor }: Pick<NodeState, "instanceNumber" | "snapshot" | "acceptor">,
 ): NodeState {
   const peers = rollbackDetector.save();
@@ -70,6 +69,7 @@ export function saveParts(
   const saved: Draft<NodeState> = { memory, wasMember, leaseWindowMs, instanceNumber, snapshot, acceptor };
   if (peers.length > 0) saved.peers = peers;
   if (voter.hasLeftFounding) saved.hasLeftFounding = true;
+  if (outvotedAt !== undefined) saved.outvotedAt = outvotedAt;
   return Object.assign(saved, copies.save());
 }
 

@@ -47,8 +47,12 @@ export interface Hello {
   readonly customValues?: boolean;
   /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
   readonly timeMs?: number;
-  /** The last checksum of its state machine. */
+  /** The last checksum of its state. */
   readonly checksum?: StateChecksum;
+  /** The checksums before that one. */
+  readonly earlierChecksums?: readonly (readonly [instanceNumber: number, sum: number])[];
+  /** The instance after which a majority had another state than the sender, which has therefore withdrawn. */
+  readonly outvotedAt?: number;
   /** The reading of its monotonic clock, in milliseconds. */
   readonly stampMs?: number;
   /** The last `stampMs` of the receiver, plus the time since that arrived. The receiver's clock is one round trip ahead of it. */
@@ -67,7 +71,7 @@ export interface Hello {
   readonly sighted?: { readonly memory: string; readonly start: number; readonly runsForMs: number };
 }
 
-/** A checksum of the state machine. It must be the same on all nodes. */
+/** A checksum of the replicated state. It must be the same on all nodes. */
 export interface StateChecksum {
   /** The last instance that was applied. */
   readonly instanceNumber: number;

@@ -23,6 +23,8 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   readonly start?: number;
   /** A change of address that the chain has not recorded yet, and under which the node votes because a quorum has moved. */
   readonly move?: { readonly from: string; readonly to: string };
+  /** The instance after which a majority had another state. A node with this field neither votes nor serves clients. */
+  readonly outvotedAt?: number;
 }
 
 /** The file format under protocol version 1. Keeping it allows a downgrade. */
@@ -56,7 +58,7 @@ export interface Owner {
 /** Returns whether both states are the same. */
 export function sameState(a: NodeState, b: NodeState): boolean {
   return sameDurableState(a, b) && a.wasMember === b.wasMember && a.memory === b.memory && a.start === b.start &&
-    a.leaseWindowMs === b.leaseWindowMs;
+    a.leaseWindowMs === b.leaseWindowMs && a.outvotedAt === b.outvotedAt;
 }
 
 /** Returns the text of the state file. Throws if the state breaks an invariant, because such a state must never be saved. */

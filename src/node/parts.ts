@@ -81,7 +81,11 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   declare readonly state: ChainState;
   readonly #node: Context = this;
   /** Effects waiting for the effect loop. */
-  override readonly out: Outbox = new Outbox(this.name, (to, message) => this.bootstrap.maySend(to, message), this);
+  override readonly out: Outbox = new Outbox(
+    this.name,
+    (to, message) => this.stateChecksums.allows(message) && this.bootstrap.maySend(to, message),
+    this,
+  );
   /** Updates and membership changes waiting to be chosen. */
   readonly proposals: PendingUpdates = new PendingUpdates(this.#node.options.createMachine === undefined);
   /** Answers clients. */
@@ -111,7 +115,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   /** Tracks each peer's version and configuration, and carries the fields of three later parts. */
   readonly heartbeats: Heartbeats = new (this.#classes.Heartbeats ?? Heartbeats)(this.#node, this.#own, {
     tell: (to, known) => ({
-      ...(this.stateChecksums.newest && { checksum: this.stateChecksums.newest }),
+      ...this.stateChecksums.tell(),
       ...(this.rollbackDetector.asks(to) && { asks: true }),
       ...this.rollbackDetector.tell(to, known?.memory),
       ...this.copies.tell(to),
@@ -229,6 +233,15 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   get hasVote(): boolean {
     return this.voter.hasVote;
+  }
+
+  /**
+   * Whether a majority has had another state than this node.
+   *
+   * @internal
+   */
+  get isOutvoted(): boolean {
+    return this.stateChecksums.outvotedAt !== undefined;
   }
 
   /**

@@ -109,6 +109,8 @@ export interface StatusResult extends Result<"status"> {
   readonly uptimeMs: number;
   /** Whether it has a vote. */
   readonly votes: boolean;
+  /** Set if the node's state differs from that of a majority, so that it neither votes nor serves clients. */
+  readonly outvoted?: boolean;
   /** The node's storage ID. Absent from protocol version 1 nodes. */
   readonly memory?: string;
   /** The members that decide the current instance. */

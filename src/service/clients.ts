@@ -7,6 +7,7 @@ import type { ChainView } from "./chain_view.ts";
 import type { Health } from "./health.ts";
 import { HedgingClients } from "./hedging_clients.ts";
 import type { LeaseExpiry } from "./lease_expiry.ts";
+import { turnsAway } from "./outvoted.ts";
 import type { Reads } from "./reads.ts";
 import { respond, respondValue } from "./replies.ts";
 import { respondList } from "./store_replies.ts";
@@ -40,6 +41,7 @@ export class Clients implements Service {
   receive(address: ClientAddress, request: ClientRequest): void {
     const { node } = this;
     const asker = { address, requestId: request.requestId };
+    if (turnsAway(node, asker, request)) return;
     switch (request.operation) {
       case "open":
         return this.writes.open(asker, !node.health.isInTouch, request.renews);
@@ -111,6 +113,7 @@ export class Clients implements Service {
     if (name === "deadline") this.writes.expire();
     if (name === "poll") this.node.reads.timePasses();
     if (name === "expiry") this.node.leaseExpiry?.schedule();
+    if (name === "outvoted") this.node.watchers.refuseAll(this.node.stateChecksums.verdict!);
     if (name === "status") this.node.health.review();
   }
 

@@ -45,10 +45,11 @@ export class Health {
    * @internal
    */
   get isInTouch(): boolean {
-    const { name: self, env, voter, quorumCheck, settings, state: { members } } = this.node;
+    const { name: self, env, voter, heartbeats, quorumCheck, settings, state: { members } } = this.node;
     const sinceMs = env.now() - SILENT_INTERVALS * settings.syncIntervalMs;
-    return voter.hasVote && quorumCheck.hasQuorum &&
-      members.hasQuorum((name) => name === self || (this.#heardAtMs.get(name) ?? -Infinity) > sinceMs);
+    const isHeard = (name: string) =>
+      (this.#heardAtMs.get(name) ?? -Infinity) > sinceMs && heartbeats.last(name)?.outvotedAt === undefined;
+    return voter.hasVote && quorumCheck.hasQuorum && members.hasQuorum((name) => name === self || isHeard(name));
   }
 
   /** Handles a status request. With `reach`, polls the peers first. */
@@ -89,6 +90,7 @@ export class Health {
       pid: node.options.pid ?? 0,
       uptimeMs: env.now() - this.#startedAtMs,
       votes: node.voter.hasVote,
+      ...(node.stateChecksums.outvotedAt !== undefined && { outvoted: true }),
       memory: node.voter.storageId,
       members: members.save().members,
       peers: node.peers.map((name) => this.#peerReport(name, poll)),

@@ -132,6 +132,7 @@ export class Reads {
   protected isCurrent(poll: Poll | null): boolean {
     const { isMaster, state: { members }, instanceNumber } = this.node;
     if (isMaster) return true;
+    if (this.node.stateChecksums.outvotedAt !== undefined) return false;
     // A bootstrapping node may still discover and join an existing cluster that has data.
     if (members.isFounding) return false;
     return poll !== null && members.hasQuorum((name) => {

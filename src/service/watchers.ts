@@ -106,6 +106,18 @@ export class Watchers {
     for (const requestId of this.#byClient.get(client) ?? []) this.#end(requestId);
   }
 
+  /**
+   * Ends all watch requests, so that their clients ask another node.
+   *
+   * @internal
+   */
+  refuseAll(reason: string): void {
+    for (const [requestId, { asker }] of this.#watches) {
+      this.#end(requestId);
+      refuse(this.node, asker, "busy", reason);
+    }
+  }
+
   /** Call this when an instance was applied with these results. */
   applied(results: readonly UpdateResult[]): void {
     const changes = this.node.state.changes ??

@@ -45,6 +45,8 @@ export interface Rules {
   readonly skipsInstances: boolean;
   /** Whether nodes without a lease may forward updates to a peer. */
   readonly forwardsUpdates: boolean;
+  /** Whether checksums cover the whole replicated state, and not only the state machine. */
+  readonly checksumsWholeState: boolean;
 }
 
 /** Protocol version 1. */
@@ -66,6 +68,7 @@ const VERSION_1: Rules = {
   leaseHasDuration: false,
   skipsInstances: false,
   forwardsUpdates: false,
+  checksumsWholeState: false,
 };
 
 /** Protocol version 2. */
@@ -96,6 +99,7 @@ const VERSION_3: Rules = {
 /** Protocol version 4. Its state is saved in format 5. */
 const VERSION_4: Rules = {
   ...VERSION_3,
+  checksumsWholeState: true,
 };
 
 /** The rules in version order. Never change a released version; append a new one. */

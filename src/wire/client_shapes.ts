@@ -113,7 +113,7 @@ export const clientResponse: Shape = variant("result", {
     members: listOf(member("remove")),
     peers: listOf(peer),
     troubles: listOf(diagnostic),
-  }, { rules, memory: name, secrets, machine, voters: listOf(name), usage }),
+  }, { rules, memory: name, secrets, machine, voters: listOf(name), outvoted: typed("boolean"), usage }),
   explained: response({ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }),
   refused: response({ reason: text() }, { cause: text() }),
   redirected: response({ master: name, address: text(300) }),

@@ -99,6 +99,8 @@ const hello = openRecord(
     stampMs: clockReading,
     echoMs: clockReading,
     checksum: openRecord({ instanceNumber: whole(), sum: whole() }),
+    earlierChecksums: listOf(tuple([whole(), whole()]), 64),
+    outvotedAt: whole(),
     machine: openRecord({ name: text(100), oldest: whole(1), newest: whole(1) }),
     customValues: typed("boolean"),
     progress,

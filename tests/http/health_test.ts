@@ -6,6 +6,7 @@ import { openSocket } from "../../src/net/datagram_socket.ts";
 import { newSecret } from "../../src/security/secret.ts";
 import { encodePeerMessage } from "../../src/wire/datagram.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { until } from "../consul/programs.ts";
 import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
 
@@ -108,4 +109,26 @@ systemTest("a client with a stale secret does not affect a node's health", async
   await assertStaysHealthy(cluster, async () => assertEquals(await client.status("A", { timeoutMs: 100 }), null));
   client.close();
   Deno.removeSync(directory, { recursive: true });
+});
+
+systemTest("an outvoted node fails /healthz and /readyz, and answers reads from the other nodes", async () => {
+  await using cluster = await HttpCluster.start({ config: { syncIntervalMs: 200 } });
+  const { node } = cluster.servers.running.get("C")!;
+  await until("a write succeeds", async () => (await cluster.ask("PUT", "/values/k", { body: "right" }))[0] === 200);
+  await until("C has the value", () => node.state.read("k") === "right");
+  await until("C is outvoted", async () => {
+    // A snapshot may repair the state, and an instance that has a checksum already gets no second one.
+    if (node.state.read("k") === "right") {
+      node.state.restore(JSON.parse(JSON.stringify(node.state.save()).replaceAll('"right"', '"wrong"')));
+      await cluster.ask("PUT", "/values/other", { body: "1" });
+    }
+    return node.isOutvoted;
+  });
+  const codes = (path: string) =>
+    Promise.all([..."ABC"].map(async (name) => (await cluster.ask("GET", path, { name }))[0]));
+  await until("only C is unhealthy", async () => `${await codes("/healthz")}` === "200,200,503");
+  assertEquals([await codes("/readyz"), await codes("/livez")], [[200, 200, 503], [200, 200, 200]]);
+  assertEquals((await cluster.ask("GET", "/values/k", { name: "C" }))[2], "right");
+  assert((await cluster.ask("GET", "/values/k?local", { name: "C" }))[2] !== "wrong");
+  assertEquals((await cluster.ask("PUT", "/values/k", { name: "C", body: "new" }))[0], 200);
 });

@@ -68,7 +68,7 @@ longTest("status reports diverged states until the diverged node is wiped", () =
   };
   assertEquals(diagnosticsAfterWrites(), [[], [], []]);
   replace("C", defineMachine({ ...First.definition, commands: { add: (score) => score.points += 2 } }));
-  assertEquals(diagnosticsAfterWrites(), [["A and C"], ["B and C"], ["A and C", "B and C"]]);
+  assertEquals(diagnosticsAfterWrites(), Array(3).fill(["node C and a majority of the members"]));
   cluster.wipe("C");
   cluster.start("C", { createMachine: () => new First() });
   assertEquals(diagnosticsAfterWrites(), [[], [], []]);

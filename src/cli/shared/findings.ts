@@ -69,7 +69,7 @@ export function findingsOf(
   const isDistinct = ({ kind, node }: Finding) =>
     kind !== "wrong_secret" || !unresponsive.some((one) => one.kind === kind && one.node === node);
   return [
-    ...disagreements(answersOf(reports)),
+    ...disagreements(answersOf(reports).filter(({ outvoted }) => !outvoted)),
     ...lost,
     ...outdated,
     ...unresponsive,
@@ -158,10 +158,10 @@ function lostMajority(reports: readonly NodeReport[], options: StartOptions): Fi
   return [{ kind: "majority_lost", node: null, text, next }];
 }
 
-/** Returns how to rebuild the cluster from the node that is furthest ahead. At least one must have answered. */
+/** Returns how to rebuild the cluster from the node that is furthest ahead, preferring one that is not outvoted. At least one must have answered. */
 export function recoverySteps(reports: readonly NodeReport[], options: StartOptions): string {
   const { name } = answersOf(reports).sort((a, b) =>
-    b.nodeInstanceNumber - a.nodeInstanceNumber || +b.votes - +a.votes
+    +!b.outvoted - +!a.outvoted || b.nodeInstanceNumber - a.nodeInstanceNumber || +b.votes - +a.votes
   )[0]!;
   return `stop all nodes; set "join": true in every configuration; on the host of ${name}, run ` +
     `\`${
@@ -231,6 +231,9 @@ function nextStep(
     case "stood_still":
       return `find out what keeps the host of ${name} busy: uptime`;
     case "other":
+      if (text.includes("a majority of the members have different states")) {
+        return `stop node ${name} and move its state file away, and the others readmit it: ${start}`;
+      }
       // These diagnostics end with their own advice.
       return text.includes(": ") ? text.slice(text.indexOf(": ") + 2) : `read the log of node ${name}`;
   }

@@ -15,7 +15,7 @@ import type { Retirement } from "./retirement.ts";
 
 /** Whether a node votes, or why it does not. */
 export type VoterStatus =
-  /** Restarted, and waiting for its peers to confirm that its state file was not rolled back or copied. */
+  /** Restarted, and waiting for its peers to confirm that its state file was not rolled back or copied. Or outvoted: its state differs from a majority's. */
   | "recovering"
   /** Waiting for the other initial members in order to create the cluster. */
   | "bootstrapping"
@@ -117,7 +117,7 @@ export class Voter {
   /** The single source of voting eligibility. It is derived on each call, so it cannot disagree with the member list. */
   get status(): VoterStatus {
     const { node } = this;
-    if (this.rollbackDetector.isAsking || this.copies.isWaiting) return "recovering";
+    if (this.rollbackDetector.isAsking || this.copies.isWaiting || node.isOutvoted) return "recovering";
     if (this.isMember) return "voting";
     if (this.#seat === OPEN_SEAT && this.isCleared && this.bootstrap.rivals.length === 0) return "voting";
     if (this.wasMember) return "retired";
@@ -208,7 +208,7 @@ export class Voter {
   get troubles(): Diagnostic[] {
     const { name, state: { members }, peers } = this.node;
     const foreign = [...this.copies.troubles, ...this.bootstrap.troubles, ...this.identity.troubles];
-    if (this.hasVote || this.copies.isWaiting) return foreign;
+    if (this.hasVote || this.copies.isWaiting || this.node.isOutvoted) return foreign;
     if (this.isMember) {
       const text = `node ${name} has no vote yet and asks the others whether its state file is the newest`;
       return [{ kind: "waiting", about: name, text }, ...foreign];

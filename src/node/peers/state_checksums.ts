@@ -1,94 +1,230 @@
-import type { StateChecksum } from "../messages.ts";
-import { rulesOf } from "../../state/rules.ts";
+import type { Hello, PeerMessage, StateChecksum } from "../messages.ts";
 import type { Diagnostic } from "../diagnostic.ts";
 import type { Context } from "../context.ts";
+import type { NodeState } from "../node_state.ts";
+import { checksumText, fnv1a } from "./checksum.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 
-/** How many instances lie between two checksums. */
+/** How many instances lie between two checksums at most. */
 export const CHECKSUM_INSTANCES = 1024;
 /** How many checksums to remember. In a busy cluster, the last one that a peer has sent is several checksums old. */
 const MAX_KEPT = 64;
+/** How many checksums a heartbeat carries. A verdict needs those of a majority for one instance. */
+const MAX_SENT = 8;
 /** A node that has applied at most this many instances in a sync interval is quiet, and takes an extra checksum. */
 const QUIET_INSTANCES = 16;
 /** How much of the state a quiet node hashes per sync interval on average, in UTF-16 units. */
 const QUIET_UNITS = 250_000;
+/** How long to wait for a majority's checksums before reporting a difference without a culprit, in units of `syncIntervalMs`. */
+const VERDICT_INTERVALS = 6;
+
+const MACHINE_ADVICE =
+  "If the state machine is your own, compare its files, and test it with `paxos sim --node FILE.ts`";
+
+/** A peer's state differs from this node's. */
+interface Difference {
+  /** The latest instance after which it did. */
+  readonly instanceNumber: number;
+  readonly sinceMs: number;
+  /** Whether a majority has sided with this node. */
+  readonly isOutvoted: boolean;
+}
 
 /**
  * Detects diverged replicas, as caused by a state machine that reads its host's clock or files, or by an undetected copy of a disk.
+ *
+ * A node is outvoted if a majority of the members has one checksum for an instance, and it has another. It then withdraws for good: its
+ * member list and promises may be as wrong as its values, so it must not vote, and its file is evidence, so it must not catch up.
  *
  * @internal
  */
 export class StateChecksums {
   #kept: StateChecksum[] = [];
-  /** The instance after which each peer's state differed, until a later comparison succeeds. */
-  readonly #differences = new Map<string, number>();
+  /** By peer, until a later comparison succeeds. */
+  readonly #differences = new Map<string, Difference>();
+  #outvotedAt: number | undefined;
   #instanceAtLastInterval = 0;
   #unitsOwed = 0;
+  #lastUnits = 0;
+  /** The distance between checksums at the recent load. It is a power of two, so nodes with different estimates share instances. */
+  #spacing = CHECKSUM_INSTANCES;
 
   /** `node` is the node whose state is compared. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
-  /** The checksum to send to peers, if there is one. */
+  /** The latest checksum, if there is one. */
   get newest(): StateChecksum | undefined {
     return this.#kept.at(-1);
   }
 
+  /** The instance after which a majority had another state than this node, if that has ever happened to its state file. */
+  get outvotedAt(): number | undefined {
+    return this.#outvotedAt;
+  }
+
+  /** Restores the verdict. */
+  restore({ outvotedAt }: NodeState): void {
+    this.#outvotedAt = outvotedAt;
+  }
+
+  /** Returns whether the message may be sent or received. An outvoted node only tells its peers that it runs, and has no vote. */
+  allows(message: PeerMessage): boolean {
+    if (this.#outvotedAt === undefined) return true;
+    return message.type === "position" || message.type === "position_request" ||
+      (message.type === "sync" && message.hello !== undefined);
+  }
+
+  /** Returns the heartbeat fields with the latest checksums, or with the verdict. */
+  tell(): Pick<Hello, "checksum" | "earlierChecksums" | "outvotedAt"> {
+    const { newest, outvotedAt } = this;
+    if (newest === undefined) return outvotedAt === undefined ? {} : { outvotedAt };
+    const earlierChecksums = this.#kept.slice(-MAX_SENT, -1).map(({ instanceNumber, sum }) =>
+      [instanceNumber, sum] as const
+    );
+    return {
+      checksum: newest,
+      ...(outvotedAt === undefined ? earlierChecksums.length > 0 && { earlierChecksums } : { outvotedAt }),
+    };
+  }
+
   /** Call this when the node has applied an instance. */
   applied(instanceNumber: number): void {
-    if ((instanceNumber + 1) % CHECKSUM_INSTANCES === 0) this.#take(instanceNumber);
+    // The extra checksums of quiet nodes seldom coincide on a whole majority.
+    const isWanted = this.#differences.size > 0 && this.#isQuiet &&
+      [...this.#differences.values()].some((difference) => this.#awaitsVerdict(difference));
+    const isBurst = instanceNumber - this.#instanceAtLastInterval > 2 * this.#spacing;
+    if (isWanted || (instanceNumber + 1) % (isBurst ? CHECKSUM_INSTANCES : this.#spacing) === 0) {
+      this.#take(instanceNumber);
+    }
   }
 
   /** Call periodically. Quiet nodes are often at the same instance, so a difference shows without waiting for the next regular checksum. */
   timePasses(): void {
     const { instanceNumber } = this.node;
-    const isQuiet = instanceNumber - this.#instanceAtLastInterval <= QUIET_INSTANCES;
-    this.#instanceAtLastInterval = instanceNumber;
     this.#unitsOwed = Math.max(this.#unitsOwed - QUIET_UNITS, 0);
-    if (isQuiet && this.#unitsOwed === 0) this.#unitsOwed = this.#take(instanceNumber - 1);
+    if (this.#isQuiet && this.#unitsOwed === 0) this.#unitsOwed = this.#take(instanceNumber - 1);
+    const applied = Math.max(instanceNumber - this.#instanceAtLastInterval, QUIET_INSTANCES);
+    const perInterval = this.#lastUnits > QUIET_UNITS ? Infinity : 2 ** Math.ceil(Math.log2(applied));
+    this.#spacing = Math.min(perInterval, CHECKSUM_INSTANCES);
+    this.#instanceAtLastInterval = instanceNumber;
   }
 
-  /** Forgets all checksums. */
+  get #isQuiet(): boolean {
+    return this.node.instanceNumber - this.#instanceAtLastInterval <= QUIET_INSTANCES;
+  }
+
+  /** Forgets all checksums. Call it when a snapshot has replaced the state that they describe. */
   clear(): void {
     this.#kept = [];
     this.#differences.clear();
   }
 
-  /** Compares the checksum in the peer's latest heartbeat, if this node has one for the same instance. */
+  /** Compares the checksums in the peer's latest heartbeat with this node's, and looks for a verdict on all differences. */
   compare(name: string): void {
-    const { state: { members } } = this.node;
-    const theirs = this.heartbeats.of(name)?.checksum;
-    const own = this.#kept.findLast(({ instanceNumber }) => instanceNumber === theirs?.instanceNumber);
-    if (own === undefined || members.find(name) === undefined) return;
-    if (own.sum === theirs?.sum) this.#differences.delete(name);
-    else this.#differences.set(name, own.instanceNumber);
+    if (this.#outvotedAt !== undefined) return;
+    const theirs = this.#sumsOf(name);
+    const own = this.#kept.findLast(({ instanceNumber }) => theirs.has(instanceNumber));
+    if (own === undefined) return;
+    if (own.sum === theirs.get(own.instanceNumber)) this.#differences.delete(name);
+    else {
+      const known = this.#differences.get(name) ?? { sinceMs: this.node.env.now(), isOutvoted: false };
+      this.#differences.set(name, { ...known, instanceNumber: own.instanceNumber });
+    }
+    if (this.#differences.size > 0) this.#judge();
   }
 
-  /** One diagnostic for each running peer whose state differs. */
+  /** Finds the latest instance at which a majority agrees, and marks the nodes that differ from it. */
+  #judge(): void {
+    const sums = new Map(this.node.peers.map((name) => [name, this.#sumsOf(name)]));
+    for (const { instanceNumber, sum: own } of this.#kept.toReversed()) {
+      const sumOf = (name: string) => name === this.node.name ? own : sums.get(name)?.get(instanceNumber);
+      const right = this.majoritySum(sumOf);
+      if (right === undefined) continue;
+      if (right !== own) return this.#withdraw(instanceNumber);
+      for (const [name, difference] of this.#differences) {
+        if ((sumOf(name) ?? right) !== right) this.#differences.set(name, { ...difference, isOutvoted: true });
+      }
+      if ([...this.#differences.values()].every(({ isOutvoted }) => isOutvoted)) return;
+    }
+  }
+
+  /** Returns the checksum that a majority of the members has, if there is one. */
+  protected majoritySum(sumOf: (name: string) => number | undefined): number | undefined {
+    const { members } = this.node.state;
+    return members.names.map(sumOf).find((sum) =>
+      sum !== undefined && members.hasQuorum((name) => sumOf(name) === sum)
+    );
+  }
+
+  #withdraw(instanceNumber: number): void {
+    this.#outvotedAt = instanceNumber;
+    this.#differences.clear();
+    this.node.out.put({ kind: "trouble", text: this.verdict! });
+    this.node.out.setTimer("outvoted", 0);
+    this.heartbeats.renew();
+  }
+
+  /** Returns a member's checksums by instance. Another storage ID under its name may follow another cluster. */
+  #sumsOf(name: string): ReadonlyMap<number, number> {
+    const hello = this.#helloOf(name);
+    if (hello?.checksum === undefined || hello.outvotedAt !== undefined) return new Map();
+    return new Map(hello.earlierChecksums).set(hello.checksum.instanceNumber, hello.checksum.sum);
+  }
+
+  #helloOf(name: string): Hello | null {
+    const hello = this.heartbeats.of(name);
+    return hello?.memory === this.node.state.members.find(name)?.memory ? hello : null;
+  }
+
+  #awaitsVerdict({ sinceMs, isOutvoted }: Difference): boolean {
+    const { env, peers, settings } = this.node;
+    return !isOutvoted && peers.length > 1 && env.now() - sinceMs < VERDICT_INTERVALS * settings.syncIntervalMs;
+  }
+
+  /** Why this node has withdrawn, and what to do; `null` unless it is outvoted. */
+  get verdict(): string | null {
+    return this.#outvotedAt === undefined ? null : describeOutvoted(this.node.name, this.#outvotedAt, true);
+  }
+
+  /** This node's verdict, or one diagnostic for each running peer whose state differs. */
   get troubles(): Diagnostic[] {
-    const { name: self, peers } = this.node;
-    return peers.filter((name) => this.#differences.has(name) && this.heartbeats.of(name) !== null).map((name) => {
-      const text = `${[self, name].sort().join(" and ")} have different states after instance ` +
-        `${this.#differences.get(name)}: stop the node that differs from the majority, and move its state file away. ` +
-        "If the state machine is your own, compare its files, and test it with `paxos sim --node FILE.ts`";
-      return { kind: "other", about: null, text };
+    const { node: { name: self, peers }, verdict } = this;
+    if (verdict !== null) return [{ kind: "other", about: self, text: verdict }];
+    return peers.flatMap((name): Diagnostic[] => {
+      const [hello, difference] = [this.#helloOf(name), this.#differences.get(name)];
+      if (hello?.outvotedAt !== undefined) {
+        return [{ kind: "other", about: name, text: describeOutvoted(name, hello.outvotedAt, true) }];
+      }
+      if (hello === null || difference === undefined || this.#awaitsVerdict(difference)) return [];
+      const { instanceNumber, isOutvoted } = difference;
+      // An older release never withdraws by itself.
+      if (isOutvoted) return [{ kind: "other", about: name, text: describeOutvoted(name, instanceNumber, false) }];
+      const text = `${[self, name].sort().join(" and ")} have different states after instance ${instanceNumber}: ` +
+        `stop the node that differs from the majority, and move its state file away. ${MACHINE_ADVICE}`;
+      return [{ kind: "other", about: null, text }];
     });
+  }
+
+  /** Returns the text to hash for the current state. */
+  protected stateText(): string {
+    const { state } = this.node;
+    return checksumText(state.save(), state.rules);
   }
 
   /** Records the checksum of the current state, which follows this instance. Returns the size that was hashed. */
   #take(instanceNumber: number): number {
     const { state, peers } = this.node;
     // Under protocol version 1, a restarted node may serialize an equal state in a different order.
-    if (this.newest?.instanceNumber === instanceNumber || !rulesOf(state.version).restoresState) return 0;
-    const text = JSON.stringify(state.save().machine);
+    if (this.newest?.instanceNumber === instanceNumber || !state.rules.restoresState) return 0;
+    const text = this.stateText();
     this.#kept = [...this.#kept, { instanceNumber, sum: fnv1a(text) }].slice(-MAX_KEPT);
     for (const name of peers) this.compare(name);
-    return text.length;
+    return this.#lastUnits = text.length;
   }
 }
 
-/** FNV-1a, because this layer has no access to the runtime's hash functions. */
-function fnv1a(text: string): number {
-  let sum = 0x811c9dc5;
-  for (let i = 0; i < text.length; i++) sum = Math.imul(sum ^ text.charCodeAt(i), 0x01000193);
-  return sum >>> 0;
+function describeOutvoted(name: string, instanceNumber: number, hasWithdrawn: boolean): string {
+  return `node ${name} and a majority of the members have different states after instance ${instanceNumber}` +
+    `${hasWithdrawn ? `, so ${name} no longer votes or serves clients` : ""}: stop node ${name}, move its state file ` +
+    `away, and start it again. ${MACHINE_ADVICE}`;
 }

@@ -1,0 +1,171 @@
+// Replicas whose states differ.
+import { FollowingNode, MasterNode } from "../../../src/mod.ts";
+import { checksumText, fnv1a } from "../../../src/node/peers/checksum.ts";
+import type { Snapshot } from "../../../src/state/chain_state.ts";
+import { NEWEST_VERSION, rulesOf } from "../../../src/state/rules.ts";
+import { findingsOf, recoverySteps } from "../../../src/cli/shared/findings.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
+
+function choose(cluster: VirtualCluster, value: string): void {
+  const answers = cluster.propose(cluster.masters[0] ?? "A", value);
+  assert(cluster.runUntil(() => answers.length > 0));
+  assertEquals(Object(answers[0]).outcome, "chosen");
+}
+
+function running(options: ClusterOptions = {}): VirtualCluster {
+  const cluster = new VirtualCluster({ nodeClass: FollowingNode, ...options });
+  cluster.run(3000);
+  choose(cluster, "right");
+  cluster.run(3000);
+  return cluster;
+}
+
+const withValue = (value: string) => (snapshot: Snapshot): Snapshot =>
+  JSON.parse(JSON.stringify(snapshot).replaceAll("right", value));
+
+/** Changes a replica between two of its checksums, and has another instance chosen. */
+function corrupt(cluster: VirtualCluster, name: string, edit = withValue("wrong")): void {
+  const { state } = cluster.node(name);
+  state.restore(edit(state.save()));
+  cluster.propose(cluster.masters[0] ?? "A", "1", { key: "other" });
+}
+
+function withOutvotedC(): VirtualCluster {
+  const cluster = running();
+  corrupt(cluster, "C");
+  assert(cluster.runUntil(() => cluster.node("C").isOutvoted, 10_000));
+  cluster.run(10);
+  return cluster;
+}
+
+/** Returns whom each node blames. */
+const blamed = ({ nodes }: VirtualCluster) =>
+  nodes.toSorted((a, b) => a.name < b.name ? -1 : 1).map(({ health }) =>
+    health.status(null).troubles.map(({ about }) => about)
+  );
+
+Deno.test("all nodes name the replica that a majority outvotes, and never another (M17)", () => {
+  for (const nodeClass of [FollowingNode, MasterNode]) {
+    for (const nodes of [[..."ABC"], [..."ABCDE"]]) {
+      const cluster = running({ nodeClass, nodes });
+      const odd = cluster.masters[0] ?? "C";
+      corrupt(cluster, odd);
+      assert(!cluster.runUntil(() => blamed(cluster).flat().some((about) => about !== odd), 15_000));
+      assertEquals(blamed(cluster), nodes.map(() => [odd]));
+      assertEquals(cluster.nodes.filter(({ voter }) => !voter.hasVote).map(({ name }) => name), [odd]);
+      assert(!cluster.masters.includes(odd));
+      choose(cluster, "next");
+    }
+  }
+});
+
+Deno.test("a cluster that is neither quiet nor busy outvotes a replica long before the 1,024th instance", () => {
+  const cluster = running();
+  corrupt(cluster, "C");
+  for (let count = 0; count < 300; count++) {
+    cluster.propose("A", `${count}`, { key: "other" });
+    cluster.run(30);
+  }
+  assert(cluster.node("C").isOutvoted);
+});
+
+Deno.test("a difference in any part of the replicated state is detected (M17)", () => {
+  const lease = { id: "l", ttlMs: 3_600_000, createRevision: 1, revision: 1 };
+  const store = { leases: [lease], leasesRevision: 1, deletions: [], floor: 1 };
+  const edits: ((snapshot: Snapshot) => Partial<Snapshot>)[] = [
+    () => ({ store }),
+    () => ({ store: { ...store, leases: [{ ...lease, lockDelayMs: 3_600_000, delayedKeys: ["k"] }] } }),
+    () => ({ sessions: [] }),
+    () => ({ now: 2 ** 50 }),
+    ({ members }) => ({ members: { ...members, removed: [{ name: "D", address: "D", memory: "d0", since: 0 }] } }),
+  ];
+  for (const edit of edits) {
+    const cluster = running();
+    corrupt(cluster, "C", (snapshot) => ({ ...snapshot, ...edit(snapshot) }));
+    assert(cluster.runUntil(() => cluster.node("C").isOutvoted, 10_000), `${edit}`);
+  }
+});
+
+Deno.test("an outvoted replica serves no client and no peer, also after a restart (M17)", () => {
+  const cluster = withOutvotedC();
+  const { instanceNumber } = cluster.node("C");
+  const sent = new Set<string>();
+  cluster.isLost = (from, _to, { type }) => (from === "C" && sent.add(type), false);
+  for (const round of [1, 2]) {
+    const answers = [
+      cluster.get("C"),
+      cluster.get("C", { local: true }),
+      cluster.request("C", { operation: "watch", requestId: `w${round}`, from: 0, timeoutMs: 5000 }),
+      cluster.request("C", { operation: "open", requestId: `o${round}` }),
+    ];
+    for (const [answer] of answers) {
+      assertStringIncludes(Object(answer).reason, "stop node C, move its state file away");
+    }
+    cluster.send("A", "C", { type: "sync", instanceNumber: 0 });
+    cluster.send("A", "C", { type: "join", memory: "new", address: "A", instead: null });
+    choose(cluster, `${round}`);
+    cluster.run(3000);
+    assertEquals(cluster.propose("C", "x").map(({ result }) => result), ["redirected"]);
+    cluster.crash("C");
+    cluster.start("C");
+  }
+  assertEquals([...sent].filter((type) => !type.startsWith("position")), ["sync"]);
+  assertEquals([cluster.node("C").instanceNumber, cluster.node("C").state.read("")], [instanceNumber, "wrong"]);
+});
+
+Deno.test("the watches and reads that wait at a replica get no value once it is outvoted", () => {
+  const cluster = running();
+  corrupt(cluster, "C");
+  cluster.run(50);
+  const from = cluster.node("C").instanceNumber;
+  const watch = cluster.request("C", { operation: "watch", requestId: "w", from, timeoutMs: 30_000 });
+  cluster.isLost = (_from, to, { type }) => to === "C" && type === "position";
+  const read = cluster.get("C", { timeoutMs: 30_000 });
+  assert(cluster.runUntil(() => cluster.node("C").isOutvoted, 10_000));
+  cluster.heal();
+  cluster.run(10_000);
+  assertEquals([watch.map(({ result }) => result), read.filter(({ result }) => result === "value")], [["refused"], []]);
+});
+
+Deno.test("an outvoted replica is readmitted with a new state file", () => {
+  const cluster = withOutvotedC();
+  cluster.wipe("C");
+  cluster.start("C");
+  assert(cluster.runUntil(() => cluster.node("C").voter.hasVote, 10_000));
+  assert(!cluster.runUntil(() => blamed(cluster).flat().length > 0, 15_000));
+  assertEquals(cluster.node("C").state.read(""), "right");
+});
+
+Deno.test("without a matching majority, replicas report their difference, name nobody and keep voting (M17)", () => {
+  for (const nodes of [[..."AB"], [..."ABC"]]) {
+    const cluster = running({ nodes });
+    for (const name of nodes.slice(1)) corrupt(cluster, name, withValue(name));
+    cluster.run(15_000);
+    assertEquals(blamed(cluster), nodes.map(() => nodes.slice(1).map(() => null)));
+    assert(cluster.nodes.every(({ voter }) => voter.hasVote));
+  }
+});
+
+Deno.test("the findings name only the outvoted replica, and do not recover from it", () => {
+  const { nodes } = withOutvotedC();
+  const reports = nodes.toReversed().map(({ name, health }) => ({ name, status: health.status(null) }));
+  assertEquals(findingsOf(reports, {}).map(({ node, next }) => [node, next]), [
+    ["C", "stop node C and move its state file away, and the others readmit it: paxos serve C"],
+  ]);
+  const ahead = reports.map(({ name, status }) => ({
+    name,
+    status: { ...status, nodeInstanceNumber: name === "C" ? 9 : 8 },
+  }));
+  assertStringIncludes(recoverySteps(ahead, {}), "paxos recover B");
+});
+
+Deno.test("the checksum keeps its value: that of older releases up to protocol version 3, and any key order after", () => {
+  const members = { members: [{ name: "A", address: "A", memory: "a0", since: 0 }], removed: [] };
+  const snapshot = { members, sessions: [], watermark: -1, machine: [["k", "v", 1]] };
+  for (const version of [2, 3]) assertEquals(checksumText(snapshot, rulesOf(version)), '[["k","v",1]]');
+  const reordered = { ...snapshot, members: { removed: [], members: members.members } };
+  const rules = rulesOf(NEWEST_VERSION);
+  assertEquals(checksumText(reordered, rules), checksumText(snapshot, rules));
+  assertEquals(fnv1a("foobar"), 0xbf9cf968);
+});
