@@ -7,7 +7,8 @@ import type { Datagram } from "./world/datagram.ts";
 import type { WorldEvent } from "./world/events.ts";
 import type { Host } from "./world/host.ts";
 import { StatusCheck } from "./checkers/status.ts";
-import { connectedMajority, hasHealthyQuorum, isConnected, newestMembers } from "./faults/losses.ts";
+import { chainOf, connectedMajority, hasHealthyQuorum, isConnected, newestMembers } from "./faults/losses.ts";
+import { CorruptionCheck } from "./faults/corruption.ts";
 import { CustomCommands } from "./custom_commands.ts";
 import type { Scheduler } from "./world/scheduler.ts";
 import type { Subject } from "./subject.ts";
@@ -58,6 +59,7 @@ export class LivenessPhase implements Scheduler {
   #observe: (event: WorldEvent, atMs: number) => void;
   readonly #commands: CustomCommands;
   readonly #statusCheck: StatusCheck;
+  #corruptionCheck: CorruptionCheck | null = null;
 
   /** The world's scheduler must delegate to this one from now on. `observe` is called for each event. */
   constructor(
@@ -92,7 +94,8 @@ export class LivenessPhase implements Scheduler {
       const message = this.#driveWrites() ? "the nodes still differ" : "a client has not seen a new value chosen";
       return world.blame({ kind: "liveness", message: `${late} after the last fault ${message}` });
     }
-    if (this.#connected === null || this.#hasSplitBootstrap) return;
+    if (this.#hasSplitBootstrap) return;
+    if (this.#connected === null) return this.#checkCorruption();
     // Dueling proposers can still get an occasional value chosen, so require sustained progress.
     this.#writes += PARTITION_WRITES;
     const slow = this.#runUntil(() => this.#driveWrites(), PARTITION_LIMIT_MS);
@@ -102,6 +105,17 @@ export class LivenessPhase implements Scheduler {
     world.blame({ kind: "liveness", message });
   }
 
+  #checkCorruption(): void {
+    const { world } = this;
+    if (!this.subject.faults?.includes("corruption") || world.violation !== null || this.#hung.size > 0) return;
+    this.#corruptionCheck = new CorruptionCheck(world, {
+      step: (event) => this.#step(event),
+      runUntil: (condition, limitMs) => this.#runUntil(condition, limitMs, Infinity) === null,
+      hasConverged: () => this.#converged(),
+    });
+    this.#corruptionCheck.run(this.#healthyHosts());
+  }
+
   #checkStatus(): void {
     if (this.world.violation !== null) return;
     for (const host of this.#healthyHosts()) this.#statusCheck.query(host);
@@ -109,17 +123,17 @@ export class LivenessPhase implements Scheduler {
   }
 
   /** Runs until the condition holds. Returns a description of the limit that was exceeded, or `null`. */
-  #runUntil(condition: () => boolean, limitMs: number): string | null {
+  #runUntil(condition: () => boolean, limitMs: number, limitEvents = RECOVERY_LIMIT_EVENTS): string | null {
     const { world } = this;
     const slowest = Math.min(1, ...[...world.hosts.values()].map(({ clockRate }) => clockRate));
     const endMs = world.nowMs + limitMs / slowest;
-    let lastEvent = world.events + RECOVERY_LIMIT_EVENTS;
+    let lastEvent = world.events + limitEvents;
     while (world.violation === null && !condition()) {
       // A moved node waits until its old process counts as stopped. That is no livelock, and the time limit still applies.
       for (const { node } of world.hosts.values()) {
-        if (node?.copies.isWaiting) lastEvent = world.events + RECOVERY_LIMIT_EVENTS;
+        if (node?.copies.isWaiting) lastEvent = world.events + limitEvents;
       }
-      if (world.events > lastEvent) return `${RECOVERY_LIMIT_EVENTS} events`;
+      if (world.events > lastEvent) return `${limitEvents} events`;
       const next = this.#queue.nextMs;
       if (next === null || next > endMs) return `${limitMs / 1000} s`;
       const item = this.#queue.take()!;
@@ -147,6 +161,7 @@ export class LivenessPhase implements Scheduler {
   datagram(datagram: Datagram): void {
     const { id, type } = datagram;
     this.#statusCheck.observe(datagram);
+    this.#corruptionCheck?.observe(datagram);
     this.#schedule({ kind: "deliver", datagram: id }, type === "accept" ? ACCEPT_DELAY_MS : DELAY_MS);
   }
 
@@ -221,8 +236,13 @@ export class LivenessPhase implements Scheduler {
       [...world.hosts.values()].every(({ program }) => program === "newest");
     this.#connected = mayStay ? connectedMajority(world) : null;
     // A node that has restarted or moved needs the confirmation of a majority, not only a link to the proposer.
+    // So does one that follows an earlier cluster while the live one has no ID.
+    const needsMajority = ({ node }: Host) =>
+      node?.voter.status === "recovering" ||
+      (node?.identity.isSearching && node.state.clusterId !== undefined &&
+        chainOf(world)?.latest.snapshot.clusterId === undefined);
     const isUnconfirmed = (name: string) =>
-      world.hosts.get(name)!.node?.voter.status === "recovering" &&
+      needsMajority(world.hosts.get(name)!) &&
       !hasHealthyQuorum(world, (other) => !isConnected(world, name, other.name));
     if ([...this.#connected ?? []].some(isUnconfirmed)) this.#connected = null;
     if (this.#connected === null) { for (const connection of lost) this.#step({ kind: "mend", ...connection }); }

@@ -10,6 +10,7 @@ import { OPERATION_BUGS } from "./operations.ts";
 import { PROMISE_BUGS } from "./promises.ts";
 import { QUORUM_BUGS } from "./quorums.ts";
 import { READ_BUGS } from "./reads.ts";
+import { REPLICA_BUGS } from "./replicas.ts";
 import { SESSION_BUGS } from "./sessions.ts";
 import { STORE_BUGS } from "./store.ts";
 import { VERSION_BUGS } from "./versions.ts";
@@ -26,6 +27,7 @@ export const BUGS: readonly Bug[] = [
   ...READ_BUGS,
   ...MEMBER_BUGS,
   ...IDENTITY_BUGS,
+  ...REPLICA_BUGS,
   ...MODE_BUGS,
   ...OPERATION_BUGS,
   ...STORE_BUGS,

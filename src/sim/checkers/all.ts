@@ -1,6 +1,7 @@
 import type { Checker } from "./checker.ts";
 import { AgreementChecker } from "./agreement.ts";
 import { ChainChecker } from "./chain.ts";
+import { ChecksumChecker } from "./divergence.ts";
 import { ExplanationChecker } from "./explanations.ts";
 import { ExactlyOnceChecker } from "./exactly_once.ts";
 import { MastershipChecker } from "./mastership.ts";
@@ -19,6 +20,7 @@ export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
     new PromiseChecker(),
     new ProposalChecker(),
     new ChainChecker(chain),
+    new ChecksumChecker(),
     new ExactlyOnceChecker(repeats),
     new MastershipChecker(),
     new VersionChecker(chain),

@@ -37,7 +37,7 @@ export function hostEvents(
   if (kind === "move") return { now: each("crash", "move"), later: each("restart") };
   if (latest.snapshot.members.members.some(({ memory }) => memory === null)) return null;
   if (kind === "lose_majority") return { now: each("crash", "unmount", "restart"), later: [] };
-  if (latest.snapshot.clusterId === undefined || world.twins.has(node)) return null;
+  if (world.twins.has(node)) return null;
   if (kind === "stray") {
     // Two of them could be a quorum of their own.
     if (world.twins.size > 0) return null;

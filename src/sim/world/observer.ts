@@ -2,6 +2,7 @@ import type { PeerMessage } from "../../node/messages.ts";
 import { decodeState } from "../../node/node_state.ts";
 import type { Announcement } from "../../node/ports.ts";
 import type { Checker } from "../checkers/checker.ts";
+import { isCorrupt, repaired } from "../checkers/divergence.ts";
 import type { Violation } from "./events.ts";
 import type { Host } from "./host.ts";
 import { EARLIER_CLUSTER } from "./twin.ts";
@@ -21,6 +22,7 @@ export class Observer {
   }
 
   sent(name: string, message: PeerMessage): void {
+    if (message.type === "sync" && isCorrupt(this.hosts.get(name)!.node?.state.members.save())) return;
     if (message.clusterId !== EARLIER_CLUSTER) this.#checkNode(name, (checker) => checker.sent?.(name, message));
   }
 
@@ -36,7 +38,7 @@ export class Observer {
     const { instanceNumber, state, voter } = host.node!;
     // A new node may follow the earlier cluster for a while. A member of the live one must not.
     if (state.clusterId === EARLIER_CLUSTER && (!voter.wasMember || host !== this.hosts.get(name))) return;
-    const witness = { name, instanceNumber, snapshot: state.save() };
+    const witness = { name, instanceNumber, snapshot: repaired(state.save()) };
     this.#checkNode(name, (checker) => checker.announced?.(witness, effect, nowMs));
     if (effect.kind !== "retired") return;
     if (effect.isReplaced && !this.hosts.get(name)!.isCloned) {

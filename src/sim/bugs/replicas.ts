@@ -1,0 +1,100 @@
+// Planted bugs that trust a wrong replica, an old copy of a disk or a dead cluster.
+import { PlainNode } from "../../mod.ts";
+import { Identity } from "../../node/membership/identity.ts";
+import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
+import type { SnapshotHeader } from "../../node/messages.ts";
+import type { PartClasses } from "../../node/parts.ts";
+import { StateChecksums } from "../../node/peers/state_checksums.ts";
+import type { Subject } from "../subject.ts";
+import { withParts } from "../with_parts.ts";
+import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+
+const CORRUPTING: Subject = { ...PLAIN, faults: ["corruption"] };
+
+function planted(classes: PartClasses, control: Subject): Pick<Bug, "subject" | "control" | "source"> {
+  return { source: SOURCES.safety, ...withChange({ nodeClass: withParts(PlainNode, classes) }, control) };
+}
+
+class HashesOnlyMachine extends StateChecksums {
+  protected override stateText(): string {
+    return JSON.stringify(this.node.state.save().machine);
+  }
+}
+
+class BelievesAnyPeer extends StateChecksums {
+  protected override majoritySum(sumOf: (name: string) => number | undefined): number | undefined {
+    const own = sumOf(this.node.name);
+    return this.node.peers.map(sumOf).find((sum) => sum !== undefined && sum !== own);
+  }
+}
+
+class KeepsTalking extends StateChecksums {
+  override allows(): boolean {
+    return true;
+  }
+}
+
+class ForgetsVerdict extends StateChecksums {
+  override restore(): void {}
+}
+
+class NeverResumes extends RollbackDetector {
+  override leavesInstance(): void {}
+}
+
+class NeedsTwoClusterIds extends Identity {
+  protected override isBetterCluster(from: string, message: SnapshotHeader): boolean {
+    return message.snapshot.clusterId !== undefined && super.isBetterCluster(from, message);
+  }
+}
+
+export const REPLICA_BUGS: readonly Bug[] = [
+  {
+    // C's member list changes. Its values are still right, so its checksum is too.
+    name: "checksum-omits-members",
+    rule: "a checksum covers all of the replicated state",
+    ruleRef: "M17",
+    ...planted({ StateChecksums: HashesOnlyMachine }, CORRUPTING),
+    kinds: ["liveness"],
+  },
+  {
+    // C is corrupt. A sees that they differ, and withdraws.
+    name: "minority-outvotes",
+    rule: "only a majority with one checksum outvotes a replica",
+    ruleRef: "M17",
+    ...planted({ StateChecksums: BelievesAnyPeer }, CORRUPTING),
+    kinds: ["liveness"],
+  },
+  {
+    // C is outvoted. A falls behind, and C brings it up to date with the wrong state.
+    name: "outvoted-sends-snapshots",
+    rule: "an outvoted replica gives its state to nobody",
+    ruleRef: "M17",
+    ...planted({ StateChecksums: KeepsTalking }, CORRUPTING),
+    kinds: ["liveness"],
+  },
+  {
+    // C is outvoted and restarts. It answers reads until the next comparison.
+    name: "restart-forgets-verdict",
+    rule: "an outvoted replica stays withdrawn after a restart",
+    ruleRef: "M17",
+    ...planted({ StateChecksums: ForgetsVerdict }, CORRUPTING),
+    kinds: ["liveness"],
+  },
+  {
+    // C starts alone from a copy made before the first decision. Its check times out, and a snapshot then gives it a vote.
+    name: "rollback-check-stays-off",
+    rule: "a rollback check that ended without a majority resumes once the peers can answer it",
+    ruleRef: "M10",
+    ...planted({ RollbackDetector: NeverResumes }, { ...PLAIN, founded: false, faults: ["copies"] }),
+    kinds: ["promises", "proposals", "agreement"],
+  },
+  {
+    // B loses its disk, and follows a node of an earlier cluster. The live one has no ID, because A runs an old release.
+    name: "stays-with-dead-cluster",
+    rule: "a node that was never admitted also finds a live cluster that has no ID",
+    ruleRef: "M13",
+    ...planted({ Identity: NeedsTwoClusterIds }, { ...PLAIN, restless: true, faults: ["hosts", "versions"] }),
+    kinds: ["liveness"],
+  },
+];

@@ -1,0 +1,40 @@
+// Checks that a replica is declared wrong exactly if it is.
+import type { PeerMessage } from "../../node/messages.ts";
+import type { Snapshot } from "../../state/chain_state.ts";
+import type { MemberList } from "../../state/members.ts";
+import type { Violation } from "../world/events.ts";
+import type { Checker } from "./checker.ts";
+
+/** Damage that no client can see and no entry repairs: the record of a removed member that never existed. */
+const DAMAGE = { name: "corrupt", address: "", memory: "corrupt", since: 0 };
+
+export function isCorrupt(members: MemberList | undefined): boolean {
+  return members?.removed[0]?.name === DAMAGE.name;
+}
+
+export function corrupted(snapshot: Snapshot): Snapshot {
+  return { ...snapshot, members: { ...snapshot.members, removed: [DAMAGE, ...snapshot.members.removed] } };
+}
+
+export function repaired(snapshot: Snapshot): Snapshot {
+  if (!isCorrupt(snapshot.members)) return snapshot;
+  return { ...snapshot, members: { ...snapshot.members, removed: snapshot.members.removed.slice(1) } };
+}
+
+/** Intact replicas have equal checksums, so no node can report one as different. It sees no heartbeats of corrupt ones. */
+export class ChecksumChecker implements Checker {
+  readonly #first = new Map<number, { readonly name: string; readonly sum: number }>();
+
+  sent(name: string, message: PeerMessage): Violation | null {
+    if (message.type !== "sync" || message.hello?.checksum === undefined) return null;
+    const { checksum, earlierChecksums = [] } = message.hello;
+    for (const [instanceNumber, sum] of [...earlierChecksums, [checksum.instanceNumber, checksum.sum] as const]) {
+      const first = this.#first.get(instanceNumber) ?? { name, sum };
+      this.#first.set(instanceNumber, first);
+      if (first.sum === sum) continue;
+      const message = `nodes ${first.name} and ${name} have different checksums after instance ${instanceNumber}`;
+      return { kind: "chain", message, rule: "replicas with the same state have the same checksum" };
+    }
+    return null;
+  }
+}
