@@ -1,23 +1,27 @@
-// Each pinned bug shrinks to a short counterexample, which is harmless when replayed without the bug.
+// Storms shrink to short counterexamples, which are harmless when replayed without the bug.
 import { paxos } from "../cli/fake_terminal.ts";
-import { replay } from "../../src/sim/shrink/replay.ts";
-import { assert, assertEquals } from "../assert.ts";
+import { findBug } from "../../src/sim/bugs/index.ts";
+import { assert } from "../assert.ts";
 import { longTest } from "../permissions.ts";
-import {
-  MAX_STORY_EVENTS,
-  parseGenes,
-  PIN_AGAIN,
-  PINNED_BUGS,
-  readPins,
-  shortCounterexample,
-} from "../sim/bugs/pins.ts";
+import { findPin } from "../sim/bugs/find_pin.ts";
+import { MAX_STORY_EVENTS } from "../sim/bugs/pins.ts";
 
-for (const bug of PINNED_BUGS) {
-  longTest(`${bug.name} shrinks to at most ${MAX_STORY_EVENTS} events, which a correct node survives`, () => {
-    const pin = readPins()[bug.name];
-    const story = pin?.story && shortCounterexample(bug, parseGenes(pin.story));
-    assert(story, `the pinned storm does not shrink to at most ${MAX_STORY_EVENTS} events: ${PIN_AGAIN}`);
-    assertEquals(replay(story.schedule, bug.control ?? {}).violation, null);
+/** Bugs that storms find quickly, by the kind of events that the shrinker must handle. */
+const SAMPLES = {
+  "a master": "lease-outlives-master",
+  "a liveness phase": "lost-accept-is-final",
+  "lost disks": "votes-before-admission",
+  "rolled-back files": "trusts-old-copy",
+  "old nodes": "ignores-cluster-id",
+  "an operator": "skips-without-decision",
+  "differing configurations": "mixes-foundings",
+  "transactions": "shared-revision",
+  "upgrades": "upgrade-leaves-behind",
+};
+
+for (const [what, name] of Object.entries(SAMPLES)) {
+  longTest(`a storm with ${what} shrinks to at most ${MAX_STORY_EVENTS} events, which a correct node survives`, () => {
+    assert(findPin(findBug(name)!).pin.story !== undefined, name);
   });
 }
 

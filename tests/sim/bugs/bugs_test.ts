@@ -1,17 +1,22 @@
-// Replays the storms found by `deno task generate pin`. An undetected bug may mean that a checker has regressed.
-import { BUGS } from "../../../src/sim/bugs/index.ts";
+// Replays the pins found by `deno task generate pin`. An undetected bug may mean that a checker has regressed.
+import { BUGS, findBug } from "../../../src/sim/bugs/index.ts";
 import { runStorm } from "../../../src/sim/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
-import { parseGenes, PIN_AGAIN, PINNED_BUGS, readPins, shows } from "./pins.ts";
+import { findPin } from "./find_pin.ts";
+import { MAX_STORY_EVENTS, PIN_AGAIN, PINNED_BUGS, readPins, stormShows, storyShows } from "./pins.ts";
 
 for (const bug of PINNED_BUGS) {
   systemTest(`the pinned storm detects ${bug.name} and passes without the bug`, () => {
-    const pin = readPins()[bug.name];
-    assert(pin?.storm !== undefined, `no storm is pinned: ${PIN_AGAIN}`);
-    const storm = parseGenes(pin.storm);
-    assert(shows(bug, storm), `the pinned storm does not show the bug any more: ${PIN_AGAIN}`);
-    assertEquals(runStorm(storm, bug.control ?? {}).violation, null, "the real node breaks a rule");
+    const storm = readPins().get(bug.name)?.storm;
+    assert(storm !== undefined, `no storm is pinned: ${PIN_AGAIN}`);
+    assert(stormShows(bug, storm), `the pinned storm does not show the bug any more: ${PIN_AGAIN}`);
+    assertEquals(runStorm(storm, bug.control).violation, null, "the real node breaks a rule");
+  });
+
+  systemTest(`a story of at most ${MAX_STORY_EVENTS} events detects ${bug.name} and passes without the bug`, () => {
+    const story = readPins().get(bug.name)?.story;
+    assert(story !== undefined && storyShows(bug, story), PIN_AGAIN);
   });
 }
 
@@ -20,6 +25,16 @@ Deno.test("planted bugs have unique, sorted names", () => {
   assertEquals(names, [...new Set(names)].sort());
 });
 
-systemTest("pins.json lists exactly the planted bugs that have no scenario", () => {
-  assertEquals(Object.keys(readPins()), PINNED_BUGS.map(({ name }) => name), PIN_AGAIN);
+systemTest("pins.jsonl lists exactly the planted bugs that have no scenario", () => {
+  assertEquals([...readPins().keys()], PINNED_BUGS.map(({ name }) => name), PIN_AGAIN);
+});
+
+Deno.test("the search for a pin renews only the parts that no longer hold", () => {
+  const bug = findBug("quorum-minus-one")!;
+  const { pin, shrinks } = findPin(bug);
+  assert(shrinks > 0 && stormShows(bug, pin.storm!) && storyShows(bug, pin.story!));
+  assertEquals(findPin(bug, pin), { pin, storms: 0, shrinks: 0, controlViolation: null });
+  const withoutStorm = findPin(bug, { story: pin.story });
+  assertEquals([withoutStorm.pin, withoutStorm.shrinks], [pin, 0]);
+  assertEquals(findPin(bug, { ...pin, story: { ...pin.story!, events: [] } }).pin, pin);
 });

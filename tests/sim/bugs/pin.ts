@@ -1,7 +1,8 @@
-// `deno task generate pin [BUG...]` replaces the pins in `pins.json` that no longer hold, on all cores, and checks the
+// `deno task generate pin [BUG...]` replaces the pins in `pins.jsonl` that no longer hold, on all cores, and checks the
 // scenarios. Run it after changing the nodes or the storms, and after adding a planted bug.
 import { BUGS, findBug } from "../../../src/sim/bugs/index.ts";
-import { type Found, MAX_STORY_EVENTS, parseGenes, type Pin, PINNED_BUGS, PINS_FILE, readPins } from "./pins.ts";
+import type { Found } from "./find_pin.ts";
+import { MAX_STORY_EVENTS, readPins, writePins } from "./pins.ts";
 import { faultOfScenario, SCENARIOS } from "./scenarios.ts";
 
 /** A bug that takes more storms than this slows down every later run of this tool. */
@@ -14,27 +15,26 @@ if (unknown !== undefined) {
   Deno.exit(2);
 }
 const names = Deno.args.length > 0 ? Deno.args : BUGS.map(({ name }) => name);
-const old = readPins();
-const pins: Record<string, Partial<Pin>> = Object.fromEntries(PINNED_BUGS.map(({ name }) => [name, old[name] ?? {}]));
+const pins = readPins();
 const problems: string[] = [];
 
 /** Estimates search time from the previous seed, so that the slowest searches start first. */
-const effort = (name: string): number => old[name]?.story ? parseGenes(old[name].story).seed : Infinity;
-const waiting = names.filter((name) => name in pins).sort((a, b) => effort(b) - effort(a) || 0);
+const effort = (name: string): number => pins.get(name)?.story ? pins.get(name)!.storm?.seed ?? 0 : Infinity;
+const waiting = names.filter((name) => !Object.hasOwn(SCENARIOS, name)).sort((a, b) => effort(b) - effort(a) || 0);
 const secondsSince = (ms: number): string => ((performance.now() - ms) / 1000).toFixed(1);
-const save = (): void => Deno.writeTextFileSync(PINS_FILE, `${JSON.stringify(pins, null, 2)}\n`);
 
-function report(name: string, { pin: { storm, story }, storms, controlViolation }: Found, beganMs: number): void {
+function report(name: string, { pin, storms, shrinks, controlViolation }: Found, beganMs: number): void {
   if (controlViolation !== null) {
-    problems.push(`${name}: the correct node breaks a rule in storm ${storm}: ${controlViolation.message}`);
+    const storm = JSON.stringify(pin.storm);
+    problems.push(`${name}: the correct node breaks a rule in the storm ${storm}: ${controlViolation.message}`);
   }
-  if (storm === undefined) {
+  if (pin.storm === undefined) {
     problems.push(`${name}: no storm shows it: check whether a checker or fault has regressed, or ${SCENARIO_HINT}`);
-  } else if (story === undefined) {
+  } else if (pin.story === undefined) {
     problems.push(`${name}: no storm shrinks to ${MAX_STORY_EVENTS} events: ${SCENARIO_HINT}`);
-  } else if (storm !== old[name]?.storm || story !== old[name]?.story) {
+  } else if (storms > 0) {
     const hint = storms > MANY_STORMS ? `; it is rare, so ${SCENARIO_HINT}` : "";
-    console.log(`${name}: storm ${storm}, story ${story} (${storms} storms, ${secondsSince(beganMs)} s)${hint}`);
+    console.log(`${name}: ran ${storms} storms and shrank ${shrinks} in ${secondsSince(beganMs)} s${hint}`);
   }
 }
 
@@ -45,17 +45,17 @@ async function work(): Promise<void> {
     const found = await new Promise<Found>((resolve, reject) => {
       worker.onmessage = ({ data }) => resolve(data);
       worker.onerror = ({ message }) => reject(new Error(`${name}: ${message}`));
-      worker.postMessage(name);
+      worker.postMessage({ name, old: pins.get(name) });
     });
-    pins[name] = found.pin;
+    pins.set(name, found.pin);
     // The run may be interrupted.
-    save();
+    writePins(pins);
     report(name, found, beganMs);
   }
   worker.terminate();
 }
 
-save();
+writePins(pins);
 for (const name of names.filter((name) => Object.hasOwn(SCENARIOS, name))) {
   const fault = faultOfScenario(findBug(name)!);
   if (fault !== null) problems.push(`${name}: ${fault}`);
