@@ -61,6 +61,10 @@ export interface Hello {
   readonly progress?: Progress;
   /** The progress that the sender has recorded for the receiver's storage ID. */
   readonly recalls?: { readonly memory: string; readonly progress: Progress | null };
+  /** Identifies the sender's rollback check while it needs answers: the reading of its monotonic clock at startup. */
+  readonly check?: number;
+  /** The `check` in the receiver's latest heartbeat. */
+  readonly answersCheck?: number;
   /** The sender's configured address. This and the following fields exist from protocol version 3. */
   readonly address?: string;
   /** The sender's current instance, if the member list does not have its storage ID at its address. */

@@ -98,6 +98,8 @@ const hello = openRecord(
     timeMs: whole(),
     stampMs: clockReading,
     echoMs: clockReading,
+    check: clockReading,
+    answersCheck: clockReading,
     checksum: openRecord({ instanceNumber: whole(), sum: whole() }),
     earlierChecksums: listOf(tuple([whole(), whole()]), 64),
     outvotedAt: whole(),

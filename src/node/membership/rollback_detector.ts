@@ -6,6 +6,9 @@ import type { StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { CopyDetector } from "./copy_detector.ts";
 
+/** Peers that support this protocol version echo `check`. */
+const ECHO_VERSION = 4;
+
 /**
  * Detects a restart from an outdated copy of the state file, which has lost promises and votes.
  *
@@ -146,10 +149,13 @@ export class RollbackDetector {
   }
 
   /** Returns the heartbeat fields with this node's progress and the progress recorded for the recipient. */
-  tell(name: string, storageId: string | undefined): Pick<Hello, "progress" | "recalls"> {
+  tell(name: string, storageId: string | undefined): Pick<Hello, "progress" | "recalls" | "check" | "answersCheck"> {
     if (!this.#isEnabled) return {};
     const known = this.#peers.get(name);
+    const answersCheck = this.heartbeats.of(name)?.check;
     return {
+      ...((this.isAsking || this.#isSuspended) && { check: this.#beganAtMs }),
+      ...(answersCheck !== undefined && { answersCheck }),
       ...(this.node.hasVote && { progress: this.#progress }),
       ...(storageId !== undefined &&
         { recalls: { memory: storageId, progress: known?.memory === storageId ? known.progress : null } }),
@@ -157,7 +163,8 @@ export class RollbackDetector {
   }
 
   /** Records the progress in a heartbeat, and compares the sender's record of this node with the local state. */
-  hear(from: string, { memory, progress, recalls }: Hello): void {
+  hear(from: string, hello: Hello): void {
+    const { memory, progress, recalls } = hello;
     if (!this.#isEnabled) return;
     if (progress !== undefined) this.#remember({ name: from, memory, progress });
     if (recalls?.memory !== this.own.storageId) return;
@@ -167,8 +174,14 @@ export class RollbackDetector {
     if (recalls.progress !== null && isBehind(mine, recalls.progress)) {
       return this.#handleRollback(from, mine, recalls.progress);
     }
+    if (!this.isFresh(hello)) return;
     this.#answeredBy.set(from, memory);
     this.review();
+  }
+
+  /** Returns whether the heartbeat was sent after this start. A delayed one may predate the votes that the file has lost. */
+  protected isFresh({ version, answersCheck }: Hello): boolean {
+    return version < ECHO_VERSION || answersCheck === this.#beganAtMs;
   }
 
   get #isEnabled(): boolean {

@@ -128,3 +128,21 @@ Deno.test("a check that has timed out under protocol version 1 resumes when a sn
   assert(cluster.runUntil(() => voter.hasVote, 10_000));
   assert(voter.storageId !== memory);
 });
+
+Deno.test("a heartbeat that was sent before the restart does not confirm a state file (M10)", () => {
+  const cluster = new VirtualCluster({ recalls: true });
+  cluster.run(5000);
+  const copy = cluster.disks.get("B")!;
+  const delayed = [..."AC"].map((name) => ({ name, hello: cluster.node(name).heartbeats.helloTo("B") }));
+  write(cluster, "1", "2");
+  cluster.crash("B");
+  cluster.disks.set("B", copy);
+  cluster.isLost = (from) => from === "B";
+  cluster.start("B");
+  for (const { name, hello } of delayed) cluster.send(name, "B", { type: "sync", instanceNumber: 1, hello });
+  const { voter } = cluster.node("B");
+  assert(!cluster.runUntil(() => voter.hasVote, 5000));
+  cluster.heal();
+  assert(cluster.runUntil(() => voter.hasVote, 10_000));
+  assert(voter.storageId !== JSON.parse(copy).memory);
+});
