@@ -68,7 +68,8 @@ export class RollbackDetector {
     const { node, node: { env, settings: { foundingMs, joinIntervalMs, syncIntervalMs } } } = this;
     const silent = this.#silent;
     const waitedMs = env.now() - this.#beganAtMs;
-    const missing = withoutV1Peers(silent, this.#heardFrom, node.state.version);
+    const withoutHeartbeat = new Set([...this.#heardFrom].filter((name) => this.heartbeats.of(name) === null));
+    const missing = withoutV1Peers(silent, withoutHeartbeat, node.state.version);
     const isEnough = silent.length === 0 || (waitedMs >= foundingMs && this.#isMajorityWithout(missing));
     const timeoutMs = this.timesOut ? ROLLBACK_CHECK_TIMEOUT * foundingMs : Infinity;
     if (isEnough || waitedMs >= timeoutMs) {

@@ -130,6 +130,9 @@ function isRolledBack(host: Host): boolean {
 /**
  * Whether the host may be rolled back to its backup. The cluster must tolerate losing that disk, and every other member
  * must have durably recorded later progress, so that any of them can detect the rollback.
+ *
+ * Under protocol version 1, a peer whose heartbeats are lost looks like one that is too old to answer, and the node votes unchecked. So
+ * no other member may still be at that version.
  */
 export function mayRollBack(name: string, world: World, leaving: ReadonlySet<string>): boolean {
   const host = world.hosts.get(name)!;
@@ -138,9 +141,11 @@ export function mayRollBack(name: string, world: World, leaving: ReadonlySet<str
   if (old === null || newest?.memory !== old.memory || !mayLoseDisk(name, world, leaving)) return false;
   const { instanceNumber, acceptor: { promisedId, acceptedId } } = old;
   return newestMembers(world).every((member) => {
-    const known = durableState(world.hosts.get(member.name)!)?.peers?.find((peer) => peer.name === name);
-    return member.name === name ||
-      (known?.memory === old.memory && isBehind({ instanceNumber, promisedId, acceptedId }, known.progress));
+    if (member.name === name) return true;
+    const state = durableState(world.hosts.get(member.name)!);
+    const known = state?.peers?.find((peer) => peer.name === name);
+    return (state?.snapshot.version ?? 1) > 1 && known?.memory === old.memory &&
+      isBehind({ instanceNumber, promisedId, acceptedId }, known.progress);
   });
 }
 

@@ -146,3 +146,12 @@ Deno.test("a heartbeat that was sent before the restart does not confirm a state
   assert(cluster.runUntil(() => voter.hasVote, 10_000));
   assert(voter.storageId !== JSON.parse(copy).memory);
 });
+
+Deno.test("a peer that sends heartbeats is not taken for a protocol version 1 node that cannot answer (M10)", () => {
+  const cluster = new VirtualCluster({ recalls: true, version: 1 });
+  for (const name of "ABC") cluster.crash(name);
+  cluster.run(10);
+  cluster.isLost = (from, _to, message) => from === "B" && "hello" in message;
+  for (const name of "AB") cluster.start(name);
+  assert(!cluster.runUntil(() => cluster.node("B").voter.hasVote, 4000));
+});
