@@ -111,6 +111,10 @@ export class LivenessPhase implements Scheduler {
     this.#corruptionCheck = new CorruptionCheck(world, {
       step: (event) => this.#step(event),
       runUntil: (condition, limitMs) => this.#runUntil(condition, limitMs, Infinity) === null,
+      write: () => {
+        this.#writes++;
+        this.#runUntil(() => this.#driveWrites(), RECOVERY_LIMIT_MS);
+      },
       hasConverged: () => this.#converged(),
     });
     this.#corruptionCheck.run(this.#healthyHosts());

@@ -16,6 +16,8 @@ export interface Runner {
   step(event: WorldEvent): void;
   /** Returns whether the condition came to hold in time. */
   runUntil(condition: () => boolean, limitMs: number): boolean;
+  /** Has each client write once more. */
+  write(): void;
   /** Whether all nodes vote in the same instance. */
   hasConverged(): boolean;
 }
@@ -35,6 +37,8 @@ export class CorruptionCheck {
     if (hosts.length < 3 || !victim!.state.rules.checksumsWholeState) return;
     const intervalMs = victim!.settings.syncIntervalMs;
     victim!.state.restore(corrupted(victim!.state.save()));
+    // An instance gets only one checksum, which this one may have already.
+    runner.write();
     // A snapshot may repair the damage or spread it before anyone notices.
     const hasMoved = () => hosts.some((other) => isCorrupt(other.node!.state.members.save()) !== (other === host));
     const isJudged = () => hosts.some((other) => other.node!.isOutvoted);
