@@ -1,4 +1,5 @@
 // A node's process under signals, a low open-file limit and a blocked log.
+import { fromFileUrl } from "@std/path";
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assertEquals } from "../assert.ts";
 import { succeeds, systemTest } from "../permissions.ts";
@@ -28,6 +29,13 @@ systemTest("serve, watch and elect survive SIGHUP under nohup, and SIGUSR1 leave
     jobs -r | wc -l; ss -ltn | grep -c :9229`;
   assertEquals(await run(script), "4\n0");
 }, NEEDS);
+
+// An npm package among the top-level `imports` of deno.json would make Deno reset the disposition first.
+systemTest("deno task passes the protection of nohup on to paxos", async () => {
+  const root = fromFileUrl(new URL("../../", import.meta.url));
+  const args = [Deno.execPath(), "task", "--quiet", "--eval", "sh -c 'kill -HUP $$'"];
+  assertEquals((await new Deno.Command("nohup", { args, cwd: root }).output()).code, 0);
+}, { needs: ["nohup"] });
 
 systemTest("without nohup, SIGHUP stops every command but serve, even if it has no terminal", async () => {
   const script = `

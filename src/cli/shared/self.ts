@@ -22,6 +22,8 @@ const ROOT = new URL("../../../", import.meta.url);
 /** Read at startup: after an upgrade replaces the file, Deno.execPath() returns "PATH (deleted)" on Linux. */
 const EXECUTABLE = Deno.execPath();
 
+export const IS_UNDER_NPX: boolean = /[/\\]_npx[/\\]/.test(EXECUTABLE);
+
 export interface SelfCommand {
   readonly command: string;
   readonly args: readonly string[];
@@ -63,7 +65,7 @@ function importMap(): string[] {
 /** Returns how to start the program here: `paxos` if it is installed, or `deno task paxos` in a checkout. */
 export function programName(): string {
   if (Deno.build.standalone || ROOT.protocol !== "file:" || !isInCheckout()) return "paxos";
-  return /[/\\]_npx[/\\]/.test(EXECUTABLE) ? `npx -y deno@${Deno.version.deno} task paxos` : "deno task paxos";
+  return IS_UNDER_NPX ? `npx -y deno@${Deno.version.deno} task paxos` : "deno task paxos";
 }
 
 /** Returns whether the current directory is in the checkout. Tasks always run there, and may lack the permission to check. */

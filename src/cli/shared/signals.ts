@@ -1,4 +1,5 @@
 // The signals that ask a command to stop.
+import { IS_UNDER_NPX } from "./self.ts";
 
 const SHELL = "/bin/sh";
 
@@ -28,11 +29,12 @@ export function onStopSignal(stop: (signal: Deno.Signal) => void, survives = fal
 
 /**
  * Returns whether SIGHUP is ignored, by letting a child that inherits the disposition send it to itself. /proc would need
- * `--allow-all`, and macOS has none. Without a shell, it guesses: `nohup` moves both output streams off the terminal.
+ * `--allow-all`, and macOS has none. If that is impossible, it guesses: `nohup` moves both output streams off the terminal.
  */
 function inheritsIgnoredHangUp(): boolean {
   try {
-    if (Deno.permissions.querySync({ name: "run", command: SHELL }).state === "granted") {
+    // Node.js, which runs npx, resets the disposition.
+    if (!IS_UNDER_NPX && Deno.permissions.querySync({ name: "run", command: SHELL }).state === "granted") {
       return new Deno.Command(SHELL, { args: ["-c", "kill -HUP $$"], clearEnv: true }).outputSync().success;
     }
   } catch {
