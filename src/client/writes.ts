@@ -89,7 +89,8 @@ export async function removeMember(
     const names = asked.value.members.map(({ name }) => name).join(", ");
     return { outcome: "not_chosen", reason: `${member} is no member: the members are ${names}`, node: asked.node };
   }
-  const nodeMs = nodeTimeoutMs(untilMs - performance.now());
+  const sentAtMs = performance.now();
+  const nodeMs = nodeTimeoutMs(untilMs - sentAtMs);
   const request = { operation: "remove", member, memory: found.memory, timeoutMs: nodeMs } as const;
   // Only one node is asked, because a refusal is final only if no other node works on the request.
   const answer = await router.ask(
@@ -98,7 +99,13 @@ export async function removeMember(
     untilMs,
     judgeProposed,
   );
-  return outcomeOf(answer, [asked.node], timeoutMs, MAY_BE_REMOVED);
+  const outcome = outcomeOf(answer, [asked.node], timeoutMs, MAY_BE_REMOVED);
+  if (answer === null || outcome.outcome !== "not_chosen") return outcome;
+  // A node that has restarted may have proposed an earlier copy of the request, and forgotten it.
+  const after = await router.ask([answer.node], { operation: "status", reach: false }, untilMs, judge);
+  if (after?.value && after.value.uptimeMs >= performance.now() - sentAtMs) return outcome;
+  const reason = `${outcome.reason}; node ${answer.node} may have restarted meanwhile, so ${MAY_BE_REMOVED}`;
+  return { outcome: "unknown", reason, node: answer.node };
 }
 
 export async function advanceInstance(

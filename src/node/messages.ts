@@ -21,6 +21,10 @@ export interface SyncMessage extends Typed<"sync">, Place {
   readonly hello?: Hello;
   /** Updates that the sender asks the receiver to propose. Since protocol version 3. */
   readonly updates?: readonly Update[];
+  /** With `updates`: a removal of a member that the sender asks the receiver to check and propose. Since protocol version 4. */
+  readonly removal?: { readonly name: string; readonly instead: string; readonly force: boolean };
+  /** With `updates`: a skip that the sender asks the receiver to propose. Since protocol version 4. */
+  readonly skipTo?: number;
 }
 
 /** A heartbeat: the sender's versions and configuration. Receivers ignore unknown keys. */

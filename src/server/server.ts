@@ -51,18 +51,16 @@ export class Server {
   /** Stops the node; pending clients fail over. A master first transfers its lease. A second call skips that wait. */
   stop(): void {
     const { node, timers } = this.#parts;
-    if (this.#isStopped || this.#isTransferring || !node.isMaster || node.peers.length === 0) {
-      return this.#shutDown(null);
-    }
+    if (this.#isStopped || this.#isTransferring || node.peers.length === 0) return this.#shutDown(null);
     this.#isTransferring = true;
     const deadlineMs = performance.now() + TRANSFER_TIMEOUT_MS + 3 * node.heartbeats.roundTrips.quorumMs;
     const wait = () => {
       if (node.isMaster && performance.now() <= deadlineMs) return timers.set("stop", TRANSFER_POLL_MS, wait);
-      // Announce the last decision: peers that missed it could not confirm this node's lease after a restart.
+      // Announce the last decision: watchers on the peers wait for it, and without it they could not confirm this node's lease.
       this.#step(() => this.#loop.push({ kind: "timer", name: ANNOUNCE }));
       this.#shutDown(null);
     };
-    this.#step(() => this.#loop.push({ kind: "timer", name: LEAVE }));
+    if (node.isMaster) this.#step(() => this.#loop.push({ kind: "timer", name: LEAVE }));
     wait();
   }
 

@@ -63,7 +63,7 @@ export class Administration {
     for (const task of this.#tasks.values()) {
       const { request } = task;
       if (task.answer === null) {
-        task.answer = request.operation === "remove" ? this.#remove(task, request) : this.#advance(request);
+        task.answer = request.operation === "remove" ? this.#remove(task, request) : this.#advance(task, request);
         if (task.answer !== null) respond(this.node, task.asker, task.answer);
       }
       if (task.answer !== null) this.#endPoll(task);
@@ -72,7 +72,7 @@ export class Administration {
     this.#isIdle = [...this.#tasks.values()].every(({ answer }) => answer !== null);
   }
 
-  #advance({ instanceNumber: target }: AdvanceRequest): ClientResult | null {
+  #advance({ deadlineMs }: Task, { instanceNumber: target }: AdvanceRequest): ClientResult | null {
     const { node, node: { instanceNumber, state: { version }, instanceSkip } } = this;
     if (instanceNumber >= target) return chosen(instanceNumber);
     // If no member lacks the next version, the upgrade is about to be chosen.
@@ -83,8 +83,7 @@ export class Administration {
     const redirect = redirection(node, node.delegate);
     if (redirect !== null) return redirect;
     // Offering reviews the requests again on a node that is not master, so only a new target may trigger it.
-    if (target > instanceSkip.target) node.offerSoon();
-    instanceSkip.target = Math.max(instanceSkip.target, target);
+    if (node.env.now() < deadlineMs && instanceSkip.request(target, deadlineMs)) node.offerSoon();
     return null;
   }
 

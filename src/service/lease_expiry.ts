@@ -5,52 +5,85 @@ import type { ChainView } from "./chain_view.ts";
 /** Lifetimes are stretched by this factor, which covers a holder's and a node's clock that each drift by 2.5 %. */
 const DRIFT_ALLOWANCE = 1.06;
 
-/** The most time that holders get to renew after an outage. A full lifetime would let short outages keep a long lease alive. */
+/** The most extra time that the holder of one revision gets after outages. */
 const MAX_GRACE_MS = 30_000;
 
 /** Keeps an entry within a datagram. */
 const MAX_PER_ENTRY = 100;
 
-/** Runtimes cannot set a timer for more than 24 days. */
-const MAX_TIMER_MS = 3_600_000;
+/** How often the lease clock advances within the shortest lifetime, and the limits of that interval. */
+const ADVANCES_PER_LIFETIME = 6;
+const [MIN_INTERVAL_MS, MAX_INTERVAL_MS] = [250, 60_000];
 
 interface Countdown {
   readonly revision: number;
   readonly lifetimeMs: number;
-  dueMs: number;
+  /** In service time, without the grace. */
+  endMs: number;
+  graceMs: number;
 }
 
 /**
  * Proposes the end of overdue key leases and lock delays.
  *
- * Each node times a lease on its monotonic clock, from when it first saw the lease's revision. The holder sent its
- * renewal before that, so the holder's time is up first. The proposal names the revision, so a later renewal defeats it.
+ * Each node times a lease from when it first saw the lease's revision. The holder sent its renewal before that, so the holder's time is up
+ * first. The proposal names the revision, so a later renewal defeats it.
+ *
+ * Nodes regularly add the time that has passed to the replicated lease clock, so a restart resets no lease. A working cluster therefore
+ * never goes long without a decision. Such a gap is an outage, whatever its cause, and leases run on **service time**, which leaves it out.
  */
 export class LeaseExpiry {
   #countdowns = new Map<string, Countdown>();
   #leases: readonly StoredLease[] | undefined;
+  /** When this node last learned a decision, on its own clock and in service time. */
+  #decided = { atMs: 0, serviceMs: 0 };
+  /** The reading of the lease clock, and the service time from which this node may add to it. */
+  #clock = { readingMs: 0, sinceMs: 0 };
   #nextDueMs = Infinity;
+  #intervalMs = MAX_INTERVAL_MS;
 
   /** `node` is the node that proposes the entries. */
   constructor(readonly node: ChainView) {}
 
+  /** The longest time between decisions that is no outage. */
+  protected get maxGapMs(): number {
+    return this.node.state.rules.hasLeaseClock ? 2 * this.#intervalMs : Infinity;
+  }
+
+  get #gapMs(): number {
+    return this.node.env.now() - this.#decided.atMs;
+  }
+
+  get #serviceMs(): number {
+    return this.#decided.serviceMs + Math.min(this.#gapMs, this.maxGapMs);
+  }
+
   /** Starts timing new revisions. Call it whenever the replicated state has changed. */
   review(): void {
-    const leases = this.node.state.store?.leases.list;
-    if (leases === this.#leases) return;
+    const { env, state: { store, leaseClock } } = this.node;
+    const leases = store?.leases.list;
+    const earlier = this.#countdowns;
+    if (leases === this.#leases && earlier.size === 0) return;
+    const [gapMs, nowMs] = [this.#gapMs, this.#serviceMs];
+    this.#decided = { atMs: env.now(), serviceMs: nowMs };
+    if (gapMs > this.maxGapMs) this.grantGrace(gapMs);
+    const hasAdvanced = leaseClock.nowMs !== this.#clock.readingMs;
+    if (leases === this.#leases && !hasAdvanced) return;
+    if (hasAdvanced || earlier.size === 0) this.#clock = { readingMs: leaseClock.nowMs, sinceMs: nowMs };
     this.#leases = leases;
-    const [earlier, nowMs] = [this.#countdowns, this.node.env.now()];
     this.#countdowns = new Map();
+    let intervalMs = MAX_INTERVAL_MS;
     for (const lease of leases ?? []) {
       const { id, revision } = lease;
-      const known = earlier.get(id);
       const lifetimeMs = this.lifetimeOf(lease);
       if (lifetimeMs === Infinity) continue;
-      this.#countdowns.set(
-        id,
-        known?.revision === revision ? known : { revision, lifetimeMs, dueMs: nowMs + lifetimeMs },
-      );
+      const known = earlier.get(id);
+      const countdown = known?.revision === revision ? known : { revision, lifetimeMs, endMs: Infinity, graceMs: 0 };
+      countdown.endMs = Math.min(countdown.endMs, nowMs + lifetimeMs - this.recordedAgeOf(revision));
+      this.#countdowns.set(id, countdown);
+      intervalMs = Math.min(intervalMs, lifetimeMs / ADVANCES_PER_LIFETIME);
     }
+    this.#intervalMs = Math.max(intervalMs, MIN_INTERVAL_MS);
     this.schedule();
   }
 
@@ -59,30 +92,53 @@ export class LeaseExpiry {
     return DRIFT_ALLOWANCE * ((delayedKeys === undefined ? ttlMs : lockDelayMs) ?? Infinity);
   }
 
-  /** Gives holders time to renew, which they could not do without a majority. */
-  grantGrace(): void {
-    const nowMs = this.node.env.now();
+  /** Returns how much of a revision's lifetime the chain knows to have passed. */
+  protected recordedAgeOf(revision: number): number {
+    return this.node.state.leaseClock.ageOf(revision);
+  }
+
+  /** Gives holders as long to renew as an outage has lasted, because they have backed off meanwhile. */
+  grantGrace(outageMs: number): void {
+    const nowMs = this.#serviceMs;
     for (const countdown of this.#countdowns.values()) {
-      countdown.dueMs = Math.max(countdown.dueMs, nowMs + Math.min(countdown.lifetimeMs, MAX_GRACE_MS));
+      const { lifetimeMs, endMs, graceMs } = countdown;
+      const leftMs = Math.min(outageMs, lifetimeMs, MAX_GRACE_MS);
+      // Without the lease clock, the outage itself has counted.
+      const maxMs = this.maxGapMs === Infinity ? Infinity : Math.min(lifetimeMs, MAX_GRACE_MS);
+      countdown.graceMs = Math.min(Math.max(graceMs, nowMs + leftMs - endMs), maxMs);
     }
     this.schedule();
   }
 
-  /** Proposes what is overdue, or sets the `expiry` timer, which calls this again. */
+  /** Proposes what is due, and sets the `expiry` timer, which calls this again. */
   schedule(): void {
-    const { node } = this;
     this.#nextDueMs = Infinity;
-    for (const { dueMs } of this.#countdowns.values()) this.#nextDueMs = Math.min(this.#nextDueMs, dueMs);
-    const waitMs = this.#nextDueMs - node.env.now();
-    if (waitMs <= 0) node.offerSoon();
-    else if (waitMs < Infinity) node.out.setTimer("expiry", Math.min(waitMs + 1, MAX_TIMER_MS));
+    if (this.#countdowns.size === 0) return;
+    for (const { endMs, graceMs } of this.#countdowns.values()) {
+      this.#nextDueMs = Math.min(this.#nextDueMs, endMs + graceMs);
+    }
+    const waits = [this.#nextDueMs, this.#advanceAtMs(false)].map((atMs) => atMs - this.#serviceMs);
+    if (waits.some((waitMs) => waitMs <= 0)) this.node.offerSoon();
+    this.node.out.setTimer("expiry", Math.min(MAX_INTERVAL_MS, ...waits.filter((waitMs) => waitMs > 0)) + 1);
   }
 
-  /** Adds the overdue leases to an entry. */
+  /** Returns when to advance the lease clock. An entry that is proposed anyway does it early, and members take turns to avoid a duel. */
+  #advanceAtMs(hasEntry: boolean): number {
+    const { name, state: { rules, members: { names } } } = this.node;
+    const intervals = hasEntry ? 1 / 2 : 1 + Math.max(names.indexOf(name), 0) / (2 * names.length);
+    return rules.hasLeaseClock ? this.#clock.sinceMs + intervals * this.#intervalMs : Infinity;
+  }
+
+  /** Adds the overdue leases and the new reading of the lease clock to an entry. */
   addTo(entry: Entry | null): Entry | null {
-    const { env, quorumCheck } = this.node;
-    if (this.#nextDueMs === Infinity || env.now() < this.#nextDueMs || !quorumCheck.hasQuorum) return entry;
-    const overdue = [...this.#countdowns].filter(([, { dueMs }]) => dueMs <= env.now());
-    return { ...entry, expired: overdue.slice(0, MAX_PER_ENTRY).map(([id, { revision }]) => [id, revision]) };
+    if (this.#countdowns.size === 0) return entry;
+    const nowMs = this.#serviceMs;
+    // After an outage, the first decision grants the grace.
+    if (nowMs >= this.#nextDueMs && this.#gapMs <= this.maxGapMs && this.node.quorumCheck.hasQuorum) {
+      const overdue = [...this.#countdowns].filter(([, { endMs, graceMs }]) => endMs + graceMs <= nowMs);
+      entry = { ...entry, expired: overdue.slice(0, MAX_PER_ENTRY).map(([id, { revision }]) => [id, revision]) };
+    }
+    if (nowMs < this.#advanceAtMs(entry !== null)) return entry;
+    return { ...entry, leaseClockMs: this.#clock.readingMs + Math.floor(nowMs - this.#clock.sinceMs) };
   }
 }

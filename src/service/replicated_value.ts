@@ -28,9 +28,9 @@ export class ReplicatedValue extends Chain {
     return this.leaseExpiry.addTo(super.nextEntry());
   }
 
-  /** Extends key leases after an outage. */
+  /** Extends key leases after an outage, which only this shows before protocol version 4. */
   override quorumAnswers(): void {
     super.quorumAnswers();
-    this.leaseExpiry.grantGrace();
+    if (!this.state.rules.hasLeaseClock) this.leaseExpiry.grantGrace(Infinity);
   }
 }

@@ -34,6 +34,12 @@ export function refuse(
   respond(node, asker, { result: "refused", reason, cause });
 }
 
+/** Refuses a read for which the state machine has thrown. */
+export function refuseUnreadable(node: ChainView, asker: Asker, key: string, error: unknown): void {
+  const why = describeBuiltInError(error) ?? refusalOf(error);
+  refuse(node, asker, "refused", `the state machine cannot read ${JSON.stringify(key)}: ${why}`);
+}
+
 /** Responds with the local value of a key, or refuses if the read throws or its result is too large. */
 export function respondValue(node: ChainView, asker: Asker, key: string, read: ValueResult["read"]): void {
   const { instanceNumber, state } = node;
@@ -45,10 +51,7 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
     value = state.read(key, instanceNumber);
     decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {
-    const reason = `the state machine cannot read ${JSON.stringify(key)}: ${
-      describeBuiltInError(error) ?? refusalOf(error)
-    }`;
-    return refuse(node, asker, "refused", reason);
+    return refuseUnreadable(node, asker, key, error);
   }
   if (!budget.spend(value?.length ?? 0)) {
     budget.refusedKeys.add(key);

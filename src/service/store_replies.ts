@@ -5,7 +5,7 @@ import type { Row } from "../state/steps.ts";
 import { storeOf } from "../state/values.ts";
 import { budgetOf } from "./answer_budget.ts";
 import type { ChainView } from "./chain_view.ts";
-import { OVER_BUDGET, refuse, respond } from "./replies.ts";
+import { OVER_BUDGET, refuse, refuseUnreadable, respond } from "./replies.ts";
 
 /** Refuses a request that needs `state.store`, and says why there is none. */
 export function refuseWithoutStore(node: ChainView, asker: Asker): void {
@@ -19,8 +19,10 @@ export function refuseWithoutStore(node: ChainView, asker: Asker): void {
     );
   }
   const { version, next } = node.upgrade.report;
-  const lacking = next === null ? [node.name] : node.upgrade.lacking(3);
-  const reason = `${subject} protocol version 3, and the cluster is at version ${version}`;
+  // With a subclass of `Values`, only the version after that has a store.
+  const needed = Math.max(node.state.hasCustomValues ? 4 : 3, next ?? 0);
+  const lacking = next === null ? [node.name] : node.upgrade.lacking(needed);
+  const reason = `${subject} protocol version ${needed}, and the cluster is at version ${version}`;
   if (lacking.length === 0) return refuse(node, asker, "busy", `${reason}: it is about to upgrade, so try again`);
   refuse(node, asker, "unsupported", `${reason}: start or upgrade ${lacking.join(", ")}, and see paxos status`);
 }
@@ -32,7 +34,7 @@ export function respondList(
   request: ListRequest | LeasesRequest,
   read: ListedResult["read"],
 ): void {
-  const { store } = node.state.sessions;
+  const { store } = node.state;
   if (store === null) return refuseWithoutStore(node, asker);
   const budget = budgetOf(node);
   if (request.operation === "leases") {
@@ -41,7 +43,13 @@ export function respondList(
     if (!budget.spend(leases.length > 1 ? store.leases.bytes : 0)) return refuse(node, asker, "busy", OVER_BUDGET);
     return respond(node, asker, { result: "leases", leases, revision: store.leasesRevision });
   }
-  const { rows: found, revision } = store.list(request.key, request.prefix);
+  let found: Row[];
+  let revision: number;
+  try {
+    ({ rows: found, revision } = node.state.list(request.key, request.prefix, node.instanceNumber));
+  } catch (error) {
+    return refuseUnreadable(node, asker, request.key, error);
+  }
   const rows = request.keysOnly ? found.map((row) => row.with(1, "") as unknown as Row) : found;
   const units = rows.reduce(
     (sum, [key, value]) => sum + key.length + value.length + '["","",1000,1,2048000],'.length,

@@ -1,14 +1,21 @@
 import type { Draft } from "./draft.ts";
 import type { Entry, Update } from "./entry.ts";
+import { LeaseClock, type LeaseClockState } from "./lease_clock.ts";
 import { MachineRunner } from "./machine_runner.ts";
 import type { MemberList, Members } from "./members.ts";
 import { type Rules, rulesOf } from "./rules.ts";
 import { Sessions, type SessionsState, type UpdateResult } from "./sessions.ts";
-import { type Applied, type RunningMachine, type StateMachine, USUAL_MACHINE } from "./state_machine.ts";
-import { POSITIONS, revisionAt } from "./steps.ts";
+import {
+  type Applied,
+  type CommandPlace,
+  type RunningMachine,
+  type StateMachine,
+  USUAL_MACHINE,
+} from "./state_machine.ts";
+import { POSITIONS, revisionAt, type Row } from "./steps.ts";
 import type { Changes, Store } from "./store.ts";
-import { applyExpiry, applyUpdate } from "./transactions.ts";
-import { storeOf, Values } from "./values.ts";
+import { StoreRunner } from "./store_runner.ts";
+import { isCustomized, storeOf, Values } from "./values.ts";
 
 /** The replicated state at the start of an instance, as plain data. It fits in one message. */
 export interface Snapshot extends SessionsState {
@@ -20,12 +27,18 @@ export interface Snapshot extends SessionsState {
   readonly now?: number;
   /** The state machine's name and version. Absent for the built-in `Values`. */
   readonly runs?: RunningMachine;
-  /** Set from protocol version 3 if the state machine is a subclass of `Values` without transactions. */
+  /** Set under protocol version 3 if the cluster has no store, because it came there with a subclass of `Values`. */
   readonly customValues?: boolean;
   /** The random ID that distinguishes this cluster from others of the same name. Absent before protocol version 3. */
   readonly clusterId?: string;
   /** The duration of the last master lease, which a node must wait out if it has missed the grant. */
   readonly leaseWindowMs?: number;
+  /**
+   * The ages of key leases. Absent until an entry has advanced their clock.
+   *
+   * @internal
+   */
+  readonly leaseClock?: LeaseClockState;
 }
 
 /** The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it. */
@@ -44,7 +57,14 @@ export class ChainState {
   rules: Rules = rulesOf(1);
   /** The cluster time, in Unix milliseconds. */
   now = 0;
-  readonly #store: Store | null;
+  /**
+   * Measures the age of key leases.
+   *
+   * @internal
+   */
+  readonly leaseClock: LeaseClock = new LeaseClock();
+  readonly #storeRunner: StoreRunner | null;
+  #hasCustomValues: boolean;
   #changes: Changes | null = null;
   #saved: Snapshot | null = null;
   #version = 1;
@@ -57,7 +77,9 @@ export class ChainState {
     this.machine = machine instanceof Sessions ? machine.machine : machine;
     this.sessions = machine instanceof Sessions ? machine.attachTo(this) : new Sessions(this, maxSessions);
     this.runner = new MachineRunner(this.machine);
-    this.#store = storeOf(this.machine);
+    const store = storeOf(this.machine);
+    this.#storeRunner = store && new StoreRunner(store, this.runner, this);
+    this.#hasCustomValues = this.#isCustomized;
   }
 
   /** The protocol version under which the next entry is applied. */
@@ -76,7 +98,7 @@ export class ChainState {
    * @internal
    */
   get store(): Store | null {
-    return this.rules.hasTransactions ? this.#store : null;
+    return this.rules.hasTransactions && !this.hasCustomValues ? this.#storeRunner?.store ?? null : null;
   }
 
   /**
@@ -89,13 +111,17 @@ export class ChainState {
   }
 
   /**
-   * Whether the machine is a subclass of `Values` without a store. It has the same identity, but from protocol version 3 it applies
-   * updates differently.
+   * Whether a subclass of `Values` keeps the cluster from having a store under protocol version 3. Before that version, this describes the
+   * node's own class. Under it, it describes the class that all members had at the upgrade.
    *
    * @internal
    */
   get hasCustomValues(): boolean {
-    return this.#store === null && this.runner.identity === USUAL_MACHINE;
+    return this.#hasCustomValues && !this.rules.routesEveryWrite;
+  }
+
+  get #isCustomized(): boolean {
+    return this.runner.identity === USUAL_MACHINE && isCustomized(this.machine);
   }
 
   /** The size of the state machine's state that counts towards its limit. */
@@ -104,10 +130,8 @@ export class ChainState {
   }
 
   /** Applies the entry that the instance chose. */
-  apply(
-    { members = [], updates = [], version = 1, now = 0, machineVersion, idleUpTo, clusterId, lease, expired }: Entry,
-    instanceNumber: number,
-  ): UpdateResult[] {
+  apply(entry: Entry, instanceNumber: number): UpdateResult[] {
+    const { members = [], updates = [], version = 1, now = 0, machineVersion, idleUpTo, clusterId, lease } = entry;
     if (idleUpTo !== undefined) {
       this.sessions.forget(idleUpTo);
       this.#saved = null;
@@ -119,7 +143,13 @@ export class ChainState {
     this.now = Math.max(now, this.now);
     const results = this.applyUpdates(updates, instanceNumber, before);
     // Expiry comes last, so that a renewal in the same entry defeats it.
-    if (expired !== undefined && this.store !== null) applyExpiry(this.store, expired, instanceNumber);
+    const { store } = this;
+    if (store !== null && entry.expired !== undefined) {
+      this.#storeRunner!.expire(entry.expired, instanceNumber, this.now);
+    }
+    if (store !== null && entry.leaseClockMs !== undefined && this.rules.hasLeaseClock) {
+      this.leaseClock.advance(entry.leaseClockMs, revisionAt(instanceNumber, POSITIONS - 1), store.leases.list);
+    }
     this.#setVersion(Math.max(version, this.#version));
     this.#clusterId ??= clusterId;
     this.#leaseWindowMs = lease?.windowMs ?? this.#leaseWindowMs;
@@ -130,7 +160,8 @@ export class ChainState {
   /**
    * Applies the updates of an entry, unless they were applied before. `before` is the state before them, if it is at hand.
    *
-   * Without `store`, the state size is checked once per batch. If that fails, the batch is rolled back and replayed with a check per update.
+   * A machine that saves its own state gets one checkpoint per batch. If that fails, the batch is rolled back and replayed with a
+   * checkpoint per update.
    *
    * @internal
    */
@@ -138,33 +169,42 @@ export class ChainState {
     const { store, sessions, runner, rules } = this;
     this.#changes = store?.beginEntry() ?? null;
     if (updates.length === 0) return [];
-    if (store !== null) {
-      // Further updates would have no revision of their own. They stay pending, for a later entry.
-      return updates.slice(0, POSITIONS - 1).map((update, position) => {
-        const revision = this.revisionAt(instanceNumber, position);
-        return sessions.screen(update, instanceNumber) ??
-          sessions.record(update, instanceNumber, applyUpdate(store, update, revision, rules.maxStateBytes), revision);
-      });
-    }
+    const storeRunner = store && this.#storeRunner;
+    // Further updates would have no revision of their own. They stay pending, for a later entry.
+    const batch = store === null ? updates : updates.slice(0, POSITIONS - 1);
     const applyAll = (keepsEach: boolean) =>
-      updates.map((update, position) =>
-        sessions.screen(update, instanceNumber) ??
-          sessions.record(update, instanceNumber, this.#runCommand(update, instanceNumber, position, keepsEach))
-      );
-    before ??= this.saveContent();
+      batch.map((update, position) => {
+        const known = sessions.screen(update, instanceNumber);
+        if (known !== null) return known;
+        const place = { instanceNumber, position, now: this.now };
+        if (storeRunner === null) {
+          return sessions.record(update, instanceNumber, this.#runCommand(update, place, keepsEach));
+        }
+        const revision = this.revisionAt(instanceNumber, position);
+        const outcome = storeRunner[keepsEach ? "applyAndKeep" : "apply"](update, place, revision);
+        return sessions.record(update, instanceNumber, outcome, revision);
+      });
+    if (store !== null && !runner.hasOwnState) return applyAll(false);
     runner.begin(rules);
+    // Transactions often fail, and `keep` checks what each has written.
+    if (store !== null && batch.some(({ steps }) => steps !== undefined)) return applyAll(true);
+    before ??= this.saveContent();
+    const undo = store?.mark();
+    if (storeRunner !== null) storeRunner.hasRolledBack = false;
     const results = applyAll(false);
-    if (runner.keep(rules) === null) return results;
+    if (!storeRunner?.hasRolledBack && (storeRunner === null ? runner.keep(rules) : storeRunner.keep()) === null) {
+      return results;
+    }
     runner.drop();
+    undo?.();
     sessions.restoreTable(before);
     return applyAll(true);
   }
 
-  #runCommand(command: Update, instanceNumber: number, position: number, keeps: boolean): Applied {
+  #runCommand(command: Update, place: CommandPlace, keeps: boolean): Applied {
     // No correct member proposes it. As a command, it would delete the default key.
     if (command.steps !== undefined) return { applied: false, result: "this state machine has no transactions" };
-    const { runner, rules, now } = this;
-    const place = { instanceNumber, position, now };
+    const { runner, rules } = this;
     return keeps ? runner.applyAndKeep(command, place, rules) : runner.apply(command, place, rules);
   }
 
@@ -178,6 +218,15 @@ export class ChainState {
     // An earlier query may have mutated the state on this node only.
     this.runner.begin(this.rules);
     return this.runner.read(key, { instanceNumber, position: 0, now: this.now });
+  }
+
+  /**
+   * Returns the rows of a key or prefix in `store`, unsorted, and a revision that grows whenever they change. Throws like `read`.
+   *
+   * @internal
+   */
+  list(key: string, prefix: boolean, instanceNumber: number): { rows: Row[]; revision: number } {
+    return this.#storeRunner!.list(key, prefix, { instanceNumber, position: 0, now: this.now });
   }
 
   /** Returns a snapshot, which is cached until the next `apply`. */
@@ -195,6 +244,8 @@ export class ChainState {
     if (this.rules.hasTransactions && this.hasCustomValues) saved.customValues = true;
     if (this.#clusterId !== undefined) saved.clusterId = this.#clusterId;
     if (this.#leaseWindowMs !== undefined) saved.leaseWindowMs = this.#leaseWindowMs;
+    const leaseClock = this.leaseClock.save();
+    if (leaseClock !== undefined) saved.leaseClock = leaseClock;
     return this.#saved = saved;
   }
 
@@ -204,6 +255,8 @@ export class ChainState {
     this.now = snapshot.now ?? 0;
     this.restoreContent(snapshot, snapshot.runs?.version);
     this.#setVersion(snapshot.version ?? 1);
+    this.#hasCustomValues = this.rules.hasTransactions ? snapshot.customValues ?? false : this.#isCustomized;
+    this.leaseClock.restore(snapshot.leaseClock);
     this.#clusterId = snapshot.clusterId;
     this.#leaseWindowMs = snapshot.leaseWindowMs;
     this.#saved = snapshot;
@@ -217,7 +270,7 @@ export class ChainState {
   saveContent(): SessionsState {
     const { sessions, watermark, closedUpTo } = this.sessions.saveTable();
     const content: Draft<SessionsState> = { sessions, watermark, machine: this.runner.save(this.rules) };
-    const store = this.#store?.save();
+    const store = this.#storeRunner?.store.save();
     if (closedUpTo !== undefined) content.closedUpTo = closedUpTo;
     if (store !== undefined) content.store = store;
     return content;
@@ -231,7 +284,7 @@ export class ChainState {
   restoreContent(content: SessionsState, machineVersion?: number): void {
     this.sessions.restoreTable(content);
     this.runner.restore(content.machine, machineVersion);
-    this.#store?.restore(content.store);
+    this.#storeRunner?.store.restore(content.store);
   }
 
   #setVersion(version: number): void {

@@ -36,6 +36,8 @@ export interface Entry {
   readonly updates?: readonly Update[];
   /** Key leases whose time is up. Each ends only if it still has this revision, so a renewal that was chosen first wins. */
   readonly expired?: readonly (readonly [lease: string, revision: number])[];
+  /** The new reading of the clock that measures the age of key leases, in milliseconds. Since protocol version 4. */
+  readonly leaseClockMs?: number;
   /** The protocol version from the next instance on. */
   readonly version?: number;
   /** The version of the state machine that runs the next commands. */
@@ -50,7 +52,7 @@ export interface Entry {
 
 /** Describes the entry in words. */
 export function describeEntry(
-  { members = [], lease, updates = [], expired = [], version, machineVersion, skipTo }: Entry,
+  { members = [], lease, updates = [], expired = [], leaseClockMs, version, machineVersion, skipTo }: Entry,
 ): string {
   const parts: string[] = [];
   for (const { kind, name } of members) parts.push(`${kind} ${name}`);
@@ -62,6 +64,7 @@ export function describeEntry(
   if (version) parts.push(`version ${version}`);
   if (machineVersion) parts.push(`version ${machineVersion} of the state machine`);
   if (skipTo) parts.push(`skip to instance ${skipTo}`);
+  if (leaseClockMs && parts.length === 0) parts.push(`lease clock ${leaseClockMs} ms`);
   return parts.length === 1 ? parts[0]! : parts.join(", ");
 }
 

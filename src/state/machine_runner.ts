@@ -17,7 +17,7 @@ import {
   VERSIONS,
 } from "./state_machine.ts";
 import { describeBuiltInError, refusalOf } from "./machine_errors.ts";
-import { storeOf, Values } from "./values.ts";
+import { overrides, storeOf, Values } from "./values.ts";
 
 type Call = readonly [command: Command, place: CommandPlace];
 
@@ -45,7 +45,7 @@ export class MachineRunner {
   #failedUpgrade: { readonly from: number; readonly text: string } | null = null;
 
   constructor(readonly machine: StateMachine) {
-    this.#isBuiltIn = storeOf(machine) !== null;
+    this.#isBuiltIn = storeOf(machine) !== null && !overrides(machine, "save", "restore");
     this.#versions = (machine as Partial<VersionedMachine>)[VERSIONS] ?? null;
     // All nodes start at the oldest version, and upgrade only through the chain.
     if (this.#versions !== null) this.#versions.current = this.#versions.oldest;
@@ -57,21 +57,37 @@ export class MachineRunner {
     if (rules.restoresState && !this.#isBuiltIn && (!this.#isRestored || this.#isAsync)) this.#restore();
   }
 
+  /** Whether the machine saves and restores its state itself, so that it needs a checkpoint. */
+  get hasOwnState(): boolean {
+    return !this.#isBuiltIn;
+  }
+
+  /** Calls the machine. Throws, and undoes nothing, if that throws or returns an invalid result. */
+  call(command: Command, place: CommandPlace, rules: Rules): Applied {
+    try {
+      const outcome = this.#call(command, place);
+      if (this.machine.constructor === Values) return outcome;
+      this.#catchRejection(outcome);
+      const checked = checkedResult(outcome, rules);
+      if (checked === null) throw new Error("the state machine has returned no result");
+      return checked;
+    } catch (error) {
+      const description = describeBuiltInError(error);
+      if (description !== null) this.#errors.push(description);
+      throw error;
+    }
+  }
+
   /** Applies a command, and undoes it if the machine throws or returns an invalid result. */
   apply(command: Command, place: CommandPlace, rules: Rules): Applied {
     try {
-      const outcome = this.#call(command, place);
-      this.#catchRejection(outcome);
-      const checked = this.machine.constructor === Values ? outcome : checkedResult(outcome, rules);
-      if (checked !== null) {
-        this.#calls.push([command, place]);
-        return checked;
-      }
+      const outcome = this.call(command, place, rules);
+      this.#calls.push([command, place]);
+      return outcome;
     } catch (error) {
-      return this.#refuse(error);
+      this.#undoLastCommand();
+      return { applied: false, result: refusalOf(error) };
     }
-    this.#undoLastCommand();
-    return { applied: false, result: "the state machine has returned no result" };
   }
 
   /** Applies a command and takes a checkpoint. Undoes the command if that fails. */
@@ -81,13 +97,6 @@ export class MachineRunner {
     if (reason === null) return outcome;
     this.drop();
     return { applied: false, result: reason };
-  }
-
-  #refuse(error: unknown): Applied {
-    const description = describeBuiltInError(error);
-    if (description !== null) this.#errors.push(description);
-    this.#undoLastCommand();
-    return { applied: false, result: refusalOf(error) };
   }
 
   /** Restores the checkpoint and replays the successful commands since then. */
@@ -102,8 +111,8 @@ export class MachineRunner {
     }
   }
 
-  /** Takes a checkpoint. Returns the reason on failure, otherwise `null`. */
-  keep({ maxStateBytes, restoresState }: Rules): string | null {
+  /** Takes a checkpoint. Returns the reason on failure, otherwise `null`. `verify` may object to the restored state. */
+  keep({ maxStateBytes, restoresState }: Rules, verify?: () => string | null): string | null {
     if (this.#isBuiltIn) {
       const values = measureList((this.machine as Values).save(), this.#values);
       if (values.bytes > maxStateBytes) return stateTooLarge(values.bytes, maxStateBytes);
@@ -117,6 +126,8 @@ export class MachineRunner {
       const bytes = utf8Bytes(text);
       if (bytes > maxStateBytes) return stateTooLarge(bytes, maxStateBytes);
       if (restoresState) this.machine.restore(JSON.parse(text));
+      const objection = verify?.() ?? null;
+      if (objection !== null) return objection;
       this.#isRestored = restoresState;
       this.#checkpoint = text;
     } catch (error) {

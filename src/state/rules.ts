@@ -47,6 +47,14 @@ export interface Rules {
   readonly forwardsUpdates: boolean;
   /** Whether checksums cover the whole replicated state, and not only the state machine. */
   readonly checksumsWholeState: boolean;
+  /** Whether they may also forward removals of members and skips. */
+  readonly forwardsChanges: boolean;
+  /** Whether every subclass of `Values` has the store, and is asked before the end of a lease deletes a key. */
+  readonly routesEveryWrite: boolean;
+  /** Whether attaching a key to a lease with a lock delay counts as growth of the store. */
+  readonly limitsLockDelays: boolean;
+  /** Whether entries record how much time key leases have used up. */
+  readonly hasLeaseClock: boolean;
 }
 
 /** Protocol version 1. */
@@ -69,6 +77,10 @@ const VERSION_1: Rules = {
   skipsInstances: false,
   forwardsUpdates: false,
   checksumsWholeState: false,
+  forwardsChanges: false,
+  routesEveryWrite: false,
+  limitsLockDelays: false,
+  hasLeaseClock: false,
 };
 
 /** Protocol version 2. */
@@ -100,6 +112,10 @@ const VERSION_3: Rules = {
 const VERSION_4: Rules = {
   ...VERSION_3,
   checksumsWholeState: true,
+  forwardsChanges: true,
+  routesEveryWrite: true,
+  limitsLockDelays: true,
+  hasLeaseClock: true,
 };
 
 /** The rules in version order. Never change a released version; append a new one. */

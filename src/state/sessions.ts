@@ -77,7 +77,7 @@ export class Sessions extends DeprecatedSessionMembers {
     if (known === undefined || openedAt > known[0]) {
       if (openedAt <= this.#watermark) return expired(update, instanceNumber);
       // A session above the watermark was never evicted, so none of its updates can have been applied.
-      return openedAt <= this.#closedUpTo && !isRenewal(update.steps) ? refused(update, instanceNumber) : null;
+      return openedAt <= this.#closedUpTo && !isRenewal(update.steps) ? this.refusalOf(update, instanceNumber) : null;
     }
     if (openedAt < known[0] || sequence < known[2]) return expired(update, instanceNumber);
     if (sequence > known[2]) return null;
@@ -105,7 +105,7 @@ export class Sessions extends DeprecatedSessionMembers {
       if (capacity > 1) return expired(update, instanceNumber);
       // "Not chosen" is final, so duplicates must still be refused after space is freed.
       this.#closedUpTo = openedAt;
-      return refused(update, instanceNumber);
+      return this.refusalOf(update, instanceNumber);
     }
     const isFull = this.grows && this.#sessionBytes >= capacity * this.state.rules.maxBytesAtWork;
     return isFull ? this.record(update, instanceNumber, { applied: false, result: NO_ROOM }) : null;
@@ -118,7 +118,7 @@ export class Sessions extends DeprecatedSessionMembers {
    */
   record(update: Update, instanceNumber: number, { applied, result }: Applied, revision?: number): UpdateResult {
     const [openedAt, id, sequence] = update.session;
-    if (applied && revision !== undefined) {
+    if (applied && revision !== undefined && result === undefined) {
       this.#remember([openedAt, id, sequence, instanceNumber, applied, revision % POSITIONS]);
       return { applied, update, instanceNumber, expired: false, isNew: true, revision };
     }
@@ -128,6 +128,17 @@ export class Sessions extends DeprecatedSessionMembers {
     }
     this.#remember([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, this.state.rules)]);
     return { applied, result, update, instanceNumber, expired: false, isNew: true };
+  }
+
+  /**
+   * Returns the result of an update whose session can no longer enter the table. Only a first update is refused for good: an earlier
+   * renewal can still bring the session in, or has done so in an instance that this node has not reached.
+   *
+   * @internal
+   */
+  protected refusalOf(update: Update, instanceNumber: number): UpdateResult {
+    const result = expired(update, instanceNumber);
+    return update.session[2] > 1 ? result : { ...result, expired: false, result: NO_ROOM };
   }
 
   /** Returns the new watermark after a session is evicted. */
@@ -199,8 +210,4 @@ export class Sessions extends DeprecatedSessionMembers {
 
 function expired(update: Update, instanceNumber: number): UpdateResult {
   return { update, instanceNumber, applied: false, expired: true, isNew: false };
-}
-
-function refused(update: Update, instanceNumber: number): UpdateResult {
-  return { update, instanceNumber, applied: false, expired: false, isNew: false, result: NO_ROOM };
 }

@@ -26,6 +26,13 @@ export interface StoreState {
 /** One instance's changes as alternating keys and values. A flat array costs the garbage collector less than pairs. */
 export type Changes = readonly (string | null)[];
 
+/** A write that is passing through the state machine, with what `Values.apply` cannot be told. */
+interface PendingWrite {
+  readonly command: Command;
+  readonly revision: number;
+  readonly attributes: KeyAttributes | undefined;
+}
+
 const EMPTY: StoreState = { leases: [], leasesRevision: 1, deletions: [], floor: 1 };
 
 /** The number of deletions to remember. Forgetting one only wakes readers of unrelated prefixes. */
@@ -51,6 +58,8 @@ export class Store {
   #delayedBytes = 0;
   #history: Omit<StoreState, "leases"> = EMPTY;
   #changes: (string | null)[] = [];
+  /** `null` while the machine runs without revisions, as before protocol version 3. */
+  pending: PendingWrite | null = null;
 
   /** `refusal` returns why the state machine refuses a write, or `null`. */
   constructor(readonly refusal: (command: Command) => string | null) {}
@@ -89,7 +98,22 @@ export class Store {
     return { rows, revision: rows.reduce((highest, row) => Math.max(highest, revisionOf(row)), deletedAt ?? floor) };
   }
 
-  put(key: string, value: string, revision: number, attributes?: KeyAttributes): void {
+  /** Performs a write of `Values.apply`. A subclass may have changed the pending command, or added others. */
+  write({ key = "", value }: Command, instanceNumber: number): void {
+    const { pending, rows } = this;
+    if (pending === null || value === null) {
+      rows.set(key, value === null ? undefined : [key, value, instanceNumber]);
+      return pending === null ? rows.commit() : undefined;
+    }
+    const { command, revision, attributes } = pending;
+    if (attributes !== undefined && key === command.key && (!attributes.binary || value === command.value)) {
+      return this.#put(key, value, revision, attributes);
+    }
+    const lockIndex = rows.get(key)?.[5]?.lockIndex;
+    this.#put(key, value, revision, lockIndex ? { lockIndex } : undefined);
+  }
+
+  #put(key: string, value: string, revision: number, attributes?: KeyAttributes): void {
     const old = this.rows.get(key);
     const created = old === undefined ? revision : old[4] ?? revisionOf(old);
     const [instanceNumber, position] = [instanceOf(revision), revision % POSITIONS];
@@ -98,17 +122,34 @@ export class Store {
     else this.rows.set(key, position > 0 ? [key, value, instanceNumber, position] : [key, value, instanceNumber]);
   }
 
-  /** Deletes or releases the keys of a lease, and starts its lock delay. */
-  endLease(lease: StoredLease, revision: number): void {
-    const delayedKeys: string[] = [];
+  /** Ends a lease, and starts its lock delay. Its keys are released, unless `remove` deletes them. */
+  endLease(lease: StoredLease, revision: number, remove: (key: string) => void): void {
     // The order of the index depends on when this node last restored a snapshot.
-    for (const key of [...this.#keysByLease.get(lease.id) ?? []].sort()) {
-      const [, value, , , , { lease: _, ...attributes } = {}] = this.rows.get(key)!;
-      if (lease.lockDelayMs && attributes.lockIndex && !this.isDelayed(key)) delayedKeys.push(key);
-      if (lease.behavior !== "release") this.rows.set(key, undefined);
-      else this.put(key, value, revision, Object.keys(attributes).length > 0 ? attributes : undefined);
+    const keys = [...this.#keysByLease.get(lease.id) ?? []].sort();
+    const delayedKeys = keys.filter((key) =>
+      lease.lockDelayMs && this.rows.get(key)![5]!.lockIndex && !this.isDelayed(key)
+    );
+    for (const key of keys) {
+      if (lease.behavior !== "release") remove(key);
+      const [, value = "", , , , { lease: holder, ...attributes } = {}] = this.rows.get(key) ?? [];
+      if (holder === lease.id) {
+        this.#put(key, value, revision, Object.keys(attributes).length > 0 ? attributes : undefined);
+      }
     }
     this.leases.set(lease.id, delayedKeys.length > 0 ? { ...lease, revision, delayedKeys } : undefined);
+  }
+
+  /**
+   * Returns whether the provisional changes have attached a key to a lease with a lock delay, which may have ended since. The end of a
+   * lease cannot be refused, so this is the last moment to limit the keys that it delays.
+   */
+  mayDelayMoreKeys(): boolean {
+    const wasDelayed = (key: string, old: Row | undefined) =>
+      [...this.#delays.get(key) ?? []].some((id) => this.leases.replaced.has(id) && id !== old?.[5]?.lease);
+    return [...this.rows.replaced].some(([key, old]) => {
+      const id = this.rows.get(key)?.[5]?.lease;
+      return (id !== undefined && id !== old?.[5]?.lease && !!this.lease(id)?.lockDelayMs) || wasDelayed(key, old);
+    });
   }
 
   /** Ends the `endsWhenEmpty` leases that the provisional changes have left without keys. */
@@ -143,9 +184,18 @@ export class Store {
     this.leases.commit();
   }
 
-  /** Reports a key to watchers as deleted. Plain deletions do so even if the key did not exist. */
-  announceDeletion(key: string): void {
-    this.#changes.push(key, null);
+  /** Reports a write to watchers although it has changed no row. */
+  announce(key: string, value: string | null): void {
+    this.#changes.push(key, value);
+  }
+
+  /** Returns a function that undoes all later commits, except for their rows. */
+  mark(): () => void {
+    const [state, changes, { length }] = [this.save(), this.#changes, this.#changes];
+    return () => {
+      this.restore(state);
+      changes.length = length;
+    };
   }
 
   rollBack(): void {
@@ -159,8 +209,9 @@ export class Store {
 
   /** Returns the state besides the rows; `undefined` while there is none. */
   save(): StoreState | undefined {
-    if (this.#history === EMPTY && this.leases.size === 0) return undefined;
     const { leasesRevision, deletions, floor } = this.#history;
+    // Judged by content, because replicas must save the same whether or not they have restored a snapshot.
+    if (leasesRevision === EMPTY.leasesRevision && deletions.length === 0 && this.leases.size === 0) return undefined;
     return { leases: this.leases.list, leasesRevision, deletions, floor };
   }
 

@@ -1,4 +1,4 @@
-import { type Applied, type Command, PLACE, type StateMachine } from "./state_machine.ts";
+import { type Applied, type Command, PLACE, type StateMachine, VERSIONS } from "./state_machine.ts";
 import type { Row } from "./steps.ts";
 import { Store } from "./store.ts";
 
@@ -13,13 +13,24 @@ const MAX_QUOTED = 60;
 
 const stores = new WeakMap<StateMachine, Store>();
 
-/** The store calls `refusal`, but would bypass an override of these methods. */
-const BYPASSED = ["apply", "read", "decidedBy", "save", "restore"] as const;
+/** Returns whether a subclass of `Values` overrides one of these methods. */
+export function overrides(machine: StateMachine, ...names: (keyof StateMachine)[]): boolean {
+  return names.some((name) => machine[name] !== Values.prototype[name]);
+}
 
-/** Returns the store behind `Values`, or behind a subclass that only adds refusals. */
+/** Returns whether a subclass of `Values` does more than add refusals. Protocol version 3 gives it no store. */
+export function isCustomized(machine: StateMachine): boolean {
+  return overrides(machine, "apply", "read", "decidedBy", "save", "restore") || PLACE in machine;
+}
+
+/** Returns the store behind `Values` or a subclass. A customized one with a name and versions is a state machine of its own. */
 export function storeOf(machine: StateMachine): Store | null {
-  const isPlain = BYPASSED.every((name) => machine[name] === Values.prototype[name]) && !(PLACE in machine);
-  return isPlain ? stores.get(machine) ?? null : null;
+  return VERSIONS in machine && isCustomized(machine) ? null : stores.get(machine) ?? null;
+}
+
+/** Returns whether `Values.restore` can read this state. */
+export function isRows(state: unknown): boolean {
+  return Array.isArray(state) && state.every((row) => Array.isArray(row) && typeof row[0] === "string");
 }
 
 /** The default state machine: a small key-value store with conditional writes. */
@@ -31,13 +42,11 @@ export class Values implements StateMachine {
     stores.set(this, this.#store);
   }
 
-  /** Sets or deletes a value if the condition holds. */
+  /** Sets or deletes a value if the condition holds. It is also called for each key that a transaction or an expiry changes. */
   apply(command: Command, instanceNumber: number): Applied {
-    const { value, key = "" } = command;
     const reason = this.refusal(command);
-    if (reason !== null) return { applied: false, result: reason };
-    this.#store.rows.set(key, value === null ? undefined : [key, value, instanceNumber]);
-    this.#store.rows.commit();
+    if (reason !== null) return { applied: false, result: this.#store.pending === null ? reason : String(reason) };
+    this.#store.write(command, instanceNumber);
     return { applied: true };
   }
 
@@ -57,7 +66,7 @@ export class Values implements StateMachine {
     return this.#store.rows.get(key)?.[2] ?? null;
   }
 
-  /** Returns why a write is refused, or `null`. It is also asked about each key that a transaction sets or deletes. */
+  /** Returns why a write is refused, or `null`. */
   protected refusal(command: Command): string | null {
     const { key = "", expect, expectInstance } = command;
     if (key === ALL_VALUES) return `no value can be called ${quote(key)}`;

@@ -3,7 +3,7 @@ import { compareProposalIds } from "../paxos/proposal_id.ts";
 import type { Chain } from "../node/chain.ts";
 import type { Entry, Update } from "../state/entry.ts";
 import { reasonToDrop } from "../node/inbound.ts";
-import type { PeerMessage, SnapshotMessage } from "../node/messages.ts";
+import type { ChainMessage, PeerMessage, SnapshotMessage, SyncMessage } from "../node/messages.ts";
 import type { Constructor } from "./constructor.ts";
 import { DistinguishedLearner } from "./distinguished_learner.ts";
 import type { Resolving } from "./resolution.ts";
@@ -22,6 +22,8 @@ const LOAD_ENTRIES = 4;
 const LOAD_WINDOW_MS = 400;
 /** A forwarded update that is still pending after this many instances was probably lost. */
 const RESEND_INSTANCES = 4;
+/** How long a follower waits for the leader's decision before it finishes the instance itself, in retransmission timeouts. */
+const TAKEOVER_RESENDS = 8;
 
 /**
  * Multi-Paxos without a lease. Under load, the latest proposer skips phase 1, and the other nodes forward their updates
@@ -39,6 +41,8 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     #leader: string | null = null;
     /** The instance in which each update was last forwarded to that peer. */
     #forwardedAt = new WeakMap<Update, number>();
+    /** The instance in which an operator's change was last forwarded; `null` if none waits. */
+    #changeForwardedAt: number | null = null;
     #waitsSinceMs: number | null = null;
     /** The longest recent wait for the leader. It depends on disks and load, so no constant fits. */
     #usualWaitMs = 0;
@@ -60,6 +64,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (leader === this.#leader) return;
       this.#leader = leader;
       this.#forwardedAt = new WeakMap();
+      this.#changeForwardedAt = null;
       if (leader !== null) this.offerSoon();
     }
 
@@ -81,21 +86,39 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     override drive(): void {
-      const { members, skipTo } = this.nextEntry() ?? {};
-      // An operator's changes are rare, and are not forwarded.
-      if (this.forwardsTo() === null || members !== undefined || skipTo !== undefined) return super.drive();
+      const entry = this.nextEntry();
+      // An applicant asks the leader too, unless it cannot reach it.
+      const isOwn = (entry?.members ?? entry?.skipTo) !== undefined && this.#changeToForward(entry) === null;
+      if (this.forwardsTo() === null || isOwn) return super.drive();
       this.#wait();
+    }
+
+    /** Returns the operator's request in an entry. A distant node's own prepares for it would always come too late. */
+    #changeToForward(entry: Entry | null): Pick<SyncMessage, "removal" | "skipTo"> | null {
+      if (!this.state.rules.forwardsChanges) return null;
+      if (entry?.skipTo !== undefined) return { skipTo: entry.skipTo };
+      const change = entry?.members?.find(({ kind }) => kind === "remove");
+      if (change === undefined) return null;
+      return { removal: { name: change.name, instead: change.instead, force: this.memberChanges.isForced(change) } };
     }
 
     #forward(leader: string): void {
       const { instanceNumber, proposals } = this;
       proposals.dropForwarded();
-      const updates = this.nextEntry()?.updates
-        ?.filter((update) => instanceNumber - (this.#forwardedAt.get(update) ?? -Infinity) >= RESEND_INSTANCES) ?? [];
-      if (updates.length === 0) return;
+      const isDue = (sentAt: number | null = null) => sentAt === null || instanceNumber - sentAt >= RESEND_INSTANCES;
+      const entry = this.nextEntry();
+      const updates = entry?.updates?.filter((update) => isDue(this.#forwardedAt.get(update))) ?? [];
+      const waiting = this.#changeToForward(entry);
+      const change = isDue(this.#changeForwardedAt) ? waiting : null;
+      if (waiting === null && this.#changeForwardedAt !== null) {
+        this.#changeForwardedAt = null;
+        this.#stopWaiting();
+      }
+      if (updates.length === 0 && change === null) return;
       for (const update of updates) this.#forwardedAt.set(update, instanceNumber);
+      if (change !== null) this.#changeForwardedAt = instanceNumber;
       // With `decidedId`, the message passes between verified members of one cluster only.
-      this.out.send(leader, { type: "sync", instanceNumber, decidedId: null, updates });
+      this.out.send(leader, { type: "sync", instanceNumber, decidedId: null, updates, ...change });
       this.#wait();
     }
 
@@ -115,7 +138,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     override receive(from: string, message: PeerMessage): void {
       if (from === this.name || reasonToDrop(this, from, message) !== null) return super.receive(from, message);
-      if (message.type === "sync" && message.updates !== undefined) return this.#receiveForwarded(message.updates);
+      if (message.type === "sync" && message.updates !== undefined) return this.#receiveForwarded(message);
       super.receive(from, message);
       const { proposer, acceptor } = this.paxos;
       // A slow peer's nack is always late. Only a new prepare wins its vote back.
@@ -130,12 +153,24 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       }
     }
 
-    #receiveForwarded(updates: readonly Update[]): void {
+    /** Only the leader counts the votes for an accept without a prepare. If it crashes, a write that it has acknowledged is not learned. */
+    override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
+      super.vote(from, message);
+      if (from === this.name || message.type !== "accept" || message.decidedId === undefined) return;
+      const waitMs = Math.min(TAKEOVER_RESENDS * this.resendMs, this.settings.takeoverMs);
+      if (this.paxos.acceptor.acceptedId !== null) this.out.setTimer("takeover", waitMs * (1 + this.env.random() / 4));
+    }
+
+    #receiveForwarded({ updates = [], removal, skipTo }: SyncMessage): void {
+      const untilMs = this.env.now() + this.settings.takeoverMs;
       // The sender's instance number is usually stale, which is no reason to send it a snapshot.
       for (const update of updates) {
         const isNew = this.state.sessions.resultOf(update, this.instanceNumber) === null;
-        if (isNew) this.proposals.addForwarded(update, this.env.now() + this.settings.takeoverMs);
+        if (isNew) this.proposals.addForwarded(update, untilMs);
       }
+      if (skipTo !== undefined) this.instanceSkip.request(skipTo, untilMs);
+      const change = removal && { kind: "remove", name: removal.name, instead: removal.instead } as const;
+      if (change && !this.memberChanges.isWaiting(change)) this.memberChanges.add(change, untilMs, removal.force);
       this.offerSoon();
     }
 
@@ -145,7 +180,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       super.learn(entry);
       this.#wasAwaited ||= proposals.forwarded < forwarded;
       // Decisions that contain nothing of this node's are no progress: its messages may not reach the leader.
-      if (proposals.size < size || size === 0) this.#stopWaiting();
+      if (proposals.size < size || (size === 0 && this.#changeForwardedAt === null)) this.#stopWaiting();
     }
 
     override catchUp(from: string, message: SnapshotMessage): void {

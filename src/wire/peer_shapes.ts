@@ -51,6 +51,7 @@ const entry = replicatedRecord({}, {
   skipTo: whole(0, MAX_SKIP_TO),
   updates: listOf(update("keep")),
   expired: listOf(tuple([leaseId, revision])),
+  leaseClockMs: whole(),
   version: whole(1),
   now: whole(),
   clusterId: name,
@@ -75,6 +76,7 @@ const snapshot = replicatedRecord(
     closedUpTo: whole(),
     leaseWindowMs: whole(1),
     store: storeState,
+    leaseClock: replicatedRecord({ nowMs: whole(), marks: listOf(tuple([revision, whole()])) }),
     customValues: typed("boolean"),
     clusterId: name,
     runs: replicatedRecord({ name: text(100), version: whole(1) }),
@@ -125,7 +127,14 @@ export const peerMessage: Shape = variant("type", {
   nack: (type) => message({ ...type, ...proposal, promisedId: orNull(proposalId) }),
   accept: (type) => message({ ...type, ...proposal, value: entry }, { ...decided, ticket: whole() }),
   accepted: (type) => message({ ...type, ...proposal }),
-  sync: (type) => message({ ...type, ...instance }, { ...decided, updates: listOf(update("keep")), hello }),
+  sync: (type) =>
+    message({ ...type, ...instance }, {
+      ...decided,
+      updates: listOf(update("keep")),
+      removal: openRecord({ name, instead: text(100), force: typed("boolean") }),
+      skipTo: whole(0, MAX_SKIP_TO),
+      hello,
+    }),
   snapshot: (type) =>
     message({ ...type, ...instance, snapshot, lease: leaseView, answers: orNull(name) }, { memory: name }),
   join: (type) =>

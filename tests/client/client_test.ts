@@ -256,6 +256,18 @@ Deno.test("remove sends the member's storage ID, so a delayed request cannot rem
   assertEquals(outcome.outcome === "not_chosen" && outcome.reason, "E is no member: the members are A, D");
 });
 
+Deno.test("a refused removal is unknown if the node has restarted, because it may have proposed an earlier copy", async () => {
+  for (const [uptimeMs, expected] of [[60_000, "not_chosen"], [5, "unknown"]] as const) {
+    const refused = { result: "refused", reason: "no quorum", cause: "refused" } as const;
+    using network = new VirtualNetwork({
+      A: ({ operation }) => operation === "status" ? { ...status, uptimeMs } : refused,
+    });
+    network.answerMs = 10;
+    const client = await network.client("A");
+    assertEquals((await network.run(client.remove("D"))).outcome, expected);
+  }
+});
+
 Deno.test("a client follows several redirections in a row", async () => {
   using network = new VirtualNetwork({ A: () => toMaster("B"), B: () => toMaster("C"), C: withSessions(() => CHOSEN) });
   const client = await network.client();

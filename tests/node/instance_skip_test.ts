@@ -30,3 +30,14 @@ Deno.test("a skip is refused while a member lacks protocol version 3, and beyond
   assertEquals(advance(cluster, "A", 1000).map(formatResult), ["refused"]);
   assertThrows(() => advance(cluster, "A", MAX_SKIP_TO + 1), Error, "the codec refuses");
 });
+
+Deno.test("a skip whose request has timed out is dropped, and displaces no update (M15)", () => {
+  const cluster = new VirtualCluster();
+  cluster.isolate("C");
+  cluster.request("C", { operation: "advance", instanceNumber: 1e7, requestId: "+", timeoutMs: 100 });
+  cluster.run(200);
+  cluster.heal();
+  const answers = cluster.propose("C", "x");
+  cluster.run(3000);
+  assertEquals([answers.length, cluster.node("C").state.read(""), cluster.node("C").instanceNumber], [1, "x", 2]);
+});

@@ -115,7 +115,7 @@ function storms(restored: (state: SessionsState) => SessionsState): string[] {
   const seen = new Set<string>();
   for (let seed = 0; seed < 200; seed++) {
     const random = new Random(seed);
-    const rules = { ...rulesOf(NEWEST_VERSION), maxSessions: 1, maxSessionsAtWork: 4, maxBytesAtWork: 130 };
+    const rules = { ...rulesOf(NEWEST_VERSION), maxSessions: 1, maxSessionsAtWork: 5, maxBytesAtWork: 130 };
     const create = () => Object.assign(new ChainState(new Members([])), { rules });
     const steady = create();
     let restarted = create();
@@ -123,7 +123,9 @@ function storms(restored: (state: SessionsState) => SessionsState): string[] {
     const outcomes = new Map<Update, boolean>();
     for (let instance = 0; instance < 60; instance++) {
       const [openedAt, id] = instance > 0 && random.chance(0.5) ? random.pick(sent).session : [instance, `${instance}`];
-      sent.push({ value: "x", session: [openedAt, id, instance], ...(random.chance(0.3) && { expect: "y" }) });
+      const session = [openedAt, id, 1 + sent.filter((update) => update.session[1] === id).length] as const;
+      const renewal = { value: null, steps: [] };
+      sent.push({ session, ...random.pick([{ value: "x" }, { value: "x" }, { value: "x", expect: "y" }, renewal]) });
       const updates = [random.pick(sent.slice(-8)), sent.at(-1)!];
       const idleUpTo = instance - random.pick([1, 5, 9, 99, 99, 99]);
       for (const state of [steady, restarted]) state.sessions.forget(idleUpTo);
@@ -133,6 +135,12 @@ function storms(restored: (state: SessionsState) => SessionsState): string[] {
         if (applied && isNew && outcomes.get(update) === true) seen.add("applied twice");
         if (!expired && outcomes.get(update) === !applied) seen.add("outcome changed");
         if (!expired) outcomes.set(update, applied);
+      }
+      // A node that stays at this instance answers from its table, however late the request comes.
+      for (const update of sent.slice(-8)) {
+        const { applied, expired = true } = steady.sessions.resultOf(update, instance + 1) ?? {};
+        if (!expired && outcomes.get(update) === !applied) seen.add("outcome changed");
+        if (!expired) outcomes.set(update, applied!);
       }
       const text = JSON.stringify(restarted.saveContent());
       if (text !== JSON.stringify(steady.saveContent())) seen.add("nodes differ");

@@ -1,64 +1,15 @@
 // Transactions, lists and key leases, through the requests of a virtual cluster.
 import { Random } from "../../src/machine/random.ts";
-import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { Update } from "../../src/state/entry.ts";
-import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
 import { MAX_STATE_BYTES } from "../../src/state/limits.ts";
 import { storedBytes } from "../../src/state/sizes.ts";
 import { keyValueOf, type Step } from "../../src/state/steps.ts";
-import type { Applied, Command } from "../../src/state/state_machine.ts";
-import { Values } from "../../src/state/values.ts";
 import { decodeDatagram } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { Mutator } from "../fuzz/mutation.ts";
 import Counter from "../support/counter.ts";
-import { elect } from "../support/masters.ts";
-import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
-
-type Unnamed<Request = ClientRequest> = Request extends unknown ? Omit<Request, "requestId"> : never;
-
-const timeoutMs = 5000;
-let count = 0;
-
-function send(cluster: VirtualCluster, request: Unnamed, name = cluster.masters[0] ?? "A"): Answers {
-  return cluster.request(name, { ...request, requestId: `+${++count}` } as ClientRequest);
-}
-
-function expect<Name extends ClientResponse["result"]>(cluster: VirtualCluster, result: Name, answers: Answers) {
-  cluster.runUntil(() => answers.length > 0, timeoutMs);
-  assertEquals(answers[0]?.result, result, JSON.stringify(answers));
-  return answers[0] as Extract<ClientResponse, { result: Name }>;
-}
-
-function proposal(command: Omit<Update, "session">): Unnamed {
-  return { operation: "propose", update: { ...command, session: [1, `s${++count}`, 1] }, timeoutMs };
-}
-
-function transact(cluster: VirtualCluster, ...steps: Step[]) {
-  return expect(cluster, "proposed", send(cluster, proposal({ value: null, steps })));
-}
-
-function list(cluster: VirtualCluster, key: string, keysOnly = false) {
-  return expect(
-    cluster,
-    "listed",
-    send(cluster, { operation: "list", key, prefix: true, keysOnly, local: false, timeoutMs }),
-  );
-}
-
-function register(cluster: VirtualCluster, ttlMs: number): () => boolean {
-  transact(cluster, { op: "grant", lease: "l", ttlMs }, { op: "set", key: "k", value: "v", lease: "l" });
-  cluster.run(50);
-  // A restarted node may not have the key yet.
-  const { instanceNumber } = cluster.node("A");
-  return () => cluster.nodes.some((node) => node.instanceNumber >= instanceNumber && node.state.read("k") === null);
-}
-
-function clusters(): VirtualCluster[] {
-  const withMaster = new VirtualCluster({ nodeClass: MasterNode });
-  elect(withMaster);
-  return [new VirtualCluster({ nodeClass: FollowingNode }), withMaster];
-}
+import { VirtualCluster } from "../support/virtual_cluster.ts";
+import { expect, list, proposal, register, send, timeoutMs, transact } from "./store_requests.ts";
 
 Deno.test("of two writes in one instance, only the last has a revision that passes, also after a retry", () => {
   const cluster = new VirtualCluster();
@@ -103,43 +54,6 @@ Deno.test("released clients see transactions and expiry, but neither binary valu
   const compared = expect(cluster, "proposed", cluster.propose("A", "x", { key: "bytes", expect: "/w==" }));
   assertEquals(compared.text, 'the value is binary, not "/w=="');
   assert(!("revision" in expect(cluster, "proposed", cluster.propose("A", "x", { key: "bytes" }))));
-});
-
-Deno.test("a renewed key stays, and expires once renewals stop", () => {
-  for (const cluster of clusters()) {
-    const isGone = register(cluster, 1000);
-    for (let renewal = 0; renewal < 5; renewal++) {
-      assertEquals(transact(cluster, { op: "renew", lease: "l" }).outcome, "chosen");
-      assert(!cluster.runUntil(isGone, 1000));
-    }
-    assertEquals(
-      expect(cluster, "leases", send(cluster, { operation: "leases", timeoutMs })).leases.map(({ id }) => id),
-      ["l"],
-    );
-    assert(cluster.runUntil(isGone, 300));
-    assertEquals(transact(cluster, { op: "renew", lease: "l" }).failure, "no_lease");
-  }
-});
-
-Deno.test("a key expires although the node that granted its lease has crashed", () => {
-  for (const cluster of clusters()) {
-    const isGone = register(cluster, 5000);
-    cluster.crash(cluster.masters[0] ?? "A");
-    assert(!cluster.runUntil(isGone, 5000));
-    assert(cluster.runUntil(isGone, 2000));
-  }
-});
-
-Deno.test("after a longer outage, holders get time to renew before their keys expire", () => {
-  for (const cluster of clusters()) {
-    const isGone = register(cluster, 10_000);
-    const down = ["A", "B", "C"].filter((name) => name !== (cluster.masters[0] ?? "A"));
-    for (const name of down) cluster.crash(name);
-    cluster.run(60_000);
-    for (const name of down) cluster.start(name);
-    assert(!cluster.runUntil(isGone, 10_000));
-    assert(cluster.runUntil(isGone, 10_000));
-  }
 });
 
 Deno.test("transactions and lists are refused until every member supports them, and by a custom state machine", () => {
@@ -223,72 +137,6 @@ Deno.test("mutated store requests are refused or answered, and leave a state tha
     cluster.send("A", "B", { type: "snapshot", instanceNumber: 1, snapshot, lease: "none", answers: null });
   }
   assert([...cluster.chain.values()].filter(({ expired }) => expired).length > 10);
-});
-
-class Guarded extends Values {
-  protected override refusal(command: Command): string | null {
-    if (command.value === "throw") throw new Error("thrown");
-    return command.key === "fixed" && this.read("*")!.includes('"fixed"') ? "it is fixed" : super.refusal(command);
-  }
-}
-
-class Wrapped extends Values {
-  override apply(command: Command, instanceNumber: number): Applied {
-    return super.apply(command, instanceNumber);
-  }
-}
-
-function restart(cluster: VirtualCluster, name: string, machineClass: typeof Values): void {
-  cluster.crash(name);
-  cluster.start(name, { createMachine: () => new machineClass() });
-}
-
-function assertAgree(cluster: VirtualCluster): void {
-  cluster.run(2000);
-  for (const { state } of cluster.nodes) assertEquals(state.save(), cluster.node("A").state.save());
-}
-
-Deno.test("a subclass that only adds refusals can replace Values node by node, and guards transactions too", () => {
-  const cluster = new VirtualCluster();
-  for (const name of ["C", "B", "A"]) {
-    restart(cluster, name, Guarded);
-    cluster.run(2000);
-    transact(cluster, { op: "grant", lease: name }, { op: "set", key: "f", value: name, lease: name });
-    for (const value of ["1", "2"]) send(cluster, proposal({ key: "plain", value }));
-    assertAgree(cluster);
-  }
-  assertEquals(transact(cluster, { op: "set", key: "fixed", value: "v" }).outcome, "chosen");
-  const refused = [{ op: "delete", key: "f", prefix: true }, { op: "set", key: "f", value: "throw" }] as const;
-  assertEquals(refused.map((step) => transact(cluster, step).text), ["it is fixed", "thrown"]);
-  assertEquals(list(cluster, "f").rows.map(([key, value]) => key + value), ["fA", "fixedv"]);
-});
-
-Deno.test("a cluster that mixes Values with a subclass without transactions works at protocol version 2", () => {
-  const cluster = new VirtualCluster({ version: 2 });
-  for (const [index, name] of ["C", "B", "A"].entries()) {
-    restart(cluster, name, Wrapped);
-    cluster.run(10_000);
-    for (const value of ["1", name]) send(cluster, proposal({ value }));
-    assertAgree(cluster);
-    assertEquals([cluster.node("C").state.read(""), cluster.node("C").state.version], [
-      name,
-      index < 2 ? 2 : 4,
-    ]);
-  }
-  const plain = new VirtualCluster().node("A");
-  assertStringIncludes(plain.machines.refusalOf(cluster.node("A").state.save())!, "the cluster runs a subclass");
-  assertStringIncludes(cluster.node("A").machines.refusalOf(plain.state.save())!, "this node runs a subclass");
-  assertEquals(cluster.node("A").machines.refusalOf(cluster.node("B").state.save()), null);
-});
-
-Deno.test("at protocol version 3, a subclass without transactions applies no entry of a cluster of Values", () => {
-  const cluster = new VirtualCluster();
-  restart(cluster, "C", Wrapped);
-  cluster.run(2000);
-  const { instanceNumber } = cluster.node("C");
-  assertEquals(transact(cluster, { op: "set", key: "k", value: "v" }).outcome, "chosen");
-  cluster.run(5000);
-  assertEquals(cluster.node("C").instanceNumber, instanceNumber);
 });
 
 Deno.test("a full session table refuses new clients, but not the renewal of a lease", () => {

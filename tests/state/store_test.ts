@@ -1,4 +1,4 @@
-// The built-in store under protocol version 3, without a cluster.
+// The built-in store without a cluster.
 import { Random } from "../../src/machine/random.ts";
 import type { Entry, Update } from "../../src/state/entry.ts";
 import { Members } from "../../src/state/members.ts";
@@ -6,12 +6,14 @@ import { ChainState } from "../../src/state/chain_state.ts";
 import { footprintOf } from "../../src/state/footprint.ts";
 import {
   jsonBytes,
+  LEASED_RESERVE_BYTES,
   MAX_ACTIVE_SESSION_BYTES,
   MAX_LEASE_BYTES,
   MAX_STATE_BYTES,
   MAX_TRANSACTION_BYTES,
 } from "../../src/state/limits.ts";
 import { causeOfResult, failedStepOf } from "../../src/state/result_causes.ts";
+import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { storedBytes, updateBytes } from "../../src/state/sizes.ts";
 import { POSITIONS, revisionAt, type SetStep, type Step } from "../../src/state/steps.ts";
 import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
@@ -24,7 +26,7 @@ class Replica {
   readonly state = new ChainState(new Members([]));
   instanceNumber = 1;
 
-  constructor(version = 3) {
+  constructor(version = NEWEST_VERSION) {
     this.state.apply({ version }, 0);
   }
 
@@ -224,4 +226,46 @@ Deno.test("before protocol version 3 the snapshot has nothing new, and a retry l
   replica.apply([], { version: 3 });
   assertEquals(replica.state.sessions.resultOf(first!.update, 3)?.revision, undefined);
   assertEquals(replica.run(set("", "z", { ifRevision: revisionAt(1) })), "ok");
+});
+
+/** Returns the largest size that a store reaches under clients who try to leave key names behind in lock delays. */
+function peakBytes(version: number, seed: number): number {
+  const [random, replica] = [new Random(seed), new Replica(version)];
+  const namesOf = (round: number) => Array.from({ length: 400 }, (_, index) => `${round}/${index}/`.padEnd(200, "k"));
+  let [peak, latest] = [0, 0];
+  for (let round = 1; round < 40; round++) {
+    const lease = `l${round}`;
+    const behavior = seed % 2 === 0 ? "release" : random.pick(["delete", "release"] as const);
+    const steps: Step[] = [
+      { op: "grant", lease, lockDelayMs: 1, behavior },
+      // Replacing the previous rows avoids growth.
+      { op: "delete", key: `${latest}/`, prefix: true },
+      ...namesOf(round).map((key) => set(key, "", { lease, acquire: true })),
+    ];
+    const revoke: Step = { op: "revoke", lease };
+    const isAtOnce = random.chance(0.5);
+    if (replica.run(...steps, ...isAtOnce ? [revoke] : []) !== "ok") continue;
+    if (!isAtOnce) assertEquals(replica.run(revoke), "ok");
+    [peak, latest] = [Math.max(peak, replica.store.bytes), round];
+  }
+  return peak;
+}
+
+Deno.test("keys in their lock delay cannot grow the store without limit, as they could under protocol version 3", () => {
+  const maxBytes = 2 * (MAX_STATE_BYTES + LEASED_RESERVE_BYTES);
+  for (let seed = 0; seed < 4; seed++) assert(peakBytes(NEWEST_VERSION, seed) < maxBytes, `seed ${seed}`);
+  assert(peakBytes(3, 0) > maxBytes);
+});
+
+Deno.test("a lease that ends where it was granted leaves the same snapshot on a restarted replica", () => {
+  const [steady, restarted] = [new Replica(), new Replica()];
+  for (const replica of [steady, restarted]) {
+    replica.run({ op: "grant", lease: "l", lockDelayMs: 1 }, set("k", "", { lease: "l", acquire: true }), {
+      op: "revoke",
+      lease: "l",
+    });
+  }
+  restarted.state.restore(JSON.parse(JSON.stringify(restarted.state.save())));
+  for (const replica of [steady, restarted]) replica.expire("l");
+  assertEquals(restarted.state.save(), steady.state.save());
 });

@@ -123,3 +123,59 @@ Deno.test("before protocol version 3 nothing is forwarded and every proposal has
   const { cluster, sent } = loaded({ nodeClass, version: 2 });
   assertEquals([write(cluster, "A"), write(cluster, "B"), sent.includes("B forward")], [4, 4, false]);
 });
+
+/** Keeps A busy, and puts E 10 ms farther away than the others. */
+function withDistantNode(): VirtualCluster {
+  const { cluster } = loaded({ nodes: [..."ABCDE"], latencyMs: 0.5 });
+  let isDelayed = false;
+  cluster.isLost = (from, to, message) => {
+    if (isDelayed || (from !== "E" && to !== "E")) return false;
+    cluster.schedule(10, () => {
+      isDelayed = true;
+      cluster.send(from, to, message);
+      isDelayed = false;
+    });
+    return true;
+  };
+  cluster.answered = ({ node }) => void (node === "A" && cluster.schedule(5, () => cluster.propose("A", "x")));
+  cluster.propose("A", "x");
+  cluster.run(200);
+  return cluster;
+}
+
+Deno.test("under load a distant node gets a removal, a forced removal and a skip chosen by the leader", () => {
+  const cluster = withDistantNode();
+  const removal = (member: string) =>
+    ({ operation: "remove", member, memory: cluster.node("A").state.members.find(member)!.memory }) as const;
+  const requests = [removal("D"), { operation: "advance", instanceNumber: 1e7 }, {
+    ...removal("C"),
+    force: true,
+  }] as const;
+  for (const [index, request] of requests.entries()) {
+    // Without answers to its poll, only force removes C.
+    const { isLost } = cluster;
+    if ("force" in request) {
+      cluster.isLost = (from, to, message) => message.type === "position" || isLost(from, to, message);
+    }
+    const answers = cluster.request("E", { ...request, requestId: `+${index}`, timeoutMs: 5000 });
+    assert(cluster.runUntil(() => answers.length > 0, 500), request.operation);
+    assert(formatResult(answers[0]!).startsWith("chosen"), formatResult(answers[0]!));
+  }
+  assertEquals(cluster.node("A").state.members.names, ["A", "B", "E"]);
+});
+
+Deno.test("a busy leader does not starve a node whose forwarded skip is lost", () => {
+  const { cluster } = loaded();
+  cluster.isLost = (_from, _to, message) => "skipTo" in message;
+  const answers = cluster.request("C", { operation: "advance", instanceNumber: 1e7, requestId: "+", timeoutMs: 5000 });
+  race(cluster, ["A"], 1000);
+  assert(formatResult(answers[0]!).startsWith("chosen"));
+});
+
+Deno.test("followers learn a write within a second if the busy leader crashes after acknowledging it", () => {
+  const { cluster } = loaded();
+  write(cluster, "A", "last");
+  cluster.crash("A");
+  assertEquals(cluster.node("B").state.read(""), "x");
+  assert(cluster.runUntil(() => cluster.nodes.every(({ state }) => state.read("") === "last"), 1000));
+});

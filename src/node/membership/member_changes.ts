@@ -45,6 +45,11 @@ export class MemberChanges {
     return JSON.stringify(this.#waiting.get(`${change.kind} ${change.name}`)?.change) === JSON.stringify(change);
   }
 
+  /** Returns whether a waiting change skips the poll. */
+  isForced({ kind, name }: MemberChange): boolean {
+    return this.#waiting.get(`${kind} ${name}`)?.poll === null;
+  }
+
   /** Proposes the change until `untilMs`. Unless it is forced, a poll must first show that it is safe. */
   add(change: MemberChange, untilMs: number, isForced: boolean): void {
     const key = `${change.kind} ${change.name}`;

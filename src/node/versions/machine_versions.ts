@@ -5,8 +5,10 @@ import type { PeerMessage } from "../messages.ts";
 import type { StatusResult } from "../requests.ts";
 import { rulesOf } from "../../state/rules.ts";
 import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } from "../../state/state_machine.ts";
+import { isRows } from "../../state/values.ts";
 import type { Diagnostic } from "../diagnostic.ts";
 import type { Context } from "../context.ts";
+import { ALIKE_VERSION } from "./upgrade.ts";
 import { UpgradeSchedule } from "./upgrade_schedule.ts";
 
 /**
@@ -76,23 +78,28 @@ export class MachineVersions {
       ? this.refusalOf(message.snapshot)
       : this.#refusal(identity, { name: identity.name, version: entryIn(message)?.machineVersion ?? this.#current });
     const version = entryIn(message)?.version ?? this.node.state.version;
-    mismatch ??= hello && this.#valuesRefusal(`node ${from}`, version, hello.customValues);
+    // A snapshot says itself whether the cluster has a store.
+    if (version === ALIKE_VERSION && message.type !== "snapshot") {
+      mismatch ??= hello && this.#valuesRefusal(from, hello.customValues);
+    }
     if (mismatch !== null) this.#mismatch = mismatch;
     return mismatch === null;
   }
 
   /** Returns why this node cannot use a state; `null` if it can. */
-  refusalOf({ version = 1, runs = { name: USUAL_MACHINE.name, version: 1 }, customValues }: Snapshot): string | null {
+  refusalOf({ version = 1, runs = { name: USUAL_MACHINE.name, version: 1 }, machine }: Snapshot): string | null {
     if (!rulesOf(version).namesMachine) return null;
-    return this.#refusal(this.node.state.runner.identity, runs) ??
-      this.#valuesRefusal("the cluster", version, customValues);
+    const { identity, hasOwnState } = this.node.state.runner;
+    const otherFormat =
+      "the cluster runs a subclass of Values that saves another format: start all with its --node file";
+    return this.#refusal(identity, runs) ?? (hasOwnState || isRows(machine) ? null : otherFormat);
   }
 
-  #valuesRefusal(other: string, version: number, isCustom = false): string | null {
-    if (!rulesOf(version).hasTransactions || isCustom === this.node.state.hasCustomValues) return null;
-    const [custom, plain] = isCustom ? [other, "this node"] : ["this node", other];
+  #valuesRefusal(peer: string, isCustom = false): string | null {
+    if (isCustom === this.node.state.hasCustomValues) return null;
+    const [custom, plain] = isCustom ? [`node ${peer}`, "this node"] : ["this node", `node ${peer}`];
     return `${custom} runs a subclass of Values that overrides more than refusal, and ${plain} does not: ` +
-      "start all with the same class, or move the values to a new cluster with paxos backup and restore";
+      "upgrade all nodes, or start them with the same class";
   }
 
   /** Returns why this node cannot take part. */

@@ -1,11 +1,14 @@
 import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
-import type { PeerMessage } from "../messages.ts";
+import type { Hello, PeerMessage } from "../messages.ts";
 import type { VersionReport } from "../requests.ts";
 import { NEWEST_VERSION } from "../../state/rules.ts";
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
 import type { Context } from "../context.ts";
 import { UpgradeSchedule } from "./upgrade_schedule.ts";
+
+/** The only version under which `Values` and a subclass apply updates differently. A cluster that mixes them skips it. */
+export const ALIKE_VERSION = 3;
 
 /**
  * Upgrades the protocol version once every member is known to support the next one. Until then any node can be downgraded.
@@ -36,9 +39,18 @@ export class Upgrade {
   knows(name: string, storageId: string | null, version: number): boolean {
     const hello = this.heartbeats.of(name);
     if (hello === null || (storageId !== null && storageId !== hello.memory)) return version === 1;
-    // Only before version 3 do `Values` and a subclass without transactions apply updates alike.
-    const isAlike = (hello.customValues ?? false) === this.node.state.hasCustomValues;
-    return version <= (isAlike ? hello.version : Math.min(hello.version, 2));
+    return version <= hello.version && (version !== ALIKE_VERSION || this.#isAlike(hello));
+  }
+
+  #isAlike({ customValues = false }: Hello): boolean {
+    return customValues === this.node.state.hasCustomValues;
+  }
+
+  /** The lowest version that the cluster can move to. */
+  get #next(): number {
+    const next = this.node.state.version + 1;
+    const hellos = next === ALIKE_VERSION ? this.node.peers.flatMap((name) => this.heartbeats.of(name) ?? []) : [];
+    return hellos.every((hello) => this.#isAlike(hello)) ? next : next + 1;
   }
 
   /** Adds the highest protocol version that all members support to an entry, if it is newer than the current one. */
@@ -51,7 +63,7 @@ export class Upgrade {
   }
 
   get #isDue(): boolean {
-    const version = this.node.state.version + 1;
+    const version = this.#next;
     return version <= this.#newest && this.lacking(version).length === 0;
   }
 
@@ -71,7 +83,7 @@ export class Upgrade {
   /** The upgrade's progress, for `status`. */
   get report(): VersionReport {
     const { version } = this.node.state;
-    const next = version < this.#newest ? version + 1 : null;
+    const next = version < this.#newest ? Math.min(this.#next, this.#newest) : null;
     return { version, next, lacking: this.lacking(next ?? version) };
   }
 

@@ -6,7 +6,6 @@ import { ChainState } from "../../state/chain_state.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { revisionAt } from "../../state/steps.ts";
 import type { StoredLease } from "../../state/store.ts";
-import { applyExpiry } from "../../state/transactions.ts";
 import { storeOf, Values } from "../../state/values.ts";
 import { LeaseExpiry } from "../../service/lease_expiry.ts";
 import type { Subject } from "../subject.ts";
@@ -32,11 +31,9 @@ class SharedRevisionState extends ChainState {
 class UnconditionalExpiryState extends ChainState {
   override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
     const results = super.apply(entry, instanceNumber);
-    const { store } = this;
-    for (const [id] of entry.expired ?? []) {
-      const renewed = store?.lease(id);
-      if (renewed) applyExpiry(store!, [[id, renewed.revision]], instanceNumber);
-    }
+    const renewed = (entry.expired ?? []).flatMap(([id]) => this.store?.lease(id) ?? []);
+    const expired = renewed.map(({ id, revision }) => [id, revision] as const);
+    if (expired.length > 0) super.apply({ expired }, instanceNumber);
     return results;
   }
 }
