@@ -2,6 +2,7 @@ import { EventQueue } from "./world/event_queue.ts";
 import { findMaster } from "./faults/targeted_faults.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
 import type { SimClient } from "./world/client.ts";
+import { NEWEST_VERSION } from "../state/rules.ts";
 import type { Member } from "../state/members.ts";
 import type { Datagram } from "./world/datagram.ts";
 import type { WorldEvent } from "./world/events.ts";
@@ -10,7 +11,10 @@ import { StatusCheck } from "./checkers/status.ts";
 import { chainOf, connectedMajority, hasHealthyQuorum, isConnected, newestMembers } from "./faults/losses.ts";
 import { CorruptionCheck } from "./faults/corruption.ts";
 import { CustomCommands } from "./custom_commands.ts";
+import { drillsFor } from "./drills/all.ts";
+import { Drill } from "./drills/drill.ts";
 import type { Scheduler } from "./world/scheduler.ts";
+import { isCrowded } from "./world/small_limits.ts";
 import type { Subject } from "./subject.ts";
 import type { World } from "./world/world.ts";
 
@@ -31,6 +35,8 @@ export const LIVENESS_CLIENTS = 3;
 const DELAY_MS = 1;
 /** Accepts are slower than prepares, so proposers that never back off livelock. */
 const ACCEPT_DELAY_MS = 4;
+/** The extra delay on the links of a drill's slow node. */
+const SLOW_LINK_MS = 15;
 const SAVE_MS = 0.3;
 
 const RETRY_MS = 400;
@@ -60,6 +66,7 @@ export class LivenessPhase implements Scheduler {
   readonly #commands: CustomCommands;
   readonly #statusCheck: StatusCheck;
   #corruptionCheck: CorruptionCheck | null = null;
+  #drill: Drill | null = null;
 
   /** The world's scheduler must delegate to this one from now on. `observe` is called for each event. */
   constructor(
@@ -95,7 +102,11 @@ export class LivenessPhase implements Scheduler {
       return world.blame({ kind: "liveness", message: `${late} after the last fault ${message}` });
     }
     if (this.#hasSplitBootstrap) return;
-    if (this.#connected === null) return this.#checkCorruption();
+    if (this.#connected === null) {
+      this.#checkCorruption();
+      return this.#runDrills();
+    }
+    if (this.#isCrowded) return;
     // Dueling proposers can still get an occasional value chosen, so require sustained progress.
     this.#writes += PARTITION_WRITES;
     const slow = this.#runUntil(() => this.#driveWrites(), PARTITION_LIMIT_MS);
@@ -118,6 +129,27 @@ export class LivenessPhase implements Scheduler {
       hasConverged: () => this.#converged(),
     });
     this.#corruptionCheck.run(this.#healthyHosts());
+    this.#corruptionCheck = null;
+  }
+
+  #runDrills(): void {
+    const { world, subject: { faults = [], createMachine } } = this;
+    const drills = drillsFor(faults, this.#isCrowded);
+    if (drills.length === 0 || createMachine !== undefined || this.#hung.size > 0 || world.options.apart) return;
+    const { version = 1 } = world.options.chain!.latest.snapshot;
+    if (version < NEWEST_VERSION) return;
+    const run = (condition: () => boolean, limitMs: number) => {
+      const endMs = world.nowMs + limitMs;
+      const late = this.#runUntil(condition, limitMs, RECOVERY_LIMIT_EVENTS, endMs);
+      if (late !== null && (this.#queue.nextMs ?? Infinity) > endMs) world.nowMs = endMs;
+      return late === null;
+    };
+    this.#drill = new Drill({ world, run, step: (event) => this.#step(event) });
+    for (const script of drills) if (this.#drill.begin()) script(this.#drill);
+  }
+
+  get #isCrowded(): boolean {
+    return this.#healthyHosts().some(({ node }) => isCrowded(node!.state));
   }
 
   #checkStatus(): void {
@@ -127,10 +159,14 @@ export class LivenessPhase implements Scheduler {
   }
 
   /** Runs until the condition holds. Returns a description of the limit that was exceeded, or `null`. */
-  #runUntil(condition: () => boolean, limitMs: number, limitEvents = RECOVERY_LIMIT_EVENTS): string | null {
+  #runUntil(
+    condition: () => boolean,
+    limitMs: number,
+    limitEvents = RECOVERY_LIMIT_EVENTS,
+    endMs?: number,
+  ): string | null {
     const { world } = this;
-    const slowest = Math.min(1, ...[...world.hosts.values()].map(({ clockRate }) => clockRate));
-    const endMs = world.nowMs + limitMs / slowest;
+    endMs ??= world.nowMs + limitMs / Math.min(1, ...[...world.hosts.values()].map(({ clockRate }) => clockRate));
     let lastEvent = world.events + limitEvents;
     while (world.violation === null && !condition()) {
       // A moved node waits until its old process counts as stopped. That is no livelock, and the time limit still applies.
@@ -163,10 +199,12 @@ export class LivenessPhase implements Scheduler {
   }
 
   datagram(datagram: Datagram): void {
-    const { id, type } = datagram;
+    const { id, type, from, to } = datagram;
     this.#statusCheck.observe(datagram);
     this.#corruptionCheck?.observe(datagram);
-    this.#schedule({ kind: "deliver", datagram: id }, type === "accept" ? ACCEPT_DELAY_MS : DELAY_MS);
+    this.#drill?.observe(datagram);
+    const slowMs = from === this.#drill?.slowNode || to === this.#drill?.slowNode ? SLOW_LINK_MS : 0;
+    this.#schedule({ kind: "deliver", datagram: id }, slowMs + (type === "accept" ? ACCEPT_DELAY_MS : DELAY_MS));
   }
 
   timer(node: string, name: string, dueMs: number, ticket: number): void {

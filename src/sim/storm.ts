@@ -38,6 +38,9 @@ const JOIN_RATE = 0.2;
 /** Fraction of storms that begin after bootstrap. */
 const BOOTSTRAPPED_RATE = 0.7;
 
+/** Fraction of storms with the fault `store` whose session table is soon full. */
+const CROWDED_RATE = 0.2;
+
 const CLIENTS = 4;
 const RETRY_MS = 400;
 const CLIENT_TIMEOUT_MS = 6000;
@@ -96,9 +99,11 @@ export class Storm implements Scheduler {
     const isBootstrapped = subject.founded ?? (subject.aimed || this.#random.chance(BOOTSTRAPPED_RATE));
     // Small session tables make evictions frequent.
     const maxSessions = this.#random.pick(subject.bare ? [2, 4, null] : [2, 4, null, null, null, null]);
+    const crowded = subject.faults?.includes("store") &&
+      (subject.crowded ?? (!subject.bare && new Random(genes.seed, 95).chance(CROWDED_RATE)));
     this.cluster = {
       founded: isBootstrapped && !files,
-      ...(maxSessions !== null && { maxSessions }),
+      ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),
       recalls: !subject.bare || (subject.faults ?? []).some((fault) => fault === "copies" || fault === "hosts"),
       hosts: this.nodes.map((name, index) => ({
         name,

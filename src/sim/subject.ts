@@ -20,6 +20,12 @@ export interface Subject {
   readonly restless?: boolean;
   /** Whether to run without rollback detection and faults of whole hosts, unless `faults` asks for them. They would hide planted bugs. */
   readonly bare?: boolean;
+  /**
+   * With the fault `store`: whether the session table is soon full. By default the seed decides.
+   *
+   * @internal
+   */
+  readonly crowded?: boolean;
   /** Opt-in fault kinds. */
   readonly faults?: readonly ExtraFault[];
   /**

@@ -7,6 +7,7 @@ import { LEASE_BUGS } from "./leases.ts";
 import { MEMBER_BUGS } from "./members.ts";
 import { MODE_BUGS } from "./modes.ts";
 import { OPERATION_BUGS } from "./operations.ts";
+import { ORDINARY_EVENT_BUGS } from "./ordinary_events.ts";
 import { PROMISE_BUGS } from "./promises.ts";
 import { QUORUM_BUGS } from "./quorums.ts";
 import { READ_BUGS } from "./reads.ts";
@@ -30,6 +31,7 @@ export const BUGS: readonly Bug[] = [
   ...REPLICA_BUGS,
   ...MODE_BUGS,
   ...OPERATION_BUGS,
+  ...ORDINARY_EVENT_BUGS,
   ...STORE_BUGS,
   ...VERSION_BUGS,
 ].sort((a, b) => a.name < b.name ? -1 : 1);

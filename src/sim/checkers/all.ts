@@ -5,6 +5,7 @@ import { ChecksumChecker } from "./divergence.ts";
 import { ExplanationChecker } from "./explanations.ts";
 import { ExactlyOnceChecker } from "./exactly_once.ts";
 import { MastershipChecker } from "./mastership.ts";
+import { OutcomeChecker } from "./outcomes.ts";
 import { PromiseChecker } from "./promises.ts";
 import { ProposalChecker } from "./proposals.ts";
 import { StoreChecker } from "./store.ts";
@@ -22,6 +23,7 @@ export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
     new ChainChecker(chain),
     new ChecksumChecker(),
     new ExactlyOnceChecker(repeats),
+    new OutcomeChecker(),
     new MastershipChecker(),
     new VersionChecker(chain),
     new ExplanationChecker(),

@@ -40,7 +40,7 @@ export interface Checker {
   lost?(name: string): void;
   /** Called when a client proposes a value. */
   proposed?(value: string): void;
-  /** Called for each `request` event. */
+  /** Called when a client sends a request. */
   requested?(request: ClientRequest, nowMs: number): void;
   /** Called when a node sends a response. */
   answered?(response: ClientResponse): Violation | null;

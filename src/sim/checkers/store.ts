@@ -2,6 +2,7 @@ import { describeEntry } from "../../state/entry.ts";
 import type { Effect } from "../../node/ports.ts";
 import type { ClientRequest, ClientResponse } from "../../node/requests.ts";
 import { POSITIONS, revisionAt } from "../../state/steps.ts";
+import { causeOfResult } from "../../state/result_causes.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
@@ -20,8 +21,10 @@ interface Sent {
 
 /** Checks every instance and answer of `StoreWorkload` against the sequential model, and that no lease ends early. */
 export class StoreChecker implements Checker {
-  /** The first copy of each request, by its ID, which is also the ID of its session. */
+  /** The first copy of each request, by its ID. */
   readonly #sent = new Map<string, Sent>();
+  /** The ID of the request for each session tag. */
+  readonly #requestIds = new Map<string, string>();
   /** The revision of each applied request, and the other way round. */
   readonly #revisions = new Map<string, number>();
   readonly #writers = new Map<number, string>();
@@ -30,9 +33,11 @@ export class StoreChecker implements Checker {
   constructor(readonly chain: TrueChain) {}
 
   requested(request: ClientRequest, atMs: number): void {
-    if (!this.#sent.has(request.requestId)) {
-      this.#sent.set(request.requestId, { request, atMs, fromInstance: this.#revealed });
-    }
+    const { requestId } = request;
+    // The register clients, whose IDs ask for no revisions, have checkers of their own.
+    if (this.#sent.has(requestId) || !(requestId.startsWith("+") || request.operation === "advance")) return;
+    this.#sent.set(requestId, { request, atMs, fromInstance: this.#revealed });
+    if (request.operation === "propose") this.#requestIds.set(String(request.update.session), requestId);
   }
 
   announced(witness: Witness, effect: Effect, nowMs = 0): Violation | null {
@@ -46,9 +51,9 @@ export class StoreChecker implements Checker {
         : null;
     }
     let model = modelOf(before);
-    for (const [position, { update, applied, isNew, expired }] of results.entries()) {
-      if (!isNew || expired) continue;
-      const [id, revision] = [update.session[1], revisionAt(instanceNumber, position)];
+    for (const [position, { update, applied, isNew, expired, result = "" }] of results.entries()) {
+      if (!isNew || expired || causeOfResult(result) === "no_room") continue;
+      const [id, revision] = [this.#requestIds.get(String(update.session)) ?? "", revisionAt(instanceNumber, position)];
       const after = afterUpdate(model, update, revision);
       const name = `${describeEntry({ updates: [update] })} in instance ${instanceNumber}`;
       if (applied !== (after !== null)) return violation(`${name} should ${applied ? "fail" : "succeed"}`);

@@ -138,8 +138,9 @@ export class SimClient {
     return { operation: "propose", requestId: this.#newRequestId(), update, timeoutMs: NODE_TIMEOUT_MS };
   }
 
-  #proposed(operation: ClientOperation, { outcome, instanceNumber }: ProposedResult, now: number): void {
-    if (outcome === "unknown") {
+  #proposed(operation: ClientOperation, { outcome, instanceNumber, cause }: ProposedResult, now: number): void {
+    // In a history, "not chosen" means that a condition failed. `OutcomeChecker` judges the refusals of a full session table.
+    if (outcome === "unknown" || cause === "busy") {
       this.#session = null;
       return this.#finish({ type: "unknown" }, null);
     }

@@ -13,6 +13,7 @@ import { type Clock, DEFAULT_NODE } from "./host.ts";
 import type { Subject } from "../subject.ts";
 import { LEASE_STORM_SETTINGS, STORM_SETTINGS } from "../faults/fault_profile.ts";
 import { withChangingWindow } from "../faults/operator.ts";
+import { nodeWithSmallLimits, withSmallLimits } from "./small_limits.ts";
 import type { WorldOptions } from "./world_options.ts";
 
 /** A host of a cluster, as plain data. */
@@ -37,6 +38,12 @@ export interface Cluster {
   readonly hosts: readonly Machine[];
   /** How many sessions the nodes keep. Without it, the table grows and shrinks as on a server. */
   readonly maxSessions?: number;
+  /**
+   * Whether that table is soon full.
+   *
+   * @internal
+   */
+  readonly crowded?: boolean;
   /** Whether the nodes check for rollback after each start, as servers do. */
   readonly recalls?: boolean;
   /** Whether the run begins after bootstrap. */
@@ -47,10 +54,12 @@ export interface Cluster {
 
 /** Returns the options for a world with this cluster. */
 export function worldOf(
-  { hosts, maxSessions, founded, version, recalls }: Cluster,
+  { hosts, maxSessions, founded, version, recalls, crowded = false }: Cluster,
   subject: Subject,
 ): Pick<WorldOptions, "hosts" | "hostClass" | "checkers" | "chain" | "apart" | "tolerates"> {
-  const { createMachine, hostClass, tolerates, nodeClass = DEFAULT_NODE } = subject;
+  const { createMachine, hostClass, tolerates, nodeClass: givenClass = DEFAULT_NODE } = subject;
+  const isSmall = subject.faults?.includes("store") && createMachine === undefined;
+  const nodeClass = isSmall ? nodeWithSmallLimits(givenClass, crowded) : givenClass;
   const names = hosts.filter(({ joins }) => !joins).map(({ name }) => name);
   const founders = listOf(names);
   const isMixed = hosts.some(({ program }) => program === "first");
@@ -59,8 +68,10 @@ export function worldOf(
   const initial = founded
     ? bootstrappedStates(names, createMachine, version ?? (isMixed ? 1 : NEWEST_VERSION))
     : new Map();
-  const before = (founders: ReadonlyMap<string, string>) =>
-    new ChainState(new Members(founders), createMachine?.(), maxSessions);
+  const before = (founders: ReadonlyMap<string, string>) => {
+    const state = new ChainState(new Members(founders), createMachine?.(), maxSessions);
+    return isSmall ? withSmallLimits(state, crowded) : state;
+  };
   const state = before(founders);
   const [first] = initial.values();
   if (first !== undefined) state.restore(first.snapshot);

@@ -182,12 +182,11 @@ export class World {
           memory: storageId,
           timeoutMs: 10_000,
         } as const;
-        this.#transmit("operator", host.name, "requests", requests(request));
+        this.#request("operator", host.name, request);
         return true;
       }
       case "request":
-        this.#observer.check((checker) => checker.requested?.(event.request, this.nowMs));
-        this.#transmit("application", host.name, "requests", requests(event.request));
+        this.#request("application", host.name, event.request);
         return true;
       case "resume":
         if (!host.paused) return false;
@@ -249,7 +248,7 @@ export class World {
       this.options.apart?.arrived(from, this.events);
       for (const response of decoded.responses) {
         const next = client?.receive(response, this.events) ?? null;
-        if (next !== null) this.#transmit(to, next.to, "requests", requests(next.request));
+        if (next !== null) this.#request(to, next.to, next.request);
       }
     } else this.blame({ kind: "error", message: `${to} cannot read a datagram from ${from}: ${decoded.reason}` });
   }
@@ -277,13 +276,18 @@ export class World {
       if (client.busy) return false;
       const { operation, node } = event;
       if (operation.type !== "read") this.#observer.check((checker) => checker.proposed?.(operation.value));
-      this.#transmit(client.address, node, "requests", requests(client.call(operation, this.events)));
+      this.#request(client.address, node, client.call(operation, this.events));
       return true;
     }
     if (!client.busy) return false;
     if (event.kind === "give_up") client.giveUp();
-    else this.#transmit(client.address, event.node, "requests", requests(client.retry()));
+    else this.#request(client.address, event.node, client.retry());
     return true;
+  }
+
+  #request(from: string, to: string, request: ClientRequest): void {
+    this.#observer.check((checker) => checker.requested?.(request, this.nowMs));
+    this.#transmit(from, to, "requests", { kind: "requests", cluster: CLUSTER, requests: [request] });
   }
 
   #transmit(from: string, to: string, type: string, content: Content): void {
@@ -333,8 +337,4 @@ export class World {
       stopped: (error) => this.blame({ kind: "error", message: `node ${node} has stopped: ${error.message}` }),
     };
   }
-}
-
-function requests(request: ClientRequest): Content {
-  return { kind: "requests", cluster: CLUSTER, requests: [request] };
 }

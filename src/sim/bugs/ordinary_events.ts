@@ -1,0 +1,138 @@
+// Planted bugs that show only when a feature meets a restart, a pause, load or a full table.
+import { FollowingNode } from "../../mod.ts";
+import { InstanceSkip } from "../../node/instance_skip.ts";
+import type { ChainMessage, PeerMessage } from "../../node/messages.ts";
+import { LeaseExpiry } from "../../service/lease_expiry.ts";
+import { ChainState } from "../../state/chain_state.ts";
+import type { Update } from "../../state/entry.ts";
+import { Members } from "../../state/members.ts";
+import { NO_ROOM, Sessions, type UpdateResult } from "../../state/sessions.ts";
+import { storeOf } from "../../state/values.ts";
+import type { Subject } from "../subject.ts";
+import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+
+const WITH_STORE: Subject = { ...PLAIN, faults: ["store"] };
+const OPERATED: Subject = { ...PLAIN, faults: ["operator"] };
+
+/** Returns a node that takes a lease's recorded age from this function. */
+function withRecordedAge(ageOf: (state: ChainState) => number): typeof FollowingNode {
+  return class extends FollowingNode {
+    override readonly leaseExpiry: LeaseExpiry = new class extends LeaseExpiry {
+      protected override recordedAgeOf(): number {
+        return ageOf(this.node.state);
+      }
+    }(this);
+  };
+}
+
+/** Counts time without a decision, as under protocol version 3. */
+class CountsPauseNode extends FollowingNode {
+  override readonly leaseExpiry: LeaseExpiry = new class extends LeaseExpiry {
+    protected override get maxGapMs(): number {
+      return Infinity;
+    }
+  }(this);
+}
+
+/** Checks only the growth of rows. */
+class FreeLockDelayNode extends FollowingNode {
+  override start(): void {
+    storeOf(this.state.machine)!.mayDelayMoreKeys = () => false;
+    super.start();
+  }
+}
+
+/** Refuses every update of a session that it does not know, once the table has been full. */
+class RefusesLaterUpdatesState extends ChainState {
+  override readonly sessions: Sessions = new class extends Sessions {
+    protected override refusalOf(update: Update, instanceNumber: number): UpdateResult {
+      return { ...super.refusalOf(update, instanceNumber), expired: false, result: NO_ROOM };
+    }
+  }(this);
+}
+
+class RefusesLaterUpdatesNode extends FollowingNode {
+  override readonly state: ChainState = new RefusesLaterUpdatesState(new Members(this.options.founders));
+}
+
+/** As leader, takes only updates from its peers. */
+class IgnoresForwardedChangesNode extends FollowingNode {
+  override receive(from: string, message: PeerMessage): void {
+    if (message.type !== "sync") return super.receive(from, message);
+    const { removal: _removal, skipTo: _skipTo, ...rest } = message;
+    super.receive(from, rest);
+  }
+}
+
+class KeepsSkipNode extends FollowingNode {
+  override readonly instanceSkip: InstanceSkip = new class extends InstanceSkip {
+    override request(target: number): boolean {
+      return super.request(target, Infinity);
+    }
+  }(this);
+}
+
+/** Gives a leader that alone counts the votes as much time as any other proposer. */
+class LateTakeoverNode extends FollowingNode {
+  override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
+    super.vote(from, message);
+    if (from !== this.name) this.peerDrives(false);
+  }
+}
+
+const COMMON = { ruleRef: "section 6", source: SOURCES.safety, kinds: ["liveness"] } as const;
+
+export const ORDINARY_EVENT_BUGS: readonly Bug[] = [
+  {
+    ...COMMON,
+    name: "restart-resets-lease",
+    rule: "the chain records the age of key leases, so that a restart does not reset it",
+    ...withChange({ nodeClass: withRecordedAge(() => 0) }, WITH_STORE),
+  },
+  {
+    ...COMMON,
+    name: "renewal-keeps-age",
+    rule: "the recorded age of a key lease begins at its latest revision",
+    ...withChange({ nodeClass: withRecordedAge(({ leaseClock }) => leaseClock.nowMs) }, WITH_STORE),
+    kinds: ["linearizability"],
+  },
+  {
+    ...COMMON,
+    name: "pause-ends-lease",
+    rule: "an outage does not count against key leases, even if no request has failed",
+    ...withChange({ nodeClass: CountsPauseNode }, WITH_STORE),
+  },
+  {
+    ...COMMON,
+    name: "lock-delay-is-free",
+    rule: "a key that may enter a lock delay counts as growth of the store",
+    ...withChange({ nodeClass: FreeLockDelayNode, tolerates: ["chain"] }, WITH_STORE),
+  },
+  {
+    ...COMMON,
+    name: "refusal-ignores-renewal",
+    rule: "a full session table refuses only a session's first update for good",
+    ...withChange({ nodeClass: RefusesLaterUpdatesNode }, { ...WITH_STORE, crowded: true }),
+    kinds: ["linearizability"],
+  },
+  {
+    ...COMMON,
+    name: "acknowledged-write-waits",
+    rule: "a follower soon finishes an instance whose votes only a silent leader has counted",
+    ...withChange({ nodeClass: LateTakeoverNode }, WITH_STORE),
+  },
+  {
+    ...COMMON,
+    name: "change-not-forwarded",
+    rule: "a busy leader proposes the removals and skips that its peers were asked for",
+    ruleRef: "M15",
+    ...withChange({ nodeClass: IgnoresForwardedChangesNode }, OPERATED),
+  },
+  {
+    ...COMMON,
+    name: "skip-outlives-request",
+    rule: "a skip is proposed only until its request times out",
+    ruleRef: "M15",
+    ...withChange({ nodeClass: KeepsSkipNode }, OPERATED),
+  },
+];
