@@ -26,7 +26,8 @@ export interface FirstMember {
 /** Returns the first state of a new cluster. It shares no ID with the old one, so no old node can vote in it or overwrite it. */
 export function recoveredState(survivor: Survivor, member: FirstMember): NodeState {
   const { name, address, nowMs, above = 0, random = Math.random } = member;
-  const { snapshot, acceptor } = survivor;
+  // Holders need time to find the new cluster, so key leases start their lifetimes again.
+  const { snapshot: { leaseClock: _, ...snapshot }, acceptor } = survivor;
   const accepted = acceptor?.acceptedValue;
   const reached = Math.max(instanceAfter(accepted ?? {}, survivor.instanceNumber), above);
   const instanceNumber = instanceAfterRecovery(reached, nowMs);
