@@ -2,16 +2,14 @@ import { EventQueue } from "./world/event_queue.ts";
 import { findMaster } from "./faults/targeted_faults.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
 import type { SimClient } from "./world/client.ts";
-import { NEWEST_VERSION } from "../state/rules.ts";
 import type { Member } from "../state/members.ts";
 import type { Datagram } from "./world/datagram.ts";
 import type { WorldEvent } from "./world/events.ts";
 import type { Host } from "./world/host.ts";
 import { StatusCheck } from "./checkers/status.ts";
 import { chainOf, connectedMajority, hasHealthyQuorum, isConnected, newestMembers } from "./faults/losses.ts";
-import { CorruptionCheck } from "./faults/corruption.ts";
 import { CustomCommands } from "./custom_commands.ts";
-import { drillsFor } from "./drills/all.ts";
+import { runDrills } from "./drills/all.ts";
 import { Drill } from "./drills/drill.ts";
 import type { Scheduler } from "./world/scheduler.ts";
 import { isCrowded } from "./world/small_limits.ts";
@@ -65,7 +63,6 @@ export class LivenessPhase implements Scheduler {
   #observe: (event: WorldEvent, atMs: number) => void;
   readonly #commands: CustomCommands;
   readonly #statusCheck: StatusCheck;
-  #corruptionCheck: CorruptionCheck | null = null;
   #drill: Drill | null = null;
 
   /** The world's scheduler must delegate to this one from now on. `observe` is called for each event. */
@@ -102,11 +99,8 @@ export class LivenessPhase implements Scheduler {
       return world.blame({ kind: "liveness", message: `${late} after the last fault ${message}` });
     }
     if (this.#hasSplitBootstrap) return;
-    if (this.#connected === null) {
-      this.#checkCorruption();
-      return this.#runDrills();
-    }
-    if (this.#isCrowded) return;
+    if (this.#connected === null) return this.#runDrills();
+    if (this.#healthyHosts().some(({ node }) => isCrowded(node!.state))) return;
     // Dueling proposers can still get an occasional value chosen, so require sustained progress.
     this.#writes += PARTITION_WRITES;
     const slow = this.#runUntil(() => this.#driveWrites(), PARTITION_LIMIT_MS);
@@ -116,10 +110,11 @@ export class LivenessPhase implements Scheduler {
     world.blame({ kind: "liveness", message });
   }
 
-  #checkCorruption(): void {
-    const { world } = this;
-    if (!this.subject.faults?.includes("corruption") || world.violation !== null || this.#hung.size > 0) return;
-    this.#corruptionCheck = new CorruptionCheck(world, {
+  #runDrills(): void {
+    if (this.#hung.size > 0) return;
+    this.#drill = new Drill({
+      world: this.world,
+      hosts: this.#healthyHosts(),
       step: (event) => this.#step(event),
       runUntil: (condition, limitMs) => this.#runUntil(condition, limitMs, Infinity) === null,
       write: () => {
@@ -128,28 +123,7 @@ export class LivenessPhase implements Scheduler {
       },
       hasConverged: () => this.#converged(),
     });
-    this.#corruptionCheck.run(this.#healthyHosts());
-    this.#corruptionCheck = null;
-  }
-
-  #runDrills(): void {
-    const { world, subject: { faults = [], createMachine } } = this;
-    const drills = drillsFor(faults, this.#isCrowded);
-    if (drills.length === 0 || createMachine !== undefined || this.#hung.size > 0 || world.options.apart) return;
-    const { version = 1 } = world.options.chain!.latest.snapshot;
-    if (version < NEWEST_VERSION) return;
-    const run = (condition: () => boolean, limitMs: number) => {
-      const endMs = world.nowMs + limitMs;
-      const late = this.#runUntil(condition, limitMs, RECOVERY_LIMIT_EVENTS, endMs);
-      if (late !== null && (this.#queue.nextMs ?? Infinity) > endMs) world.nowMs = endMs;
-      return late === null;
-    };
-    this.#drill = new Drill({ world, run, step: (event) => this.#step(event) });
-    for (const script of drills) if (this.#drill.begin()) script(this.#drill);
-  }
-
-  get #isCrowded(): boolean {
-    return this.#healthyHosts().some(({ node }) => isCrowded(node!.state));
+    runDrills(this.#drill, this.subject);
   }
 
   #checkStatus(): void {
@@ -159,14 +133,10 @@ export class LivenessPhase implements Scheduler {
   }
 
   /** Runs until the condition holds. Returns a description of the limit that was exceeded, or `null`. */
-  #runUntil(
-    condition: () => boolean,
-    limitMs: number,
-    limitEvents = RECOVERY_LIMIT_EVENTS,
-    endMs?: number,
-  ): string | null {
+  #runUntil(condition: () => boolean, limitMs: number, limitEvents = RECOVERY_LIMIT_EVENTS): string | null {
     const { world } = this;
-    endMs ??= world.nowMs + limitMs / Math.min(1, ...[...world.hosts.values()].map(({ clockRate }) => clockRate));
+    const slowest = Math.min(1, ...[...world.hosts.values()].map(({ clockRate }) => clockRate));
+    const endMs = world.nowMs + limitMs / slowest;
     let lastEvent = world.events + limitEvents;
     while (world.violation === null && !condition()) {
       // A moved node waits until its old process counts as stopped. That is no livelock, and the time limit still applies.
@@ -175,7 +145,10 @@ export class LivenessPhase implements Scheduler {
       }
       if (world.events > lastEvent) return `${limitEvents} events`;
       const next = this.#queue.nextMs;
-      if (next === null || next > endMs) return `${limitMs / 1000} s`;
+      if (next === null || next > endMs) {
+        world.nowMs = endMs;
+        return `${limitMs / 1000} s`;
+      }
       const item = this.#queue.take()!;
       if (item.kind !== "due") this.#step(this.#redirected(item), next);
       else if (world.timers(item.node).get(item.name)?.ticket === item.ticket) {
@@ -201,7 +174,6 @@ export class LivenessPhase implements Scheduler {
   datagram(datagram: Datagram): void {
     const { id, type, from, to } = datagram;
     this.#statusCheck.observe(datagram);
-    this.#corruptionCheck?.observe(datagram);
     this.#drill?.observe(datagram);
     const slowMs = from === this.#drill?.slowNode || to === this.#drill?.slowNode ? SLOW_LINK_MS : 0;
     this.#schedule({ kind: "deliver", datagram: id }, slowMs + (type === "accept" ? ACCEPT_DELAY_MS : DELAY_MS));

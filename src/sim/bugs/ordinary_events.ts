@@ -94,7 +94,7 @@ export const ORDINARY_EVENT_BUGS: readonly Bug[] = [
     name: "renewal-keeps-age",
     rule: "the recorded age of a key lease begins at its latest revision",
     ...withChange({ nodeClass: withRecordedAge(({ leaseClock }) => leaseClock.nowMs) }, WITH_STORE),
-    kinds: ["linearizability"],
+    kinds: ["linearizability", "liveness"],
   },
   {
     ...COMMON,
@@ -113,7 +113,6 @@ export const ORDINARY_EVENT_BUGS: readonly Bug[] = [
     name: "refusal-ignores-renewal",
     rule: "a full session table refuses only a session's first update for good",
     ...withChange({ nodeClass: RefusesLaterUpdatesNode }, { ...WITH_STORE, crowded: true }),
-    kinds: ["linearizability"],
   },
   {
     ...COMMON,

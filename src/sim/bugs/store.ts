@@ -64,7 +64,7 @@ function withStore(subject: Subject): Subject {
   return { ...subject, faults: ["store"] };
 }
 
-const COMMON = { ruleRef: "section 6", source: SOURCES.safety, kinds: ["linearizability"] } as const;
+const COMMON = { ruleRef: "section 6", source: SOURCES.safety, kinds: ["linearizability", "liveness"] } as const;
 
 export const STORE_BUGS: readonly Bug[] = [
   {

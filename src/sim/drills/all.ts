@@ -1,5 +1,10 @@
+import { NEWEST_VERSION } from "../../state/rules.ts";
 import type { ExtraFault } from "../faults/extra_faults.ts";
-import type { Drill } from "./drill.ts";
+import type { Subject } from "../subject.ts";
+import type { Violation } from "../world/events.ts";
+import { isCrowded } from "../world/small_limits.ts";
+import { CorruptionCheck } from "./corruption.ts";
+import { type Drill, Interruption } from "./drill.ts";
 import { fillWithLockDelays, pauseMajority, restartInTurn } from "./leases.ts";
 import { abandonSkip, crashAfterAcknowledgment, operateDistantNode } from "./load.ts";
 import { reuseRenewalSession } from "./sessions.ts";
@@ -16,7 +21,35 @@ const DRILLS: readonly (readonly [ExtraFault, Script])[] = [
   ["operator", operateDistantNode],
 ];
 
-/** Returns the drills of a storm. A crowded session table has no room for the usual ones. */
-export function drillsFor(faults: readonly ExtraFault[], isCrowded: boolean): Script[] {
-  return isCrowded ? [reuseRenewalSession] : DRILLS.flatMap(([fault, script]) => faults.includes(fault) ? script : []);
+/** Runs the drills that the subject's fault kinds enable. */
+export function runDrills(drill: Drill, { faults = [], createMachine }: Subject): void {
+  const { world, driver } = drill;
+  if (world.violation !== null) return;
+  // Drills delay and observe datagrams, so none may bypass the scheduler.
+  world.shortcuts = undefined;
+  // A crowded session table has no room for the usual drills.
+  const crowded = driver.hosts.some(({ node }) => isCrowded(node!.state));
+  const scripts = crowded
+    ? [reuseRenewalSession]
+    : DRILLS.flatMap(([fault, script]) => faults.includes(fault) ? script : []);
+  if (faults.includes("corruption") && !crowded) {
+    const check = new CorruptionCheck(world, driver);
+    drill.inspect = (datagram) => check.observe(datagram);
+    check.run(driver.hosts);
+    // The damage may have spread unnoticed.
+    return;
+  }
+  if (createMachine !== undefined || world.options.apart) return;
+  if (scripts.length === 0 || world.options.chain!.latest.snapshot.version !== NEWEST_VERSION) return;
+  try {
+    for (const script of scripts) {
+      drill.begin();
+      script(drill);
+    }
+  } catch (error) {
+    if (!(error instanceof Interruption)) throw error;
+  }
+  // Only this kind makes a replay run the drills, instead of listing their events.
+  const violation = world.violation as Violation | null;
+  if (violation?.rule !== undefined) world.violation = { ...violation, kind: "liveness" };
 }

@@ -1,9 +1,9 @@
 // The fault `corruption`. It follows the liveness phase, because a replica that withdraws in a storm could take the last quorum with it.
 import { corrupted, isCorrupt } from "../checkers/divergence.ts";
 import type { Datagram } from "../world/datagram.ts";
-import type { WorldEvent } from "../world/events.ts";
 import type { Host } from "../world/host.ts";
 import type { World } from "../world/world.ts";
+import type { Driver } from "./drill.ts";
 
 const INSPECTOR = "inspector";
 const RULE = "a replica that differs from a majority withdraws until its state file is replaced, and no other does";
@@ -11,23 +11,12 @@ const RULE = "a replica that differs from a majority withdraws until its state f
 /** Time limit for the verdict, in sync intervals. */
 const VERDICT_INTERVALS = 15;
 
-/** What the check needs from the liveness phase. */
-export interface Runner {
-  step(event: WorldEvent): void;
-  /** Returns whether the condition came to hold in time. */
-  runUntil(condition: () => boolean, limitMs: number): boolean;
-  /** Has each client write once more. */
-  write(): void;
-  /** Whether all nodes vote in the same instance. */
-  hasConverged(): boolean;
-}
-
 /** Corrupts one replica of a healthy cluster, checks that it withdraws also after a restart, and replaces its state file. */
 export class CorruptionCheck {
   /** The node that has withdrawn. */
   #outvoted: string | null = null;
 
-  constructor(private readonly world: World, private readonly runner: Runner) {}
+  constructor(private readonly world: World, private readonly runner: Driver) {}
 
   /** `hosts` are all the members. They must have converged. */
   run(hosts: readonly Host[]): void {

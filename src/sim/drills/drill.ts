@@ -1,10 +1,12 @@
 import type { Update } from "../../state/entry.ts";
 import type { ClientRequest, ClientResponse, ProposedResult } from "../../node/requests.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
+import type { Member } from "../../state/members.ts";
 import type { Step } from "../../state/steps.ts";
-import { newestMembers } from "../faults/losses.ts";
+import { textOf } from "../checkers/true_chain.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { WorldEvent } from "../world/events.ts";
+import type { Host } from "../world/host.ts";
 import type { World } from "../world/world.ts";
 
 /** How long a request may take in a drill. A restarted node and an election fit in it. */
@@ -16,10 +18,19 @@ type Unnamed<Request = ClientRequest> = Request extends unknown ? Omit<Request, 
 /** The liveness phase, as a drill uses it. */
 export interface Driver {
   readonly world: World;
+  /** The members, which have converged. */
+  readonly hosts: readonly Host[];
   step(event: WorldEvent): void;
-  /** Runs events until the condition holds, but no longer than this. Returns whether it holds. */
-  run(condition: () => boolean, limitMs: number): boolean;
+  /** Returns whether the condition came to hold in time. */
+  runUntil(condition: () => boolean, limitMs: number): boolean;
+  /** Has each client write once more. */
+  write(): void;
+  /** Whether all nodes vote in the same instance. */
+  hasConverged(): boolean;
 }
+
+/** Ends the drills: a rule is broken, or a request from the storm has changed the members under them. */
+export class Interruption extends Error {}
 
 /**
  * Scripts one ordinary event on a cluster that has recovered from its storm. The network is reliable here, so a drill can demand results
@@ -30,11 +41,13 @@ export class Drill {
   slowNode: string | null = null;
   /** Called after each event, to keep a load going. */
   background: () => void = () => {};
+  /** Called for each datagram that is sent. */
+  inspect: (datagram: Datagram) => void = () => {};
   readonly #responses = new Map<string, ClientResponse>();
   #requests = 0;
-  #members = "";
+  #members: readonly Member[] | null = null;
 
-  constructor(private readonly driver: Driver) {}
+  constructor(readonly driver: Driver) {}
 
   get world(): World {
     return this.driver.world;
@@ -42,21 +55,19 @@ export class Drill {
 
   /** The names of the members. */
   get names(): string[] {
-    return newestMembers(this.world).map(({ name }) => name);
+    return this.#members!.map(({ name }) => name);
   }
 
-  /** Waits until every member votes. Returns `false` if one does not, as when it has been removed or cannot join. */
-  begin(): boolean {
-    const isReady = this.until(() => this.names.every((name) => this.node(name)?.voter.hasVote), TIMEOUT_MS);
-    this.#members = JSON.stringify(newestMembers(this.world));
-    return isReady && this.world.violation === null;
-  }
-
-  /** Reports a violation, unless a request from the storm has changed the members under the drill. */
-  fail(rule: string, message: string): void {
-    if (JSON.stringify(newestMembers(this.world)) === this.#members) {
-      this.world.blame({ kind: "liveness", message, rule });
+  /** Waits until every member votes. */
+  begin(): void {
+    this.#members ??= this.world.options.chain!.latest.snapshot.members.members;
+    if (!this.until(() => this.names.every((name) => this.node(name)?.voter.hasVote), TIMEOUT_MS)) {
+      throw new Interruption();
     }
+  }
+
+  fail(rule: string, message: string): void {
+    this.world.blame({ kind: "liveness", message, rule });
   }
 
   node(name: string): ReplicatedValue | null {
@@ -68,7 +79,10 @@ export class Drill {
   }
 
   until(condition: () => boolean, limitMs: number): boolean {
-    return this.driver.run(() => (this.background(), condition()), limitMs);
+    const holds = this.driver.runUntil(() => (this.background(), condition()), limitMs);
+    const { members } = this.world.options.chain!.latest.snapshot.members;
+    if (this.world.violation !== null || textOf(members) !== textOf(this.#members!)) throw new Interruption();
+    return holds;
   }
 
   wait(ms: number): void {
@@ -84,7 +98,9 @@ export class Drill {
   }
 
   /** Call this for each datagram that is sent. */
-  observe({ content }: Datagram): void {
+  observe(datagram: Datagram): void {
+    const { content } = datagram;
+    this.inspect(datagram);
     if (content.kind !== "responses") return;
     for (const response of content.responses) this.#responses.set(response.requestId, response);
   }
@@ -105,7 +121,7 @@ export class Drill {
   /** Asks a node until it gives a final outcome, and follows redirects. Returns `null` on timeout. */
   decide(first: string, requestFor: (node: string) => Unnamed): ProposedResult | null {
     const endMs = this.world.nowMs + TIMEOUT_MS;
-    for (let node = first; this.world.nowMs < endMs && this.world.violation === null;) {
+    for (let node = first; this.world.nowMs < endMs;) {
       const responseOf = this.send(node, requestFor(node));
       this.until(() => responseOf() !== undefined, endMs - this.world.nowMs);
       const response = responseOf();

@@ -28,7 +28,7 @@ export function restartInTurn(drill: Drill): void {
   if (drill.transact(names[0]!, { op: "grant", lease: "abandoned", ttlMs })?.outcome !== "chosen") return;
   const left = () => world.options.chain!.latest.snapshot.store?.leases ?? [];
   const endMs = world.nowMs + 4 * ttlMs;
-  for (let turn = 0; world.nowMs < endMs && world.violation === null; turn++) {
+  for (let turn = 0; world.nowMs < endMs; turn++) {
     if (drill.until(() => left().length === 0, 0.75 * ttlMs / names.length)) return;
     const node = names[turn % names.length]!;
     drill.step({ kind: "crash", node });

@@ -42,6 +42,12 @@ export class World {
   readonly clients: readonly SimClient[];
   /** The datagrams in flight, by number. */
   readonly inFlight: Map<number, Datagram> = new Map();
+  /**
+   * What happens at once, without the scheduler.
+   *
+   * @internal
+   */
+  shortcuts: WorldOptions["shortcuts"];
   readonly #timers: Timers;
   readonly #observer: Observer;
   #cuts = new Set<string>();
@@ -50,6 +56,7 @@ export class World {
 
   /** Creates the hosts. `start` starts them. */
   constructor(readonly options: WorldOptions) {
+    this.shortcuts = options.shortcuts;
     this.#timers = new Timers(options.scheduler, () => this.#nextId++);
     this.#observer = new Observer(options.checkers, this.hosts, (violation) => this.blame(violation));
     const hostClass = options.hostClass ?? Host;
@@ -260,7 +267,7 @@ export class World {
   }
 
   #saving(name: string): void {
-    if (this.options.shortcuts?.has("saves")) this.hosts.get(name)!.disk.complete();
+    if (this.shortcuts?.has("saves")) this.hosts.get(name)!.disk.complete();
     else this.options.scheduler.saving(name);
   }
 
@@ -292,7 +299,7 @@ export class World {
 
   #transmit(from: string, to: string, type: string, content: Content): void {
     const datagram = new Datagram(this.#nextId++, from, to, type, content);
-    if (this.options.shortcuts?.has(shortcutFor(type)!)) this.#immediate.push(datagram);
+    if (this.shortcuts?.has(shortcutFor(type)!)) this.#immediate.push(datagram);
     else {
       this.inFlight.set(datagram.id, datagram);
       this.options.scheduler.datagram(datagram);
