@@ -2,6 +2,7 @@
 import { PaxosClient } from "../../src/client/client.ts";
 import { runPrompt } from "../../src/cli/demo/prompt.ts";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
+import { EXTRA_FAULTS } from "../../src/sim/faults/extra_faults.ts";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { STANDARD } from "../../src/check/models.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
@@ -109,4 +110,12 @@ systemTest("every picture is used by a document", () => {
   const shown = new Set(documents().flatMap(linksOf).map(({ target }) => target));
   const pictures = [...Deno.readDirSync(new URL("src/docs/pictures/", root))].map(({ name }) => name);
   assertEquals(pictures.filter((name) => !shown.has(`src/docs/pictures/${name}`)), []);
+});
+
+systemTest("CI runs every fault kind, and testing.md lists them all", () => {
+  const [, kinds] = /^ {2}for faults in (.+); do$/m.exec(read(".ci/run").text)!;
+  for (const kind of EXTRA_FAULTS) {
+    assert(kinds!.split(" ").includes(kind), kind);
+    assertStringIncludes(read("src/docs/internals/testing.md").text, `| \`${kind}\` `);
+  }
 });
