@@ -241,3 +241,22 @@ systemTest("a master transfers its lease before it stops", async () => {
   const holders = seen.flatMap((event) => event.kind === "lease" && event.change === "granted" ? event.holder : []);
   assert(holders.at(-1) !== master, `it was still master: ${holders}`);
 });
+
+systemTest("a busy leader announces its last decision before it stops", async () => {
+  await using servers = new Servers();
+  const [a, b] = await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
+  await servers.admitted("A", "B", "C");
+  const client = await servers.client();
+  // Only a leader that skips phase 1 keeps the votes to itself.
+  for (let count = 0; !a!.node.promisedEarlier || !Object(a!.node).isUnderLoad(); count++) {
+    assert(count < 200, "A never skips phase 1");
+    await client.propose("load", { node: "A" });
+  }
+  const write = client.propose("last", { node: "A", timeoutMs: 1000 });
+  await servers.until("A has learned the write", () => a!.node.state.read("") === "last");
+  const { decidedId } = a!.node;
+  await servers.stop("A");
+  await servers.until("B has learned it", () => b!.node.state.read("") === "last");
+  assertEquals(b!.node.decidedId, decidedId, "no other node had to finish the instance");
+  await write;
+});
