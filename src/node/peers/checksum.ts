@@ -3,9 +3,18 @@ import type { Snapshot } from "../../state/chain_state.ts";
 import type { Rules } from "../../state/rules.ts";
 
 /** Returns the text to hash. Before protocol version 4, peers hash only the state machine. */
-export function checksumText({ machine, ...rest }: Snapshot, { checksumsWholeState }: Rules): string {
+export function checksumText(
+  { machine, members, sessions, ...rest }: Snapshot,
+  { checksumsWholeState }: Rules,
+): string {
+  if (!checksumsWholeState) return JSON.stringify(machine);
+  // The address of a member that was never admitted comes from each node's own configuration.
+  const seats = [members.members, members.removed]
+    .map((list) => list.map((member) => member.memory === null ? { ...member, address: "" } : member));
+  // A reworded result is no reason to withdraw a node.
+  const outcomes = sessions.map((session) => typeof session[5] === "string" ? session.slice(0, 5) : session);
   // A state machine can observe the order of its keys. Elsewhere it depends on whether the node built or received a record.
-  return JSON.stringify(checksumsWholeState ? [machine, withSortedKeys(rest)] : machine);
+  return JSON.stringify([machine, outcomes, withSortedKeys([seats, rest])]);
 }
 
 function withSortedKeys(value: unknown): unknown {

@@ -33,7 +33,7 @@ interface Difference {
 /**
  * Detects diverged replicas, as caused by a state machine that reads its host's clock or files, or by an undetected copy of a disk.
  *
- * A node is outvoted if a majority of the members has one checksum for an instance, and it has another. It then withdraws for good: its
+ * A node is outvoted if a majority of the members has one checksum for an instance, and it has another. It then withdraws: its
  * member list and promises may be as wrong as its values, so it must not vote, and its file is evidence, so it must not catch up.
  *
  * @internal
@@ -57,7 +57,7 @@ export class StateChecksums {
     return this.#kept.at(-1);
   }
 
-  /** The instance after which a majority had another state than this node, if that has ever happened to its state file. */
+  /** The instance after which a majority had another state than this node, while the node has withdrawn. */
   get outvotedAt(): number | undefined {
     return this.#outvotedAt;
   }
@@ -121,7 +121,7 @@ export class StateChecksums {
 
   /** Compares the checksums in the peer's latest heartbeat with this node's, and looks for a verdict on all differences. */
   compare(name: string): void {
-    if (this.#outvotedAt !== undefined) return;
+    if (this.#outvotedAt !== undefined) return this.#resumeIfNeeded(this.#outvotedAt);
     const theirs = this.#sumsOf(name);
     const own = this.#kept.findLast(({ instanceNumber }) => theirs.has(instanceNumber));
     if (own === undefined) return;
@@ -162,6 +162,23 @@ export class StateChecksums {
     this.node.out.put({ kind: "trouble", text: this.verdict! });
     this.node.out.setTimer("outvoted", 0);
     this.heartbeats.renew();
+  }
+
+  /** Nodes can be outvoted at different instances before they hear of each other. The later ones return, as far as a quorum needs them. */
+  #resumeIfNeeded(outvotedAt: number): void {
+    const { name: self, state: { members }, out } = this.node;
+    const remains = (name: string) => {
+      const theirs = name === self ? -Infinity : this.#helloOf(name)?.outvotedAt ?? Infinity;
+      return theirs > outvotedAt || (theirs === outvotedAt && name > self);
+    };
+    if (members.hasQuorum(remains)) return;
+    this.#outvotedAt = undefined;
+    out.put({
+      kind: "trouble",
+      text: `node ${self} votes and serves again: so many nodes differ that no quorum would be left`,
+    });
+    this.heartbeats.renew();
+    this.node.offerSoon();
   }
 
   /** Returns a member's checksums by instance. Another storage ID under its name may follow another cluster. */

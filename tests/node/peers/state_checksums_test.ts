@@ -169,3 +169,45 @@ Deno.test("the checksum keeps its value: that of older releases up to protocol v
   assertEquals(checksumText(reordered, rules), checksumText(snapshot, rules));
   assertEquals(fnv1a("foobar"), 0xbf9cf968);
 });
+
+Deno.test("nodes that are outvoted at different instances leave a quorum (M17)", () => {
+  let returns = 0;
+  for (let seed = 1; seed <= 40; seed++) {
+    // The machine stores its host's clock, so differences come and go.
+    const createMachine = () => {
+      let time: unknown = 0;
+      const apply = () => (time = Math.floor((cluster.nowMs + 8 * cluster.random()) / 10), { applied: true });
+      return { apply, read: () => `${time}`, save: () => time, restore: (saved: unknown) => void (time = saved) };
+    };
+    const cluster: VirtualCluster = new VirtualCluster({
+      nodeClass: FollowingNode,
+      createMachine,
+      seed,
+      latencyMs: 20,
+    });
+    for (const name of "ABC") {
+      cluster.run(700 * cluster.random());
+      cluster.crash(name);
+      cluster.start(name);
+    }
+    for (let index = 0; index < 60; index++) {
+      cluster.propose("ABC"[index % 3]!, "x");
+      cluster.run(400 * cluster.random());
+    }
+    cluster.run(5000);
+    returns += Number(cluster.trace.some((line) => line.includes("serves again")));
+    assert(cluster.nodes.filter(({ isOutvoted }) => isOutvoted).length <= 1, `seed ${seed}`);
+  }
+  assert(returns > 0, "in no run were two nodes outvoted");
+});
+
+Deno.test("the checksum ignores the wording of results, and configured addresses of members that never ran (M17)", () => {
+  const snapshot = running().node("A").state.save();
+  const text = (address: string, memory: string | null, applied: boolean, result: string) => {
+    const members = { ...snapshot.members, removed: [{ name: "D", address, memory, since: 1 }] };
+    return checksumText({ ...snapshot, members, sessions: [[0, "s", 1, 1, applied, result]] }, rulesOf(NEWEST_VERSION));
+  };
+  assertEquals(text("localhost:1", null, false, "full"), text("127.0.0.1:1", null, false, "it is full"));
+  assert(text("a:1", "d", false, "") !== text("b:1", "d", false, ""));
+  assert(text("a:1", "d", false, "") !== text("a:1", "d", true, ""));
+});
