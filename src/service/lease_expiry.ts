@@ -14,13 +14,21 @@ const MAX_PER_ENTRY = 100;
 /** How often the lease clock advances within the shortest lifetime, and the limits of that interval. */
 const ADVANCES_PER_LIFETIME = 6;
 const [MIN_INTERVAL_MS, MAX_INTERVAL_MS] = [250, 60_000];
+/** On slow links, a shorter interval would make nodes duel, and ordinary decisions look like outages. */
+const MIN_INTERVAL_ROUND_TRIPS = 16;
 
 interface Countdown {
   readonly revision: number;
   readonly lifetimeMs: number;
   /** In service time, without the grace. */
   endMs: number;
-  graceMs: number;
+  /** The holder may renew until then, unless that is more than `maxGraceMs` after the end. */
+  graceUntilMs: number;
+  maxGraceMs: number;
+}
+
+function dueMsOf({ endMs, graceUntilMs, maxGraceMs }: Countdown): number {
+  return Math.max(endMs, Math.min(graceUntilMs, endMs + maxGraceMs));
 }
 
 /**
@@ -40,7 +48,9 @@ export class LeaseExpiry {
   /** The reading of the lease clock, and the service time from which this node may add to it. */
   #clock = { readingMs: 0, sinceMs: 0 };
   #nextDueMs = Infinity;
+  #shortestMs = Infinity;
   #intervalMs = MAX_INTERVAL_MS;
+  #hasStarted = false;
 
   /** `node` is the node that proposes the entries. */
   constructor(readonly node: ChainView) {}
@@ -60,31 +70,43 @@ export class LeaseExpiry {
 
   /** Starts timing new revisions. Call it whenever the replicated state has changed. */
   review(): void {
-    const { env, state: { store, leaseClock } } = this.node;
+    const { env, heartbeats, state: { store, leaseClock } } = this.node;
     const leases = store?.leases.list;
-    const earlier = this.#countdowns;
-    if (leases === this.#leases && earlier.size === 0) return;
+    const [isIdle, isStarting] = [this.#countdowns.size === 0, !this.#hasStarted];
+    this.#hasStarted = true;
+    if (leases === this.#leases && isIdle) return;
     const [gapMs, nowMs] = [this.#gapMs, this.#serviceMs];
     this.#decided = { atMs: env.now(), serviceMs: nowMs };
-    if (gapMs > this.maxGapMs) this.grantGrace(gapMs);
+    const wasOutage = gapMs > this.maxGapMs;
+    if (wasOutage) this.#grantGrace(gapMs, 1);
     const hasAdvanced = leaseClock.nowMs !== this.#clock.readingMs;
-    if (leases === this.#leases && !hasAdvanced) return;
-    if (hasAdvanced || earlier.size === 0) this.#clock = { readingMs: leaseClock.nowMs, sinceMs: nowMs };
+    if (leases === this.#leases && !hasAdvanced && !wasOutage) return;
+    if (hasAdvanced || isIdle) this.#clock = { readingMs: leaseClock.nowMs, sinceMs: nowMs };
     this.#leases = leases;
+    this.#updateCountdowns(nowMs);
+    // The others may have been down too. A whole lifetime would let rolling restarts double every lease.
+    if (isStarting) this.#grantGrace(Infinity, 1 / 2);
+    const minMs = Math.max(MIN_INTERVAL_MS, MIN_INTERVAL_ROUND_TRIPS * heartbeats.roundTrips.quorumMs);
+    this.#intervalMs = Math.min(Math.max(this.#shortestMs / ADVANCES_PER_LIFETIME, minMs), MAX_INTERVAL_MS);
+    this.schedule();
+  }
+
+  #updateCountdowns(nowMs: number): void {
+    const earlier = this.#countdowns;
     this.#countdowns = new Map();
-    let intervalMs = MAX_INTERVAL_MS;
-    for (const lease of leases ?? []) {
+    this.#shortestMs = Infinity;
+    for (const lease of this.#leases ?? []) {
       const { id, revision } = lease;
       const lifetimeMs = this.lifetimeOf(lease);
       if (lifetimeMs === Infinity) continue;
       const known = earlier.get(id);
-      const countdown = known?.revision === revision ? known : { revision, lifetimeMs, endMs: Infinity, graceMs: 0 };
+      const countdown = known?.revision === revision
+        ? known
+        : { revision, lifetimeMs, endMs: Infinity, graceUntilMs: 0, maxGraceMs: 0 };
       countdown.endMs = Math.min(countdown.endMs, nowMs + lifetimeMs - this.recordedAgeOf(revision));
       this.#countdowns.set(id, countdown);
-      intervalMs = Math.min(intervalMs, lifetimeMs / ADVANCES_PER_LIFETIME);
+      this.#shortestMs = Math.min(this.#shortestMs, lifetimeMs);
     }
-    this.#intervalMs = Math.max(intervalMs, MIN_INTERVAL_MS);
-    this.schedule();
   }
 
   /** Returns how long after its last revision a lease is overdue. */
@@ -97,26 +119,28 @@ export class LeaseExpiry {
     return this.node.state.leaseClock.ageOf(revision);
   }
 
-  /** Gives holders as long to renew as an outage has lasted, because they have backed off meanwhile. */
-  grantGrace(outageMs: number): void {
+  /** Call this when a majority answers again. It shows an outage that is too short for a gap, or one before protocol version 4. */
+  quorumAnswers(): void {
+    this.#grantGrace(this.#gapMs, 1);
+    this.schedule();
+  }
+
+  /** Gives holders as long to renew as an outage has lasted, because they have backed off, but at most this share of a lifetime. */
+  #grantGrace(outageMs: number, share: number): void {
     const nowMs = this.#serviceMs;
     for (const countdown of this.#countdowns.values()) {
-      const { lifetimeMs, endMs, graceMs } = countdown;
-      const leftMs = Math.min(outageMs, lifetimeMs, MAX_GRACE_MS);
-      // Without the lease clock, the outage itself has counted.
-      const maxMs = this.maxGapMs === Infinity ? Infinity : Math.min(lifetimeMs, MAX_GRACE_MS);
-      countdown.graceMs = Math.min(Math.max(graceMs, nowMs + leftMs - endMs), maxMs);
+      const limitMs = Math.min(share * countdown.lifetimeMs, MAX_GRACE_MS);
+      countdown.graceUntilMs = Math.max(countdown.graceUntilMs, nowMs + Math.min(outageMs, limitMs));
+      // The limit keeps recurring outages and restarts from adding up. Without the lease clock, the outage itself has counted.
+      countdown.maxGraceMs = Math.max(countdown.maxGraceMs, this.node.state.rules.hasLeaseClock ? limitMs : Infinity);
     }
-    this.schedule();
   }
 
   /** Proposes what is due, and sets the `expiry` timer, which calls this again. */
   schedule(): void {
     this.#nextDueMs = Infinity;
     if (this.#countdowns.size === 0) return;
-    for (const { endMs, graceMs } of this.#countdowns.values()) {
-      this.#nextDueMs = Math.min(this.#nextDueMs, endMs + graceMs);
-    }
+    for (const countdown of this.#countdowns.values()) this.#nextDueMs = Math.min(this.#nextDueMs, dueMsOf(countdown));
     const waits = [this.#nextDueMs, this.#advanceAtMs(false)].map((atMs) => atMs - this.#serviceMs);
     if (waits.some((waitMs) => waitMs <= 0)) this.node.offerSoon();
     this.node.out.setTimer("expiry", Math.min(MAX_INTERVAL_MS, ...waits.filter((waitMs) => waitMs > 0)) + 1);
@@ -132,13 +156,14 @@ export class LeaseExpiry {
   /** Adds the overdue leases and the new reading of the lease clock to an entry. */
   addTo(entry: Entry | null): Entry | null {
     if (this.#countdowns.size === 0) return entry;
-    const nowMs = this.#serviceMs;
+    const [nowMs, isOutage] = [this.#serviceMs, this.#gapMs > this.maxGapMs];
     // After an outage, the first decision grants the grace.
-    if (nowMs >= this.#nextDueMs && this.#gapMs <= this.maxGapMs && this.node.quorumCheck.hasQuorum) {
-      const overdue = [...this.#countdowns].filter(([, { endMs, graceMs }]) => endMs + graceMs <= nowMs);
+    if (nowMs >= this.#nextDueMs && !isOutage && this.node.quorumCheck.hasQuorum) {
+      const overdue = [...this.#countdowns].filter(([, countdown]) => dueMsOf(countdown) <= nowMs);
       entry = { ...entry, expired: overdue.slice(0, MAX_PER_ENTRY).map(([id, { revision }]) => [id, revision]) };
     }
     if (nowMs < this.#advanceAtMs(entry !== null)) return entry;
-    return { ...entry, leaseClockMs: this.#clock.readingMs + Math.floor(nowMs - this.#clock.sinceMs) };
+    const untilMs = isOutage ? this.#decided.serviceMs + 1 : nowMs;
+    return { ...entry, leaseClockMs: this.#clock.readingMs + Math.floor(untilMs - this.#clock.sinceMs) };
   }
 }

@@ -28,9 +28,9 @@ export class ReplicatedValue extends Chain {
     return this.leaseExpiry.addTo(super.nextEntry());
   }
 
-  /** Extends key leases after an outage, which only this shows before protocol version 4. */
+  /** Extends key leases after an outage. */
   override quorumAnswers(): void {
     super.quorumAnswers();
-    if (!this.state.rules.hasLeaseClock) this.leaseExpiry.grantGrace(Infinity);
+    this.leaseExpiry.quorumAnswers();
   }
 }

@@ -108,3 +108,29 @@ Deno.test("one entry a minute keeps the age of any number of long leases, and no
   cluster.run(200_000);
   assertEquals(cluster.chain.size, after);
 });
+
+Deno.test("a holder that was about to renew gets half a lifetime after a majority, or all nodes, have restarted", () => {
+  for (const down of ["BC", "ABC"]) {
+    for (const cluster of clusters()) {
+      const isGone = register(cluster, 10_000);
+      cluster.run(7500);
+      for (const name of down) cluster.crash(name);
+      cluster.run(60_000);
+      for (const name of down) cluster.start(name);
+      assert(!cluster.runUntil(isGone, 5000) && cluster.runUntil(isGone, 20_000));
+    }
+  }
+});
+
+Deno.test("on slow links, the lease clock delays neither renewals nor expiry", () => {
+  const cluster = new VirtualCluster({ nodeClass: FollowingNode, latencyMs: 100 });
+  cluster.run(10_000);
+  const isGone = register(cluster, 3000);
+  for (let renewal = 0; renewal < 10; renewal++) {
+    cluster.run(1000);
+    const { nowMs } = cluster;
+    assertEquals(transact(cluster, { op: "renew", lease: "l" }).outcome, "chosen");
+    assert(cluster.nowMs - nowMs <= 400);
+  }
+  assert(cluster.runUntil(isGone, 4500));
+});
