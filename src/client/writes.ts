@@ -102,10 +102,13 @@ export async function removeMember(
   const outcome = outcomeOf(answer, [asked.node], timeoutMs, MAY_BE_REMOVED);
   if (answer === null || outcome.outcome !== "not_chosen") return outcome;
   // A node that has restarted may have proposed an earlier copy of the request, and forgotten it.
-  const after = await router.ask([answer.node], { operation: "status", reach: false }, untilMs, judge);
-  if (after?.value && after.value.uptimeMs >= performance.now() - sentAtMs) return outcome;
-  const reason = `${outcome.reason}; node ${answer.node} may have restarted meanwhile, so ${MAY_BE_REMOVED}`;
-  return { outcome: "unknown", reason, node: answer.node };
+  for (const name of new Set([asked.node, answer.node])) {
+    const after = await router.ask([name], { operation: "status", reach: false }, untilMs, judge);
+    if (after?.value && after.value.uptimeMs >= performance.now() - sentAtMs) continue;
+    const reason = `${outcome.reason}; node ${name} may have restarted meanwhile, so ${MAY_BE_REMOVED}`;
+    return { outcome: "unknown", reason, node: name };
+  }
+  return outcome;
 }
 
 export async function advanceInstance(

@@ -127,7 +127,9 @@ export class Sessions extends DeprecatedSessionMembers {
       return { applied, update, instanceNumber, expired: false, isNew: true };
     }
     this.#remember([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, this.state.rules)]);
-    return { applied, result, update, instanceNumber, expired: false, isNew: true };
+    const outcome = { applied, result, update, instanceNumber, expired: false, isNew: true };
+    // The session has room for a subclass's result or for the position, so a retry gets no revision.
+    return applied && revision !== undefined ? { ...outcome, revision } : outcome;
   }
 
   /**

@@ -64,40 +64,59 @@ export class StoreRunner implements Writer {
       special.every(([key, , , , , attributes]) => JSON.stringify(rows.get(key)?.[5]) === JSON.stringify(attributes))
         ? null
         : "save() of the subclass of Values drops a key's lease, flags or binary mark: keep each row whole";
-    return this.runner.keep({ ...rules, maxStateBytes: rules.maxStateBytes + jsonBytes(list) }, keepsAttributes);
+    // Only growth is refused, because an expiry may have exceeded the limit.
+    const maxStateBytes = Math.max(rules.maxStateBytes + jsonBytes(list), this.runner.bytes);
+    return this.runner.keep({ ...rules, maxStateBytes }, keepsAttributes);
   }
 
-  /** Ends the leases that the entry names. */
+  /** Ends the leases that the entry names, whatever a subclass does. If that cannot save the result, their keys are only released. */
   expire(expired: NonNullable<Entry["expired"]>, instanceNumber: number, now: number): void {
-    const { runner, rules } = this;
+    const { store, runner, rules } = this;
     this.#place = { instanceNumber, position: POSITIONS - 1, now };
     this.#revision = revisionAt(instanceNumber, POSITIONS - 1);
+    if (!runner.hasOwnState) return applyExpiry(this, expired);
+    const isKept = () => runner.keep({ ...rules, maxStateBytes: Infinity }) === null;
+    const undo = store.mark();
     runner.begin(rules);
     applyExpiry(this, expired);
-    if (runner.hasOwnState && runner.keep({ ...rules, maxStateBytes: Infinity }) !== null) runner.drop();
+    if (isKept()) return;
+    runner.drop();
+    undo();
+    const { revision } = this;
+    applyExpiry({ store, revision, endLease: (lease) => store.endLease(lease, revision, () => {}) }, expired);
+    if (!isKept()) runner.drop();
   }
 
   /** Returns the rows of a key or prefix as `read` presents them, including keys that a subclass computes. Throws if that does. */
   list(key: string, prefix: boolean, place: CommandPlace): { rows: Row[]; revision: number } {
-    const { store, runner } = this;
-    const found = store.list(key, prefix);
+    const found = this.store.list(key, prefix);
     if (!this.#overridesRead) return found;
-    runner.begin(this.rules);
-    const named = prefix ? keysOf(runner.read(ALL_VALUES, place)).filter((name) => name.startsWith(key)) : [];
-    const keys = new Set([...found.rows.map((row) => row[0]), ...named, ...prefix && key !== "" ? [] : [key]]);
-    const rows = [...keys].flatMap((name): Row[] => {
-      const row = store.rows.get(name);
-      const value = row?.[5]?.binary ? row[1] : runner.read(name, place);
-      if (value === null) return [];
-      return [row?.with(1, value) as Row | undefined ?? [name, value, runner.machine.decidedBy?.(name) ?? 0]];
-    });
-    return { ...found, rows };
+    this.#place = place;
+    this.runner.begin(this.rules);
+    const rows = [...prefix ? this.keys(key) : [key]].map((name) => this.row(name, false));
+    return { ...found, rows: rows.filter((row) => row !== undefined) };
   }
 
   // `Writer`.
 
-  read(key: string): string | null {
-    return this.runner.read(key, this.#place);
+  row(key: string, needsRevision: boolean): Row | undefined {
+    const { store, runner } = this;
+    const row = store.rows.get(key);
+    if (!this.#overridesRead || row?.[5]?.binary) return row;
+    const value = runner.read(key, this.#place);
+    if (value === null) return undefined;
+    if (row !== undefined) return row.with(1, value) as unknown as Row;
+    const decidedBy = runner.machine.decidedBy?.(key) ?? null;
+    if (decidedBy !== null || !needsRevision) return [key, value, decidedBy ?? 0];
+    throw new Error(`the key ${quote(key)} has no revision: the subclass of Values must override decidedBy`);
+  }
+
+  keys(prefix: string): Iterable<string> {
+    const stored = this.store.rowsWith(prefix).map(([key]) => key);
+    if (!this.#overridesRead) return stored;
+    const unnamed = prefix === "" && this.row("", false) !== undefined ? [""] : [];
+    const named = keysOf(this.runner.read(ALL_VALUES, this.#place)).filter((key) => key.startsWith(prefix));
+    return new Set([...stored, ...unnamed, ...named]);
   }
 
   write(command: Command, attributes?: KeyAttributes): Applied {

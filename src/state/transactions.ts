@@ -9,6 +9,7 @@ import {
   type KeyAttributes,
   type KeyConditions,
   revisionOf,
+  type Row,
   type SetStep,
   type Step,
   type StepFailure,
@@ -21,8 +22,10 @@ export interface Writer {
   readonly store: Store;
   readonly rules: Rules;
   readonly revision: number;
-  /** Throws if the state machine does. */
-  read(key: string): string | null;
+  /** Returns a key as the state machine presents it. Throws if that does, or if the key lacks a revision that is needed. */
+  row(key: string, needsRevision: boolean): Row | undefined;
+  /** Returns the keys with a prefix, whether stored or computed. */
+  keys(prefix: string): Iterable<string>;
   /** Sets or deletes a key provisionally, unless the state machine refuses. Throws if that does. */
   write(command: Command, attributes?: KeyAttributes): Applied;
   endLease(lease: StoredLease): void;
@@ -63,7 +66,10 @@ export function applyUpdate(writer: Writer, update: Update): Applied | string {
 }
 
 /** Ends the leases and lock delays that have not been renewed since a node found them overdue. */
-export function applyExpiry(writer: Writer, expired: NonNullable<Entry["expired"]>): void {
+export function applyExpiry(
+  writer: Pick<Writer, "store" | "revision" | "endLease">,
+  expired: NonNullable<Entry["expired"]>,
+): void {
   const { store } = writer;
   for (const [id, timedRevision] of expired) {
     const lease = store.leases.get(id);
@@ -87,16 +93,15 @@ function write(writer: Writer, command: Command, attributes?: KeyAttributes): st
 /** Returns why a step failed. `failedStepOf` parses this text, because sessions cache nothing else. */
 function runSteps(writer: Writer, steps: readonly Step[]): string | null {
   for (const [index, step] of steps.entries()) {
-    const failure = ("key" in step ? check(writer, step) : null) ?? run(writer, step);
+    const failure = ("key" in step ? check(step, writer.row(step.key, !!step.ifRevision)) : null) ?? run(writer, step);
     if (typeof failure === "string") return failure;
     if (failure !== null) return `steps[${index}] failed (${failure[0]}): ${failure[1]}`;
   }
   return null;
 }
 
-function check(writer: Writer, step: KeyConditions & { readonly key: string }): Failure | null {
+function check(step: KeyConditions & { readonly key: string }, row: Row | undefined): Failure | null {
   const { key, ifRevision, ifValue, ifExists, ifLease } = step;
-  const row = writer.store.rows.get(key);
   if (row === undefined) {
     const isNeeded = ifRevision || ifExists || ifValue !== undefined || ifLease !== undefined;
     return isNeeded ? ["missing", `the key ${quote(key)} does not exist`] : null;
@@ -106,7 +111,7 @@ function check(writer: Writer, step: KeyConditions & { readonly key: string }): 
   if (ifRevision && ifRevision !== revisionOf(row)) {
     return mismatch(`has revision ${revisionOf(row)}, not ${ifRevision}`);
   }
-  if (ifValue !== undefined && (row[5]?.binary || ifValue !== writer.read(key))) return mismatch("has another value");
+  if (ifValue !== undefined && (row[5]?.binary || ifValue !== row[1])) return mismatch("has another value");
   return ifLease === undefined || ifLease === row[5]?.lease ? null : mismatch(`is not attached to lease ${ifLease}`);
 }
 
@@ -119,7 +124,7 @@ function run(writer: Writer, step: Step): Failure | string | null {
     case "set":
       return set(writer, step);
     case "delete":
-      for (const [key] of step.prefix ? store.rowsWith(step.key) : [[step.key] as const]) {
+      for (const key of step.prefix ? writer.keys(step.key) : [step.key]) {
         const reason = write(writer, { key, value: null });
         if (reason !== null) return reason;
       }

@@ -91,7 +91,7 @@ export class Values implements StateMachine {
 
   /** Restores what `save` returned. */
   restore(state: unknown): void {
-    this.#store.rows.load(state as readonly Row[], ([key]) => key);
+    this.#store.replaceRows(state as readonly Row[]);
   }
 }
 

@@ -1,5 +1,6 @@
 // Subclasses of `Values` keep the whole store, and every write passes through them.
 import { ChainState } from "../../src/state/chain_state.ts";
+import type { Update } from "../../src/state/entry.ts";
 import { Members } from "../../src/state/members.ts";
 import type { Applied, Command } from "../../src/state/state_machine.ts";
 import type { Step } from "../../src/state/steps.ts";
@@ -204,4 +205,71 @@ Deno.test("a cluster that came to protocol version 3 with a subclass keeps its s
   assertEquals(transact(cluster, set("D", "w")).outcome, "chosen");
   assertEquals(contents(cluster), ["A=V", "B=V", "C=V", "D=W", "count=4"]);
   assertAgree(cluster);
+});
+
+/** Applies each command in an instance of its own, under protocol version 4. */
+function replicaOf(machine: Values) {
+  const state = new ChainState(new Members([]), machine);
+  let at = 0;
+  state.apply({ version: 4 }, at++);
+  const run = (command: Omit<Update, "session">) =>
+    state.apply({ updates: [{ ...command, session: [0, "s", at] }] }, at++)[0]!;
+  const expire = (id: string) => state.apply({ expired: [[id, state.store!.leases.get(id)!.revision]] }, at++);
+  return { state, run, expire, transact: (...steps: Step[]) => run({ value: null, steps }) };
+}
+
+Deno.test("conditions and prefix deletions see the keys that a subclass keeps elsewhere", () => {
+  class OwnMap extends Values {
+    map: Record<string, string> = {};
+    override apply({ key = "", value }: Command): Applied {
+      if (value === null) delete this.map[key];
+      else this.map[key] = value;
+      return { applied: true };
+    }
+    override read = (key: string) => key === "*" ? JSON.stringify(this.map) : this.map[key] ?? null;
+    override save = () => this.map as never;
+    override restore = (state: unknown) => void (this.map = state as never);
+  }
+  const { state, transact } = replicaOf(new OwnMap());
+  transact(set("a1", "x"), set("b", "y"));
+  const conditions = [{ ifExists: false }, { ifValue: "other" }, { ifRevision: 2048 }, { ifValue: "x" }];
+  assertEquals(conditions.map((more) => transact(set("a1", "z", more)).applied), [false, false, false, true]);
+  transact({ op: "delete", key: "a", prefix: true });
+  assertEquals(state.read("*"), '{"b":"y"}');
+});
+
+Deno.test("a write that a subclass makes with restore is rolled back if it does not fit", () => {
+  class Importing extends Values {
+    override apply({ key = "", value }: Command, instanceNumber: number): Applied {
+      this.restore([...this.save(), [key, value, instanceNumber]]);
+      return { applied: true };
+    }
+  }
+  const { state, run } = replicaOf(new Importing());
+  assertEquals(["a", "b"].map((key) => run({ key, value: "x".repeat(200_000) }).applied), [true, false]);
+  assertEquals(state.store!.rows.size, 1);
+});
+
+Deno.test("an expiry jams no subclass, whether it overfills that state or makes it unsavable", () => {
+  class Archiving extends Values {
+    archive = "";
+    override apply(command: Command, instanceNumber: number): Applied {
+      if (command.value === null) this.archive = command.key === "bad" ? "bad" : "x".repeat(400_000);
+      return super.apply(command, instanceNumber);
+    }
+    override save(): readonly NamedValue[] {
+      if (this.archive === "bad") throw new Error("cannot save");
+      return [super.save(), this.archive] as never;
+    }
+    override restore(state: unknown): void {
+      super.restore((state as unknown[])[0]);
+      this.archive = (state as string[])[1]!;
+    }
+  }
+  const { state, transact, expire } = replicaOf(new Archiving());
+  for (const lease of ["bad", "large", "live"]) transact({ op: "grant", lease }, set(lease, "", { lease }));
+  expire("bad");
+  assertEquals([state.store!.rows.get("bad")![5], state.changes], [undefined, ["bad", ""]]);
+  expire("large");
+  assertEquals([state.read("large"), transact({ op: "renew", lease: "live" }).applied], [null, true]);
 });
