@@ -37,9 +37,15 @@ export async function* watchEvents(
   while (!signal?.aborted && !isClosed()) {
     if (epoch !== tracker.epoch) [epoch, isReplaced, from] = [tracker.epoch, isReplaced || from !== null, null];
     const request = { operation: "watch", from, timeoutMs: WATCH_MS, ...target } as const;
-    const found = await ask(request, performance.now() + WATCH_MS, (response) => judgeUpdates(response, from));
+    let isBusy = false;
+    const found = await ask(request, performance.now() + WATCH_MS, (response) => {
+      isBusy ||= response.result === "refused" && response.cause === "busy";
+      return judgeUpdates(response, from);
+    });
     if (found === null || epoch !== tracker.epoch) continue;
     const batch = found.value;
+    // One node had no room, and the others were silent because nothing has changed.
+    if (typeof batch === "string" && isBusy && !found.allRefused) continue;
     if (typeof batch === "string") throw new WatchRefusedError(`The value cannot be watched: ${batch}.`);
     if (isReplaced) yield { kind: "gap", from: 0, to: Math.max(batch.from - 1, 0) };
     else if (from !== null && batch.from > from) yield { kind: "gap", from, to: batch.from - 1 };

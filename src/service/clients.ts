@@ -113,7 +113,7 @@ export class Clients implements Service {
     if (name === "deadline") this.writes.expire();
     if (name === "poll") this.node.reads.timePasses();
     if (name === "expiry") this.node.leaseExpiry?.schedule();
-    if (name === "outvoted") this.node.watchers.refuseAll(this.node.stateChecksums.verdict!);
+    if (name === "outvoted") this.node.watchers.handOver();
     if (name === "status") this.node.health.review();
   }
 

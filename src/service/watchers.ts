@@ -5,6 +5,7 @@ import type { UpdatesResult, WatchRequest } from "../node/requests.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";
 import { ChangeHistory, MAX_RECENT, type Target } from "./change_history.ts";
+import { sendElsewhere } from "./outvoted.ts";
 import { refuse, respond } from "./replies.ts";
 import { Values } from "../state/values.ts";
 
@@ -111,10 +112,10 @@ export class Watchers {
    *
    * @internal
    */
-  refuseAll(reason: string): void {
+  handOver(): void {
     for (const [requestId, { asker }] of this.#watches) {
       this.#end(requestId);
-      refuse(this.node, asker, "busy", reason);
+      sendElsewhere(this.node, asker);
     }
   }
 

@@ -67,3 +67,12 @@ Deno.test("watch ends on abort or close, and throws if every node refuses", asyn
   client.close();
   assertEquals(await network.run(closed), { done: true, value: undefined });
 });
+
+Deno.test("a watch outlasts one node's refusal while the others wait for a change", async () => {
+  const later = chain(3, "a");
+  using network: VirtualNetwork = new VirtualNetwork({
+    A: () => ({ result: "refused", reason: "too many watchers", cause: "busy" }),
+    B: (request) => network.nowMs > 100_000 ? later(request) : null,
+  });
+  assertEquals(await network.run(take((await network.client()).watch({ from: 3 }), 1)), [update(3, "a")]);
+});

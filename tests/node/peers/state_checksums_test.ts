@@ -96,7 +96,6 @@ Deno.test("an outvoted replica serves no client and no peer, also after a restar
     const answers = [
       cluster.get("C"),
       cluster.get("C", { local: true }),
-      cluster.request("C", { operation: "watch", requestId: `w${round}`, from: 0, timeoutMs: 5000 }),
       cluster.request("C", { operation: "open", requestId: `o${round}` }),
     ];
     for (const [answer] of answers) {
@@ -106,7 +105,8 @@ Deno.test("an outvoted replica serves no client and no peer, also after a restar
     cluster.send("A", "C", { type: "join", memory: "new", address: "A", instead: null });
     choose(cluster, `${round}`);
     cluster.run(3000);
-    assertEquals(cluster.propose("C", "x").map(({ result }) => result), ["redirected"]);
+    const watch = cluster.request("C", { operation: "watch", requestId: `w${round}`, from: 0, timeoutMs: 5000 });
+    assertEquals([...cluster.propose("C", "x"), ...watch].map(({ result }) => result), ["redirected", "redirected"]);
     cluster.crash("C");
     cluster.start("C");
   }
@@ -125,7 +125,10 @@ Deno.test("the watches and reads that wait at a replica get no value once it is 
   assert(cluster.runUntil(() => cluster.node("C").isOutvoted, 10_000));
   cluster.heal();
   cluster.run(10_000);
-  assertEquals([watch.map(({ result }) => result), read.filter(({ result }) => result === "value")], [["refused"], []]);
+  assertEquals([watch.map(({ result }) => result), read.filter(({ result }) => result === "value")], [
+    ["redirected"],
+    [],
+  ]);
 });
 
 Deno.test("an outvoted replica is readmitted with a new state file", () => {
