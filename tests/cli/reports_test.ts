@@ -181,3 +181,14 @@ Deno.test("configuration advice reports outdated members, and how to bootstrap a
     NAMES.map((name) => `waiting ${name}`),
   );
 });
+
+Deno.test("a pending upgrade is reported even if the first node is one that does not know of it", () => {
+  const reports = ask(new VirtualCluster()).map(({ name, status }) => {
+    const rules = name === "B" ? { version: 3, next: 4, lacking: ["A", "C"] } : { version: 3, next: null, lacking: [] };
+    return { name, status: { ...status!, rules } };
+  });
+  assertEquals(
+    summaryOf(reports)[1],
+    "rules: protocol version 3; version 4 takes effect once A and C have been upgraded",
+  );
+});
