@@ -87,23 +87,41 @@ export class StoreRunner implements Writer {
     if (!isKept()) runner.drop();
   }
 
-  /** Returns the rows of a key or prefix as `read` presents them, including keys that a subclass computes. Throws if that does. */
+  /**
+   * Returns the rows of a key or prefix as `read` presents them, including keys that a subclass computes. Throws if that does. A prefix
+   * shows what reading all values does, because backups have always held that.
+   */
   list(key: string, prefix: boolean, place: CommandPlace): { rows: Row[]; revision: number } {
-    const found = this.store.list(key, prefix);
+    const { store, runner } = this;
+    const found = store.list(key, prefix);
     if (!this.#overridesRead) return found;
     this.#place = place;
-    this.runner.begin(this.rules);
-    const rows = [...prefix ? this.keys(key) : [key]].map((name) => this.row(name, false));
+    runner.begin(this.rules);
+    const all = prefix ? this.#allValues() : null;
+    const rows = [...prefix ? this.keys(key, all) : [key]].map((name) =>
+      this.row(name, false, all === null || name === "" ? undefined : all.get(name) ?? null)
+    );
     return { ...found, rows: rows.filter((row) => row !== undefined) };
+  }
+
+  /** Returns `null` if the subclass answers with something else than keys and their texts. */
+  #allValues(): Map<string, string> | null {
+    const json = this.runner.read(ALL_VALUES, this.#place);
+    try {
+      const entries = Object.entries(JSON.parse(json!));
+      return entries.every(([, value]) => typeof value === "string") ? new Map(entries as [string, string][]) : null;
+    } catch {
+      return null;
+    }
   }
 
   // `Writer`.
 
-  row(key: string, needsRevision: boolean): Row | undefined {
+  row(key: string, needsRevision: boolean, known?: string | null): Row | undefined {
     const { store, runner } = this;
     const row = store.rows.get(key);
     if (!this.#overridesRead || row?.[5]?.binary) return row;
-    const value = runner.read(key, this.#place);
+    const value = known === undefined ? runner.read(key, this.#place) : known;
     if (value === null) return undefined;
     if (row !== undefined) return row.with(1, value) as unknown as Row;
     const decidedBy = runner.machine.decidedBy?.(key) ?? null;
@@ -111,11 +129,11 @@ export class StoreRunner implements Writer {
     throw new Error(`the key ${quote(key)} has no revision: the subclass of Values must override decidedBy`);
   }
 
-  keys(prefix: string): Iterable<string> {
+  keys(prefix: string, all = this.#overridesRead ? this.#allValues() : null): Iterable<string> {
     const stored = this.store.rowsWith(prefix).map(([key]) => key);
     if (!this.#overridesRead) return stored;
     const unnamed = prefix === "" && this.row("", false) !== undefined ? [""] : [];
-    const named = keysOf(this.runner.read(ALL_VALUES, this.#place)).filter((key) => key.startsWith(prefix));
+    const named = [...all?.keys() ?? []].filter((key) => key.startsWith(prefix));
     return new Set([...stored, ...unnamed, ...named]);
   }
 
@@ -143,14 +161,5 @@ export class StoreRunner implements Writer {
         // The lease must end whatever the subclass does. A key that remains is only released.
       }
     });
-  }
-}
-
-/** A subclass may answer anything when it is asked for all values. */
-function keysOf(json: string | null): string[] {
-  try {
-    return Object.keys(JSON.parse(json ?? "{}"));
-  } catch {
-    return [];
   }
 }

@@ -45,7 +45,9 @@ class Counting extends Values {
     return { applied, result: result ?? `write ${this.#count}` };
   }
   override read(key: string): string | null {
-    if (key === "*") return JSON.stringify({ ...JSON.parse(super.read(key)!), count: "" });
+    if (key === "*") {
+      return JSON.stringify({ ...JSON.parse(super.read(key)!), hidden: undefined, count: `${this.#count}` });
+    }
     return key === "count" ? `${this.#count}` : key === "hidden" ? null : super.read(key);
   }
   override save(): readonly NamedValue[] {
@@ -272,4 +274,14 @@ Deno.test("an expiry jams no subclass, whether it overfills that state or makes 
   assertEquals([state.store!.rows.get("bad")![5], state.changes], [undefined, ["bad", ""]]);
   expire("large");
   assertEquals([state.read("large"), transact({ op: "renew", lease: "live" }).applied], [null, true]);
+});
+
+Deno.test("a key that read masks is masked in a read of that key, and whole in a list as in a read of all values", () => {
+  class Masking extends Values {
+    override read = (key: string) => key === "secret" ? "***" : super.read(key);
+  }
+  const { state, transact } = replicaOf(new Masking());
+  transact(set("secret", "pw"), set("", "unnamed"));
+  const values = (key: string, prefix: boolean) => state.list(key, prefix, 2).rows.map(([, value]) => value);
+  assertEquals([values("secret", false), values("", true)], [["***"], ["pw", "unnamed"]]);
 });
