@@ -50,7 +50,8 @@ export const FAULTS: Readonly<Record<string, PlantedFault>> = {
         setTimeout(() => {
           const { voter, state: { members } } = this.node as Chain;
           for (const { name, memory } of this.isAsking ? members.save().members : []) {
-            this.hear(name, { memory, recalls: { memory: voter.storageId, progress: null } } as Hello);
+            // Version 3 need not echo the request.
+            this.hear(name, { version: 3, memory, recalls: { memory: voter.storageId, progress: null } } as Hello);
           }
         }, 5000);
       },
