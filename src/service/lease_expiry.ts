@@ -50,7 +50,6 @@ export class LeaseExpiry {
   #nextDueMs = Infinity;
   #shortestMs = Infinity;
   #intervalMs = MAX_INTERVAL_MS;
-  #hasStarted = false;
 
   /** `node` is the node that proposes the entries. */
   constructor(readonly node: ChainView) {}
@@ -72,20 +71,17 @@ export class LeaseExpiry {
   review(): void {
     const { env, heartbeats, state: { store, leaseClock } } = this.node;
     const leases = store?.leases.list;
-    const [isIdle, isStarting] = [this.#countdowns.size === 0, !this.#hasStarted];
-    this.#hasStarted = true;
+    const isIdle = this.#countdowns.size === 0;
     if (leases === this.#leases && isIdle) return;
     const [gapMs, nowMs] = [this.#gapMs, this.#serviceMs];
     this.#decided = { atMs: env.now(), serviceMs: nowMs };
     const wasOutage = gapMs > this.maxGapMs;
-    if (wasOutage) this.#grantGrace(gapMs, 1);
+    if (wasOutage) this.#grantGrace(gapMs);
     const hasAdvanced = leaseClock.nowMs !== this.#clock.readingMs;
     if (leases === this.#leases && !hasAdvanced && !wasOutage) return;
     if (hasAdvanced || isIdle) this.#clock = { readingMs: leaseClock.nowMs, sinceMs: nowMs };
     this.#leases = leases;
     this.#updateCountdowns(nowMs);
-    // The others may have been down too. A whole lifetime would let rolling restarts double every lease.
-    if (isStarting) this.#grantGrace(Infinity, 1 / 2);
     const minMs = Math.max(MIN_INTERVAL_MS, MIN_INTERVAL_ROUND_TRIPS * heartbeats.roundTrips.quorumMs);
     this.#intervalMs = Math.min(Math.max(this.#shortestMs / ADVANCES_PER_LIFETIME, minMs), MAX_INTERVAL_MS);
     this.schedule();
@@ -100,10 +96,14 @@ export class LeaseExpiry {
       const lifetimeMs = this.lifetimeOf(lease);
       if (lifetimeMs === Infinity) continue;
       const known = earlier.get(id);
+      const ageMs = this.recordedAgeOf(revision);
+      // An age at first sight means that this node was away, and the others may have been too. More grace would let rolling restarts
+      // double every lease.
+      const graceMs = ageMs > 0 ? Math.min(lifetimeMs / 2, MAX_GRACE_MS) : 0;
       const countdown = known?.revision === revision
         ? known
-        : { revision, lifetimeMs, endMs: Infinity, graceUntilMs: 0, maxGraceMs: 0 };
-      countdown.endMs = Math.min(countdown.endMs, nowMs + lifetimeMs - this.recordedAgeOf(revision));
+        : { revision, lifetimeMs, endMs: Infinity, graceUntilMs: nowMs + graceMs, maxGraceMs: graceMs };
+      countdown.endMs = Math.min(countdown.endMs, nowMs + lifetimeMs - ageMs);
       this.#countdowns.set(id, countdown);
       this.#shortestMs = Math.min(this.#shortestMs, lifetimeMs);
     }
@@ -121,15 +121,15 @@ export class LeaseExpiry {
 
   /** Call this when a majority answers again. It shows an outage that is too short for a gap, or one before protocol version 4. */
   quorumAnswers(): void {
-    this.#grantGrace(this.#gapMs, 1);
+    this.#grantGrace(this.#gapMs);
     this.schedule();
   }
 
-  /** Gives holders as long to renew as an outage has lasted, because they have backed off, but at most this share of a lifetime. */
-  #grantGrace(outageMs: number, share: number): void {
+  /** Gives holders as long to renew as an outage has lasted, because they have backed off. */
+  #grantGrace(outageMs: number): void {
     const nowMs = this.#serviceMs;
     for (const countdown of this.#countdowns.values()) {
-      const limitMs = Math.min(share * countdown.lifetimeMs, MAX_GRACE_MS);
+      const limitMs = Math.min(countdown.lifetimeMs, MAX_GRACE_MS);
       countdown.graceUntilMs = Math.max(countdown.graceUntilMs, nowMs + Math.min(outageMs, limitMs));
       // The limit keeps recurring outages and restarts from adding up. Without the lease clock, the outage itself has counted.
       countdown.maxGraceMs = Math.max(countdown.maxGraceMs, this.node.state.rules.hasLeaseClock ? limitMs : Infinity);

@@ -190,7 +190,7 @@ export class ChainState {
     if (store !== null && batch.some(({ steps }) => steps !== undefined)) return applyAll(true);
     before ??= this.saveContent();
     const undo = store?.mark();
-    if (storeRunner !== null) storeRunner.hasRolledBack = false;
+    storeRunner?.begin();
     const results = applyAll(false);
     if (!storeRunner?.hasRolledBack && (storeRunner === null ? runner.keep(rules) : storeRunner.keep()) === null) {
       return results;

@@ -115,10 +115,7 @@ export class Store {
 
   /** Replaces all rows. If a subclass does that within a write, it must remain provisional. */
   replaceRows(rows: readonly Row[]): void {
-    if (this.pending === null) return this.rows.load(rows, ([key]) => key);
-    const kept = new Set(rows.map(([key]) => key));
-    for (const [key] of this.rows.list) if (!kept.has(key)) this.rows.set(key, undefined);
-    for (const row of rows) this.rows.set(row[0], row);
+    this.rows[this.pending === null ? "load" : "replaceAll"](rows, ([key]) => key);
   }
 
   #put(key: string, value: string, revision: number, attributes?: KeyAttributes): void {

@@ -3,7 +3,7 @@ import { jsonBytes } from "./limits.ts";
 import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
 import type { Applied, Command, CommandPlace } from "./state_machine.ts";
-import { type KeyAttributes, POSITIONS, revisionAt, revisionOf, type Row } from "./steps.ts";
+import { type KeyAttributes, type KeyConditions, POSITIONS, revisionAt, revisionOf, type Row } from "./steps.ts";
 import type { Store, StoredLease } from "./store.ts";
 import { applyExpiry, applyUpdate, type Writer } from "./transactions.ts";
 import { ALL_VALUES, overrides, quote } from "./values.ts";
@@ -17,6 +17,8 @@ export class StoreRunner implements Writer {
   hasRolledBack = false;
   #place: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
   #revision = 0;
+  /** The size of a subclass's own state at the last `begin`. */
+  #ownBytes = 0;
   readonly #overridesRead: boolean;
 
   constructor(
@@ -35,6 +37,12 @@ export class StoreRunner implements Writer {
     return this.#revision;
   }
 
+  /** Call this before the updates that `keep` will follow. */
+  begin(): void {
+    this.hasRolledBack = false;
+    this.#ownBytes = this.runner.bytes - jsonBytes(this.store.rows.list);
+  }
+
   /** Applies an update completely, or not at all. */
   apply(update: Update, place: CommandPlace, revision: number): Applied {
     [this.#place, this.#revision] = [place, revision];
@@ -47,7 +55,7 @@ export class StoreRunner implements Writer {
   /** Applies an update, and takes a checkpoint of a subclass's own state. If either fails, both are undone. */
   applyAndKeep(update: Update, place: CommandPlace, revision: number): Applied {
     const undo = this.store.mark();
-    this.hasRolledBack = false;
+    this.begin();
     const outcome = this.apply(update, place, revision);
     const reason = this.hasRolledBack ? outcome.result! : this.keep(revision);
     if (reason === null) return outcome;
@@ -65,7 +73,7 @@ export class StoreRunner implements Writer {
         ? null
         : "save() of the subclass of Values drops a key's lease, flags or binary mark: keep each row whole";
     // Only growth is refused, because an expiry may have exceeded the limit.
-    const maxStateBytes = Math.max(rules.maxStateBytes + jsonBytes(list), this.runner.bytes);
+    const maxStateBytes = Math.max(rules.maxStateBytes, this.#ownBytes) + jsonBytes(list);
     return this.runner.keep({ ...rules, maxStateBytes }, keepsAttributes);
   }
 
@@ -82,6 +90,7 @@ export class StoreRunner implements Writer {
     if (isKept()) return;
     runner.drop();
     undo();
+    if (expired.length > 1) return expired.forEach((lease) => this.expire([lease], instanceNumber, now));
     const { revision } = this;
     applyExpiry({ store, revision, endLease: (lease) => store.endLease(lease, revision, () => {}) }, expired);
     if (!isKept()) runner.drop();
@@ -99,9 +108,18 @@ export class StoreRunner implements Writer {
     runner.begin(this.rules);
     const all = prefix ? this.#allValues() : null;
     const rows = [...prefix ? this.keys(key, all) : [key]].map((name) =>
-      this.row(name, false, all === null || name === "" ? undefined : all.get(name) ?? null)
+      this.#present(name, all === null || name === "" ? undefined : all.get(name) ?? null)
     );
     return { ...found, rows: rows.filter((row) => row !== undefined) };
+  }
+
+  /** Returns a key as `read` presents it, or with the value that is `known` from reading all. */
+  #present(key: string, known?: string | null): Row | undefined {
+    const row = this.store.rows.get(key);
+    if (row?.[5]?.binary) return row;
+    const value = known === undefined ? this.runner.read(key, this.#place) : known;
+    if (value === null) return undefined;
+    return row?.with(1, value) as Row | undefined ?? [key, value, this.runner.machine.decidedBy?.(key) ?? 0];
   }
 
   /** Returns `null` if the subclass answers with something else than keys and their texts. */
@@ -117,22 +135,23 @@ export class StoreRunner implements Writer {
 
   // `Writer`.
 
-  row(key: string, needsRevision: boolean, known?: string | null): Row | undefined {
-    const { store, runner } = this;
-    const row = store.rows.get(key);
-    if (!this.#overridesRead || row?.[5]?.binary) return row;
-    const value = known === undefined ? runner.read(key, this.#place) : known;
-    if (value === null) return undefined;
-    if (row !== undefined) return row.with(1, value) as unknown as Row;
-    const decidedBy = runner.machine.decidedBy?.(key) ?? null;
-    if (decidedBy !== null || !needsRevision) return [key, value, decidedBy ?? 0];
-    throw new Error(`the key ${quote(key)} has no revision: the subclass of Values must override decidedBy`);
+  /** A stored key exists even if `read` hides it. */
+  row(key: string, { ifValue, ifRevision, ifExists }: KeyConditions): Row | undefined {
+    const row = this.store.rows.get(key);
+    const needsRead = ifValue !== undefined || (row === undefined && (ifRevision ?? ifExists) !== undefined);
+    if (!this.#overridesRead || !needsRead) return row;
+    const shown = this.#present(key);
+    if (row === undefined && shown !== undefined && ifRevision && this.runner.machine.decidedBy?.(key) === null) {
+      throw new Error(`the key ${quote(key)} has no revision: the subclass of Values must override decidedBy`);
+    }
+    // No text equals the value of a hidden key.
+    return shown ?? row?.with(1, undefined) as Row | undefined;
   }
 
   keys(prefix: string, all = this.#overridesRead ? this.#allValues() : null): Iterable<string> {
     const stored = this.store.rowsWith(prefix).map(([key]) => key);
     if (!this.#overridesRead) return stored;
-    const unnamed = prefix === "" && this.row("", false) !== undefined ? [""] : [];
+    const unnamed = prefix === "" && this.#present("") !== undefined ? [""] : [];
     const named = [...all?.keys() ?? []].filter((key) => key.startsWith(prefix));
     return new Set([...stored, ...unnamed, ...named]);
   }

@@ -5,6 +5,8 @@ export class Table<Item> {
   #replaced = new Map<string, Item | undefined>();
   #list: readonly Item[] | null = null;
   #bytes = 0;
+  /** The order to roll back to, if `replaceAll` has changed it. */
+  #order: readonly string[] | null = null;
 
   /** `account` is called with 1 for each item that is added and -1 for each that is removed, and returns its size. */
   constructor(private readonly account: (item: Item, sign: 1 | -1) => number) {}
@@ -43,7 +45,20 @@ export class Table<Item> {
     this.#list = null;
   }
 
+  /** Replaces all items and their order, until a rollback. */
+  replaceAll(items: readonly Item[], keyOf: (item: Item) => string): void {
+    const keys = [...this.#items.keys()];
+    this.#order ??= keys;
+    for (const key of keys) this.set(key, undefined);
+    for (const item of items) {
+      this.set(keyOf(item), undefined);
+      this.#items.delete(keyOf(item));
+      this.set(keyOf(item), item);
+    }
+  }
+
   commit(): void {
+    this.#order = null;
     if (this.#replaced.size === 0) return;
     for (const key of this.#replaced.keys()) if (this.#items.get(key) === undefined) this.#items.delete(key);
     this.#replaced = new Map();
@@ -51,6 +66,10 @@ export class Table<Item> {
 
   rollBack(): void {
     for (const [key, old] of this.#replaced) this.set(key, old);
+    if (this.#order !== null) {
+      this.#items = new Map(this.#order.map((key) => [key, this.#items.get(key)]));
+      this.#list = null;
+    }
     this.commit();
   }
 

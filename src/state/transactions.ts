@@ -22,8 +22,8 @@ export interface Writer {
   readonly store: Store;
   readonly rules: Rules;
   readonly revision: number;
-  /** Returns a key as the state machine presents it. Throws if that does, or if the key lacks a revision that is needed. */
-  row(key: string, needsRevision: boolean): Row | undefined;
+  /** Returns the row against which to check these conditions. Throws if the state machine cannot tell. */
+  row(key: string, conditions: KeyConditions): Row | undefined;
   /** Returns the keys with a prefix, whether stored or computed. */
   keys(prefix: string): Iterable<string>;
   /** Sets or deletes a key provisionally, unless the state machine refuses. Throws if that does. */
@@ -93,7 +93,7 @@ function write(writer: Writer, command: Command, attributes?: KeyAttributes): st
 /** Returns why a step failed. `failedStepOf` parses this text, because sessions cache nothing else. */
 function runSteps(writer: Writer, steps: readonly Step[]): string | null {
   for (const [index, step] of steps.entries()) {
-    const failure = ("key" in step ? check(step, writer.row(step.key, !!step.ifRevision)) : null) ?? run(writer, step);
+    const failure = ("key" in step ? check(step, writer.row(step.key, step)) : null) ?? run(writer, step);
     if (typeof failure === "string") return failure;
     if (failure !== null) return `steps[${index}] failed (${failure[0]}): ${failure[1]}`;
   }
@@ -156,7 +156,10 @@ function set(writer: Writer, step: SetStep): Failure | string | null {
   };
   if (lease !== undefined && store.lease(lease) === undefined) return fail(noLease(lease));
   const isNewHolder = acquire === true && holder !== lease;
-  if (isNewHolder && holder !== undefined) return fail(["locked", `lease ${holder} holds the key ${quote(key)}`]);
+  // A subclass may have brought back a row whose lease has ended.
+  if (isNewHolder && holder !== undefined && store.lease(holder) !== undefined) {
+    return fail(["locked", `lease ${holder} holds the key ${quote(key)}`]);
+  }
   if (isNewHolder && store.isDelayed(key)) return fail(["locked", `the key ${quote(key)} is in its lock delay`]);
   const attributes: Draft<KeyAttributes> = {};
   if (binary) attributes.binary = true;

@@ -122,6 +122,17 @@ Deno.test("a holder that was about to renew gets half a lifetime after a majorit
   }
 });
 
+Deno.test("a node that learns of a lease only by catching up after an outage gives its holder time too", () => {
+  const cluster = new VirtualCluster({ nodeClass: FollowingNode });
+  cluster.crash("B");
+  const isGone = register(cluster, 10_000);
+  cluster.run(7500);
+  cluster.crash("C");
+  cluster.run(60_000);
+  for (const name of "BC") cluster.start(name);
+  assert(!cluster.runUntil(isGone, 5000) && cluster.runUntil(isGone, 20_000));
+});
+
 Deno.test("on slow links, the lease clock delays neither renewals nor expiry", () => {
   const cluster = new VirtualCluster({ nodeClass: FollowingNode, latencyMs: 100 });
   cluster.run(10_000);

@@ -285,3 +285,35 @@ Deno.test("a key that read masks is masked in a read of that key, and whole in a
   const values = (key: string, prefix: boolean) => state.list(key, prefix, 2).rows.map(([, value]) => value);
   assertEquals([values("secret", false), values("", true)], [["***"], ["pw", "unnamed"]]);
 });
+
+Deno.test("a key that read hides or refuses still exists, and can be written without a condition", () => {
+  class Hiding extends Values {
+    override read(key: string): string | null {
+      if (key === "refused") throw new Error("write-only");
+      return key === "hidden" ? null : super.read(key);
+    }
+  }
+  const { transact } = replicaOf(new Hiding());
+  for (const key of ["hidden", "refused"]) {
+    const steps = [
+      set(key, "v"),
+      set(key, "w", { ifExists: false }),
+      set(key, "w", { ifValue: "v" }),
+      { op: "delete", key } as const,
+    ];
+    assertEquals(steps.map((step) => transact(step).applied), [true, false, false, true]);
+  }
+});
+
+Deno.test("a restore within a write sets the order of the rows, unless the write is rolled back", () => {
+  class Reversing extends Values {
+    override apply(command: Command, instanceNumber: number): Applied {
+      this.restore(this.save().toReversed());
+      return super.apply(command, instanceNumber);
+    }
+  }
+  const { state, run, transact } = replicaOf(new Reversing());
+  for (const key of "abc") run({ key, value: "" });
+  assertEquals(transact(set("d", ""), { op: "check", key: "e", ifExists: true }).applied, false);
+  assertEquals([state.store!.rows.list.map(([key]) => key), state.store!.rows.size], [["b", "a", "c"], 3]);
+});
