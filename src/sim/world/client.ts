@@ -1,4 +1,5 @@
 import type { ClientRequest, ClientResponse, ProposedResult } from "../../node/requests.ts";
+import { NO_ROOM } from "../../state/sessions.ts";
 import type { ClientOperation, OperationOutcome, RecordedOperation } from "../checkers/history.ts";
 
 /** The server-side timeout of a simulated request. */
@@ -138,9 +139,9 @@ export class SimClient {
     return { operation: "propose", requestId: this.#newRequestId(), update, timeoutMs: NODE_TIMEOUT_MS };
   }
 
-  #proposed(operation: ClientOperation, { outcome, instanceNumber, cause }: ProposedResult, now: number): void {
+  #proposed(operation: ClientOperation, { outcome, instanceNumber, text }: ProposedResult, now: number): void {
     // In a history, "not chosen" means that a condition failed. `OutcomeChecker` judges the refusals of a full session table.
-    if (outcome === "unknown" || cause === "busy") {
+    if (outcome === "unknown" || text?.startsWith(NO_ROOM)) {
       this.#session = null;
       return this.#finish({ type: "unknown" }, null);
     }
