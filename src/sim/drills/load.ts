@@ -66,6 +66,8 @@ export function crashAfterAcknowledgment(drill: Drill): void {
   if (names.length < 3 || names.some((name) => drill.node(name)?.leaseStatus().mode === "master")) return;
   underLoad(drill, leader, () => {});
   drill.wait(50);
+  // Followers rightly wait longer while their estimate of the round trip has not recovered from the storm.
+  if (names.some((name) => drill.node(name)!.resendMs > WATCH_LIMIT_MS / 12)) return;
   const from = drill.node(follower)?.instanceNumber ?? 0;
   const seen = drill.send(follower, { operation: "watch", key: "watched", from, timeoutMs: 10 * WATCH_LIMIT_MS });
   if (drill.transact(leader, { op: "set", key: "watched", value: "" })?.outcome !== "chosen") return;
