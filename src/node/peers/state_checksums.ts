@@ -9,7 +9,7 @@ import type { Heartbeats } from "./heartbeats.ts";
 export const CHECKSUM_INSTANCES = 1024;
 /** How many checksums to remember. In a busy cluster, the last one that a peer has sent is several checksums old. */
 const MAX_KEPT = 64;
-/** How many checksums a heartbeat carries. A verdict needs those of a majority for one instance. */
+/** How many recent checksums, and how many regular ones, a heartbeat carries. A verdict needs those of a majority for one instance. */
 const MAX_SENT = 8;
 /** A node that has applied at most this many instances in a sync interval is quiet, and takes an extra checksum. */
 const QUIET_INSTANCES = 16;
@@ -78,9 +78,11 @@ export class StateChecksums {
   tell(): Pick<Hello, "checksum" | "earlierChecksums" | "outvotedAt"> {
     const { newest, outvotedAt } = this;
     if (newest === undefined) return outvotedAt === undefined ? {} : { outvotedAt };
-    const earlierChecksums = this.#kept.slice(-MAX_SENT, -1).map(({ instanceNumber, sum }) =>
-      [instanceNumber, sum] as const
-    );
+    const earlier = this.#kept.slice(0, -1);
+    // Extra checksums come in bursts, which must not displace the regular ones that all nodes take.
+    const regular = earlier.filter(({ instanceNumber }) => (instanceNumber + 1) % QUIET_INSTANCES === 0);
+    const sent = new Set([...regular.slice(-MAX_SENT), ...earlier.slice(-MAX_SENT)]);
+    const earlierChecksums = [...sent].map(({ instanceNumber, sum }) => [instanceNumber, sum] as const);
     return {
       checksum: newest,
       ...(outvotedAt === undefined ? earlierChecksums.length > 0 && { earlierChecksums } : { outvotedAt }),
@@ -113,9 +115,17 @@ export class StateChecksums {
     return this.node.instanceNumber - this.#instanceAtLastInterval <= QUIET_INSTANCES;
   }
 
-  /** Forgets all checksums. Call it when a snapshot has replaced the state that they describe. */
+  /**
+   * Call it when a snapshot has replaced the state, which may have repaired it. Checksums that a majority shares remain, because a verdict
+   * on another node may need them, and a busy node can catch up more often than it sends heartbeats.
+   */
   clear(): void {
-    this.#kept = [];
+    const sums = new Map(this.node.peers.map((name) => [name, this.#sumsOf(name)]));
+    this.#kept = this.#kept.filter(({ instanceNumber, sum }) =>
+      this.node.state.members.hasQuorum((name) =>
+        name === this.node.name || sums.get(name)?.get(instanceNumber) === sum
+      )
+    );
     this.#differences.clear();
   }
 

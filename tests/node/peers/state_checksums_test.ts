@@ -214,3 +214,27 @@ Deno.test("the checksum ignores the wording of results, and configured addresses
   assert(text("a:1", "d", false, "") !== text("b:1", "d", false, ""));
   assert(text("a:1", "d", false, "") !== text("a:1", "d", true, ""));
 });
+
+Deno.test("a node that installs a snapshot keeps only the checksums that a majority shares", () => {
+  const cluster = running();
+  const shared = cluster.node("C").stateChecksums.newest;
+  cluster.isolate("C");
+  // C takes one more checksum, which no peer confirms, and then misses an instance.
+  cluster.node("C").stateChecksums.applied(1023);
+  for (const value of ["1", "2"]) choose(cluster, value);
+  const { instanceNumber } = cluster.node("A");
+  const snapshot = cluster.node("A").state.save();
+  cluster.node("C").catchUp("A", { type: "snapshot", instanceNumber, snapshot, lease: "none", answers: null });
+  assertEquals(cluster.node("C").stateChecksums.newest, shared);
+  assert(shared !== undefined);
+});
+
+Deno.test("a burst of checksums does not displace the regular ones from a heartbeat", () => {
+  const cluster = running();
+  for (let count = 0; count < 30; count++) {
+    choose(cluster, `${count}`);
+    cluster.run(2000);
+  }
+  const { earlierChecksums = [], checksum } = cluster.node("A").stateChecksums.tell();
+  assert(checksum!.instanceNumber > 15 + 10 && earlierChecksums.some(([instanceNumber]) => instanceNumber === 15));
+});
