@@ -28,8 +28,11 @@ export class CorruptionCheck {
     victim!.state.restore(corrupted(victim!.state.save()));
     // An instance gets only one checksum, which this one may have already.
     runner.write();
+    // A removal that the storm has requested may still be chosen.
+    const hasRetired = () => hosts.some(({ retired }) => retired);
     // A snapshot may repair the damage or spread it before anyone notices.
-    const hasMoved = () => hosts.some((other) => isCorrupt(other.node!.state.members.save()) !== (other === host));
+    const hasMoved = () =>
+      hasRetired() || hosts.some((other) => isCorrupt(other.node!.state.members.save()) !== (other === host));
     const isJudged = () => hosts.some((other) => other.node!.isOutvoted);
     if (!runner.runUntil(() => hasMoved() || isJudged(), VERDICT_INTERVALS * intervalMs)) {
       return this.#blame(`node ${node} has another member list than all others, and nobody notices`);
@@ -45,6 +48,7 @@ export class CorruptionCheck {
       const message = { type: "sync", instanceNumber: 0, ...(clusterId && { clusterId }) } as const;
       host.push({ kind: "message", from: victim!.peers[0]!, message });
       runner.runUntil(() => false, intervalMs);
+      if (hasRetired()) return;
       this.#checkReports(hosts, node);
     }
     this.#outvoted = null;
