@@ -13,6 +13,7 @@ import { runDrills } from "./drills/all.ts";
 import { Drill } from "./drills/drill.ts";
 import type { Scheduler } from "./world/scheduler.ts";
 import { isCrowded } from "./world/small_limits.ts";
+import { EARLIER_CLUSTER } from "./world/twin.ts";
 import type { Subject } from "./subject.ts";
 import type { World } from "./world/world.ts";
 
@@ -258,7 +259,13 @@ export class LivenessPhase implements Scheduler {
     const isUnconfirmed = (name: string) =>
       needsMajority(world.hosts.get(name)!) &&
       !hasHealthyQuorum(world, (other) => !isConnected(world, name, other.name));
-    if ([...this.#connected ?? []].some(isUnconfirmed)) this.#connected = null;
+    // It looks for the live cluster only among the nodes in its configuration.
+    const isStranded = (name: string) => {
+      const { node, founders } = world.hosts.get(name)!;
+      return node?.state.clusterId === EARLIER_CLUSTER &&
+        ![...founders.keys()].some((other) => other !== name && isConnected(world, name, other));
+    };
+    if ([...this.#connected ?? []].some((name) => isUnconfirmed(name) || isStranded(name))) this.#connected = null;
     if (this.#connected === null) { for (const connection of lost) this.#step({ kind: "mend", ...connection }); }
   }
 
