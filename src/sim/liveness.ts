@@ -27,6 +27,8 @@ const RECOVERY_LIMIT_EVENTS = 10_000;
 const PARTITION_WRITES = 4;
 /** Time limit for those extra writes, measured on the slowest clock. */
 const PARTITION_LIMIT_MS = 3000;
+/** Three unanswered requests, with their jitter. */
+const RESENDS_TO_NOTICE = 4;
 
 /** Clients reserved for the liveness phase. The others may still be waiting on earlier requests. */
 export const LIVENESS_CLIENTS = 3;
@@ -104,7 +106,10 @@ export class LivenessPhase implements Scheduler {
     if (this.#healthyHosts().some(({ node }) => isCrowded(node!.state))) return;
     // Dueling proposers can still get an occasional value chosen, so require sustained progress.
     this.#writes += PARTITION_WRITES;
-    const slow = this.#runUntil(() => this.#driveWrites(), PARTITION_LIMIT_MS);
+    // A node notices that it has no quorum after a few retransmissions, whose timeout the storm may have left high.
+    const extraMs = this.#healthyHosts().map(({ node }) => node!.resendMs - node!.settings.retransmitMinMs);
+    const limitMs = PARTITION_LIMIT_MS + Math.round(RESENDS_TO_NOTICE * Math.max(0, ...extraMs));
+    const slow = this.#runUntil(() => this.#driveWrites(), limitMs);
     if (slow === null) return this.#checkStatus();
     const message =
       `${slow} were not enough for ${PARTITION_WRITES} writes of each client, although a majority is connected`;
