@@ -198,6 +198,7 @@ export type {
 export type {
   Applicant,
   ChainMessage,
+  FetchMessage,
   Hello,
   JoinMessage,
   LeaseView,
@@ -208,6 +209,7 @@ export type {
   PositionMessage,
   PositionRequestMessage,
   Progress,
+  SliceMessage,
   SnapshotMessage,
   StateChecksum,
   SyncMessage,
@@ -276,6 +278,7 @@ export type {
   StatusRequest,
   StatusResult,
   StoreUsage,
+  TransferReport,
   UpdatesResult,
   ValueResult,
   VersionReport,

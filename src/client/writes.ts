@@ -1,7 +1,7 @@
 // The requests that change the cluster: updates, removals of members, and moves of the instance number.
 import type { Update } from "../state/entry.ts";
 import type { ClientResponse, StatusResult } from "../node/requests.ts";
-import { jsonBytes, tooLarge, transactionTooLarge } from "../state/limits.ts";
+import { jsonBytes, tooLarge } from "../state/limits.ts";
 import { isRenewal, type Step } from "../state/steps.ts";
 import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "./answers.ts";
 import type { Verdict } from "./failover.ts";
@@ -32,7 +32,7 @@ export async function proposeUpdate(
     ...(expectInstance !== undefined && { expectInstance }),
     ...(steps && { steps }),
   };
-  const sizeError = (steps ? transactionTooLarge : tooLarge)(jsonBytes(command));
+  const sizeError = tooLarge(jsonBytes(command), undefined, steps !== undefined);
   if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
   if (!await router.sessions.acquire(timeoutMs)) {
     const reason = `${MAX_OUTSTANDING} proposals from this client are in flight: retry when some have finished`;

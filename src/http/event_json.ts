@@ -18,6 +18,10 @@ export function eventFields(event: NodeEvent): Record<string, unknown> {
       return { instance_number: event.instanceNumber, text: describeEntry(event.entry), entry: event.entry };
     case "caught_up":
       return { instance_number: event.instanceNumber, from: event.from };
+    case "receiving": {
+      const { from, keys, bytes, totalKeys, totalBytes, instancesBehind } = event;
+      return { from, keys, bytes, total_keys: totalKeys, total_bytes: totalBytes, instances_behind: instancesBehind };
+    }
     case "lease":
       return { change: event.change, master_uid: event.holder, for_ms: round(event.forMs) };
     case "trouble":

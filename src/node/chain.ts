@@ -3,7 +3,7 @@ import type { AcceptMessage } from "../paxos/messages.ts";
 import type { Entry } from "../state/entry.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { Components } from "./deprecated.ts";
-import { reasonToDrop, route, serve } from "./inbound.ts";
+import { reasonToDrop, route, screen, serve } from "./inbound.ts";
 import { instanceAfter } from "./instance_numbers.ts";
 import * as lifecycle from "./lifecycle.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "./messages.ts";
@@ -45,7 +45,7 @@ export class Chain extends Components {
   override nextEntry(): Entry | null {
     const pending = this.memberChanges.addTo(this.proposals.nextEntry(this.state.members));
     const entry = this.idleSessions.addTo(this.instanceSkip.replace(pending));
-    return this.time.addTo(this.machines.addTo(this.identity.addTo(this.upgrade.addTo(entry))));
+    return this.time.addTo(this.machines.addTo(this.identity.addTo(this.firstQuota.addTo(this.upgrade.addTo(entry)))));
   }
 
   /** A read may wait for the decision too. */
@@ -100,9 +100,10 @@ export class Chain extends Components {
     this.adoptReplacedParts();
     if (input.kind === "request") serve(this, input.from, input.request);
     if (input.kind !== "message") return super.step(input);
-    const { from, message } = input;
+    const { from } = input;
     // No part or strategy sees a message from the network earlier.
-    if (this.stateChecksums.allows(message) && this.identity.admits(from, message)) {
+    const message = screen(this, from, input.message);
+    if (message !== null && this.identity.admits(from, message)) {
       this.clients.heard(from);
       this.rollbackDetector.heard(from);
       if (!isPrematureSnapshot(message)) this.receive(from, message);
@@ -179,6 +180,7 @@ export class Chain extends Components {
   protected override applyChosenEntry(entry: Entry): { results: unknown; next: number } {
     const { instanceNumber } = this;
     this.#results = this.state.apply(entry, instanceNumber);
+    this.state.store?.history.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
     return { results: this.#results, next: instanceAfter(entry, instanceNumber) };
   }
@@ -205,7 +207,9 @@ export class Chain extends Components {
   /** Returns everything that must survive a crash. */
   override save(): NodeState {
     this.adoptReplacedParts();
-    return lifecycle.saveParts(this, super.save());
+    const { instanceNumber, options, paxos, state } = this;
+    const snapshot = options.logsChanges ? state.head() : state.save();
+    return lifecycle.saveParts(this, { instanceNumber, snapshot, acceptor: paxos.acceptor.save() });
   }
 
   /** Restores what `save` returned. Call it before the node starts. */

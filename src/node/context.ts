@@ -1,6 +1,8 @@
 import type { LeaseGuard } from "./lease_guard.ts";
+import type { Slice } from "./messages.ts";
 import type { NodeView } from "./node_view.ts";
 import type { PendingUpdates } from "./pending_updates.ts";
+import type { Sizes } from "./sizes.ts";
 
 /**
  * What a check has found out about this node's state file.
@@ -23,6 +25,8 @@ export type Verdict =
 export interface Context extends NodeView {
   readonly proposals: PendingUpdates;
   readonly leaseGuard: LeaseGuard;
+  readonly sizes: Sizes;
+  readonly resendMs: number;
   readonly promisedEarlier: boolean;
   readonly hasVote: boolean;
   readonly isOutvoted: boolean;
@@ -30,6 +34,7 @@ export interface Context extends NodeView {
   leaseStatus(): { readonly mode: string };
   offerSoon(): void;
   sendSnapshot(to: string, answers: string | null): void;
+  sendHead(to: string, answers: string | null, slice: Slice | undefined): void;
   peerIsAhead(name: string): void;
   peerIsBehind(name: string): void;
   quorumAnswers(): void;

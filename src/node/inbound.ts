@@ -9,6 +9,18 @@ export function serve(node: Parts, from: ClientAddress, request: ClientRequest):
   if (node.identity.serves(from, request)) node.clients.receive(from, request);
 }
 
+/** Handles the messages of a transfer. Returns the message for the other parts, if there is one. */
+export function screen(node: Parts, from: string, message: PeerMessage): PeerMessage | null {
+  if (!node.stateChecksums.allows(message)) return null;
+  if (message.type === "fetch") node.donor.receiveFetch(from, message);
+  else if (message.type === "slice") node.transfer.receiveSlice(from, message);
+  else {
+    node.donor.heard(from, message);
+    return message.type === "snapshot" ? node.transfer.complete(from, message) : message;
+  }
+  return null;
+}
+
 /** Returns why the message must be dropped, or `null` if its versions and its sender's cluster match this node's. */
 export function reasonToDrop(node: Parts, from: string, message: PeerMessage): string | null {
   if (!node.upgrade.understands(from, message)) return "of a later version";

@@ -26,6 +26,7 @@ export function dispatchTimer(node: Parts, name: string): void {
   if (name === "lease") node.offerSoon();
   if (name === "recall") node.rollbackDetector.review();
   if (name === "move") node.copies.askAgain(node.rollbackDetector.isAsking);
+  if (name === "fetch") node.transfer.askAgain();
   if (name === "poll") node.polls.askAgain();
   if (name === "reach") node.quorumCheck.askAgain();
   node.clients.timerFired(name);
@@ -39,6 +40,7 @@ export function dispatchTimer(node: Parts, name: string): void {
 
 /** Retries everything that a change of the replicated state may have unblocked. */
 export function resumeWaitingWork(node: Parts): void {
+  node.transfer.review();
   node.idleSessions.review();
   node.quorumCheck.review();
   node.voter.review();

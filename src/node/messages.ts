@@ -3,6 +3,7 @@ import type { MachineIdentity } from "../state/state_machine.ts";
 import type { PaxosMessage } from "../paxos/messages.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { Snapshot } from "../state/chain_state.ts";
+import type { Cursor, Digest, InstanceChanges, Page } from "../state/changes.ts";
 import type { Entry, Holder, Update } from "../state/entry.ts";
 import type { BasePosition, Typed } from "../chain/messages.ts";
 
@@ -49,6 +50,8 @@ export interface Hello {
   readonly machine?: MachineIdentity;
   /** Set if that is a subclass of `Values` without transactions. */
   readonly customValues?: boolean;
+  /** Set if the sender keeps a change log of a state machine that allows it, so that the store can have a quota. */
+  readonly holdsQuota?: boolean;
   /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
   readonly timeMs?: number;
   /** The last checksum of its state. */
@@ -122,6 +125,58 @@ export interface SnapshotMessage extends Typed<"snapshot"> {
   readonly answers: string | null;
   /** The sender's storage ID, if it abandoned another bootstrap and awaits admission. Its earlier IDs must not be admitted. */
   readonly memory?: string;
+  /**
+   * What the receiver seems to lack, if `snapshot` has only a digest of the keys.
+   *
+   * @internal
+   */
+  readonly slice?: Slice;
+}
+
+/**
+ * A piece of the store: the changes of the instances from `since` to before `upTo`, and then perhaps a page as it is before `upTo`.
+ *
+ * @internal
+ */
+export interface Slice {
+  readonly since: number;
+  readonly upTo: number;
+  readonly changes: readonly InstanceChanges[];
+  readonly page?: Page;
+}
+
+/** Asks for the next piece of the store. The last one comes with a snapshot. Since protocol version 4. */
+export interface FetchMessage extends Typed<"fetch"> {
+  /** The ID of the cluster, to which the sender may not belong yet. */
+  readonly of: string;
+  /** The first instance whose changes the sender lacks; `null` if it has nothing yet. */
+  readonly since: number | null;
+  /**
+   * Where the next page begins; `null` if the sender needs only changes.
+   *
+   * @internal
+   */
+  readonly cursor: Cursor | null;
+  /** The `answers` of the snapshot. */
+  readonly answers: string | null;
+}
+
+/** Answers `fetch` with a piece that is not the last. */
+export interface SliceMessage extends Typed<"slice"> {
+  /** The current instance of the sender. */
+  readonly instanceNumber: number;
+  /**
+   * The piece.
+   *
+   * @internal
+   */
+  readonly slice: Slice;
+  /**
+   * The size of the whole store.
+   *
+   * @internal
+   */
+  readonly size: Digest;
 }
 
 /**
@@ -151,6 +206,8 @@ export interface JoinMessage extends Typed<"join"> {
   readonly instead: string | null;
   /** The applicant, if the request is forwarded. Protocol version 1 nodes drop such messages. */
   readonly for?: Applicant;
+  /** The sender's current instance, if its store has a quota. The answer then has only later changes. */
+  readonly instanceNumber?: number;
 }
 
 /** Asks a node for its position. */
@@ -183,7 +240,16 @@ export interface PositionMessage extends Position, Typed<"position"> {
 
 /** Any message between nodes. */
 export type PeerMessage =
-  & (ChainMessage | SyncMessage | SnapshotMessage | JoinMessage | PositionRequestMessage | PositionMessage)
+  & (
+    | ChainMessage
+    | SyncMessage
+    | SnapshotMessage
+    | FetchMessage
+    | SliceMessage
+    | JoinMessage
+    | PositionRequestMessage
+    | PositionMessage
+  )
   & {
     /** The ID of the sender's cluster, once it has one. `Outbox` adds it. */
     readonly clusterId?: string;

@@ -2,6 +2,7 @@
 import { compareProposalIds } from "../paxos/proposal_id.ts";
 import type { Snapshot } from "../state/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
+import type { LogState } from "./log/segment.ts";
 import type { PeerProgress } from "./messages.ts";
 import { NEWEST_VERSION } from "../state/rules.ts";
 import { sameDurableState } from "../chain/effect_loop.ts";
@@ -25,6 +26,12 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   readonly move?: { readonly from: string; readonly to: string };
   /** The instance after which a majority had another state. A node with this field neither votes nor serves clients. */
   readonly outvotedAt?: number;
+  /**
+   * Where the keys and leases are, if `snapshot` has only their digest. `ChangeLog` adds it.
+   *
+   * @internal
+   */
+  readonly log?: LogState;
 }
 
 /** The file format under protocol version 1. Keeping it allows a downgrade. */
@@ -33,7 +40,7 @@ export const STATE_FORMAT = 2;
 const LATER_FORMAT = 3;
 /** The file format from protocol version 3: a checkpoint and a log of changes. */
 export const LOG_FORMAT = 4;
-/** The file format from protocol version 4: the same layout, with more in the snapshot. */
+/** The file format from protocol version 4: the same layout. Under a quota, the keys are in a change log. */
 const NEWEST_FORMAT = 5;
 
 /** The state cannot be used. The node must not start without it, because it would forget its promises. */

@@ -16,7 +16,7 @@ import { MemberChanges } from "./membership/member_changes.ts";
 import { Retirement } from "./membership/retirement.ts";
 import { RollbackDetector } from "./membership/rollback_detector.ts";
 import { Voter } from "./membership/voter.ts";
-import type { ChainMessage, LeaseView, PeerMessage } from "./messages.ts";
+import type { ChainMessage, LeaseView, PeerMessage, Slice } from "./messages.ts";
 import { Outbox } from "./outbox.ts";
 import { Heartbeats } from "./peers/heartbeats.ts";
 import { Polls } from "./peers/polls.ts";
@@ -27,7 +27,11 @@ import { PendingUpdates } from "./pending_updates.ts";
 import type { Effect, Env, NodeOptions, Settings } from "./ports.ts";
 import type { StatusResult } from "./requests.ts";
 import { NO_SERVICE, type Service } from "./service.ts";
+import { DEFAULT_SIZES, type Sizes } from "./sizes.ts";
 import { randomId, type StorageIdentity } from "./storage_id.ts";
+import { Donor } from "./transfer/donor.ts";
+import { Transfer } from "./transfer/transfer.ts";
+import { FirstQuota } from "./versions/first_quota.ts";
 import { MachineVersions } from "./versions/machine_versions.ts";
 import { Upgrade } from "./versions/upgrade.ts";
 import { PaxosInstance } from "../paxos/instance.ts";
@@ -48,6 +52,8 @@ export interface PartClasses {
   readonly MachineVersions?: typeof MachineVersions;
   readonly Bootstrap?: typeof Bootstrap;
   readonly Identity?: typeof Identity;
+  readonly Donor?: typeof Donor;
+  readonly Transfer?: typeof Transfer;
   readonly CopyDetector?: typeof CopyDetector;
   readonly RollbackDetector?: typeof RollbackDetector;
   readonly MemberChanges?: typeof MemberChanges;
@@ -83,13 +89,20 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   /** Effects waiting for the effect loop. */
   override readonly out: Outbox = new Outbox(
     this.name,
-    (to, message) => this.stateChecksums.allows(message) && this.bootstrap.maySend(to, message),
+    (to, message) =>
+      this.stateChecksums.allows(message) && this.transfer.allows(message) && this.bootstrap.maySend(to, message),
     this,
   );
   /** Updates and membership changes waiting to be chosen. */
   readonly proposals: PendingUpdates = new PendingUpdates(this.#node.options.createMachine === undefined);
   /** Answers clients. */
   readonly clients: Service = NO_SERVICE;
+  /**
+   * The thresholds of the change log and of transfers.
+   *
+   * @internal
+   */
+  readonly sizes: Sizes = this.#node.options.sizes ?? DEFAULT_SIZES;
   readonly #leaseGuard = new LeaseGuard();
   readonly #classes = this.partClasses();
   readonly #own: StorageIdentity = {
@@ -154,7 +167,14 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     this.heartbeats,
   );
 
-  // Membership.
+  /**
+   * Gives the store its first quota.
+   *
+   * @internal
+   */
+  readonly firstQuota: FirstQuota = new FirstQuota(this.#node, this.heartbeats);
+
+  // Membership and catching up.
 
   /** Rejects peers from a separately bootstrapped cluster. */
   readonly bootstrap: Bootstrap = new (this.#classes.Bootstrap ?? Bootstrap)(this.#node, this.#own, this.heartbeats);
@@ -168,6 +188,24 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     this.#own,
     this.heartbeats,
     this.bootstrap,
+  );
+  /**
+   * Sends the store to peers in slices.
+   *
+   * @internal
+   */
+  readonly donor: Donor = new (this.#classes.Donor ?? Donor)(this.#node);
+  /**
+   * Receives the store in slices.
+   *
+   * @internal
+   */
+  readonly transfer: Transfer = new (this.#classes.Transfer ?? Transfer)(
+    this.#node,
+    this.upgrade,
+    this.machines,
+    this.bootstrap,
+    this.identity,
   );
   /**
    * Keeps a copy of the state file from voting beside the original.
@@ -203,6 +241,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     this.heartbeats,
     this.bootstrap,
     this.identity,
+    this.transfer,
     this.copies,
     this.rollbackDetector,
     new Admission(this.#node, this.heartbeats, this.upgrade, this.machines, this.bootstrap, this.memberChanges),
@@ -271,8 +310,23 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
 
   /** Sends the replicated state to a peer. `answers` is the storage ID that requested it, if any. */
   override sendSnapshot(to: string, answers: string | null = null): void {
+    this.sendHead(to, answers, this.donor.sliceFor(to));
+  }
+
+  /**
+   * Sends a snapshot. Under a quota, it has no more keys than the slice does.
+   *
+   * @internal
+   */
+  sendHead(to: string, answers: string | null, slice: Slice | undefined): void {
     const { instanceNumber, state, voter: { storageId, hasLeftFounding, wasMember } } = this;
-    const content = { instanceNumber, snapshot: state.save(), lease: this.leaseView(), answers };
+    const content = {
+      instanceNumber,
+      snapshot: state.head(),
+      lease: this.leaseView(),
+      answers,
+      ...(slice && { slice }),
+    };
     this.out.send(to, { type: "snapshot", ...content, ...(hasLeftFounding && !wasMember && { memory: storageId }) });
   }
 

@@ -3,6 +3,8 @@ import type { Entry } from "../state/entry.ts";
 import type { PeerMessage } from "./messages.ts";
 import type { NodeState } from "./node_state.ts";
 import type { ClientRequest, ClientResponse } from "./requests.ts";
+import type { Sizes } from "./sizes.ts";
+import type { TransferReport } from "./status_reports.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import type { StateMachine } from "../state/state_machine.ts";
 import type { BaseEnv, BaseOutside, BaseSettings, BaseStore } from "../chain/ports.ts";
@@ -66,6 +68,18 @@ export interface NodeOptions {
   readonly newestVersion?: number;
   /** How many sessions to keep. It must be the same on all nodes, and is only changed in simulations. */
   readonly maxSessions?: number;
+  /**
+   * Whether the host saves through a `ChangeLog`. Only then does `save` leave the keys out, and the node ask for a quota.
+   *
+   * @internal
+   */
+  readonly logsChanges?: boolean;
+  /**
+   * Smaller thresholds, for simulations.
+   *
+   * @internal
+   */
+  readonly sizes?: Sizes;
 }
 
 /** The address of a client. The node does not interpret it. */
@@ -105,6 +119,8 @@ export type Effect =
   }
   /** The node has caught up from the snapshot of a peer. */
   | { readonly kind: "caught_up"; readonly instanceNumber: number; readonly from: string }
+  /** The node has begun to receive the store from a peer, or has got another piece of it. */
+  | ({ readonly kind: "receiving" } & TransferReport)
   /** The lease has changed, as far as this node knows. */
   | LeaseEvent
   /** A warning for the log. */
@@ -139,7 +155,7 @@ export interface LeaseEvent {
 /** An effect that is only reported, or that ends the node. */
 export type Announcement = Extract<
   Effect,
-  { kind: "chosen" | "caught_up" | "lease" | "trouble" | "dropped" | "retired" }
+  { kind: "chosen" | "caught_up" | "receiving" | "lease" | "trouble" | "dropped" | "retired" }
 >;
 
 /** The stable storage of a node. */

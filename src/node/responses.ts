@@ -4,7 +4,7 @@ import type { Decision } from "./decisions.ts";
 import type { Member } from "../state/members.ts";
 import type { Diagnostic } from "./diagnostic.ts";
 import type { KeyLease, Row, StepFailure } from "../state/steps.ts";
-import type { PeerReport, SecretsReport, StoreUsage, VersionReport } from "./status_reports.ts";
+import type { PeerReport, SecretsReport, StoreUsage, TransferReport, VersionReport } from "./status_reports.ts";
 
 /** What every answer contains. */
 export interface Result<Name extends string> {
@@ -129,6 +129,8 @@ export interface StatusResult extends Result<"status"> {
   readonly machine?: VersionReport & { readonly name: string };
   /** How full the store is. Absent from nodes that do not support protocol version 3. */
   readonly usage?: StoreUsage;
+  /** Present while the node receives the store from a peer. */
+  readonly transfer?: TransferReport;
 }
 
 /** Answers `explain`. */

@@ -6,6 +6,8 @@ export interface StoreUsage {
   readonly bytes: number;
   /** The size beyond which writes that add data are refused. Keys with a lease may exceed it a little. */
   readonly maxBytes: number;
+  /** The quota, which is then `maxBytes`. Absent while the store has none. */
+  readonly quota?: number;
   /** The number of keys; 0 for a custom state machine. */
   readonly keys: number;
   /** The number of key leases. */
@@ -14,6 +16,22 @@ export interface StoreUsage {
   readonly leaseBytes: number;
   /** The size beyond which grants are refused. */
   readonly maxLeaseBytes: number;
+}
+
+/** The progress of a node that receives the store from a peer. */
+export interface TransferReport {
+  /** The peer that was asked last. */
+  readonly from: string;
+  /** The number of keys that the node has. */
+  readonly keys: number;
+  /** Their size with their values. */
+  readonly bytes: number;
+  /** The number of keys that the peer has. */
+  readonly totalKeys: number;
+  /** Their size with their values. */
+  readonly totalBytes: number;
+  /** How many instances of changes are still missing. */
+  readonly instancesBehind: number;
 }
 
 /** The progress of a protocol or state machine upgrade. */

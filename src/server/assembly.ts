@@ -24,6 +24,7 @@ import { savedState } from "../storage/saved_state.ts";
 import { statePath, StateStore } from "../storage/state_store.ts";
 import { VERSION } from "../version.ts";
 import { Timers } from "../platform/timers.ts";
+import { StateSaver } from "./state_saver.ts";
 import { HealthMonitor } from "./health_monitor.ts";
 
 /** The node class and the state machine that a server runs. */
@@ -60,6 +61,7 @@ export interface ServerParts {
   readonly owner: Owner;
   readonly node: ReplicatedValue;
   readonly store: StateStore;
+  readonly saver: StateSaver;
   readonly messenger: Messenger;
   readonly listener: Listener;
   readonly drops: Drops;
@@ -99,15 +101,19 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     pid: Deno.pid,
     program: VERSION,
     recalls: true,
+    logsChanges: true,
     ...(createMachine && { createMachine }),
   });
   const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
   if (upgradeWarning !== null) warn(upgradeWarning);
   const store = undo.adopt(StateStore.open(path, options.machine), (store) => store.close());
-  const state = savedState(store, owner, options.join === true);
+  const saver = new StateSaver(node, store, owner);
+  const state = savedState(store, owner, options.join === true, saver.changeLog);
   const refusal = state && node.machines.refusalOf(state.snapshot);
   if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
   if (state !== null) node.restore(state);
+  // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
+  await saver.saveAtStartup();
   const monitor = new HealthMonitor(name, warn);
   const timers = new Timers();
   const drops = new Drops((counts) => log.event({ kind: "dropped", counts }), timers);
@@ -124,7 +130,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const allowsMixedMode = (peer: string, message: PeerMessage) =>
     node.heartbeats.mixesWith(peer) ||
     // A node must get the cluster ID from a snapshot before its heartbeats count.
-    (message.clusterId !== node.state.clusterId && (message.type === "join" || message.type === "snapshot")) ||
+    (message.clusterId !== node.state.clusterId && ["join", "snapshot", "fetch", "slice"].includes(message.type)) ||
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible.
     (message.type === "sync" && message.hello?.follows !== undefined);
   const allEncrypt = () => rulesOf(node.state.version).sealsMessages;
@@ -142,12 +148,10 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     allEncrypt,
     disconnected,
   });
-  // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
-  store.saveState(node.save(), owner);
   const tcpWarning = options.withoutTcp ? null : messenger.transport.listen();
   if (tcpWarning !== null) warn(tcpWarning);
   undo.move();
-  return { owner, node, store, messenger, listener, drops, timers, clocks, monitor, log };
+  return { owner, node, store, saver, messenger, listener, drops, timers, clocks, monitor, log };
 }
 
 /** Loads the secret file. Reloads may not re-enable unauthenticated access, so restoring an old copy cannot expose the node. */

@@ -112,7 +112,8 @@ export async function runNode(options: RunOptions): Promise<RunningNode> {
   let removal: string | null = null;
   const event = (event: NodeEvent) => {
     if (event.kind === "retired") removal = event.text;
-    log(event);
+    // A copy evaluates what the event computes on demand.
+    options.log?.({ ...event });
   };
   const server = await Server.start({
     name,

@@ -1,14 +1,17 @@
 // Runs one node: drives its effect loop with a real socket, state file and clock, and shuts it down.
 import { EffectLoop } from "../node/effect_loop.ts";
+import type { NodeState } from "../node/node_state.ts";
 import type { Announcement, Outside, Store } from "../node/ports.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { formatAddress } from "../net/addresses.ts";
 import { RESOLVE_INTERVAL_MS } from "../net/listener.ts";
 import { ConfigurationError, isOutOfDescriptors } from "../platform/errors.ts";
+import { MAX_READ_BYTES } from "../state/limits.ts";
 import { adviceFor } from "../storage/state_store.ts";
 import { LEAVE } from "../strategies/lease/leadership_transfer.ts";
 import { assemble, type ServerOptions, type ServerParts } from "./assembly.ts";
 import { CHECK_INTERVAL_MS } from "./health_monitor.ts";
+import type { NodeEvent } from "./log.ts";
 import type { Traffic } from "./messenger.ts";
 import { reloadSecrets, withHostStatus } from "./status.ts";
 import { ANNOUNCE } from "../strategies/distinguished_learner.ts";
@@ -40,6 +43,8 @@ export class Server {
     this.#parts = parts;
     this.#loop = new EffectLoop(node, this.#createStore(), this.#outside());
     ({ promise: this.finished, resolve: this.#finish } = Promise.withResolvers<Error | null>());
+    parts.saver.resume = (run) => this.#step(run);
+    parts.saver.failed = (error) => this.#shutDown(error);
     this.#announceAddress();
     this.#step(() => this.#loop.push({ kind: "start" }));
     this.#scheduleHealthCheck();
@@ -132,30 +137,29 @@ export class Server {
   #announce(event: Announcement): void {
     const { drops, log } = this.#parts;
     if (event.kind === "dropped") return drops.count(event.reason);
+    if (event.kind === "receiving") this.#parts.saver.changeLog.advance();
     log.event(event);
     if (event.kind !== "retired") return;
     const advice = event.isOldCopy ? ` ${adviceFor(this.#parts.store.path)}` : "";
     this.#shutDown(event.isReplaced ? new ConfigurationError(`${event.text}.${advice}`) : null);
   }
 
-  /** Adapts the state file to the effect loop, which expects errors through a callback. */
+  /** Measures and reports each save. */
   #createStore(): Store {
-    const { store, owner, messenger, monitor, log } = this.#parts;
+    const { node, store, saver, messenger, monitor, log } = this.#parts;
     return {
       save: (state, done) => {
         messenger.beforeSave();
         const startMs = performance.now();
-        try {
-          store.saveState(state, owner);
-        } catch (error) {
-          return done(asError(error));
-        }
-        const saveMs = performance.now() - startMs;
-        monitor.saved(saveMs);
-        log.event({ kind: "saved", state, saveMs });
-        done(null);
-        // Only releases limited to protocol version 1 need the extra copy. It is written after sending, off the critical path.
-        if (!this.#isStopped && state.snapshot.version === undefined) this.#step(() => store.copy());
+        saver.save(state, (error) => {
+          if (error !== null) return done(error);
+          const saveMs = performance.now() - startMs;
+          monitor.saved(saveMs);
+          log.event(savedEvent(node, state, saveMs));
+          done(null);
+          // Only releases limited to protocol version 1 need the extra copy. It is written after sending, off the critical path.
+          if (!this.#isStopped && state.snapshot.version === undefined) this.#step(() => store.copy());
+        });
       },
     };
   }
@@ -172,7 +176,7 @@ export class Server {
   #shutDown(error: Error | null): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
-    const { owner, node, store, messenger, drops, timers, log } = this.#parts;
+    const { owner, store, saver, messenger, drops, timers, log } = this.#parts;
     this.#loop.stop();
     messenger.close();
     drops.flush();
@@ -180,15 +184,27 @@ export class Server {
     // Persist decisions learned since the last save, so that a restart need not relearn them.
     if (error === null) {
       this.#step(() => {
-        store.saveState(node.save(), owner);
+        saver.saveAtShutdown();
         store.copy();
       });
     }
     log.event({ kind: "stopped", name: owner.name });
-    store.close();
+    const released = saver.close().then(() => store.close());
     // The port is free only once the receive loop has exited.
-    this.#receiving.then(() => this.#finish(error));
+    Promise.all([this.#receiving, released]).then(() => this.#finish(error));
   }
+}
+
+/** Readers get the keys of a small store too. They are collected on demand, which must be before the node's next step. */
+function savedEvent({ state: chain }: ReplicatedValue, state: NodeState, saveMs: number): NodeEvent {
+  if (state.snapshot.digest === undefined || chain.stateBytes > MAX_READ_BYTES) return { kind: "saved", state, saveMs };
+  return {
+    kind: "saved",
+    get state() {
+      return { ...state, snapshot: chain.save() };
+    },
+    saveMs,
+  };
 }
 
 function asError(error: unknown): Error {

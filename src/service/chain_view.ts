@@ -18,6 +18,8 @@ export type ChainView = Pick<
   | "quorumCheck"
   | "upgrade"
   | "machines"
+  | "firstQuota"
+  | "transfer"
   | "stateChecksums"
   | "proposals"
   | "memberChanges"

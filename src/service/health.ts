@@ -1,4 +1,4 @@
-import { excerptOf, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES } from "../state/limits.ts";
+import { excerptOf, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES, MAX_QUOTA_LEASE_BYTES } from "../state/limits.ts";
 import type { Poll } from "../node/peers/polls.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { PeerReport, StatusResult, StoreUsage } from "../node/requests.ts";
@@ -79,6 +79,7 @@ export class Health {
   status(poll: Poll | null): StatusResult {
     const { node, node: { env, paxos: { acceptor }, state: { members } } } = this;
     const { value } = defaultKeyValue(node);
+    const transfer = node.transfer.report;
     return {
       result: "status",
       nodeInstanceNumber: node.instanceNumber,
@@ -99,19 +100,21 @@ export class Health {
       rules: node.upgrade.report,
       ...node.machines.report,
       usage: this.#usage(),
+      ...(transfer !== null && { transfer }),
     };
   }
 
   #usage(): StoreUsage {
-    const { machine, stateBytes, rules } = this.node.state.sessions;
+    const { machine, stateBytes, rules, quota } = this.node.state;
     const store = storeOf(machine);
     return {
       bytes: stateBytes,
-      maxBytes: rules.maxStateBytes,
+      maxBytes: quota ?? rules.maxStateBytes,
+      ...(quota !== undefined && { quota }),
       keys: store?.rows.size ?? 0,
-      leases: store?.leases.list.filter(({ delayedKeys }) => delayedKeys === undefined).length ?? 0,
+      leases: store?.contents.liveLeases ?? 0,
       leaseBytes: store?.leases.bytes ?? 0,
-      maxLeaseBytes: MAX_LEASE_BYTES,
+      maxLeaseBytes: quota === undefined ? MAX_LEASE_BYTES : MAX_QUOTA_LEASE_BYTES,
     };
   }
 

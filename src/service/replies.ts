@@ -1,8 +1,9 @@
-import { excerptOf, MAX_READ_BYTES } from "../state/limits.ts";
+import { excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { describeBuiltInError, refusalOf } from "../state/machine_errors.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../node/requests.ts";
 import { valueBytes } from "../state/sizes.ts";
+import { ALL_VALUES } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
 import { budgetOf } from "./answer_budget.ts";
 
@@ -45,6 +46,12 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
   const { instanceNumber, state } = node;
   const budget = budgetOf(node);
   if (budget.refusedKeys.has(key)) return refuse(node, asker, "busy", OVER_BUDGET);
+  const maxBytes = state.quota === undefined ? MAX_READ_BYTES : MAX_UPDATE_BYTES;
+  if (key === ALL_VALUES && state.stateBytes > maxBytes) {
+    const reason = `all values together take ${state.stateBytes} bytes, and one answer holds ${maxBytes}: ` +
+      "list them in pages, with paxos kv list";
+    return refuse(node, asker, "too_large", reason);
+  }
   let value: string | null;
   let decidedBy: number | null;
   try {
@@ -58,8 +65,8 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
     return refuse(node, asker, "busy", OVER_BUDGET);
   }
   const bytes = valueBytes(value);
-  if (bytes > MAX_READ_BYTES) {
-    const reason = `the answer takes ${bytes} bytes as JSON, and ${MAX_READ_BYTES} is the limit`;
+  if (bytes > maxBytes) {
+    const reason = `the answer takes ${bytes} bytes as JSON, and ${maxBytes} is the limit`;
     return refuse(node, asker, "too_large", reason);
   }
   node.out.respond(asker.address, {

@@ -1,11 +1,4 @@
-import {
-  jsonBytes,
-  MAX_ACTIVE_SESSION_BYTES,
-  MAX_ACTIVE_SESSIONS,
-  MAX_ANSWER_BYTES,
-  tooLarge,
-  transactionTooLarge,
-} from "../state/limits.ts";
+import { jsonBytes, MAX_ACTIVE_SESSION_BYTES, MAX_ACTIVE_SESSIONS, MAX_ANSWER_BYTES } from "../state/limits.ts";
 import { type Asker, SHORT_QUEUE } from "../node/pending_updates.ts";
 import type { Draft } from "../state/draft.ts";
 import type {
@@ -24,6 +17,7 @@ import { Administration } from "./administration.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond } from "./replies.ts";
 import { refuseWithoutStore } from "./store_replies.ts";
+import { sizeError } from "./update_limits.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 const SESSIONS_FULL =
@@ -66,7 +60,7 @@ export class Writes {
     const { node } = this;
     const bytes = updateBytes(update);
     const { steps } = update;
-    const reason = steps ? transactionTooLarge(bytes) : tooLarge(bytes, node.state.rules.maxCommandBytes);
+    const reason = sizeError(node, update, bytes);
     if (reason !== null) return refuse(node, asker, "too_large", reason);
     const known = node.state.sessions.resultOf(update, node.instanceNumber);
     if (known !== null) return respond(this.node, asker, this.outcomeOf(known));
@@ -74,6 +68,9 @@ export class Writes {
     if (redirect !== null) return respond(this.node, asker, redirect);
     // Older members would ignore the steps, and apply the update as a plain deletion.
     if (steps && node.state.store === null) return refuseWithoutStore(node, asker);
+    if (update.quota !== undefined && node.state.rules.defaultQuota === 0) {
+      return refuse(node, asker, "unsupported", "a quota needs protocol version 4: upgrade all nodes");
+    }
     const deadlineMs = node.env.now() + timeoutMs;
     if (!node.proposals.add({ update, bytes, asker, deadlineMs })) {
       // The outcome is unknown, because another node may already have proposed the update.

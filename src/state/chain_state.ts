@@ -1,9 +1,11 @@
+import { Contents } from "./contents.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry, Update } from "./entry.ts";
-import { LeaseClock, type LeaseClockState } from "./lease_clock.ts";
+import { LeaseClock } from "./lease_clock.ts";
 import { MachineRunner } from "./machine_runner.ts";
-import type { MemberList, Members } from "./members.ts";
+import type { Members } from "./members.ts";
 import { type Rules, rulesOf } from "./rules.ts";
+import { type Head, MISSING, type Snapshot } from "./snapshot.ts";
 import { Sessions, type SessionsState, type UpdateResult } from "./sessions.ts";
 import {
   type Applied,
@@ -15,31 +17,10 @@ import {
 import { POSITIONS, revisionAt, type Row } from "./steps.ts";
 import type { Changes, Store } from "./store.ts";
 import { StoreRunner } from "./store_runner.ts";
+import { isInstanceFull } from "./transactions.ts";
 import { isCustomized, storeOf, Values } from "./values.ts";
 
-/** The replicated state at the start of an instance, as plain data. It fits in one message. */
-export interface Snapshot extends SessionsState {
-  /** The members that decide the instance. */
-  readonly members: MemberList;
-  /** The protocol version. Defaults to 1. */
-  readonly version?: number;
-  /** The cluster time in Unix milliseconds. Absent until an entry carries a timestamp. */
-  readonly now?: number;
-  /** The state machine's name and version. Absent for the built-in `Values`. */
-  readonly runs?: RunningMachine;
-  /** Set under protocol version 3 if the cluster has no store, because it came there with a subclass of `Values`. */
-  readonly customValues?: boolean;
-  /** The random ID that distinguishes this cluster from others of the same name. Absent before protocol version 3. */
-  readonly clusterId?: string;
-  /** The duration of the last master lease, which a node must wait out if it has missed the grant. */
-  readonly leaseWindowMs?: number;
-  /**
-   * The ages of key leases. Absent until an entry has advanced their clock.
-   *
-   * @internal
-   */
-  readonly leaseClock?: LeaseClockState;
-}
+export type { Snapshot };
 
 /** The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it. */
 export class ChainState {
@@ -67,7 +48,9 @@ export class ChainState {
   #hasCustomValues: boolean;
   #changes: Changes | null = null;
   #saved: Snapshot | null = null;
+  #head: Snapshot | null = null;
   #version = 1;
+  #quota: number | undefined;
   #clusterId: string | undefined;
   #leaseWindowMs: number | undefined;
 
@@ -90,6 +73,20 @@ export class ChainState {
   /** The cluster ID, once the chain has chosen one. */
   get clusterId(): string | undefined {
     return this.#clusterId;
+  }
+
+  /** The limit on the size of the built-in store, in bytes, once the chain has chosen one. Until then, `rules.maxStateBytes` applies. */
+  get quota(): number | undefined {
+    return this.#quota;
+  }
+
+  /**
+   * The keys and leases, if they can be saved and sent apart from the `head`.
+   *
+   * @internal
+   */
+  get contents(): Contents | null {
+    return this.#quota === undefined || this.runner.hasOwnState ? null : this.store?.contents ?? null;
   }
 
   /**
@@ -137,7 +134,7 @@ export class ChainState {
       this.#saved = null;
     }
     const before = this.#saved ?? undefined;
-    this.#saved = null;
+    this.#saved = this.#head = null;
     for (const change of members) this.members.apply(change, instanceNumber);
     // Proposers estimate the time independently, and cluster time must not go backwards.
     this.now = Math.max(now, this.now);
@@ -150,7 +147,9 @@ export class ChainState {
     if (store !== null && entry.leaseClockMs !== undefined && this.rules.hasLeaseClock) {
       this.leaseClock.advance(entry.leaseClockMs, revisionAt(instanceNumber, POSITIONS - 1), store.leases.list);
     }
+    store?.endEntry(instanceNumber);
     this.#setVersion(Math.max(version, this.#version));
+    this.#setQuota(results.findLast(isNewQuota)?.update.quota ?? this.#quota ?? entry.quota);
     this.#clusterId ??= clusterId;
     this.#leaseWindowMs = lease?.windowMs ?? this.#leaseWindowMs;
     if (machineVersion === this.runner.version + 1) this.runner.upgrade(this.rules);
@@ -170,20 +169,25 @@ export class ChainState {
     this.#changes = store?.beginEntry() ?? null;
     if (updates.length === 0) return [];
     const storeRunner = store && this.#storeRunner;
-    // Further updates would have no revision of their own. They stay pending, for a later entry.
+    // Further updates would have no revision of their own. Like those beyond a full instance, they stay pending for a later entry.
     const batch = store === null ? updates : updates.slice(0, POSITIONS - 1);
-    const applyAll = (keepsEach: boolean) =>
-      batch.map((update, position) => {
-        const known = sessions.screen(update, instanceNumber);
-        if (known !== null) return known;
-        const place = { instanceNumber, position, now: this.now };
-        if (storeRunner === null) {
-          return sessions.record(update, instanceNumber, this.#runCommand(update, place, keepsEach));
-        }
-        const revision = this.revisionAt(instanceNumber, position);
-        const outcome = storeRunner[keepsEach ? "applyAndKeep" : "apply"](update, place, revision);
-        return sessions.record(update, instanceNumber, outcome, revision);
-      });
+    const applyOne = (update: Update, position: number, keepsEach: boolean) => {
+      const place = { instanceNumber, position, now: this.now };
+      if (storeRunner === null) {
+        return sessions.record(update, instanceNumber, this.#runCommand(update, place, keepsEach));
+      }
+      const revision = this.revisionAt(instanceNumber, position);
+      const outcome = storeRunner[keepsEach ? "applyAndKeep" : "apply"](update, place, revision);
+      return sessions.record(update, instanceNumber, outcome, revision);
+    };
+    const applyAll = (keepsEach: boolean) => {
+      const results: UpdateResult[] = [];
+      for (const update of batch) {
+        if (store !== null && isInstanceFull(store)) break;
+        results.push(sessions.screen(update, instanceNumber) ?? applyOne(update, results.length, keepsEach));
+      }
+      return results;
+    };
     if (store !== null && !runner.hasOwnState) return applyAll(false);
     runner.begin(rules);
     // Transactions often fail, and `keep` checks what each has written.
@@ -231,9 +235,25 @@ export class ChainState {
 
   /** Returns a snapshot, which is cached until the next `apply`. */
   save(): Snapshot {
-    if (this.#saved !== null) return this.#saved;
+    return this.#saved ??= this.#snapshotOf(this.saveContent());
+  }
+
+  /**
+   * Returns a snapshot in which a digest stands for `contents`; the whole one if that is `null`. It is cached too.
+   *
+   * @internal
+   */
+  head(): Snapshot {
+    const { contents } = this;
+    if (contents === null) return this.save();
+    if (this.#head !== null) return this.#head;
+    const head = this.#snapshotOf(this.#contentOf(NO_ROWS, true));
+    head.digest = contents.digest;
+    return this.#head = head;
+  }
+
+  #snapshotOf({ sessions, watermark, machine, closedUpTo, store }: SessionsState): Draft<Snapshot> {
     const runs = this.runner.running(this.rules);
-    const { sessions, watermark, machine, closedUpTo, store } = this.saveContent();
     const saved: Draft<Snapshot> = { members: this.members.save(), sessions, watermark, machine };
     // Omit default values, so that protocol version 1 nodes can read the snapshot until the cluster upgrades.
     if (closedUpTo !== undefined) saved.closedUpTo = closedUpTo;
@@ -246,20 +266,43 @@ export class ChainState {
     if (this.#leaseWindowMs !== undefined) saved.leaseWindowMs = this.#leaseWindowMs;
     const leaseClock = this.leaseClock.save();
     if (leaseClock !== undefined) saved.leaseClock = leaseClock;
-    return this.#saved = saved;
+    if (this.#quota !== undefined) saved.quota = this.#quota;
+    return saved;
   }
 
   /** Restores what `save` returned. */
   restore(snapshot: Snapshot): void {
+    const store = this.#storeRunner?.store;
+    if (snapshot.digest !== undefined) this.#restoreHead(snapshot, store!);
+    else {
+      if (store !== undefined) store.contents = new Contents(snapshot.quota !== undefined);
+      this.restoreContent(snapshot, snapshot.runs?.version);
+    }
     this.members.restore(snapshot.members);
     this.now = snapshot.now ?? 0;
-    this.restoreContent(snapshot, snapshot.runs?.version);
+    this.#quota = snapshot.quota;
     this.#setVersion(snapshot.version ?? 1);
     this.#hasCustomValues = this.rules.hasTransactions ? snapshot.customValues ?? false : this.#isCustomized;
     this.leaseClock.restore(snapshot.leaseClock);
     this.#clusterId = snapshot.clusterId;
     this.#leaseWindowMs = snapshot.leaseWindowMs;
-    this.#saved = snapshot;
+    this.#saved = snapshot.digest === undefined ? snapshot : null;
+    this.#head = null;
+  }
+
+  #restoreHead(head: Head, store: Store): void {
+    const missing = head[MISSING];
+    if (missing === undefined) throw new Error("the snapshot has only a digest of its keys, and cannot be restored");
+    if (missing instanceof Contents) store.contents = missing;
+    else {
+      for (const record of missing.filter(([instanceNumber]) => instanceNumber > store.history.latest)) {
+        store.contents.replay(record[1]);
+        store.contents.record(record);
+      }
+    }
+    this.sessions.restoreTable(head);
+    store.restore(head.store, true);
+    if (this.runner.hasOwnState) this.runner.restore(store.rows.list);
   }
 
   /**
@@ -268,9 +311,13 @@ export class ChainState {
    * @internal
    */
   saveContent(): SessionsState {
+    return this.#contentOf(this.runner.save(this.rules), false);
+  }
+
+  #contentOf(machine: unknown, isHead: boolean): SessionsState {
     const { sessions, watermark, closedUpTo } = this.sessions.saveTable();
-    const content: Draft<SessionsState> = { sessions, watermark, machine: this.runner.save(this.rules) };
-    const store = this.#storeRunner?.store.save();
+    const content: Draft<SessionsState> = { sessions, watermark, machine };
+    const store = this.#storeRunner?.store.save(isHead);
     if (closedUpTo !== undefined) content.closedUpTo = closedUpTo;
     if (store !== undefined) content.store = store;
     return content;
@@ -291,4 +338,16 @@ export class ChainState {
     this.rules = rulesOf(version);
     this.#version = version;
   }
+
+  #setQuota(quota: number | undefined): void {
+    if (quota === this.#quota || this.store === null || this.rules.defaultQuota === 0) return;
+    if (this.#quota === undefined) this.store.sort();
+    this.#quota = quota;
+  }
+}
+
+const NO_ROWS: readonly Row[] = [];
+
+function isNewQuota({ update, applied, isNew }: UpdateResult): boolean {
+  return update.quota !== undefined && applied && isNew;
 }

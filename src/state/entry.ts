@@ -12,6 +12,8 @@ export interface Update extends Command {
   readonly session: SessionTag;
   /** Makes the update a transaction on the built-in store. `value` is then `null`, and the other command fields are absent. */
   readonly steps?: readonly Step[];
+  /** With no steps: the store's quota from the next instance on, in bytes. Since protocol version 4. */
+  readonly quota?: number;
 }
 
 /** A lease holder. It includes the storage ID, because a replacement under the same name knows nothing of the lease. */
@@ -40,6 +42,8 @@ export interface Entry {
   readonly leaseClockMs?: number;
   /** The protocol version from the next instance on. */
   readonly version?: number;
+  /** The store's first quota, in bytes. Since protocol version 4. */
+  readonly quota?: number;
   /** The version of the state machine that runs the next commands. */
   readonly machineVersion?: number;
   /** The cluster timestamp in Unix milliseconds, if the state machine uses time. */
@@ -57,8 +61,9 @@ export function describeEntry(
   const parts: string[] = [];
   for (const { kind, name } of members) parts.push(`${kind} ${name}`);
   if (lease) parts.push(`lease for ${lease.node}`);
-  for (const { key, value, steps } of updates) {
-    parts.push(steps ? describeSteps(steps) : `${key ? `${key} = ` : ""}${value ?? "(deleted)"}`);
+  for (const { key, value, steps, quota } of updates) {
+    if (quota !== undefined) parts.push(`quota of ${quota} bytes`);
+    else parts.push(steps ? describeSteps(steps) : `${key ? `${key} = ` : ""}${value ?? "(deleted)"}`);
   }
   for (const [id] of expired) parts.push(`expiry of lease ${id}`);
   if (version) parts.push(`version ${version}`);

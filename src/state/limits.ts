@@ -1,4 +1,4 @@
-// Size limits. An entry or snapshot must fit in one message, which in protocol version 1 is one datagram.
+// Size limits. An entry must fit in one message, which in protocol version 1 is one datagram. So must a snapshot, unless the store has a quota.
 
 /** The largest datagram that a node sends, in bytes. */
 export const MAX_DATAGRAM_BYTES = 60_000;
@@ -21,16 +21,39 @@ export const MAX_ACTIVE_SESSION_BYTES = 750_000;
 /** How far key lease renewals and revocations may exceed both limits of the session table, as a fraction. */
 export const RENEWAL_RESERVE = 0.2;
 
-/** Maximum size of the state machine's state as JSON. */
+/** Maximum size of the state machine's state as JSON, unless the store has a quota. */
 export const MAX_STATE_BYTES = 300_000;
 
-/** The largest command as JSON, in bytes. */
+/** The largest command as JSON, in bytes, unless the store has a quota. */
 export const MAX_COMMAND_BYTES = 300_000;
 
 /** The largest transaction as JSON. It can write a full store of the shortest keys, with a condition on each. */
 export const MAX_TRANSACTION_BYTES = 1_300_000;
 
-/** Maximum number of prefix deletions in a transaction. Each scans all keys. */
+/** The quota that a cluster starts with, and the limits of any other. */
+export const DEFAULT_QUOTA_BYTES = 256_000_000;
+export const MIN_QUOTA_BYTES = 1_000;
+export const MAX_QUOTA_BYTES = 1_000_000_000;
+
+/** Maximum number of keys under any quota. Each takes memory besides its text. */
+export const MAX_KEYS = 2_000_000;
+
+/** The largest command or transaction as JSON, under a quota. It holds a value of 1 MB, as text or in base64. */
+export const MAX_UPDATE_BYTES = 2_000_000;
+
+/** Maximum size of all key leases under a quota: 100,000 with 400 bytes each. */
+export const MAX_QUOTA_LEASE_BYTES = 40_000_000;
+
+/** Maximum size of what one update or the end of one lease changes, because the changes of an instance travel in one message. */
+export const MAX_CHANGE_BYTES = 2_200_000;
+
+/** Once the changes of an instance weigh this much, further updates and expiries wait for the next. */
+export const FULL_INSTANCE_WEIGHT = 500_000;
+
+/** The history of changes keeps at least this weight. */
+export const MIN_HISTORY_BYTES = 8_000_000;
+
+/** Maximum number of prefix deletions in a transaction. Without a quota, each scans all keys. */
 export const MAX_PREFIX_DELETIONS = 128;
 
 /** Room beyond `MAX_STATE_BYTES` for keys with a lease, so that a full store does not block locks. */
@@ -78,20 +101,18 @@ export function excerptOf(value: string): string {
   return `${[...value.slice(0, 200)].slice(0, 100).join("")}...`;
 }
 
-/** Explains why a command of this size is too large; `null` if it is not. */
-export function tooLarge(bytes: number, maxBytes: number = MAX_COMMAND_BYTES): string | null {
+/** Explains why a command or transaction of this size is too large; `null` if it is not. */
+export function tooLarge(bytes: number, maxBytes: number = MAX_UPDATE_BYTES, isTransaction = false): string | null {
   if (bytes <= maxBytes) return null;
-  const upgradeHint = bytes > MAX_COMMAND_BYTES
+  const limit = `takes ${bytes} bytes as JSON, and ${maxBytes} is the limit`;
+  const hint = bytes > MAX_UPDATE_BYTES
     ? ""
+    : bytes > MAX_COMMAND_BYTES
+    ? `. The limit is ${MAX_UPDATE_BYTES} in a store with a quota: see paxos quota`
     : `. The limit becomes ${MAX_COMMAND_BYTES} when all members run this version: see paxos status`;
-  return `the value takes ${bytes} bytes as JSON, and ${maxBytes} is the limit: ` +
-    `propose a shorter one, or a pointer to it${upgradeHint}`;
-}
-
-/** Explains why a transaction of this size is too large; `null` if it is not. */
-export function transactionTooLarge(bytes: number): string | null {
-  if (bytes <= MAX_TRANSACTION_BYTES) return null;
-  return `the transaction takes ${bytes} bytes as JSON, and ${MAX_TRANSACTION_BYTES} is the limit: split it`;
+  return isTransaction
+    ? `the transaction ${limit}: split it${hint}`
+    : `the value ${limit}: propose a shorter one, or a pointer to it${hint}`;
 }
 
 /** Explains why an update does not fit. Sessions replicate this text, so it must not change. */
@@ -99,12 +120,18 @@ export function stateTooLarge(bytes: number, maxBytes: number, what: "values" | 
   return `all ${what} together would take ${bytes} bytes, and ${maxBytes} is the limit`;
 }
 
-/** Maximum length of a key in UTF-16 units. Released nodes drop entries with longer keys. */
-const MAX_KEY_UNITS = 200;
+/** Maximum length of a key in UTF-16 units. */
+export const MAX_KEY_UNITS = 1024;
+
+/** The same without a quota. Released nodes drop entries with longer keys. */
+export const MAX_SHORT_KEY_UNITS = 200;
 
 /** Explains why no value can be stored under this key; `null` if one can. */
-export function keyError(key: string): string | null {
+export function keyError(key: string, maxUnits: number = MAX_KEY_UNITS): string | null {
   if (key === "*") return 'the key "*" is reserved for reading all values: use another one';
-  if (key.length <= MAX_KEY_UNITS) return null;
-  return `the key has ${key.length} UTF-16 code units (an emoji takes two), and ${MAX_KEY_UNITS} is the limit: use a shorter one`;
+  if (key.length <= maxUnits) return null;
+  const hint = key.length > MAX_KEY_UNITS
+    ? ""
+    : `. The limit is ${MAX_KEY_UNITS} in a store with a quota: see paxos quota`;
+  return `the key has ${key.length} UTF-16 code units (an emoji takes two), and ${maxUnits} is the limit: use a shorter one${hint}`;
 }

@@ -1,5 +1,6 @@
 // Protocol versions. All replicas must apply an entry identically, so these rules change only through a chosen entry.
 import {
+  DEFAULT_QUOTA_BYTES,
   MAX_ACTIVE_SESSION_BYTES,
   MAX_ACTIVE_SESSIONS,
   MAX_COMMAND_BYTES,
@@ -55,6 +56,8 @@ export interface Rules {
   readonly limitsLockDelays: boolean;
   /** Whether entries record how much time key leases have used up. */
   readonly hasLeaseClock: boolean;
+  /** The quota that replaces `maxStateBytes` once all members can hold a large store; 0 if the version has no quotas. */
+  readonly defaultQuota: number;
 }
 
 /** Protocol version 1. */
@@ -81,6 +84,7 @@ const VERSION_1: Rules = {
   routesEveryWrite: false,
   limitsLockDelays: false,
   hasLeaseClock: false,
+  defaultQuota: 0,
 };
 
 /** Protocol version 2. */
@@ -116,6 +120,7 @@ const VERSION_4: Rules = {
   routesEveryWrite: true,
   limitsLockDelays: true,
   hasLeaseClock: true,
+  defaultQuota: DEFAULT_QUOTA_BYTES,
 };
 
 /** The rules in version order. Never change a released version; append a new one. */

@@ -1,19 +1,15 @@
-import { Groups } from "./groups.ts";
-import { jsonBytes } from "./limits.ts";
-import { storedBytes, valueBytes } from "./sizes.ts";
+import { type Change, changeBytes, isKeyChange, type StoredLease, weightOf } from "./changes.ts";
+import { Contents } from "./contents.ts";
+import type { History } from "./history.ts";
 import type { Command } from "./state_machine.ts";
-import { instanceOf, type KeyAttributes, type KeyLease, POSITIONS, revisionOf, type Row } from "./steps.ts";
-import { Table } from "./table.ts";
+import { instanceOf, type KeyAttributes, POSITIONS, revisionOf, type Row } from "./steps.ts";
+import type { Table } from "./table.ts";
 
-/** A lease, or what remains of it during its lock delay. */
-export interface StoredLease extends KeyLease {
-  /** The keys that cannot be acquired. Present only after the lease has ended; `revision` is then that of its end. */
-  readonly delayedKeys?: readonly string[];
-}
+export type { StoredLease };
 
 /** The state of the built-in store besides its rows. */
 export interface StoreState {
-  /** The leases, oldest first. */
+  /** The leases: oldest first, or by ID in a store with a quota. */
   readonly leases: readonly StoredLease[];
   /** The revision at which a lease was last granted or ended. */
   readonly leasesRevision: number;
@@ -40,38 +36,60 @@ const MAX_DELETIONS = 64;
 
 /** The keys and leases behind `Values`. Changes are provisional until `commit`, and cost nothing for other keys. */
 export class Store {
-  readonly rows: Table<Row> = new Table(([key, value, , , , attributes], sign) => {
-    if (attributes?.lease !== undefined) this.#keysByLease[sign > 0 ? "add" : "remove"](attributes.lease, key);
-    return storedBytes(key, value, attributes);
-  });
-  readonly leases: Table<StoredLease> = new Table(({ delayedKeys = [], ...lease }, sign) => {
-    for (const key of delayedKeys) {
-      this.#delays[sign > 0 ? "add" : "remove"](key, lease.id);
-      this.#delayedBytes += sign * (valueBytes(key) + 1);
-    }
-    // Revisions count at their full width, so that a renewal never grows a lease.
-    return jsonBytes({ ...lease, createRevision: Number.MAX_SAFE_INTEGER, revision: Number.MAX_SAFE_INTEGER });
-  });
-  readonly #keysByLease = new Groups<string>();
-  /** The ended lease that delays each key. */
-  readonly #delays = new Groups<string>();
-  #delayedBytes = 0;
-  #history: Omit<StoreState, "leases"> = EMPTY;
+  /** Replaced as a whole by a transfer, and when a quota is first set. */
+  contents: Contents = new Contents(false);
+  #revisions: Omit<StoreState, "leases"> = EMPTY;
   #changes: (string | null)[] = [];
+  /** What the current entry has changed so far, and its weight. */
+  #committed: Change[] = [];
+  #committedWeight = 0;
   /** `null` while the machine runs without revisions, as before protocol version 3. */
   pending: PendingWrite | null = null;
 
   /** `refusal` returns why the state machine refuses a write, or `null`. */
   constructor(readonly refusal: (command: Command) => string | null) {}
 
+  get rows(): Table<Row> {
+    return this.contents.rows;
+  }
+
+  get leases(): Table<StoredLease> {
+    return this.contents.leases;
+  }
+
+  get history(): History {
+    return this.contents.history;
+  }
+
   /** The size that counts towards the limit. */
   get bytes(): number {
-    return this.rows.bytes + this.#delayedBytes;
+    return this.contents.bytes;
+  }
+
+  /** The weight of what the current entry has changed so far. */
+  get entryWeight(): number {
+    return this.#committedWeight;
   }
 
   /** Starts an entry. Returns the list in which its changes will be collected. */
   beginEntry(): Changes {
+    [this.#committed, this.#committedWeight] = [[], 0];
     return this.#changes = [];
+  }
+
+  /** Adds the changes of the entry to the history. */
+  endEntry(instanceNumber: number): void {
+    this.history.covers(instanceNumber);
+    // A copy has no spare capacity.
+    if (this.#committed.length > 0) this.contents.record([instanceNumber, this.#committed.slice()], this.entryWeight);
+  }
+
+  /** Keeps the keys in key order from now on. */
+  sort(): void {
+    const { rows, leases, history } = this.contents;
+    this.contents = new Contents(true, history);
+    this.rows.load(rows.list);
+    this.leases.load(leases.list);
   }
 
   /** Returns a lease unless it has ended. */
@@ -81,19 +99,15 @@ export class Store {
   }
 
   isDelayed(key: string): boolean {
-    return this.#delays.has(key);
-  }
-
-  rowsWith(prefix: string): Row[] {
-    return this.rows.list.filter((row) => row[0].startsWith(prefix));
+    return this.contents.delays.has(key);
   }
 
   /** Returns the rows of a key or prefix, unsorted, and a revision that grows whenever they change. */
   list(key: string, prefix: boolean): { rows: Row[]; revision: number } {
     const row = this.rows.get(key);
     if (!prefix && row !== undefined) return { rows: [row], revision: revisionOf(row) };
-    const rows = prefix ? this.rowsWith(key) : [];
-    const { deletions, floor } = this.#history;
+    const rows = prefix ? [...this.rows.withPrefix(key)] : [];
+    const { deletions, floor } = this.#revisions;
     const deletedAt = deletions.findLast(([deleted]) => prefix ? deleted.startsWith(key) : deleted === key)?.[1];
     return { rows, revision: rows.reduce((highest, row) => Math.max(highest, revisionOf(row)), deletedAt ?? floor) };
   }
@@ -115,7 +129,7 @@ export class Store {
 
   /** Replaces all rows. If a subclass does that within a write, it must remain provisional. */
   replaceRows(rows: readonly Row[]): void {
-    this.rows[this.pending === null ? "load" : "replaceAll"](rows, ([key]) => key);
+    this.rows[this.pending === null ? "load" : "replaceAll"](rows);
   }
 
   #put(key: string, value: string, revision: number, attributes?: KeyAttributes): void {
@@ -130,7 +144,7 @@ export class Store {
   /** Ends a lease, and starts its lock delay. Its keys are released, unless `remove` deletes them. */
   endLease(lease: StoredLease, revision: number, remove: (key: string) => void): void {
     // The order of the index depends on when this node last restored a snapshot.
-    const keys = [...this.#keysByLease.get(lease.id) ?? []].sort();
+    const keys = [...this.contents.keysByLease.get(lease.id) ?? []].sort();
     const delayedKeys = keys.filter((key) =>
       lease.lockDelayMs && this.rows.get(key)![5]!.lockIndex && !this.isDelayed(key)
     );
@@ -150,7 +164,7 @@ export class Store {
    */
   mayDelayMoreKeys(): boolean {
     const wasDelayed = (key: string, old: Row | undefined) =>
-      [...this.#delays.get(key) ?? []].some((id) => this.leases.replaced.has(id) && id !== old?.[5]?.lease);
+      [...this.contents.delays.get(key) ?? []].some((id) => this.leases.replaced.has(id) && id !== old?.[5]?.lease);
     return [...this.rows.replaced].some(([key, old]) => {
       const id = this.rows.get(key)?.[5]?.lease;
       return (id !== undefined && id !== old?.[5]?.lease && !!this.lease(id)?.lockDelayMs) || wasDelayed(key, old);
@@ -161,29 +175,50 @@ export class Store {
   endEmptyLeases(): void {
     for (const old of this.leases.size === 0 ? [] : this.rows.replaced.values()) {
       const id = old?.[5]?.lease;
-      if (id !== undefined && this.lease(id)?.endsWhenEmpty && !this.#keysByLease.has(id)) {
+      if (id !== undefined && this.lease(id)?.endsWhenEmpty && !this.contents.keysByLease.has(id)) {
         this.leases.set(id, undefined);
       }
     }
   }
 
-  /** Makes the provisional changes final, and records them for watchers and for the revisions of lists. */
+  /** Returns the size of the provisional changes as JSON. */
+  provisionalBytes(revision: number): number {
+    return this.#provisional(revision).reduce((sum, change) => sum + changeBytes(change) + 1, 0);
+  }
+
+  #provisional(revision: number): Change[] {
+    const changes: Change[] = [];
+    for (const table of [this.rows, this.leases]) {
+      if (table.replaced.size === 0) continue;
+      table.replaced.forEach((old, key) => {
+        const item = table.get(key);
+        if (item === old) return;
+        changes.push(item ?? (table === this.rows ? [key, null, instanceOf(revision), revision % POSITIONS] : key));
+      });
+    }
+    return changes;
+  }
+
+  /** Makes the provisional changes final, and records them for the history and for the revisions of lists. */
   commit(revision: number): void {
+    const changes = this.#provisional(revision);
     const deleted: (readonly [string, number])[] = [];
-    this.rows.replaced.forEach((old, key) => {
-      const row = this.rows.get(key);
-      if (row === old) return;
-      if (row === undefined) deleted.push([key, revision]);
-      this.#changes.push(key, row === undefined || row[5]?.binary ? null : row[1]);
-    });
+    for (const change of changes) {
+      this.#committed.push(change);
+      if (!isKeyChange(change)) continue;
+      if (change[1] === null) deleted.push([change[0], revision]);
+      this.#changes.push(change[0], change[1] !== null && change[5]?.binary ? null : change[1]);
+    }
+    if (changes.length > 0) this.#committedWeight += weightOf(changes);
     if (deleted.length > 0) {
-      const deletions = this.#history.deletions.concat(deleted);
-      const floor = deletions.at(-MAX_DELETIONS - 1)?.[1] ?? this.#history.floor;
-      this.#history = { ...this.#history, deletions: deletions.slice(-MAX_DELETIONS), floor };
+      const deletions = this.#revisions.deletions.concat(deleted);
+      const floor = deletions.at(-MAX_DELETIONS - 1)?.[1] ?? this.#revisions.floor;
+      this.#revisions = { ...this.#revisions, deletions: deletions.slice(-MAX_DELETIONS), floor };
     }
     for (const [id, old] of this.leases.replaced) {
       const liveSince = old?.delayedKeys === undefined ? old?.createRevision : undefined;
-      if (this.lease(id)?.createRevision !== liveSince) this.#history = { ...this.#history, leasesRevision: revision };
+      if (this.lease(id)?.createRevision === liveSince) continue;
+      this.#revisions = { ...this.#revisions, leasesRevision: revision };
     }
     this.rows.commit();
     this.leases.commit();
@@ -197,9 +232,11 @@ export class Store {
   /** Returns a function that undoes all later commits, except for their rows. */
   mark(): () => void {
     const [state, changes, { length }] = [this.save(), this.#changes, this.#changes];
+    const [count, weight] = [this.#committed.length, this.#committedWeight];
     return () => {
       this.restore(state);
       changes.length = length;
+      [this.#committed.length, this.#committedWeight] = [count, weight];
     };
   }
 
@@ -209,19 +246,19 @@ export class Store {
   }
 
   get leasesRevision(): number {
-    return this.#history.leasesRevision;
+    return this.#revisions.leasesRevision;
   }
 
-  /** Returns the state besides the rows; `undefined` while there is none. */
-  save(): StoreState | undefined {
-    const { leasesRevision, deletions, floor } = this.#history;
+  /** Returns the state besides the rows; `undefined` while there is none. A head leaves the leases out too. */
+  save(isHead = false): StoreState | undefined {
+    const { leasesRevision, deletions, floor } = this.#revisions;
     // Judged by content, because replicas must save the same whether or not they have restored a snapshot.
     if (leasesRevision === EMPTY.leasesRevision && deletions.length === 0 && this.leases.size === 0) return undefined;
-    return { leases: this.leases.list, leasesRevision, deletions, floor };
+    return { leases: isHead ? [] : this.leases.list, leasesRevision, deletions, floor };
   }
 
-  restore(state: StoreState = EMPTY): void {
-    this.leases.load(state.leases, ({ id }) => id);
-    this.#history = state;
+  restore(state: StoreState = EMPTY, isHead = false): void {
+    if (!isHead) this.leases.load(state.leases);
+    this.#revisions = state;
   }
 }

@@ -24,13 +24,17 @@ export class StoreRunner implements Writer {
   constructor(
     readonly store: Store,
     private readonly runner: MachineRunner,
-    private readonly state: { readonly rules: Rules },
+    private readonly state: { readonly rules: Rules; readonly quota: number | undefined },
   ) {
     this.#overridesRead = overrides(runner.machine, "read");
   }
 
   get rules(): Rules {
     return this.state.rules;
+  }
+
+  get quota(): number | undefined {
+    return this.state.quota;
   }
 
   get revision(): number {
@@ -149,7 +153,7 @@ export class StoreRunner implements Writer {
   }
 
   keys(prefix: string, all = this.#overridesRead ? this.#allValues() : null): Iterable<string> {
-    const stored = this.store.rowsWith(prefix).map(([key]) => key);
+    const stored = Iterator.from(this.store.rows.withPrefix(prefix)).map(([key]) => key);
     if (!this.#overridesRead) return stored;
     const unnamed = prefix === "" && this.#present("") !== undefined ? [""] : [];
     const named = [...all?.keys() ?? []].filter((key) => key.startsWith(prefix));

@@ -1,28 +1,27 @@
-/** An insertion-ordered map of immutable items that tracks their size, and can undo its changes since the last commit. */
-export class Table<Item> {
-  /** A deleted item keeps its place as `undefined` until the commit, so that a rollback preserves the order. */
-  #items = new Map<string, Item | undefined>();
+import { compareKeys } from "./key_order.ts";
+import { SortedMap } from "./sorted_map.ts";
+
+/** Called with 1 for each item that is added and -1 for each that is removed. Returns its size. */
+export type Account<Item> = (item: Item, sign: 1 | -1) => number;
+
+/** A map of immutable items that tracks their size, and can undo its changes since the last commit. */
+export abstract class Table<Item> {
   #replaced = new Map<string, Item | undefined>();
   #list: readonly Item[] | null = null;
   #bytes = 0;
-  /** The order to roll back to, if `replaceAll` has changed it. */
-  #order: readonly string[] | null = null;
 
-  /** `account` is called with 1 for each item that is added and -1 for each that is removed, and returns its size. */
-  constructor(private readonly account: (item: Item, sign: 1 | -1) => number) {}
+  constructor(protected readonly keyOf: (item: Item) => string, private readonly account: Account<Item>) {}
 
   get bytes(): number {
     return this.#bytes;
   }
 
   /** The number of items after a commit or rollback. */
-  get size(): number {
-    return this.#items.size;
-  }
+  abstract get size(): number;
 
-  /** The items. The same array is returned until one changes. */
+  /** All items, in the table's own order. It costs time in proportion to the table, unless nothing has changed since the last call. */
   get list(): readonly Item[] {
-    return this.#list ??= [...this.#items.values()].filter((item) => item !== undefined);
+    return this.#list ??= this.toArray();
   }
 
   /** The previous item of each key that changed since the last commit. */
@@ -30,54 +29,163 @@ export class Table<Item> {
     return this.#replaced;
   }
 
+  abstract get(key: string): Item | undefined;
+
+  /** Returns the items at and after a key, in key order. The table must not change while they are read. */
+  abstract from(key: string): Iterable<Item>;
+
+  /** Returns the items whose keys have this prefix, in the table's own order. */
+  abstract withPrefix(prefix: string): Iterable<Item>;
+
+  protected abstract toArray(): Item[];
+
+  protected abstract write(key: string, item: Item | undefined): void;
+
+  /** Sets an item provisionally, or deletes it with `undefined`. */
+  set(key: string, item: Item | undefined): void {
+    const old = this.put(key, item);
+    if (old !== item && !this.#replaced.has(key)) this.#replaced.set(key, old);
+  }
+
+  /** Sets or deletes an item for good, and returns the previous one. */
+  put(key: string, item: Item | undefined): Item | undefined {
+    const old = this.get(key);
+    if (old === item) return old;
+    if (old !== undefined) this.#bytes -= this.account(old, -1);
+    if (item !== undefined) this.#bytes += this.account(item, 1);
+    this.write(key, item);
+    this.#list = null;
+    return old;
+  }
+
+  /** Replaces all items, until a rollback. */
+  replaceAll(items: readonly Item[]): void {
+    for (const item of this.list) this.set(this.keyOf(item), undefined);
+    for (const item of items) this.set(this.keyOf(item), item);
+  }
+
+  /** Replaces all items for good. */
+  load(items: readonly Item[]): void {
+    for (const item of this.list) this.account(item, -1);
+    this.reset(items);
+    this.#list = null;
+    this.#bytes = this.list.reduce((sum, item) => sum + this.account(item, 1), 0);
+  }
+
+  /** Replaces the items without accounting for them. */
+  protected abstract reset(items: readonly Item[]): void;
+
+  commit(): void {
+    if (this.#replaced.size > 0) this.#replaced = new Map();
+  }
+
+  rollBack(): void {
+    for (const [key, old] of this.#replaced) this.put(key, old);
+    this.commit();
+  }
+
+  protected reordered(): void {
+    this.#list = null;
+  }
+}
+
+/** A table in key order. */
+export class SortedTable<Item> extends Table<Item> {
+  #items = new SortedMap<Item>();
+
+  get size(): number {
+    return this.#items.size;
+  }
+
   get(key: string): Item | undefined {
     return this.#items.get(key);
   }
 
-  /** Sets an item, or deletes it with `undefined`. */
-  set(key: string, item: Item | undefined): void {
-    const old = this.#items.get(key);
-    if (old === item) return;
-    if (!this.#replaced.has(key)) this.#replaced.set(key, old);
-    if (old !== undefined) this.#bytes -= this.account(old, -1);
-    if (item !== undefined) this.#bytes += this.account(item, 1);
+  from(key: string): Iterable<Item> {
+    return this.#items.from(key);
+  }
+
+  *withPrefix(prefix: string): Iterable<Item> {
+    for (const item of this.#items.from(prefix)) {
+      if (!this.keyOf(item).startsWith(prefix)) return;
+      yield item;
+    }
+  }
+
+  protected toArray(): Item[] {
+    return this.#items.toArray();
+  }
+
+  protected write(key: string, item: Item | undefined): void {
+    if (item === undefined) this.#items.delete(key);
+    else this.#items.set(key, item);
+  }
+
+  protected reset(items: readonly Item[]): void {
+    this.#items = new SortedMap();
+    for (const item of items) this.#items.set(this.keyOf(item), item);
+  }
+}
+
+/** A table in insertion order, for a store without a quota. Older releases hash that order, and a subclass of `Values` can observe it. */
+export class InsertionOrderTable<Item> extends Table<Item> {
+  /** A deleted item keeps its place as `undefined` until the commit, so that a rollback preserves the order. */
+  #items = new Map<string, Item | undefined>();
+  /** The order to roll back to, if `replaceAll` has changed it. */
+  #order: readonly string[] | null = null;
+
+  get size(): number {
+    return this.#items.size;
+  }
+
+  get(key: string): Item | undefined {
+    return this.#items.get(key);
+  }
+
+  from(key: string): Iterable<Item> {
+    const { keyOf } = this;
+    return this.list.filter((item) => compareKeys(keyOf(item), key) >= 0).sort((a, b) =>
+      compareKeys(keyOf(a), keyOf(b))
+    );
+  }
+
+  withPrefix(prefix: string): Iterable<Item> {
+    return this.list.filter((item) => this.keyOf(item).startsWith(prefix));
+  }
+
+  protected toArray(): Item[] {
+    return [...this.#items.values()].filter((item) => item !== undefined);
+  }
+
+  protected write(key: string, item: Item | undefined): void {
     this.#items.set(key, item);
-    this.#list = null;
   }
 
-  /** Replaces all items and their order, until a rollback. */
-  replaceAll(items: readonly Item[], keyOf: (item: Item) => string): void {
-    const keys = [...this.#items.keys()];
-    this.#order ??= keys;
-    for (const key of keys) this.set(key, undefined);
+  protected reset(items: readonly Item[]): void {
+    this.#items = new Map(items.map((item) => [this.keyOf(item), item]));
+  }
+
+  override replaceAll(items: readonly Item[]): void {
+    this.#order ??= [...this.#items.keys()];
+    super.replaceAll([]);
     for (const item of items) {
-      this.set(keyOf(item), undefined);
-      this.#items.delete(keyOf(item));
-      this.set(keyOf(item), item);
+      this.set(this.keyOf(item), undefined);
+      this.#items.delete(this.keyOf(item));
+      this.set(this.keyOf(item), item);
     }
   }
 
-  commit(): void {
+  override commit(): void {
     this.#order = null;
-    if (this.#replaced.size === 0) return;
-    for (const key of this.#replaced.keys()) if (this.#items.get(key) === undefined) this.#items.delete(key);
-    this.#replaced = new Map();
+    for (const key of this.replaced.keys()) if (this.#items.get(key) === undefined) this.#items.delete(key);
+    super.commit();
   }
 
-  rollBack(): void {
-    for (const [key, old] of this.#replaced) this.set(key, old);
-    if (this.#order !== null) {
-      this.#items = new Map(this.#order.map((key) => [key, this.#items.get(key)]));
-      this.#list = null;
-    }
-    this.commit();
-  }
-
-  /** Replaces all items. */
-  load(items: readonly Item[], keyOf: (item: Item) => string): void {
-    for (const item of this.list) this.account(item, -1);
-    this.#items = new Map(items.map((item) => [keyOf(item), item]));
-    this.#bytes = items.reduce((sum, item) => sum + this.account(item, 1), 0);
-    this.#list = null;
+  override rollBack(): void {
+    const order = this.#order;
+    super.rollBack();
+    if (order === null) return;
+    this.#items = new Map(order.filter((key) => this.#items.has(key)).map((key) => [key, this.#items.get(key)]));
+    this.reordered();
   }
 }

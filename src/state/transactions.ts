@@ -1,7 +1,16 @@
 // Applies updates and expiry to the built-in store, from protocol version 3 on.
+import { changeBytes } from "./changes.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry, Update } from "./entry.ts";
-import { LEASED_RESERVE_BYTES, MAX_LEASE_BYTES, stateTooLarge } from "./limits.ts";
+import {
+  FULL_INSTANCE_WEIGHT,
+  LEASED_RESERVE_BYTES,
+  MAX_CHANGE_BYTES,
+  MAX_KEYS,
+  MAX_LEASE_BYTES,
+  MAX_QUOTA_LEASE_BYTES,
+  stateTooLarge,
+} from "./limits.ts";
 import { refusalOf } from "./machine_errors.ts";
 import type { Rules } from "./rules.ts";
 import type { Applied, Command } from "./state_machine.ts";
@@ -21,6 +30,7 @@ import { quote } from "./values.ts";
 export interface Writer {
   readonly store: Store;
   readonly rules: Rules;
+  readonly quota: number | undefined;
   readonly revision: number;
   /** Returns the row against which to check these conditions. Throws if the state machine cannot tell. */
   row(key: string, conditions: KeyConditions): Row | undefined;
@@ -35,10 +45,22 @@ type Failure = readonly [code: StepFailure, reason: string];
 
 const APPLIED: Applied = { applied: true };
 
+/** Sessions replicate this text. */
+const TOO_MANY_CHANGES = `the update changes more than ${MAX_CHANGE_BYTES} bytes of keys and values: split it`;
+
+/** Room beyond `MAX_KEYS` for keys with a lease. */
+const RESERVED_KEYS = 200;
+
+/** More changed keys always exceed `MAX_CHANGE_BYTES`. */
+const MAX_CHANGED_KEYS = MAX_CHANGE_BYTES / 12;
+
+/** A tombstone takes about this much besides its key. */
+const TOMBSTONE_BYTES = 30;
+
 /** Commits a plain write or a transaction, and returns its result. If that fails, rolls it back and returns the reason. */
 export function applyUpdate(writer: Writer, update: Update): Applied | string {
-  const { store, rules: { maxStateBytes, limitsLockDelays } } = writer;
-  const [rowBytes, leaseBytes] = [store.rows.bytes, store.leases.bytes];
+  const { store } = writer;
+  const before = { rowBytes: store.rows.bytes, leaseBytes: store.leases.bytes, keys: store.rows.size };
   const { steps, key = "" } = update;
   let outcome: Applied | string;
   try {
@@ -47,15 +69,7 @@ export function applyUpdate(writer: Writer, update: Update): Applied | string {
     outcome = refusalOf(error);
   }
   store.endEmptyLeases();
-  // Only growth is refused, so renewals, releases and deletions succeed however full the store is.
-  const isFull = store.bytes > maxStateBytes + (steps?.some(usesLease) ? LEASED_RESERVE_BYTES : 0);
-  if (typeof outcome !== "string") {
-    if (isFull && (store.rows.bytes > rowBytes || (limitsLockDelays && store.mayDelayMoreKeys()))) {
-      outcome = stateTooLarge(store.bytes, maxStateBytes);
-    } else if (store.leases.bytes > Math.max(leaseBytes, MAX_LEASE_BYTES)) {
-      outcome = stateTooLarge(store.leases.bytes, MAX_LEASE_BYTES, "leases");
-    }
-  }
+  if (typeof outcome !== "string") outcome = excess(writer, update, before) ?? outcome;
   if (typeof outcome === "string") store.rollBack();
   else {
     // Watchers hear of every plain write, even if its key did not exist or a subclass keeps it elsewhere.
@@ -65,15 +79,58 @@ export function applyUpdate(writer: Writer, update: Update): Applied | string {
   return outcome;
 }
 
+/** Returns which limit the provisional changes exceed. Only growth is refused, so renewals, releases and deletions succeed in a full store. */
+function excess(
+  { store, rules, quota, revision }: Writer,
+  { steps }: Update,
+  before: { readonly rowBytes: number; readonly leaseBytes: number; readonly keys: number },
+): string | null {
+  const { rows, leases } = store;
+  const maxBytes = quota ?? rules.maxStateBytes;
+  const maxLeaseBytes = quota === undefined ? MAX_LEASE_BYTES : MAX_QUOTA_LEASE_BYTES;
+  const hasLease = steps?.some(usesLease) ?? false;
+  const isFull = store.bytes > maxBytes + (hasLease ? LEASED_RESERVE_BYTES : 0);
+  if (isFull && (rows.bytes > before.rowBytes || (rules.limitsLockDelays && store.mayDelayMoreKeys()))) {
+    return stateTooLarge(store.bytes, maxBytes);
+  }
+  if (leases.bytes > Math.max(before.leaseBytes, maxLeaseBytes)) {
+    return stateTooLarge(leases.bytes, maxLeaseBytes, "leases");
+  }
+  if (quota === undefined) return null;
+  if (rows.size > Math.max(before.keys, MAX_KEYS + (hasLease ? RESERVED_KEYS : 0))) {
+    return `the store would have ${rows.size} keys, and ${MAX_KEYS} is the limit`;
+  }
+  // A single write is within the limit on updates.
+  if (rows.replaced.size + leases.replaced.size > 1 && store.provisionalBytes(revision) > MAX_CHANGE_BYTES) {
+    return TOO_MANY_CHANGES;
+  }
+  // The end of a lease cannot be refused.
+  for (const key of leases.size === 0 ? [] : rows.replaced.keys()) {
+    const id = rows.get(key)?.[5]?.lease;
+    if (id === undefined || store.contents.leasedBytes(id) <= MAX_CHANGE_BYTES) continue;
+    return `the keys of lease ${id} would take more than ${MAX_CHANGE_BYTES} bytes: use several leases`;
+  }
+  return null;
+}
+
+/** Whether the instance can take no more changes. */
+export function isInstanceFull({ contents, entryWeight }: Store): boolean {
+  return contents.isSorted && entryWeight >= FULL_INSTANCE_WEIGHT;
+}
+
 /** Ends the leases and lock delays that have not been renewed since a node found them overdue. */
 export function applyExpiry(
   writer: Pick<Writer, "store" | "revision" | "endLease">,
   expired: NonNullable<Entry["expired"]>,
 ): void {
   const { store } = writer;
+  let weight = 0;
   for (const [id, timedRevision] of expired) {
     const lease = store.leases.get(id);
     if (lease?.revision !== timedRevision) continue;
+    // A node proposes the others again.
+    if (store.contents.isSorted && store.entryWeight + weight >= FULL_INSTANCE_WEIGHT) break;
+    weight += store.contents.leasedBytes(id) + changeBytes(lease);
     if (lease.delayedKeys === undefined) writer.endLease(lease);
     else store.leases.set(id, undefined);
   }
@@ -96,6 +153,8 @@ function runSteps(writer: Writer, steps: readonly Step[]): string | null {
     const failure = ("key" in step ? check(step, writer.row(step.key, step)) : null) ?? run(writer, step);
     if (typeof failure === "string") return failure;
     if (failure !== null) return `steps[${index}] failed (${failure[0]}): ${failure[1]}`;
+    // Give up early, because undoing takes as long again.
+    if (writer.store.rows.replaced.size > MAX_CHANGED_KEYS) return TOO_MANY_CHANGES;
   }
   return null;
 }
@@ -124,11 +183,7 @@ function run(writer: Writer, step: Step): Failure | string | null {
     case "set":
       return set(writer, step);
     case "delete":
-      for (const key of step.prefix ? writer.keys(step.key) : [step.key]) {
-        const reason = write(writer, { key, value: null });
-        if (reason !== null) return reason;
-      }
-      return null;
+      return step.prefix ? deletePrefix(writer, step.key) : write(writer, { key: step.key, value: null });
     case "grant": {
       const { op: _, lease: id, ...options } = step;
       if (store.leases.get(id) !== undefined) return ["lease_exists", `the lease ID ${id} is in use`];
@@ -143,6 +198,20 @@ function run(writer: Writer, step: Step): Failure | string | null {
       return null;
     }
   }
+}
+
+function deletePrefix(writer: Writer, prefix: string): string | null {
+  const keys: string[] = [];
+  let bytes = 0;
+  for (const key of writer.keys(prefix)) {
+    if ((bytes += key.length + TOMBSTONE_BYTES) > MAX_CHANGE_BYTES) return TOO_MANY_CHANGES;
+    keys.push(key);
+  }
+  for (const key of keys) {
+    const reason = write(writer, { key, value: null });
+    if (reason !== null) return reason;
+  }
+  return null;
 }
 
 function set(writer: Writer, step: SetStep): Failure | string | null {

@@ -21,6 +21,11 @@ export interface FileSystem {
   /** Throws `Deno.errors.NotFound` if there is no such file. */
   statSync(path: string): unknown;
   chownSync?(path: string, uid: number, gid: number | null): void;
+  readDirSync?(path: string): Iterable<{ readonly name: string }>;
+  /** Without these three, background work uses the blocking calls. */
+  open?(path: string, mode?: OpenMode): Promise<Pick<Deno.FsFile, "write" | "sync" | "close">>;
+  rename?(from: string, to: string): Promise<void>;
+  remove?(path: string): Promise<void>;
 }
 
 /** The host's file system and OS. Tests substitute them to record calls and inject faults. */
@@ -45,11 +50,15 @@ export function step<T>(verb: string, path: string, run: () => T): T {
   try {
     return run();
   } catch (error) {
-    // A missing Deno permission is not a disk problem; the CLI reports it separately.
-    if (error instanceof Deno.errors.NotCapable) throw error;
-    const remedy = advice[osCode(error) ?? ""] ?? "Fix the cause, then start the node again";
-    throw new StateError(`Cannot ${verb} ${path}: ${osReason(error)}. ${remedy}.`, { cause: error });
+    throw explained(verb, path, error);
   }
+}
+
+function explained(verb: string, path: string, error: unknown): unknown {
+  // A missing Deno permission is not a disk problem; the CLI reports it separately.
+  if (error instanceof Deno.errors.NotCapable) return error;
+  const remedy = advice[osCode(error) ?? ""] ?? "Fix the cause, then start the node again";
+  return new StateError(`Cannot ${verb} ${path}: ${osReason(error)}. ${remedy}.`, { cause: error });
 }
 
 /** Returns whether the path exists. Throws a `StateError` if that cannot be determined. */
@@ -105,6 +114,29 @@ export function writeAtomically(machine: Machine, path: string, bytes: Uint8Arra
     throw error;
   }
   syncDirectory(machine, dirname(path));
+}
+
+/** Creates a file like `writeAtomically`, without blocking. After a failure, the temporary file remains. */
+export async function writeInBackground(machine: Machine, path: string, bytes: Uint8Array): Promise<void> {
+  const { files: { open, rename }, os } = machine;
+  if (open === undefined || rename === undefined) return writeAtomically(machine, path, bytes);
+  const attempt = <T>(verb: string, at: string, work: Promise<T>) =>
+    work.catch((error) => Promise.reject(explained(verb, at, error)));
+  const temporary = temporaryPath(path);
+  const file = await attempt("create", temporary, open(temporary, { write: true, createNew: true, mode: 0o600 }));
+  try {
+    for (let written = 0; written < bytes.length;) {
+      written += await attempt("write", temporary, file.write(bytes.subarray(written)));
+    }
+    inheritOwner(machine, temporary);
+    await attempt("sync", temporary, file.sync());
+  } finally {
+    file.close();
+  }
+  await attempt("replace", path, rename(temporary, path));
+  if (os === "windows") return;
+  const directory = await attempt("sync the directory", dirname(path), open(dirname(path)));
+  await attempt("sync the directory", dirname(path), directory.sync()).finally(() => directory.close());
 }
 
 export function syncFile({ files }: Machine, path: string): void {

@@ -1,3 +1,4 @@
+import type { ChangeLog } from "../node/log/change_log.ts";
 import { decodeState, encodeState, type NodeState, type Owner, ownerOf, StateDamage } from "../node/node_state.ts";
 import { ConfigurationError, StateError } from "../platform/errors.ts";
 import { absentAsNull } from "./atomic_file.ts";
@@ -25,12 +26,12 @@ export function readState(path: string, expected?: Owner): { state: NodeState; o
  * Loads the state of a node; `null` if it has none. A removed member that joins again also starts from nothing, because its old promises no
  * longer matter. Throws a `ReportedError` if the state cannot be used.
  */
-export function savedState(store: StateStore, owner: Owner, joins: boolean): NodeState | null {
+export function savedState(store: StateStore, owner: Owner, joins: boolean, log?: ChangeLog): NodeState | null {
   const text = store.load();
   if (text === null) return null;
   try {
     const state = decodeState(text, owner);
-    return joins && wasRemoved(state, owner.name) ? null : state;
+    return joins && wasRemoved(state, owner.name) ? null : log?.load(state) ?? state;
   } catch (error) {
     if (!(error instanceof StateDamage)) throw error;
     const start = `Cannot start node ${owner.name} from ${store.path}: ${error.message}.`;

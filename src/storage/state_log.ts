@@ -34,6 +34,7 @@ export class StateLog {
   trailer = "";
   readonly #tails: Tail[] = [];
   #snapshot: unknown;
+  #log: unknown;
   #fields = new Map<string, string>();
   #lastPatch = "";
 
@@ -47,6 +48,7 @@ export class StateLog {
     slot.set(log.#append(0, EMPTY, `${logPreamble(log.slotBytes)}${checkpoint}\n`).bytes);
     log.#tails[1] = log.#tails[0]!;
     log.#snapshot = state.snapshot;
+    log.#log = state.log;
     log.#patchTo(state);
     return { log, content: Buffer.alloc(COPIES * log.slotBytes, slot) };
   }
@@ -65,7 +67,8 @@ export class StateLog {
 
     const checkpoint = encodeState(state, this.owner);
     const needed = slotBytesFor(checkpoint);
-    if (needed > this.slotBytes || 4 * needed < this.slotBytes) return null;
+    // The tail of the change log grows and shrinks all the time, so the file shrinks only at startup.
+    if (needed > this.slotBytes || (4 * needed < this.slotBytes && state.log === undefined)) return null;
     return this.#append(save, EMPTY, `${logPreamble(this.slotBytes)}${checkpoint}\n`, tail.offset);
   }
 
@@ -81,8 +84,8 @@ export class StateLog {
     return { offset, bytes };
   }
 
-  /** Fields outside the snapshot are compared as text, because a strategy may add its own and mutate them. */
-  #patchTo({ snapshot, ...rest }: NodeState): string {
+  /** Fields outside the snapshot and the change log are compared as text, because a strategy may add its own and mutate them. */
+  #patchTo({ snapshot, log, ...rest }: NodeState): string {
     const fields = new Map<string, string>();
     const changes: string[] = [];
     for (const [key, value] of Object.entries(rest)) {
@@ -94,6 +97,9 @@ export class StateLog {
     for (const key of this.#fields.keys()) if (!fields.has(key)) changes.push(`${JSON.stringify(key)}:null`);
     const patch = diff(this.#snapshot, snapshot);
     if (patch !== null) changes.push(`"snapshot":${JSON.stringify(patch)}`);
+    const logPatch = diff(this.#log, log);
+    if (logPatch !== null) changes.push(`"log":${log === undefined ? null : JSON.stringify(logPatch)}`);
+    this.#log = log;
     this.#fields = fields;
     this.#snapshot = snapshot;
     return `{"patch":{${changes.join(",")}}}\n`;

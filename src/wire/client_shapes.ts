@@ -1,6 +1,7 @@
 // Schemas of client requests and responses. Unknown keys are rejected in requests, to expose typos, and ignored in
 // responses, for forward compatibility.
 import { MAX_SKIP_TO } from "../node/instance_numbers.ts";
+import { MAX_KEY_UNITS } from "../state/limits.ts";
 import { anything, listOf, oneOf, orNull, record, type Shape, text, tuple, typed, variant, whole } from "./shapes.ts";
 import { member, name, proposalId, update } from "./peer_shapes.ts";
 import { keyLease, leaseId, revision, row } from "./store_shapes.ts";
@@ -20,17 +21,18 @@ const transaction = record({
   value: (json) => json === null ? null : " must be null",
   session: anything,
   steps: anything,
-});
-const plainOrTransaction: Shape = (json) => plain(json) ?? ("steps" in (json as object) ? transaction(json) : null);
+}, { quota: anything });
+const plainOrTransaction: Shape = (json) =>
+  plain(json) ?? ("steps" in (json as object) || "quota" in (json as object) ? transaction(json) : null);
 
 export const clientRequest: Shape = variant("operation", {
   open: request({}, { renews: typed("boolean") }),
   propose: request({ update: plainOrTransaction, timeoutMs }),
   // The key limit is higher here, because a state machine query encodes its argument in the key.
   get: request({ local: typed("boolean"), timeoutMs }, { key: text(4000) }),
-  list: request({ key: text(200), prefix: flag, local: flag, timeoutMs }, { keysOnly: flag }),
+  list: request({ key: text(MAX_KEY_UNITS), prefix: flag, local: flag, timeoutMs }, { keysOnly: flag }),
   leases: request({ timeoutMs }, { lease: leaseId }),
-  watch: request({ from: orNull(whole()), timeoutMs }, { key: text(200), prefix: flag }),
+  watch: request({ from: orNull(whole()), timeoutMs }, { key: text(MAX_KEY_UNITS), prefix: flag }),
   status: request({ reach: typed("boolean") }),
   explain: request({ instanceNumber: whole() }),
   remove: request({ member: name, memory: orNull(name), timeoutMs }, { force: flag }),
@@ -70,6 +72,14 @@ const usage = openRecord({
   leases: whole(),
   leaseBytes: whole(),
   maxLeaseBytes: whole(),
+}, { quota: whole() });
+const transfer = openRecord({
+  from: name,
+  keys: whole(),
+  bytes: whole(),
+  totalKeys: whole(),
+  totalBytes: whole(),
+  instancesBehind: whole(),
 });
 
 const response = (fields: Keys, optional?: Keys) => (result: Keys): Shape =>
@@ -113,7 +123,7 @@ export const clientResponse: Shape = variant("result", {
     members: listOf(member("remove")),
     peers: listOf(peer),
     troubles: listOf(diagnostic),
-  }, { rules, memory: name, secrets, machine, voters: listOf(name), outvoted: typed("boolean"), usage }),
+  }, { rules, memory: name, secrets, machine, voters: listOf(name), outvoted: typed("boolean"), usage, transfer }),
   explained: response({ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }),
   refused: response({ reason: text() }, { cause: text() }),
   redirected: response({ master: name, address: text(300) }),

@@ -1,5 +1,6 @@
 // Schemas of peer messages. Unknown keys are tolerated for forward compatibility.
 import { MAX_SKIP_TO } from "../node/instance_numbers.ts";
+import { MAX_KEY_UNITS } from "../state/limits.ts";
 import {
   anything,
   listOf,
@@ -14,10 +15,7 @@ import {
   variant,
   whole,
 } from "./shapes.ts";
-import { leaseId, revision, steps, storeState } from "./store_shapes.ts";
-
-/** Maximum key length, in UTF-16 units. */
-export const MAX_KEY_UNITS = 200;
+import { cursor, digest, leaseId, quota, revision, slice, steps, storeState } from "./store_shapes.ts";
 
 type Keys = Readonly<Record<string, Shape>>;
 
@@ -34,7 +32,7 @@ export const proposalId: Shape = openRecord({ number: whole(), node: name });
 export function update(unknownKeys: UnknownKeys): Shape {
   return record(
     { value: orNull(text()), session: tuple([whole(), text(16), whole()]) },
-    { key: text(MAX_KEY_UNITS), expect: orNull(text()), expectInstance: whole(), steps },
+    { key: text(MAX_KEY_UNITS), expect: orNull(text()), expectInstance: whole(), steps, quota },
     unknownKeys,
   );
 }
@@ -52,6 +50,7 @@ const entry = replicatedRecord({}, {
   updates: listOf(update("keep")),
   expired: listOf(tuple([leaseId, revision])),
   leaseClockMs: whole(),
+  quota,
   version: whole(1),
   now: whole(),
   clusterId: name,
@@ -76,12 +75,19 @@ const snapshot = replicatedRecord(
     closedUpTo: whole(),
     leaseWindowMs: whole(1),
     store: storeState,
+    quota,
+    digest,
     leaseClock: replicatedRecord({ nowMs: whole(), marks: listOf(tuple([revision, whole()])) }),
     customValues: typed("boolean"),
     clusterId: name,
     runs: replicatedRecord({ name: text(100), version: whole(1) }),
   },
 );
+const wholeOrHead: Shape = (json) => {
+  const { digest, quota, clusterId, runs } = Object(json);
+  const isValid = digest === undefined || (quota !== undefined && clusterId !== undefined && runs === undefined);
+  return snapshot(json) ?? (isValid ? null : ".digest needs the built-in store, a quota and a cluster ID");
+};
 const progress = openRecord({
   instanceNumber: whole(),
   promisedId: orNull(proposalId),
@@ -107,6 +113,7 @@ const hello = openRecord(
     outvotedAt: whole(),
     machine: openRecord({ name: text(100), oldest: whole(1), newest: whole(1) }),
     customValues: typed("boolean"),
+    holdsQuota: typed("boolean"),
     progress,
     recalls: openRecord({ memory: name, progress: orNull(progress) }),
     address: text(300),
@@ -136,11 +143,17 @@ export const peerMessage: Shape = variant("type", {
       hello,
     }),
   snapshot: (type) =>
-    message({ ...type, ...instance, snapshot, lease: leaseView, answers: orNull(name) }, { memory: name }),
+    message({ ...type, ...instance, snapshot: wholeOrHead, lease: leaseView, answers: orNull(name) }, {
+      memory: name,
+      slice,
+    }),
+  fetch: (type) =>
+    message({ ...type, of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }),
+  slice: (type) => message({ ...type, ...instance, slice, size: digest }),
   join: (type) =>
     message(
       { ...type, memory: name, address: text(300), instead: orNull(text(100)) },
-      { for: openRecord({ name, version: whole(1) }) },
+      { ...instance, for: openRecord({ name, version: whole(1) }) },
     ),
   position_request: (type) => message({ ...type, poll: whole() }, { wantsTicket: typed("boolean") }),
   position: (type) =>

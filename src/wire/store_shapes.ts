@@ -1,5 +1,5 @@
 // Schemas of transactions and of the records of the built-in store.
-import { keyError, MAX_LEASE_MS, MAX_PREFIX_DELETIONS } from "../state/limits.ts";
+import { keyError, MAX_LEASE_MS, MAX_PREFIX_DELETIONS, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
 import type { Step } from "../state/steps.ts";
 import { listOf, oneOf, record, type Shape, text, tuple, typed, type UnknownKeys, variant, whole } from "./shapes.ts";
 
@@ -78,4 +78,22 @@ export const storeState: Shape = record(
   },
   {},
   "keep",
+);
+
+export const quota: Shape = whole(MIN_QUOTA_BYTES, MAX_QUOTA_BYTES);
+export const digest: Shape = record({ sum: whole(), keys: whole(), bytes: whole() }, {}, "remove");
+export const cursor: Shape = matching((text) => /^([kl]|$)/.test(text), "a cursor");
+
+const storedLease = record({ id: leaseId, createRevision: revision, revision }, {
+  ...leaseOptions,
+  delayedKeys: listOf(key),
+}, "keep");
+const tombstone = tuple([key, () => null, whole(), whole()]);
+const change: Shape = (json) =>
+  (Array.isArray(json) ? json[1] === null ? tombstone : row : typeof json === "string" ? leaseId : storedLease)(json);
+
+export const slice: Shape = record(
+  { since: whole(), upTo: whole(), changes: listOf(tuple([whole(), listOf(change)])) },
+  { page: record({ cursor, next: cursor, rows: listOf(row), leases: listOf(storedLease) }, {}, "remove") },
+  "remove",
 );

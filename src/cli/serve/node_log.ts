@@ -102,6 +102,8 @@ function eventText(event: Exclude<NodeEvent, { kind: "saved" }>): string {
       return `chosen ${event.instanceNumber} ${describeEntry(event.entry)}`;
     case "caught_up":
       return `caught up from ${event.from} to instance ${event.instanceNumber}`;
+    case "receiving":
+      return `receiving the store from ${event.from}: ${event.keys} of ${event.totalKeys} keys`;
     case "lease":
       return leaseText(event);
     case "trouble":

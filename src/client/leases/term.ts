@@ -1,6 +1,6 @@
 // Performs the I/O for an `Election`: acquires, renews and releases a lease.
 import { platform } from "../../platform/platform.ts";
-import { MAX_KEY_UNITS } from "../../wire/peer_shapes.ts";
+import { MAX_KEY_UNITS } from "../../state/limits.ts";
 import { isRefusedByMachine } from "../answers.ts";
 import type { WatchOptions } from "../options.ts";
 import type { WatchEvent } from "../outcomes.ts";

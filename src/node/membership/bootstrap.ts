@@ -134,12 +134,8 @@ export class Bootstrap {
     if (instanceNumber === 0 && !isFounding) return true;
     const areFounding = areOpen(theirs);
     const names = namesOf(theirs);
-    const [known, mine] = [theirs, members.save()].map(storageIdsOf);
-    const isKnown = known!.includes(this.own.storageId);
-    // The sender's own seat proves nothing: it may have joined another cluster since its last heartbeat.
-    const haveCommon = () => isKnown || known!.some((one) => mine!.includes(one));
-    const isForeign = isFounding === areFounding &&
-      (isFounding ? names !== members.names.join(", ") : !haveCommon() && !this.#wereAllReplaced(theirs));
+    const isKnown = storageIdsOf(theirs).includes(this.own.storageId);
+    const isForeign = this.#isForeign(theirs);
 
     const isNew = isForeign && this.#foreignPeers.get(from)?.names !== names;
     setBounded(
@@ -159,6 +155,21 @@ export class Bootstrap {
     }
     setBounded(this.#proofs, from, isForeign ? null : { storageId, applicant, isFounding: areFounding }, MAX_KNOWN);
     return !isForeign || isFounding;
+  }
+
+  /** Returns what `hear` would, without recording anything. */
+  wouldApply({ snapshot: { members: theirs } }: SnapshotHeader): boolean {
+    const { instanceNumber, state: { members } } = this.node;
+    return this.#hasId || instanceNumber === 0 || members.isFounding || !this.#isForeign(theirs);
+  }
+
+  #isForeign(theirs: MemberList): boolean {
+    const { members } = this.node.state;
+    if (members.isFounding !== areOpen(theirs)) return false;
+    if (members.isFounding) return namesOf(theirs) !== members.names.join(", ");
+    // The sender's own seat proves nothing: it may have joined another cluster since its last heartbeat.
+    const mine = [this.own.storageId, ...storageIdsOf(members.save())];
+    return !storageIdsOf(theirs).some((one) => mine.includes(one)) && !this.#wereAllReplaced(theirs);
   }
 
   /** Forgets all peers, and trusts the next snapshot. Call it when this node turns to another cluster. */

@@ -45,9 +45,7 @@ export class Identity {
   admits(from: string, message: PeerMessage): boolean {
     const { node, node: { state: { clusterId: own } } } = this;
     const { clusterId: theirs, type } = message;
-    if (type === "snapshot" && this.#intervalsAlone > 0 && this.isBetterCluster(from, message)) {
-      return this.#turnTo(message);
-    }
+    if (type === "snapshot" && this.prefers(from, message)) return this.#turnTo(message);
     if (own === theirs) {
       const peer = this.#foreign.get(from);
       if (peer?.conflict === "open") peer.conflict = "ended";
@@ -72,6 +70,11 @@ export class Identity {
     const hasChain = type === "sync" && (theirs !== undefined || message.instanceNumber > 0);
     if (own !== undefined && hasChain) this.#record(from, theirs, message.hello);
     return false;
+  }
+
+  /** Returns whether the snapshot makes this node turn to its cluster. */
+  prefers(from: string, message: SnapshotHeader): boolean {
+    return this.#intervalsAlone > 0 && this.isBetterCluster(from, message);
   }
 
   /** Returns whether a searching node should leave its cluster for that of the snapshot. */

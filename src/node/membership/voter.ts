@@ -8,6 +8,7 @@ import { randomId, type StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import type { Identity } from "./identity.ts";
+import type { Transfer } from "../transfer/transfer.ts";
 import type { CopyDetector } from "./copy_detector.ts";
 import type { RollbackDetector } from "./rollback_detector.ts";
 import type { Admission } from "./admission.ts";
@@ -50,6 +51,7 @@ export class Voter {
     private readonly heartbeats: Heartbeats,
     private readonly bootstrap: Bootstrap,
     private readonly identity: Identity,
+    private readonly transfer: Transfer,
     private readonly copies: CopyDetector,
     private readonly rollbackDetector: RollbackDetector,
     private readonly admission: Admission,
@@ -119,9 +121,15 @@ export class Voter {
     const { node } = this;
     if (this.rollbackDetector.isAsking || this.copies.isWaiting || node.isOutvoted) return "recovering";
     if (this.isMember) return "voting";
-    if (this.#seat === OPEN_SEAT && this.isCleared && this.bootstrap.rivals.length === 0) return "voting";
+    if (this.#seat === OPEN_SEAT && this.isCleared && !this.#isContested) return "voting";
     if (this.wasMember) return "retired";
-    return node.state.members.isFounding && !node.options.join ? "bootstrapping" : "joining";
+    const isFounding = node.state.members.isFounding && !this.transfer.knowsCluster;
+    return isFounding && !node.options.join ? "bootstrapping" : "joining";
+  }
+
+  /** Whether another cluster forbids a bootstrap. Two wiped members must not create one while they receive the store from the third. */
+  get #isContested(): boolean {
+    return this.bootstrap.rivals.length > 0 || (this.node.state.members.isFounding && this.transfer.knowsCluster);
   }
 
   /** Whether this node may promise, accept, propose and answer reads in the current instance, unless a lease forbids it. */
@@ -207,8 +215,13 @@ export class Voter {
   /** Returns the reasons why this node cannot vote. */
   get troubles(): Diagnostic[] {
     const { name, state: { members }, peers } = this.node;
-    const foreign = [...this.copies.troubles, ...this.bootstrap.troubles, ...this.identity.troubles];
-    if (this.hasVote || this.copies.isWaiting || this.node.isOutvoted) return foreign;
+    const foreign = [
+      ...this.copies.troubles,
+      ...this.bootstrap.troubles,
+      ...this.identity.troubles,
+      ...this.transfer.troubles,
+    ];
+    if (this.hasVote || this.transfer.stage !== null || this.copies.isWaiting || this.node.isOutvoted) return foreign;
     if (this.isMember) {
       const text = `node ${name} has no vote yet and asks the others whether its state file is the newest`;
       return [{ kind: "waiting", about: name, text }, ...foreign];
@@ -260,7 +273,10 @@ export class Voter {
     // A storage ID may belong to only one cluster, so a joining node requests a seat only after it has seen a snapshot.
     const mayAsk = this.#mayRequestSeat && !(options.join && members.isFounding);
     const instead = mayAsk ? this.#seat : null;
-    for (const to of names) out.send(to, { type: "join", memory: storageId, address: this.address, instead });
+    const position = this.node.state.quota !== undefined && { instanceNumber: this.node.instanceNumber };
+    for (const to of names) {
+      out.send(to, { type: "join", memory: storageId, address: this.address, instead, ...position });
+    }
     // With peers, only a reply may trigger the claim: after a process pause, the timeout can expire while replies are still unread.
     if (peers.length === 0) this.#claimOpenSeat();
   }
@@ -268,7 +284,7 @@ export class Voter {
   /** Waits for all initial members to reply, or for a majority once `foundingMs` has passed. */
   #claimOpenSeat(): void {
     const { node, node: { state: { members }, peers, settings, env } } = this;
-    if (this.isCleared || node.options.join || this.#seat !== OPEN_SEAT || this.bootstrap.rivals.length > 0) return;
+    if (this.isCleared || node.options.join || this.#seat !== OPEN_SEAT || this.#isContested) return;
     const answers = peers.filter((peer) => this.#answeredBy.has(peer)).length;
     const isLate = env.now() - this.#beganAtMs >= settings.foundingMs;
     if (answers + 1 < members.quorumSize || (answers < peers.length && !isLate)) return;

@@ -1,6 +1,15 @@
 // The checksum that replicas compare. Its result is part of the protocol, so it may change only with a new protocol version.
-import type { Snapshot } from "../../state/chain_state.ts";
+import type { ChainState, Snapshot } from "../../state/chain_state.ts";
 import type { Rules } from "../../state/rules.ts";
+
+/** Returns the state to compare. Under a quota, the digest stands for the keys, also beside a subclass of `Values` that saves them itself. */
+export function comparedState(state: ChainState): Snapshot {
+  const head = state.head();
+  const { store } = state;
+  if (head.digest !== undefined || head.quota === undefined || store === null) return head;
+  const machine = JSON.stringify(head.machine) === JSON.stringify(store.rows.list) ? [] : head.machine;
+  return { ...head, machine, ...(head.store && { store: store.save(true)! }), digest: store.contents.digest };
+}
 
 /** Returns the text to hash. Before protocol version 4, peers hash only the state machine. */
 export function checksumText(

@@ -1,5 +1,6 @@
 import type { Hello } from "../messages.ts";
 import { RoundTrips } from "./round_trips.ts";
+import { holdsQuota } from "../versions/first_quota.ts";
 import { MAX_PAUSE_INTERVALS } from "../versions/protocol_v1.ts";
 import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
 import { USUAL_MACHINE } from "../../state/state_machine.ts";
@@ -98,6 +99,7 @@ export class Heartbeats {
       leaseWindowMs,
       ...(identity.name !== USUAL_MACHINE.name && { machine: identity }),
       ...(hasCustomValues && { customValues: true }),
+      ...(holdsQuota(this.node) && { holdsQuota: true }),
       ...(leaseGuard.windowMs > 0 && { follows: version }),
       ...(timeMs !== undefined && { timeMs: Math.round(timeMs) }),
       ...this.roundTrips.stampsFor(name),

@@ -2,7 +2,7 @@ import type { Hello, PeerMessage, StateChecksum } from "../messages.ts";
 import type { Diagnostic } from "../diagnostic.ts";
 import type { Context } from "../context.ts";
 import type { NodeState } from "../node_state.ts";
-import { checksumText, fnv1a } from "./checksum.ts";
+import { checksumText, comparedState, fnv1a } from "./checksum.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 
 /** How many instances lie between two checksums at most. */
@@ -235,7 +235,7 @@ export class StateChecksums {
   /** Returns the text to hash for the current state. */
   protected stateText(): string {
     const { state } = this.node;
-    return checksumText(state.save(), state.rules);
+    return checksumText(comparedState(state), state.rules);
   }
 
   /** Records the checksum of the current state, which follows this instance. Returns the size that was hashed. */

@@ -1,6 +1,6 @@
 // Describes events, messages and nodes in words.
 import { describeSteps, type Entry } from "../../state/entry.ts";
-import type { LeaseView, PeerMessage, Place } from "../../node/messages.ts";
+import type { LeaseView, PeerMessage, Place, Slice } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { ClientRequest, ClientResult } from "../../node/requests.ts";
 import { formatCommand } from "../../machine/calls.ts";
@@ -183,6 +183,11 @@ export function describeMessage(message: PeerMessage): string {
       return `accept ${formatProposalId(message.proposalId)} @${message.instanceNumber} ${
         describeEntry(message.value)
       }${describeDecided(message)}`;
+    case "fetch":
+      return `fetch ${message.since === null ? "the store" : `changes from @${message.since}`}` +
+        (message.cursor ? ` and the page at ${JSON.stringify(message.cursor.slice(1))}` : "");
+    case "slice":
+      return describeSlice(message.slice);
     case "snapshot":
       return `snapshot of @${message.instanceNumber}, ${describeMachine(message.snapshot.machine)}` +
         describeLease(message.lease);
@@ -272,4 +277,10 @@ export function describeValue(value: string | null): string {
   return value.length <= MAX_VALUE_LENGTH
     ? JSON.stringify(value)
     : `${JSON.stringify(value.slice(0, MAX_VALUE_LENGTH))}...`;
+}
+
+function describeSlice({ since, upTo, changes, page }: Slice): string {
+  const count = changes.reduce((sum, [, { length }]) => sum + length, 0);
+  const keys = page === undefined ? "" : `, page of ${page.rows.length} keys`;
+  return `slice with ${count} changes from @${since} to @${upTo}${keys}`;
 }

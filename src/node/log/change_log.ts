@@ -1,0 +1,162 @@
+import { Contents } from "../../state/contents.ts";
+import { type Head, MISSING } from "../../state/snapshot.ts";
+import { type NodeState, StateDamage } from "../node_state.ts";
+import type { Parts } from "../parts.ts";
+import type { Store } from "../ports.ts";
+import { DEFAULT_SIZES } from "../sizes.ts";
+import { type SegmentFiles, segmentNames } from "./segment.ts";
+import { Sweep } from "./sweep.ts";
+
+/** What the log needs from a node that has the option `logsChanges`. */
+export type LoggedNode = Pick<Parts, "state" | "transfer" | "sizes" | "voter">;
+
+/**
+ * Saves a state whose snapshot has only a digest of the keys. The state file gets the latest changes, so a commit is still one write and
+ * one sync. Older changes move to segments in the background.
+ *
+ * A saved state names only durable segments, and a segment is deleted only after a durable save has dropped it.
+ */
+export class ChangeLog implements Store {
+  #directory: string | null = null;
+  #generation = 0;
+  /** The log of the node's store, and that of the copy that a transfer is filling. */
+  #current: Sweep | null = null;
+  #staged: Sweep | null = null;
+  /** The log whose segment is being written. */
+  #writing: Sweep | null = null;
+  #waiting: { readonly state: NodeState; readonly done: (error: Error | null) => void } | null = null;
+  /** The segments to delete after the next save. */
+  #dropped: string[] = [];
+  #isStopped = false;
+
+  /** `failed` is called if a segment cannot be written while no save waits. The node must then stop. */
+  constructor(
+    private readonly node: LoggedNode,
+    private readonly stateFile: Store,
+    protected readonly files: SegmentFiles,
+    private readonly failed: (error: Error) => void,
+  ) {}
+
+  /** Returns a saved state with its keys, for `restore`, and deletes the segments that it does not name. Throws `StateDamage`. */
+  load(saved: NodeState): NodeState {
+    const { log } = saved;
+    this.#current = log === undefined ? null : this.createSweep(new Contents(), this.#generation = log.generation);
+    const state = this.#current === null ? saved : readInto(this.#current, saved, this.files);
+    if (log !== undefined) this.#directory = log.directory;
+    this.files.keepOnly(log?.directory ?? saved.memory, log === undefined ? [] : segmentNames(log));
+    return state;
+  }
+
+  /** Saves the state that the node has just returned. */
+  save(state: NodeState, done: (error: Error | null) => void): void {
+    this.#waiting = { state, done };
+    this.advance();
+  }
+
+  /** Whether a save would finish without waiting for a segment. */
+  get isReady(): boolean {
+    this.#follow();
+    return this.#current === null || (this.#current.canBeSaved && (this.#current.isNamed || this.#writing === null));
+  }
+
+  /** Starts the writes that are due. Call it between inputs, whenever a transfer has made progress. */
+  advance(): void {
+    if (this.#isStopped) return;
+    if (this.isReady && this.#waiting !== null) this.#commit();
+    if (this.#writing !== null || this.#isStopped) return;
+    this.#follow();
+    const isSaveWaiting = this.#waiting !== null;
+    const { stage } = this.node.transfer;
+    const canCutCurrent = this.#current !== null && (this.#current.isNamed || isSaveWaiting);
+    if (canCutCurrent && this.#write(this.#current!, isSaveWaiting, null)) return;
+    if (this.#staged !== null && this.#staged.contents === stage?.contents) {
+      this.#write(this.#staged, false, stage.cursor);
+    }
+  }
+
+  /** Starts no more writes and saves. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  protected createSweep(contents: Contents, generation: number): Sweep {
+    return new Sweep(contents, generation, this.node.sizes);
+  }
+
+  /** Begins a log for each store that is new. */
+  #follow(): void {
+    const [own, staged] = [this.node.state.contents, this.node.transfer.stage?.contents ?? null];
+    if (own === (this.#current?.contents ?? null) && staged === (this.#staged?.contents ?? null)) return;
+    const known = [this.#current, this.#staged];
+    [this.#current, this.#staged] = [own, staged].map((contents) =>
+      contents && (known.find((log) => log?.contents === contents) ?? this.createSweep(contents, ++this.#generation))
+    ) as [Sweep | null, Sweep | null];
+    for (const log of known) {
+      if (log === null || log === this.#current || log === this.#staged) continue;
+      if (log.isNamed) this.#dropped.push(...log.names);
+      else this.#remove(log.names);
+    }
+  }
+
+  #commit(): void {
+    const { state, done } = this.#waiting!;
+    const [log, swept = []] = this.#current?.save(this.#directoryId, state.instanceNumber) ?? [];
+    const dropped = [...this.#dropped, ...swept];
+    [this.#waiting, this.#dropped] = [null, []];
+    this.saveAndDelete(log === undefined ? state : { ...state, log }, () => this.#remove(dropped), done);
+  }
+
+  protected saveAndDelete(state: NodeState, remove: () => void, done: (error: Error | null) => void): void {
+    this.stateFile.save(state, (error) => {
+      if (error === null) remove();
+      else this.stop();
+      done(error);
+    });
+  }
+
+  /** Until a log is saved, the storage ID names the directory, so that the next start finds the remains of a transfer. */
+  get #directoryId(): string {
+    return this.#directory ??= this.node.voter.storageId;
+  }
+
+  #write(log: Sweep, isSaveWaiting: boolean, filled: Parameters<Sweep["cut"]>[1]): boolean {
+    const segment = log.cut(isSaveWaiting, filled);
+    if (segment === null) return false;
+    const name = log.nextName;
+    this.#writing = log;
+    this.files.write(this.#directoryId, name, segment, (error) => {
+      this.#writing = null;
+      if (this.#isStopped) return;
+      if (error !== null) {
+        this.stop();
+        return (this.#waiting?.done ?? this.failed)(error);
+      }
+      if (log === this.#current || log === this.#staged) log.written(segment);
+      else this.#remove([name]);
+      this.advance();
+    });
+    return true;
+  }
+
+  #remove(names: readonly string[]): void {
+    for (const name of names) this.files.remove(this.#directoryId, name);
+  }
+}
+
+/** Returns a saved state with its keys, without changing any file. Throws `StateDamage`. */
+export function withContents(saved: NodeState, files: Pick<SegmentFiles, "read">): NodeState {
+  if (saved.log === undefined) return saved;
+  return readInto(new Sweep(new Contents(), saved.log.generation, DEFAULT_SIZES), saved, files);
+}
+
+function readInto(sweep: Sweep, { log, ...state }: NodeState, files: Pick<SegmentFiles, "read">): NodeState {
+  sweep.load(log!, (name) => files.read(log!.directory, name));
+  const [found, expected] = [sweep.contents.digest, state.snapshot.digest];
+  if (found.sum !== expected?.sum) {
+    throw new StateDamage(
+      "damaged",
+      `its segments have other keys than it was saved with (${found.keys} of ${expected?.keys})`,
+    );
+  }
+  return { ...state, snapshot: { ...state.snapshot, [MISSING]: sweep.contents } as Head };
+}

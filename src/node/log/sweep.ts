@@ -1,0 +1,152 @@
+import { type Cursor, type InstanceChanges, weightOf } from "../../state/changes.ts";
+import type { Contents } from "../../state/contents.ts";
+import { compareKeys } from "../../state/key_order.ts";
+import type { Sizes } from "../sizes.ts";
+import { type LogState, type Segment, segmentName } from "./segment.ts";
+
+/** How far the pages have come. */
+interface Position {
+  readonly sweeps: number;
+  readonly cursor: Cursor;
+}
+
+/** A durable segment. */
+interface Written extends Position {
+  /** The instance after its last change; 0 if it has none. */
+  readonly upTo: number;
+}
+
+/**
+ * The log of one store: which segments hold it, and what the next one contains.
+ *
+ * Every segment has a page that is twice as large as its changes. The pages sweep over the keys again and again, and a segment is dropped
+ * once later pages have covered every key. That is the only compaction, and no snapshot is ever written in one piece.
+ */
+export class Sweep {
+  /** Whether a state file may name this log. */
+  isNamed = false;
+  #written: Written[] = [];
+  #first = 0;
+  #position: Position = { sweeps: 0, cursor: "" };
+  #tail: InstanceChanges[] = [];
+  #weights: number[] = [];
+  #tailWeight = 0;
+  /** The weight of the pages that were put off because a save was waiting. */
+  #owed = 0;
+  #historyFrom: number | undefined;
+
+  constructor(readonly contents: Contents, readonly generation: number, protected readonly sizes: Sizes) {
+    contents.history.listener = (record, weight) => this.append(record, weight);
+  }
+
+  protected append(record: InstanceChanges, weight: number): void {
+    this.#historyFrom ??= record[0];
+    this.#tail.push(record);
+    this.#weights.push(weight);
+    this.#tailWeight += weight;
+  }
+
+  /** Rebuilds the empty store and its history from a saved log. */
+  load({ first, next, historyFrom, tail }: LogState, read: (name: string) => Segment): void {
+    const { contents, contents: { history }, contents: { history: { listener } } } = this;
+    const replay = (record: InstanceChanges) => {
+      contents.replay(record[1]);
+      if (record[0] >= historyFrom) contents.record(record);
+    };
+    history.listener = null;
+    history.covers(historyFrom);
+    [this.isNamed, this.#first, this.#historyFrom] = [true, first, historyFrom];
+    this.#position = { sweeps: 1, cursor: "" };
+    for (let number = first; number < next; number++) {
+      const segment = read(segmentName(this.generation, number));
+      segment.changes.forEach(replay);
+      contents.replay(segment.page.rows);
+      contents.replay(segment.page.leases);
+      this.#note(segment);
+    }
+    for (const record of tail) {
+      replay(record);
+      this.append(record, weightOf(record[1]));
+    }
+    history.listener = listener;
+  }
+
+  /** Whether the segments and a short tail hold the whole store. */
+  get canBeSaved(): boolean {
+    // The first sweep of an empty store needs no segment.
+    if (this.#position.sweeps === 0 && this.#position.cursor === "" && this.contents.weight === 0) return true;
+    return this.#position.sweeps > 0 && this.#tailWeight <= this.sizes.tail;
+  }
+
+  /** The name of the next segment. */
+  get nextName(): string {
+    return segmentName(this.generation, this.#first + this.#written.length);
+  }
+
+  /** The names of all durable segments. */
+  get names(): string[] {
+    return this.#written.map((_, index) => segmentName(this.generation, this.#first + index));
+  }
+
+  /** Returns the next segment, if one is due. A transfer has filled the store only before the cursor `filled`. */
+  cut(isSaveWaiting: boolean, filled: Cursor | null): Segment | null {
+    const { sizes, contents } = this;
+    const { sweeps, cursor } = this.#position;
+    const isFirstSweep = sweeps === 0;
+    if (!isFirstSweep && this.#tailWeight < sizes.segment && this.#owed < 2 * sizes.segment) return null;
+    const changes: InstanceChanges[] = [];
+    let weight = 0;
+    // Larger segments shorten the wait.
+    const maxWeight = isSaveWaiting ? 3 * sizes.segment : sizes.segment;
+    for (; changes.length < this.#tail.length && weight < maxWeight;) {
+      weight += this.#weights[changes.length]!;
+      changes.push(this.#tail[changes.length]!);
+    }
+    if (isSaveWaiting && !isFirstSweep) {
+      this.#owed += 2 * weight;
+      return { changes, page: { cursor, next: cursor, rows: [], leases: [] }, sweeps };
+    }
+    const [page, pageWeight] = contents.page(cursor, this.pageWeight(weight));
+    if (filled !== null && (page.next === "" || compareKeys(page.next, filled) > 0)) return null;
+    this.#owed = page.next === "" ? 0 : Math.max(this.#owed + 2 * weight - pageWeight, 0);
+    return { changes, page, sweeps: sweeps + Number(page.next === "") };
+  }
+
+  /** Pages must outrun new keys, or a sweep would never end. */
+  protected pageWeight(changesWeight: number): number {
+    return 2 * Math.min(Math.max(changesWeight, this.sizes.segment), 2 * this.sizes.segment);
+  }
+
+  /** Call this when the segment that `cut` returned is durable. */
+  written(segment: Segment): void {
+    this.#note(segment);
+    const { length } = segment.changes;
+    this.#tail.splice(0, length);
+    for (const weight of this.#weights.splice(0, length)) this.#tailWeight -= weight;
+  }
+
+  #note({ changes, page, sweeps }: Segment): void {
+    this.#position = { sweeps, cursor: page.next };
+    this.#written.push({ ...this.#position, upTo: (changes.at(-1)?.[0] ?? -1) + 1 });
+  }
+
+  /** Returns the log for the state file, and the segments to delete once that is durable. */
+  save(directory: string, instanceNumber: number): readonly [log: LogState, dropped: string[]] {
+    if (this.#position.sweeps === 0) this.#position = { sweeps: 1, cursor: "" };
+    this.isNamed = true;
+    this.#historyFrom ??= instanceNumber;
+    const dropped: string[] = [];
+    while (this.#written.length > this.sizes.keptSegments && this.isCovered(this.#written[0]!, this.#position)) {
+      this.#historyFrom = Math.max(this.#historyFrom, this.#written.shift()!.upTo);
+      dropped.push(segmentName(this.generation, this.#first++));
+    }
+    const range = { generation: this.generation, first: this.#first, next: this.#first + this.#written.length };
+    return [{ directory, ...range, historyFrom: this.#historyFrom, tail: this.#tail.slice() }, dropped];
+  }
+
+  /** Returns whether the pages after a segment have covered every key. */
+  protected isCovered(segment: Position, now: Position): boolean {
+    const sweeps = now.sweeps - segment.sweeps;
+    return sweeps > 1 || (sweeps === 1 && compareKeys(now.cursor, segment.cursor) >= 0);
+  }
+}

@@ -1,0 +1,28 @@
+/**
+ * The thresholds of the change log and of transfers, as weights: bytes of JSON, plus a flat rate per change.
+ *
+ * @internal
+ */
+export interface Sizes {
+  /** The changes in one slice of a transfer, and also its page. Both and one large value fit in a message. */
+  readonly slice: number;
+  /** What a node sends to a peer that has not asked for a transfer. */
+  readonly unasked: number;
+  /** The changes in one segment. Its page has twice as much. */
+  readonly segment: number;
+  /** The changes that a state file holds. Beyond this, a save waits for segments. */
+  readonly tail: number;
+  /** How many segments stay although later pages cover them, so that the history of a small store survives a restart. */
+  readonly keptSegments: number;
+  /** A limit on the history, below the store's own. */
+  readonly history: number;
+}
+
+export const DEFAULT_SIZES: Sizes = {
+  slice: 800_000,
+  unasked: 300_000,
+  segment: 400_000,
+  tail: 3_000_000,
+  keptSegments: 8,
+  history: Infinity,
+};

@@ -1,0 +1,74 @@
+import type { Cursor, InstanceChanges } from "../../state/changes.ts";
+import type { Contents } from "../../state/contents.ts";
+import { setBounded } from "../bounded_map.ts";
+import type { Context } from "../context.ts";
+import type { FetchMessage, PeerMessage, Slice } from "../messages.ts";
+
+/** Maximum number of tracked peers. Without a secret, senders can invent names. */
+const MAX_KNOWN = 256;
+
+/**
+ * Cuts the store into slices for peers. It keeps nothing about a transfer, so any node can continue one.
+ *
+ * @internal
+ */
+export class Donor {
+  /** The instance in each peer's latest message. It only saves a round trip, so it may be wrong. */
+  readonly #reported = new Map<string, number>();
+
+  constructor(readonly node: Context) {}
+
+  heard(from: string, message: PeerMessage): void {
+    const isKnown = "instanceNumber" in message && message.clusterId === this.node.state.clusterId;
+    if (isKnown && this.#reported.has(from)) this.#reported.set(from, message.instanceNumber!);
+    else setBounded(this.#reported, from, isKnown ? message.instanceNumber! : null, MAX_KNOWN);
+  }
+
+  /** Returns all that a peer seems to lack, if that is little. */
+  sliceFor(name: string): Slice | undefined {
+    const { instanceNumber, sizes, state: { contents } } = this.node;
+    const since = this.#reported.get(name) ?? -1;
+    if (contents === null || since >= instanceNumber) return undefined;
+    const hasChanges = since >= contents.history.from(instanceNumber);
+    if ((hasChanges ? contents.history.weightSince(since) : contents.weight) > sizes.unasked) return undefined;
+    const [slice] = this.cut(contents, since, null);
+    return this.#isLast(slice, null) ? slice : undefined;
+  }
+
+  /** Answers a request for the next slice. The last one comes with a snapshot. */
+  receiveFetch(from: string, { of, since, cursor, answers }: FetchMessage): void {
+    const { node, node: { instanceNumber, state: { clusterId, contents } } } = this;
+    if (of !== clusterId || this.isBehind(since)) return;
+    if (contents === null) return node.sendSnapshot(from, answers);
+    const [slice, weight] = this.cut(contents, since ?? -1, cursor);
+    // A full session table and a full slice do not fit in one message.
+    if (weight <= node.sizes.slice && this.#isLast(slice, cursor)) node.sendHead(from, answers, slice);
+    else node.out.send(from, { type: "slice", instanceNumber, slice, size: contents.digest });
+  }
+
+  /** A page of an earlier instance would undo changes that the receiver has. */
+  protected isBehind(since: number | null): boolean {
+    return since !== null && since > this.node.instanceNumber;
+  }
+
+  #isLast({ upTo, page }: Slice, cursor: Cursor | null): boolean {
+    return upTo === this.node.instanceNumber && (page === undefined ? cursor === null : page.next === "");
+  }
+
+  /** Returns the changes from an instance on, and then a page if they reach the present. After a gap, it starts over with the first page. */
+  protected cut(contents: Contents, since: number, cursor: Cursor | null): readonly [slice: Slice, weight: number] {
+    const { instanceNumber, sizes } = this.node;
+    if (since < contents.history.from(instanceNumber)) [since, cursor] = [instanceNumber, ""];
+    const changes: InstanceChanges[] = [];
+    let total = 0;
+    for (const [record, weight] of contents.history.since(since)) {
+      if (total > 0 && total + weight > sizes.slice) return [{ since, upTo: record[0], changes }, total];
+      changes.push(record);
+      total += weight;
+    }
+    const slice = { since, upTo: instanceNumber, changes };
+    if (cursor === null || total > sizes.slice) return [slice, total];
+    const [page, weight] = contents.page(cursor, sizes.slice);
+    return [{ ...slice, page }, total + weight];
+  }
+}

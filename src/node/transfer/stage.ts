@@ -1,0 +1,71 @@
+import type { Cursor, Digest, InstanceChanges } from "../../state/changes.ts";
+import { Contents } from "../../state/contents.ts";
+import { revisionOf, type Row } from "../../state/steps.ts";
+import type { Slice } from "../messages.ts";
+
+/**
+ * What a transfer has received so far: the changes that the node has missed, or a new copy of the store. Nothing else sees it until it
+ * is complete.
+ *
+ * @internal
+ */
+export class Stage {
+  /** The new copy; `null` while changes suffice. */
+  contents: Contents | null = null;
+  /** Where the next page begins; `null` if no page is needed. */
+  cursor: Cursor | null = null;
+  /** How often a new copy was begun because the donor no longer had the changes. */
+  restarts = 0;
+  #changes: InstanceChanges[] = [];
+
+  /** `upTo` is the first instance whose changes are missing; `null` if the node's own store is of no use. */
+  constructor(readonly clusterId: string, public upTo: number | null) {
+    if (upTo === null) this.cursor = "";
+  }
+
+  /** Adds what continues the stage, and returns whether there was any. Equal rows of `own` are shared, to save memory. */
+  add({ since, upTo, changes, page }: Slice, own: Contents | null): boolean {
+    if (!this.continues(since)) {
+      if (page?.cursor !== "") return false;
+      if (this.contents !== null) this.restarts++;
+      [this.contents, this.cursor, this.upTo, this.#changes] = [new Contents(), "", upTo, []];
+      this.contents.history.covers(upTo);
+    }
+    const [from, { contents }] = [this.upTo!, this];
+    if (this.isStale(upTo)) return false;
+    for (const record of changes.filter(([instanceNumber]) => instanceNumber >= from)) {
+      if (contents === null) this.#changes.push(record);
+      contents?.replay(record[1]);
+      contents?.record(record);
+    }
+    this.upTo = upTo;
+    if (contents === null || page?.cursor !== this.cursor) return upTo > from;
+    contents.replay(own === null ? page.rows : page.rows.map((row) => shared(row, own.rows.get(row[0]))));
+    contents.replay(page.leases);
+    this.cursor = page.next === "" ? null : page.next;
+    return true;
+  }
+
+  /** Returns whether no change lies between the stage and a slice that begins with this instance. */
+  protected continues(since: number): boolean {
+    return this.upTo !== null && since <= this.upTo;
+  }
+
+  /** The page of an older slice would undo changes. */
+  protected isStale(upTo: number): boolean {
+    return upTo < this.upTo!;
+  }
+
+  /** Returns what a node at the instance `since` needs to restore a head; `null` if the result would not have its digest. */
+  missingFor(digest: Digest, since: number, own: Contents | null): Contents | InstanceChanges[] | null {
+    if (this.contents !== null) return this.contents.digest.sum === digest.sum ? this.contents : null;
+    const changes = this.#changes.filter(([instanceNumber]) => instanceNumber >= since);
+    return own?.sumAfter(changes) === digest.sum ? changes : null;
+  }
+}
+
+function shared(row: Row, own: Row | undefined): Row {
+  const isSame = own !== undefined && revisionOf(own) === revisionOf(row) && own[1] === row[1] && own[4] === row[4] &&
+    JSON.stringify(own[5]) === JSON.stringify(row[5]);
+  return isSame ? own : row;
+}

@@ -1,0 +1,221 @@
+import type { MemberList } from "../../state/members.ts";
+import { type Head, MISSING } from "../../state/snapshot.ts";
+import type { Context } from "../context.ts";
+import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
+import type { Bootstrap } from "../membership/bootstrap.ts";
+import type { Identity } from "../membership/identity.ts";
+import type { PeerMessage, SliceMessage, SnapshotMessage } from "../messages.ts";
+import type { TransferReport } from "../status_reports.ts";
+import type { MachineVersions } from "../versions/machine_versions.ts";
+import { isPrematureSnapshot } from "../versions/protocol_v1.ts";
+import type { Upgrade } from "../versions/upgrade.ts";
+import { Stage } from "./stage.ts";
+
+/** The first wait for a slice, in units of `resendMs`, and the limit of its backoff, in units of `syncIntervalMs`. */
+const [FIRST_WAIT_RESENDS, MAX_WAIT_INTERVALS] = [4, 2];
+
+/** A transfer that is under way. */
+interface Receiving {
+  stage: Stage;
+  /** The members in the latest head that the node would have installed, and when that arrived. */
+  members: MemberList;
+  wantedAtMs: number;
+  donor: string;
+  /** The donor's instance and size in its latest message. */
+  target: Pick<SliceMessage, "instanceNumber" | "size">;
+  /** What the last slice is to answer: the head may have been the reply to a request for a seat, or to a probe. */
+  answers: string | null;
+  progressedAtMs: number;
+  waitMs: number;
+  /** How many requests in a row were not answered. */
+  timeouts: number;
+}
+
+/**
+ * Fetches the keys and leases that a snapshot leaves out.
+ *
+ * It sees such a head before any other part, and holds it back until it can be installed. Membership assumes that a snapshot takes effect
+ * at once: a wiped member that counted the head as an answer would vote in instance 0.
+ *
+ * @internal
+ */
+export class Transfer {
+  #receiving: Receiving | null = null;
+
+  constructor(
+    readonly node: Context,
+    private readonly upgrade: Upgrade,
+    private readonly machines: MachineVersions,
+    private readonly bootstrap: Bootstrap,
+    private readonly identity: Identity,
+  ) {}
+
+  /** What has arrived so far; `null` without a transfer. */
+  get stage(): Stage | null {
+    return this.#receiving?.stage ?? null;
+  }
+
+  /** Whether the head shows that a majority has finished the bootstrap. After one instance, that may be true only of its sender. */
+  get knowsCluster(): boolean {
+    return this.#receiving !== null && this.#receiving.target.instanceNumber > 1;
+  }
+
+  /** Returns whether the message may be sent. While slices arrive, a request for a snapshot would only fetch another head. */
+  allows(message: PeerMessage): boolean {
+    const isRequest = message.type === "sync" && (message.hello ?? message.updates ?? message.decidedId) === undefined;
+    return !isRequest || this.#receiving?.timeouts !== 0;
+  }
+
+  /** Returns the snapshot to pass on, with all that is needed to install it; `null` if something is missing. */
+  complete(from: string, message: SnapshotMessage): SnapshotMessage | null {
+    const { instanceNumber, slice, snapshot, snapshot: { digest, clusterId } } = message;
+    if (digest === undefined) return message;
+    if (!this.#wouldInstall(from, message)) {
+      // A searching node wants only the answers to its probes.
+      if (slice !== undefined && clusterId === this.stage?.clusterId) this.stage!.add(slice, null);
+      return message;
+    }
+    if (isPrematureSnapshot(message)) return null;
+    const { node, node: { state: { contents: own } } } = this;
+    this.review();
+    const current = this.#receiving;
+    const isSame = current?.stage.clusterId === clusterId;
+    const stage = isSame ? current!.stage : this.#newStage(clusterId!);
+    const hasGrown = slice !== undefined && stage.add(slice, own);
+    const isComplete = stage.upTo === instanceNumber && stage.cursor === null;
+    const missing = isComplete ? stage.missingFor(digest, node.instanceNumber, own) : null;
+    if (missing !== null) {
+      this.#end();
+      return { ...message, snapshot: { ...snapshot, [MISSING]: missing } as Head };
+    }
+    // Two clusters must not displace each other's transfers.
+    if (!isSame && current?.timeouts === 0) return null;
+    const nowMs = node.env.now();
+    const known = { members: snapshot.members, wantedAtMs: nowMs, target: { instanceNumber, size: digest } };
+    const receiving = this.#receiving = isSame
+      ? Object.assign(current!, known)
+      : { stage, ...known, donor: from, answers: null, progressedAtMs: nowMs, waitMs: 0, timeouts: 0 };
+    receiving.answers = message.answers ?? receiving.answers;
+    if (isComplete) this.#startOver(receiving, from);
+    const isNewDonor = receiving.timeouts > 0 && from !== receiving.donor && instanceNumber >= (stage.upTo ?? 0);
+    if (!isSame || hasGrown || isComplete) this.#progressed(receiving, from);
+    else if (isNewDonor) this.#fetch(receiving, from);
+    return null;
+  }
+
+  /** Takes a slice that is not the last. */
+  receiveSlice(from: string, message: SliceMessage & PeerMessage): void {
+    const receiving = this.#receiving;
+    if (receiving === null || !this.isOfCluster(message, receiving.stage)) return;
+    if (!receiving.stage.add(message.slice, this.node.state.contents)) return;
+    receiving.target = { instanceNumber: message.instanceNumber, size: message.size };
+    this.#progressed(receiving, from);
+  }
+
+  protected isOfCluster({ clusterId }: PeerMessage, stage: Stage): boolean {
+    return clusterId === stage.clusterId;
+  }
+
+  /** Asks the next peer. Called by the `fetch` timer. */
+  askAgain(): void {
+    this.review();
+    const receiving = this.#receiving;
+    if (receiving === null) return;
+    const { name, settings } = this.node;
+    const donors = receiving.members.members.map(({ name }) => name).filter((other) => other !== name);
+    // A slow link may need longer than the limit, as the last slice has shown.
+    const maxMs = Math.max(receiving.waitMs, MAX_WAIT_INTERVALS * settings.syncIntervalMs);
+    receiving.waitMs = Math.min(2 * receiving.waitMs, maxMs);
+    const next = donors[(donors.indexOf(receiving.donor) + 1) % donors.length] ?? receiving.donor;
+    this.#fetch(receiving, receiving.timeouts++ === 0 ? receiving.donor : next);
+  }
+
+  /** Ends a transfer that the node no longer needs. */
+  review(): void {
+    if (this.#receiving === null) return;
+    const { stage, target, wantedAtMs } = this.#receiving;
+    const { env, instanceNumber, settings, state: { clusterId, members } } = this.node;
+    if (stage.clusterId === clusterId) {
+      if (instanceNumber >= target.instanceNumber) return this.#end();
+      if (stage.contents === null && stage.upTo !== null) stage.upTo = Math.max(stage.upTo, instanceNumber);
+    } else if (stage.contents === null && stage.upTo !== null) this.#end();
+    else if (!members.isFounding && env.now() - wantedAtMs > DIAGNOSTIC_INTERVALS * settings.syncIntervalMs) {
+      if (this.#receiving.timeouts > 0) this.#end();
+    }
+  }
+
+  /** Predicts whether the other parts would let the snapshot through to `catchUp`, and whether that would install it. */
+  #wouldInstall(from: string, message: SnapshotMessage): boolean {
+    const { instanceNumber, state: { clusterId } } = this.node;
+    const isAhead = message.instanceNumber > instanceNumber;
+    const isWanted = clusterId === message.snapshot.clusterId ? isAhead : this.identity.prefers(from, message) ||
+      (clusterId === undefined && isAhead && this.bootstrap.wouldApply(message));
+    return isWanted && this.upgrade.understands(from, message) && this.machines.understands(from, message);
+  }
+
+  #newStage(clusterId: string): Stage {
+    const { instanceNumber, state } = this.node;
+    return this.createStage(
+      clusterId,
+      clusterId === state.clusterId && state.contents !== null ? instanceNumber : null,
+    );
+  }
+
+  protected createStage(clusterId: string, upTo: number | null): Stage {
+    return new Stage(clusterId, upTo);
+  }
+
+  #startOver(receiving: Receiving, from: string): void {
+    const text = `node ${this.node.name} has other keys than node ${from} after the same changes, ` +
+      "and fetches all of them again";
+    this.node.out.put({ kind: "trouble", text });
+    receiving.stage = this.createStage(receiving.stage.clusterId, null);
+  }
+
+  #progressed(receiving: Receiving, from: string): void {
+    const { env, out, resendMs } = this.node;
+    const tookMs = env.now() - receiving.progressedAtMs;
+    // A long wait may have been an outage, so it raises the next one only step by step.
+    receiving.waitMs = Math.max(FIRST_WAIT_RESENDS * resendMs, Math.min(3 * tookMs, 2 * receiving.waitMs));
+    receiving.progressedAtMs = env.now();
+    receiving.timeouts = 0;
+    this.#fetch(receiving, from);
+    out.put({ kind: "receiving", ...this.report! });
+  }
+
+  #fetch(receiving: Receiving, donor: string): void {
+    const { out } = this.node;
+    const { stage: { clusterId: of, upTo: since, cursor }, answers, waitMs } = receiving;
+    receiving.donor = donor;
+    out.send(donor, { type: "fetch", of, since, cursor, answers });
+    out.setTimer("fetch", waitMs);
+  }
+
+  #end(): void {
+    if (this.#receiving !== null) this.node.out.cancelTimer("fetch");
+    this.#receiving = null;
+  }
+
+  /** The progress, for `status` and the log; `null` without a transfer. */
+  get report(): TransferReport | null {
+    if (this.#receiving === null) return null;
+    const { stage: { contents, cursor, upTo }, donor: from, target: { instanceNumber, size } } = this.#receiving;
+    const instancesBehind = Math.max(instanceNumber - (upTo ?? instanceNumber), 0);
+    const { keys, bytes } = contents?.digest ?? (cursor === null ? size : { keys: 0, bytes: 0 });
+    return { from, keys, bytes, totalKeys: size.keys, totalBytes: size.bytes, instancesBehind };
+  }
+
+  /** Says why a transfer does not finish. */
+  get troubles(): Diagnostic[] {
+    const { node: { name } } = this;
+    if (this.#receiving === null) return [];
+    const { timeouts, stage: { restarts } } = this.#receiving;
+    const text = timeouts > 2
+      ? `node ${name} is receiving the store, but no member sends the rest: start the members, and open their TCP ports`
+      : restarts > 0
+      ? `node ${name} receives the store more slowly than it changes, and has started over ${restarts} times: ` +
+        "reduce the writes, or give the node a faster link"
+      : null;
+    return text === null ? [] : [{ kind: "waiting", about: name, text }];
+  }
+}

@@ -1,0 +1,42 @@
+import type { Entry } from "../../state/entry.ts";
+import { rulesOf } from "../../state/rules.ts";
+import { USUAL_MACHINE } from "../../state/state_machine.ts";
+import { isCustomized } from "../../state/values.ts";
+import type { NodeView } from "../node_view.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
+
+/** Returns whether a commit on this node costs the same in a large store as in a small one, as far as the node can tell. */
+export function holdsQuota({ options, state: { runner } }: NodeView): boolean {
+  return options.logsChanges === true && runner.identity === USUAL_MACHINE && !runner.hasOwnState;
+}
+
+/**
+ * Gives the store its first quota once all members can hold one. A host with its own `Store` cannot, nor can a state machine that saves
+ * its own state, so their clusters keep the small limit.
+ *
+ * @internal
+ */
+export class FirstQuota {
+  constructor(readonly node: NodeView, private readonly heartbeats: Heartbeats) {}
+
+  /** The members that are not known to be able to hold a quota. */
+  get lacking(): readonly string[] {
+    const { node } = this;
+    return node.state.members.names.filter((name) =>
+      !(name === node.name ? holdsQuota(node) : this.heartbeats.of(name)?.holdsQuota)
+    );
+  }
+
+  /** A quota sorts the keys, and a subclass of `Values` may rely on their order or scan them all. Its operator must ask for one. */
+  addTo(entry: Entry | null): Entry | null {
+    const { quota: chosen, version, machine } = this.node.state;
+    if (entry === null || chosen !== undefined) return entry;
+    const quota = this.defaultQuota(entry.version ?? version);
+    return quota === 0 || isCustomized(machine) || this.lacking.length > 0 ? entry : { ...entry, quota };
+  }
+
+  private defaultQuota(version: number): number {
+    const { state } = this.node;
+    return (version === state.version ? state.rules : rulesOf(version)).defaultQuota;
+  }
+}

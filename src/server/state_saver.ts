@@ -1,0 +1,64 @@
+import { ChangeLog } from "../node/log/change_log.ts";
+import type { NodeState, Owner } from "../node/node_state.ts";
+import type { Store } from "../node/ports.ts";
+import type { ReplicatedValue } from "../service/replicated_value.ts";
+import { SegmentStore } from "../storage/segment_files.ts";
+import type { StateStore } from "../storage/state_store.ts";
+
+/** Saves the state of a node in its state file and its segments. */
+export class StateSaver implements Store {
+  readonly changeLog: ChangeLog;
+  readonly segments: SegmentStore;
+  /** Runs what follows a background write, which may be a step of the node. */
+  resume: (run: () => void) => void = (run) => run();
+  /** Called if a background write fails while no save waits for it. */
+  failed: (error: Error) => void = () => {};
+
+  constructor(private readonly node: ReplicatedValue, store: StateStore, owner: Owner) {
+    const segments = this.segments = new SegmentStore(store.path, store.machine, true);
+    const stateFile: Store = {
+      save(state, done) {
+        try {
+          store.saveState(state, owner);
+        } catch (error) {
+          return done(error instanceof Error ? error : new Error(String(error)));
+        }
+        done(null);
+      },
+    };
+    this.changeLog = new ChangeLog(node, stateFile, {
+      read: (...given) => segments.read(...given),
+      remove: (...given) => segments.remove(...given),
+      keepOnly: (...given) => segments.keepOnly(...given),
+      write: (directory, name, segment, done) =>
+        segments.write(directory, name, segment, (error) => this.resume(() => done(error))),
+    }, (error) => this.failed(error));
+  }
+
+  save(state: NodeState, done: (error: Error | null) => void): void {
+    this.changeLog.save(state, done);
+  }
+
+  /** Saves the node's present state. Call it while no effect loop runs. */
+  saveAtStartup(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.failed = reject;
+      this.save(this.node.save(), (error) => error === null ? resolve() : reject(error));
+    });
+  }
+
+  /** Saves the node's last state, unless that would have to wait: its peers know all that is unsaved. Throws if the save fails. */
+  saveAtShutdown(): void {
+    if (!this.changeLog.isReady) return;
+    this.save(this.node.save(), (error) => {
+      this.changeLog.stop();
+      if (error !== null) throw error;
+    });
+  }
+
+  /** Resolves once nothing writes any more. */
+  close(): Promise<void> {
+    this.changeLog.stop();
+    return this.segments.idle();
+  }
+}

@@ -1,0 +1,14 @@
+import type { Update } from "../state/entry.ts";
+import { footprintOf } from "../state/footprint.ts";
+import { keyError, MAX_SHORT_KEY_UNITS, MAX_TRANSACTION_BYTES, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
+import type { ChainView } from "./chain_view.ts";
+
+/** Explains why the cluster cannot take an update of this size; `null` if it can. */
+export function sizeError({ state: { quota, rules } }: ChainView, update: Update, bytes: number): string | null {
+  const isTransaction = update.steps !== undefined;
+  if (quota !== undefined) return tooLarge(bytes, MAX_UPDATE_BYTES, isTransaction);
+  const { keys, prefixes } = footprintOf(update);
+  const longKey = [...keys, ...prefixes].find((key) => key.length > MAX_SHORT_KEY_UNITS);
+  if (longKey !== undefined) return keyError(longKey, MAX_SHORT_KEY_UNITS);
+  return tooLarge(bytes, isTransaction ? MAX_TRANSACTION_BYTES : rules.maxCommandBytes, isTransaction);
+}

@@ -1,0 +1,157 @@
+import {
+  type Change,
+  changeBytes,
+  type Cursor,
+  type Digest,
+  type InstanceChanges,
+  isKeyChange,
+  OVERHEAD_BYTES,
+  type Page,
+  type StoredLease,
+  weightOf,
+} from "./changes.ts";
+import { leaseHash, rowHash } from "./digest.ts";
+import { Groups } from "./groups.ts";
+import { History } from "./history.ts";
+import { jsonBytes, MIN_HISTORY_BYTES } from "./limits.ts";
+import { storedBytes, valueBytes } from "./sizes.ts";
+import type { Row } from "./steps.ts";
+import { InsertionOrderTable, SortedTable, type Table } from "./table.ts";
+
+/**
+ * The keys and leases of the built-in store, with their indexes and recent changes.
+ *
+ * A copy can be built while the original changes: read its pages one after the other, and apply all changes from the first page on. Once
+ * the pages have covered every key, the copy is exact. The literature calls this a fuzzy checkpoint.
+ */
+export class Contents {
+  readonly rows: Table<Row>;
+  readonly leases: Table<StoredLease>;
+  readonly keysByLease: Groups<string> = new Groups();
+  /** The ended lease that delays each key. */
+  readonly delays: Groups<string> = new Groups();
+  /** An upper bound on the changes that the end of each lease makes, in bytes. */
+  readonly #bytesByLease = new Map<string, number>();
+  #delayedBytes = 0;
+  #endedLeases = 0;
+  #sum = 0;
+
+  /** Only sorted contents have a digest. */
+  constructor(readonly isSorted: boolean = true, readonly history: History = new History()) {
+    const Kind = isSorted ? SortedTable : InsertionOrderTable;
+    this.rows = new Kind<Row>((row) => row[0], (row, sign) => this.#accountRow(row, sign));
+    this.leases = new Kind<StoredLease>(({ id }) => id, (lease, sign) => this.#accountLease(lease, sign));
+  }
+
+  /** The size that counts towards the limit. */
+  get bytes(): number {
+    return this.rows.bytes + this.#delayedBytes;
+  }
+
+  /** The number of leases that have not ended. */
+  get liveLeases(): number {
+    return this.leases.size - this.#endedLeases;
+  }
+
+  /** Roughly the weight of all pages. */
+  get weight(): number {
+    return this.bytes + this.leases.bytes + OVERHEAD_BYTES * (this.rows.size + this.leases.size);
+  }
+
+  get digest(): Digest {
+    return { sum: this.#sum >>> 0, keys: this.rows.size, bytes: this.bytes };
+  }
+
+  /** Returns the size of the keys that are attached to a lease. */
+  leasedBytes(id: string): number {
+    return this.#bytesByLease.get(id) ?? 0;
+  }
+
+  #accountRow(row: Row, sign: 1 | -1): number {
+    const [key, value, , , , attributes] = row;
+    const bytes = storedBytes(key, value, attributes);
+    if (this.isSorted) this.#sum = this.#sum + sign * rowHash(row) | 0;
+    const id = attributes?.lease;
+    if (id === undefined) return bytes;
+    this.keysByLease[sign > 0 ? "add" : "remove"](id, key);
+    // A lock delay names the key a second time.
+    if (this.keysByLease.has(id)) this.#bytesByLease.set(id, this.leasedBytes(id) + sign * (bytes + valueBytes(key)));
+    else this.#bytesByLease.delete(id);
+    return bytes;
+  }
+
+  #accountLease(stored: StoredLease, sign: 1 | -1): number {
+    const { delayedKeys, ...lease } = stored;
+    if (this.isSorted) this.#sum = this.#sum + sign * leaseHash(stored) | 0;
+    if (delayedKeys !== undefined) this.#endedLeases += sign;
+    for (const key of delayedKeys ?? []) {
+      this.delays[sign > 0 ? "add" : "remove"](key, lease.id);
+      this.#delayedBytes += sign * (valueBytes(key) + 1);
+    }
+    // Revisions count at their full width, so that a renewal never grows a lease.
+    return jsonBytes({ ...lease, createRevision: Number.MAX_SAFE_INTEGER, revision: Number.MAX_SAFE_INTEGER });
+  }
+
+  /** Adds changes that have been made to the history, which keeps a quarter of the store's size. */
+  record(record: InstanceChanges, weight: number = weightOf(record[1])): void {
+    this.history.add(record, weight);
+    this.history.trim(Math.max(this.bytes / 4, MIN_HISTORY_BYTES));
+  }
+
+  /** Makes changes that another node or an earlier process has recorded. */
+  replay(changes: readonly Change[]): void {
+    for (const change of changes) {
+      if (isKeyChange(change)) this.rows.put(change[0], change[1] === null ? undefined : change);
+      else if (typeof change === "string") this.leases.put(change, undefined);
+      else this.leases.put(change.id, change);
+    }
+  }
+
+  /** Returns the sum that the digest would have after replaying these changes. */
+  sumAfter(records: readonly InstanceChanges[]): number {
+    const [rows, leases] = [new Map<string, Row | undefined>(), new Map<string, StoredLease | undefined>()];
+    for (const [, changes] of records) {
+      for (const change of changes) {
+        if (isKeyChange(change)) rows.set(change[0], change[1] === null ? undefined : change);
+        else if (typeof change === "string") leases.set(change, undefined);
+        else leases.set(change.id, change);
+      }
+    }
+    return (this.#sum + difference(this.rows, rows, rowHash) + difference(this.leases, leases, leaseHash)) >>> 0;
+  }
+
+  /** Returns the page at a cursor, and its weight. That exceeds `maxWeight` only if the page has a single item. */
+  page(cursor: Cursor, maxWeight: number): readonly [page: Page, weight: number] {
+    const [rows, leases]: [Row[], StoredLease[]] = [[], []];
+    let weight = 0;
+    const fits = (item: Change) => {
+      const more = changeBytes(item) + OVERHEAD_BYTES;
+      if (weight > 0 && weight + more > maxWeight) return false;
+      weight += more;
+      return true;
+    };
+    const isAtLeases = cursor[0] === "l";
+    for (const row of isAtLeases ? [] : this.rows.from(cursor.slice(1))) {
+      if (!fits(row)) return [{ cursor, next: `k${row[0]}`, rows, leases }, weight];
+      rows.push(row);
+    }
+    for (const lease of this.leases.from(isAtLeases ? cursor.slice(1) : "")) {
+      if (!fits(lease)) return [{ cursor, next: `l${lease.id}`, rows, leases }, weight];
+      leases.push(lease);
+    }
+    return [{ cursor, next: "", rows, leases }, weight];
+  }
+}
+
+function difference<Item>(
+  table: Table<Item>,
+  written: ReadonlyMap<string, Item | undefined>,
+  hashOf: (item: Item) => number,
+): number {
+  let sum = 0;
+  for (const [key, item] of written) {
+    const old = table.get(key);
+    sum = sum + (item === undefined ? 0 : hashOf(item)) - (old === undefined ? 0 : hashOf(old)) | 0;
+  }
+  return sum;
+}

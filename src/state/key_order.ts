@@ -1,0 +1,27 @@
+// The order of keys: that of their UTF-8 bytes, extended to lone surrogates.
+
+/** `<` compares UTF-16 units, which gives the same order unless both keys contain one of these. */
+const HIGH_UNIT = /[\ud800-\uffff]/;
+
+/** Moves surrogates above U+E000 to U+FFFF. */
+function rank(unit: number): number {
+  return unit < 0xd800 ? unit : unit < 0xe000 ? unit + 0x2000 : unit - 0x800;
+}
+
+export function compareKeys(a: string, b: string): number {
+  let at = 0;
+  while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
+  return at === a.length || at === b.length ? a.length - b.length : rank(a.charCodeAt(at)) - rank(b.charCodeAt(at));
+}
+
+/** Returns how many of the sorted keys are at or before this one. */
+export function countUpTo(keys: readonly string[], key: string): number {
+  const isPlain = !HIGH_UNIT.test(key);
+  let low = 0;
+  for (let high = keys.length; low < high;) {
+    const middle = (low + high) >> 1;
+    if (isPlain ? keys[middle]! <= key : compareKeys(keys[middle]!, key) <= 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

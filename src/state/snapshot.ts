@@ -1,0 +1,46 @@
+import type { Digest, InstanceChanges } from "./changes.ts";
+import type { Contents } from "./contents.ts";
+import type { LeaseClockState } from "./lease_clock.ts";
+import type { MemberList } from "./members.ts";
+import type { SessionsState } from "./sessions.ts";
+import type { RunningMachine } from "./state_machine.ts";
+
+/** The replicated state at the start of an instance, as plain data. */
+export interface Snapshot extends SessionsState {
+  /** The members that decide the instance. */
+  readonly members: MemberList;
+  /** The protocol version. Defaults to 1. */
+  readonly version?: number;
+  /** The cluster time in Unix milliseconds. Absent until an entry carries a timestamp. */
+  readonly now?: number;
+  /** The state machine's name and version. Absent for the built-in `Values`. */
+  readonly runs?: RunningMachine;
+  /** Set under protocol version 3 if the cluster has no store, because it came there with a subclass of `Values`. */
+  readonly customValues?: boolean;
+  /** The random ID that distinguishes this cluster from others of the same name. Absent before protocol version 3. */
+  readonly clusterId?: string;
+  /** The duration of the last master lease, which a node must wait out if it has missed the grant. */
+  readonly leaseWindowMs?: number;
+  /**
+   * The ages of key leases. Absent until an entry has advanced their clock.
+   *
+   * @internal
+   */
+  readonly leaseClock?: LeaseClockState;
+  /** The limit on the size of the built-in store, in bytes. Absent until the chain has chosen one. */
+  readonly quota?: number;
+  /**
+   * Makes the snapshot a head: it has no keys and leases, which are saved and sent in pieces.
+   *
+   * @internal
+   */
+  readonly digest?: Digest;
+}
+
+/** A symbol survives when a strategy copies the snapshot, and never reaches JSON. */
+export const MISSING: unique symbol = Symbol("missing");
+
+/** A head can be restored once it has what its digest stands for: all keys and leases, or the changes that this node lacks. */
+export interface Head extends Snapshot {
+  readonly [MISSING]?: Contents | readonly InstanceChanges[];
+}

@@ -1,0 +1,99 @@
+import { countUpTo } from "./key_order.ts";
+
+/** The size at which a leaf is split. */
+const LEAF_SIZE = 256;
+
+interface Leaf<Item> {
+  keys: string[];
+  items: Item[];
+}
+
+/** A map in key order: a B-tree of two levels. Unlike `Map`, it never pauses to rehash a million keys. */
+export class SortedMap<Item> {
+  readonly #leaves: Leaf<Item>[] = [{ keys: [], items: [] }];
+  /** A lower bound on the keys of each leaf. */
+  readonly #bounds: string[] = [""];
+  #size = 0;
+  /** The key of the last search, its leaf, and how many keys of the leaf are at or before it. A write looks its key up several times. */
+  #found: string | null = null;
+  #leaf = 0;
+  #count = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get(key: string): Item | undefined {
+    const { keys, items } = this.#find(key);
+    return this.#count > 0 && keys[this.#count - 1] === key ? items[this.#count - 1] : undefined;
+  }
+
+  set(key: string, item: Item): void {
+    const leaf = this.#find(key);
+    const { keys, items } = leaf;
+    if (this.#count > 0 && keys[this.#count - 1] === key) {
+      // The old item's copy of the key would otherwise stay in memory.
+      keys[this.#count - 1] = key;
+      items[this.#count - 1] = item;
+      return;
+    }
+    if (this.#count === keys.length) {
+      keys.push(key);
+      items.push(item);
+    } else {
+      keys.splice(this.#count, 0, key);
+      items.splice(this.#count, 0, item);
+    }
+    this.#count++;
+    this.#size++;
+    if (keys.length >= LEAF_SIZE) this.#split(leaf);
+  }
+
+  delete(key: string): void {
+    const { keys, items } = this.#find(key);
+    if (this.#count === 0 || keys[this.#count - 1] !== key) return;
+    keys.splice(--this.#count, 1);
+    items.splice(this.#count, 1);
+    this.#size--;
+    if (keys.length > 0 || this.#leaf === 0) return;
+    this.#leaves.splice(this.#leaf, 1);
+    this.#bounds.splice(this.#leaf, 1);
+    this.#found = null;
+  }
+
+  /** Yields the items at and after a key. The map must not change meanwhile. */
+  *from(key: string): Generator<Item, void> {
+    const { keys } = this.#find(key);
+    let index = this.#count > 0 && keys[this.#count - 1] === key ? this.#count - 1 : this.#count;
+    for (let leaf = this.#leaf; leaf < this.#leaves.length; leaf++, index = 0) {
+      const { items } = this.#leaves[leaf]!;
+      while (index < items.length) yield items[index++]!;
+    }
+  }
+
+  toArray(): Item[] {
+    const all: Item[] = [];
+    for (const { items } of this.#leaves) all.push(...items);
+    return all;
+  }
+
+  #find(key: string): Leaf<Item> {
+    if (key !== this.#found) {
+      this.#found = key;
+      this.#leaf = countUpTo(this.#bounds, key) - 1;
+      this.#count = countUpTo(this.#leaves[this.#leaf]!.keys, key);
+    }
+    return this.#leaves[this.#leaf]!;
+  }
+
+  /** Both halves are copies, which have no spare capacity. */
+  #split(leaf: Leaf<Item>): void {
+    const { keys, items } = leaf;
+    const half = keys.length >> 1;
+    this.#leaves.splice(this.#leaf + 1, 0, { keys: keys.slice(half), items: items.slice(half) });
+    this.#bounds.splice(this.#leaf + 1, 0, keys[half]!);
+    leaf.keys = keys.slice(0, half);
+    leaf.items = items.slice(0, half);
+    this.#found = null;
+  }
+}
