@@ -213,7 +213,7 @@ export class LivenessPhase implements Scheduler {
       const { name: node } = host;
       if (host.disk.rotten && !host.up) this.#step({ kind: "wipe", node });
       for (const kind of ["resume", "restart"] as const) this.#step({ kind, node });
-      if (host.disk.writing !== null) this.saving(node);
+      if (host.isWriting) this.saving(node);
       for (const [name, { dueMs, ticket }] of world.timers(node)) this.timer(node, name, dueMs, ticket);
     }
   }

@@ -5,6 +5,7 @@ import type { ClientOperation } from "./checkers/history.ts";
 import type { Datagram } from "./world/datagram.ts";
 import type { WorldEvent } from "./world/events.ts";
 import { type Cluster, worldOf } from "./world/cluster.ts";
+import { drawLogging } from "./world/logging.ts";
 import { drawLinkFailures } from "./faults/connections.ts";
 import { drawConfigurations, drawExtraFaults, drawReleases } from "./faults/extra_faults.ts";
 import { CustomCommands } from "./custom_commands.ts";
@@ -40,6 +41,9 @@ const BOOTSTRAPPED_RATE = 0.7;
 
 /** Fraction of storms with the fault `store` whose session table is soon full. */
 const CROWDED_RATE = 0.2;
+
+/** Fraction of storms whose hosts keep change logs without the fault `log`. */
+const LOG_RATE = 0.4;
 
 const CLIENTS = 4;
 const RETRY_MS = 400;
@@ -101,7 +105,11 @@ export class Storm implements Scheduler {
     const maxSessions = this.#random.pick(subject.bare ? [2, 4, null] : [2, 4, null, null, null, null]);
     const crowded = subject.faults?.includes("store") &&
       (subject.crowded ?? (!subject.bare && new Random(genes.seed, 95).chance(CROWDED_RATE)));
+    const logRandom = new Random(genes.seed, 96);
+    const logs = subject.createMachine === undefined &&
+      (subject.faults?.includes("log") || (!subject.bare && logRandom.chance(LOG_RATE)));
     this.cluster = {
+      ...(logs && { logging: drawLogging(logRandom, this.nodes) }),
       founded: isBootstrapped && !files,
       ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),
       recalls: !subject.bare || (subject.faults ?? []).some((fault) => fault === "copies" || fault === "hosts"),

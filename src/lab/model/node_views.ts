@@ -1,4 +1,5 @@
 // Derives the displayed state of a node from its simulated host.
+import { wholeStateOf } from "../../sim/world/logging.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { NamedValue } from "../../state/values.ts";
@@ -38,7 +39,7 @@ export function drinkIn(state: Pick<NodeState, "snapshot" | "acceptor">): Drink 
 /** Returns the current state of a node. `off` says why it is down. */
 export function viewOf(host: Host, timers: ReadonlyMap<string, unknown>, off: string): NodeView {
   const { name, node, paused, refusal, retired } = host;
-  const state = node?.save() ?? null;
+  const state = node && wholeStateOf(node);
   const trouble = node !== null
     ? (paused ? "paused" : null)
     : retired
@@ -68,9 +69,11 @@ function idIn({ acceptor: { promisedId } }: NodeState): string | null {
   return promisedId === null ? null : formatProposalId(promisedId);
 }
 
-function diskOf({ disk }: Host): DiskView {
-  const durable = disk.rotten ? "damaged" : disk.durable === null ? "empty" : textOf(disk.durable);
-  const writing = disk.writing === null ? null : textOf(disk.writing.text);
+function diskOf(host: Host): DiskView {
+  const { disk, node, options } = host;
+  const durable = disk.rotten ? "damaged" : disk.durable === null ? "empty" : textOf(host.copyOfDisk!);
+  // A node takes no step while it saves.
+  const writing = disk.writing && textOf(options.logsChanges ? JSON.stringify(wholeStateOf(node!)) : disk.writing.text);
   return { text: durable, writing: writing === durable ? null : writing };
 }
 

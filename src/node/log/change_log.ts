@@ -31,7 +31,7 @@ export class ChangeLog implements Store {
 
   /** `failed` is called if a segment cannot be written while no save waits. The node must then stop. */
   constructor(
-    private readonly node: LoggedNode,
+    protected readonly node: LoggedNode,
     private readonly stateFile: Store,
     protected readonly files: SegmentFiles,
     private readonly failed: (error: Error) => void,

@@ -120,9 +120,12 @@ export class Sweep {
   /** Call this when the segment that `cut` returned is durable. */
   written(segment: Segment): void {
     this.#note(segment);
-    const { length } = segment.changes;
-    this.#tail.splice(0, length);
-    for (const weight of this.#weights.splice(0, length)) this.#tailWeight -= weight;
+    this.dropFromTail(segment.changes.length);
+  }
+
+  protected dropFromTail(count: number): void {
+    this.#tail.splice(0, count);
+    for (const weight of this.#weights.splice(0, count)) this.#tailWeight -= weight;
   }
 
   #note({ changes, page, sweeps }: Segment): void {

@@ -38,17 +38,13 @@ export class Donor {
   /** Answers a request for the next slice. The last one comes with a snapshot. */
   receiveFetch(from: string, { of, since, cursor, answers }: FetchMessage): void {
     const { node, node: { instanceNumber, state: { clusterId, contents } } } = this;
-    if (of !== clusterId || this.isBehind(since)) return;
+    // The receiver would ignore a slice of an earlier instance than it has.
+    if (of !== clusterId || (since ?? 0) > instanceNumber) return;
     if (contents === null) return node.sendSnapshot(from, answers);
     const [slice, weight] = this.cut(contents, since ?? -1, cursor);
     // A full session table and a full slice do not fit in one message.
     if (weight <= node.sizes.slice && this.#isLast(slice, cursor)) node.sendHead(from, answers, slice);
     else node.out.send(from, { type: "slice", instanceNumber, slice, size: contents.digest });
-  }
-
-  /** A page of an earlier instance would undo changes that the receiver has. */
-  protected isBehind(since: number | null): boolean {
-    return since !== null && since > this.node.instanceNumber;
   }
 
   #isLast({ upTo, page }: Slice, cursor: Cursor | null): boolean {

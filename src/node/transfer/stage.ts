@@ -32,7 +32,8 @@ export class Stage {
       this.contents.history.covers(upTo);
     }
     const [from, { contents }] = [this.upTo!, this];
-    if (this.isStale(upTo)) return false;
+    // The page of an older slice would undo changes.
+    if (upTo < from) return false;
     for (const record of changes.filter(([instanceNumber]) => instanceNumber >= from)) {
       if (contents === null) this.#changes.push(record);
       contents?.replay(record[1]);
@@ -49,11 +50,6 @@ export class Stage {
   /** Returns whether no change lies between the stage and a slice that begins with this instance. */
   protected continues(since: number): boolean {
     return this.upTo !== null && since <= this.upTo;
-  }
-
-  /** The page of an older slice would undo changes. */
-  protected isStale(upTo: number): boolean {
-    return upTo < this.upTo!;
   }
 
   /** Returns what a node at the instance `since` needs to restore a head; `null` if the result would not have its digest. */

@@ -14,6 +14,9 @@ import { Stage } from "./stage.ts";
 /** The first wait for a slice, in units of `resendMs`, and the limit of its backoff, in units of `syncIntervalMs`. */
 const [FIRST_WAIT_RESENDS, MAX_WAIT_INTERVALS] = [4, 2];
 
+/** Part of the warning that a completed transfer has the wrong digest. */
+export const OTHER_KEYS = "has, after the same changes, other keys than";
+
 /** A transfer that is under way. */
 interface Receiving {
   stage: Stage;
@@ -106,14 +109,10 @@ export class Transfer {
   /** Takes a slice that is not the last. */
   receiveSlice(from: string, message: SliceMessage & PeerMessage): void {
     const receiving = this.#receiving;
-    if (receiving === null || !this.isOfCluster(message, receiving.stage)) return;
+    if (receiving === null || message.clusterId !== receiving.stage.clusterId) return;
     if (!receiving.stage.add(message.slice, this.node.state.contents)) return;
     receiving.target = { instanceNumber: message.instanceNumber, size: message.size };
     this.#progressed(receiving, from);
-  }
-
-  protected isOfCluster({ clusterId }: PeerMessage, stage: Stage): boolean {
-    return clusterId === stage.clusterId;
   }
 
   /** Asks the next peer. Called by the `fetch` timer. */
@@ -166,8 +165,7 @@ export class Transfer {
   }
 
   #startOver(receiving: Receiving, from: string): void {
-    const text = `node ${this.node.name} has other keys than node ${from} after the same changes, ` +
-      "and fetches all of them again";
+    const text = `node ${this.node.name} ${OTHER_KEYS} node ${from}, and fetches all of them again`;
     this.node.out.put({ kind: "trouble", text });
     receiving.stage = this.createStage(receiving.stage.clusterId, null);
   }

@@ -31,12 +31,7 @@ export class FirstQuota {
   addTo(entry: Entry | null): Entry | null {
     const { quota: chosen, version, machine } = this.node.state;
     if (entry === null || chosen !== undefined) return entry;
-    const quota = this.defaultQuota(entry.version ?? version);
+    const quota = rulesOf(entry.version ?? version).defaultQuota;
     return quota === 0 || isCustomized(machine) || this.lacking.length > 0 ? entry : { ...entry, quota };
-  }
-
-  private defaultQuota(version: number): number {
-    const { state } = this.node;
-    return (version === state.version ? state.rules : rulesOf(version)).defaultQuota;
   }
 }

@@ -1,5 +1,6 @@
 import type { Bug } from "./bug.ts";
 import { CHAIN_BUGS } from "./chain.ts";
+import { CHANGE_LOG_BUGS } from "./change_log.ts";
 import { CONNECTION_BUGS } from "./connections.ts";
 import { DISK_BUGS } from "./disk.ts";
 import { IDENTITY_BUGS } from "./identity.ts";
@@ -14,6 +15,7 @@ import { READ_BUGS } from "./reads.ts";
 import { REPLICA_BUGS } from "./replicas.ts";
 import { SESSION_BUGS } from "./sessions.ts";
 import { STORE_BUGS } from "./store.ts";
+import { TRANSFER_BUGS } from "./transfers.ts";
 import { VERSION_BUGS } from "./versions.ts";
 
 /** All planted bugs, sorted by name. */
@@ -21,6 +23,8 @@ export const BUGS: readonly Bug[] = [
   ...QUORUM_BUGS,
   ...PROMISE_BUGS,
   ...DISK_BUGS,
+  ...CHANGE_LOG_BUGS,
+  ...TRANSFER_BUGS,
   ...CHAIN_BUGS,
   ...CONNECTION_BUGS,
   ...SESSION_BUGS,

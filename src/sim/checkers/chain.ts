@@ -1,5 +1,6 @@
 import type { PeerMessage } from "../../node/messages.ts";
 import type { Effect } from "../../node/ports.ts";
+import { OTHER_KEYS } from "../../node/transfer/transfer.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { textOf, type TrueChain } from "./true_chain.ts";
@@ -24,6 +25,8 @@ export class ChainChecker implements Checker {
   }
 
   announced({ name, instanceNumber, snapshot }: Witness, effect: Effect): Violation | null {
+    // The node would repair it, and so hide the fault.
+    if (effect.kind === "trouble" && effect.text.includes(OTHER_KEYS)) return { kind: "chain", message: effect.text };
     if (effect.kind !== "chosen" && effect.kind !== "caught_up") return null;
     // If the node has already moved on, only its last announcement can be checked.
     if (instanceNumber !== effect.instanceNumber + (effect.kind === "chosen" ? 1 : 0)) return null;

@@ -38,7 +38,7 @@ export class CorruptionCheck {
       return this.#blame(`node ${node} has another member list than all others, and nobody notices`);
     }
     if (hasMoved()) return;
-    runner.runUntil(() => host.disk.writing === null, intervalMs);
+    runner.runUntil(() => !host.isWriting, intervalMs);
     for (const restarts of [false, true]) {
       if (restarts) { for (const kind of ["crash", "restart"] as const) runner.step({ kind, node }); }
       this.#outvoted = victim!.isOutvoted ? node : null;

@@ -60,7 +60,7 @@ export function remount(world: World): WorldEvent[] {
   const hosts = [...world.hosts.values()];
   const empty = hosts.filter(({ volume }) => volume !== null);
   // These may still have a request to read or to forward.
-  const stalled = hosts.filter(({ volume, paused, disk }) => volume === null && (paused || disk.writing !== null));
+  const stalled = hosts.filter(({ volume, paused, isWriting }) => volume === null && (paused || isWriting));
   const each = (kind: "crash" | "mount" | "restart", some: typeof hosts) =>
     some.map(({ name }) => ({ kind, node: name }));
   const requests = [...world.inFlight.values()].filter(({ type }) => type === "join");

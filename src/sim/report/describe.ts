@@ -8,6 +8,7 @@ import type { NamedValue } from "../../state/values.ts";
 import { formatProposalId, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
 import { decodeDatagram } from "../../wire/datagram.ts";
 import type { ClientOperation } from "../checkers/history.ts";
+import { wholeStateOf } from "../world/logging.ts";
 import type { Host } from "../world/host.ts";
 import type { Act } from "../shrink/schedule.ts";
 
@@ -122,7 +123,9 @@ function describeOperation(operation: ClientOperation): string {
 export function describeHost({ node, refusal, paused, retired }: Host): string {
   if (node === null && retired) return "has left the cluster";
   if (node === null) return refusal === null ? "down" : `refuses to start: ${refusal}`;
-  const { instanceNumber, snapshot: { machine }, acceptor: { promisedId, acceptedId, acceptedValue } } = node.save();
+  const { instanceNumber, snapshot: { machine }, acceptor: { promisedId, acceptedId, acceptedValue } } = wholeStateOf(
+    node,
+  );
   return [
     `@${instanceNumber}`,
     ...(node.voter.hasVote ? [] : ["no vote"]),

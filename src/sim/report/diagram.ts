@@ -1,4 +1,5 @@
 // A space-time diagram for the terminal. Each node and client has a column, and each event a line.
+import { wholeStateOf } from "../world/logging.ts";
 import { describeAct, describeChange, describeHost, describeValue } from "./describe.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { History } from "../checkers/history.ts";
@@ -87,14 +88,14 @@ interface Snapshot {
 
 function snapshot({ hosts, clients }: World): Snapshot {
   const states = new Map<string, NodeState>();
-  for (const { name, node } of hosts.values()) if (node !== null) states.set(name, node.save());
+  for (const { name, node } of hosts.values()) if (node !== null) states.set(name, wholeStateOf(node));
   return { states, answers: clients.map(({ history }) => answered(history).length) };
 }
 
 function changes(before: Snapshot, world: World, act: Act): string[] {
   const lines: string[] = [];
   for (const host of world.hosts.values()) {
-    const [then, now] = [before.states.get(host.name), host.node?.save()];
+    const [then, now] = [before.states.get(host.name), host.node ? wholeStateOf(host.node) : undefined];
     if ((act.kind === "restart" || act.kind === "join") && act.node === host.name) lines.push(describeHost(host));
     else if (then !== undefined && now !== undefined) lines.push(...describeChange(host.name, then, now));
   }

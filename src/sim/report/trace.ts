@@ -45,6 +45,7 @@
  *
  * @module
  */
+import { wholeStateOf } from "../world/logging.ts";
 import { type NodeState, sameState } from "../../node/node_state.ts";
 import type { Cluster } from "../world/cluster.ts";
 import type { Violation } from "../world/events.ts";
@@ -139,7 +140,7 @@ class States {
   changed(): Readonly<Record<string, unknown>> {
     const changed: Record<string, unknown> = {};
     for (const { name, node } of this.world.hosts.values()) {
-      const [before, now] = [this.#last.get(name) ?? null, node?.save() ?? null];
+      const [before, now] = [this.#last.get(name) ?? null, node && wholeStateOf(node)];
       if (before === now || (before !== null && now !== null && sameState(before, now))) continue;
       this.#last.set(name, now);
       changed[name] = now && stateToJson(now);

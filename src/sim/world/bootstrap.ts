@@ -10,6 +10,7 @@ export function bootstrappedStates(
   names: readonly string[],
   createMachine?: () => StateMachine,
   version = 1,
+  quota?: number,
 ): Map<string, NodeState> {
   const members = new Members(names.map((name) => [name, name]));
   for (const name of names) {
@@ -24,6 +25,7 @@ export function bootstrappedStates(
     ...(version > 1 && { version }),
     ...(runs && { runs }),
     ...(state.rules.hasClusterId && { clusterId: "first" }),
+    ...(state.rules.defaultQuota > 0 && quota !== undefined && { quota }),
   };
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   return new Map(names.map((name): [string, NodeState] => {

@@ -1,5 +1,6 @@
 // The hosts of a simulated cluster.
 import { ChainState } from "../../state/chain_state.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../state/limits.ts";
 import { Members } from "../../state/members.ts";
 import { NEWEST_VERSION } from "../../state/rules.ts";
 import { ApartChecker } from "../checkers/apart.ts";
@@ -7,6 +8,7 @@ import { stepCheckers } from "../checkers/all.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";
 import { RollbackChecker } from "../checkers/rollback.ts";
 import { TrueChain } from "../checkers/true_chain.ts";
+import type { Logging } from "./logging.ts";
 import type { Program } from "./protocol_v1.ts";
 import { bootstrappedStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
@@ -44,6 +46,12 @@ export interface Cluster {
    * @internal
    */
   readonly crowded?: boolean;
+  /**
+   * Whether the hosts keep change logs, as servers do.
+   *
+   * @internal
+   */
+  readonly logging?: Logging;
   /** Whether the nodes check for rollback after each start, as servers do. */
   readonly recalls?: boolean;
   /** Whether the run begins after bootstrap. */
@@ -54,7 +62,7 @@ export interface Cluster {
 
 /** Returns the options for a world with this cluster. */
 export function worldOf(
-  { hosts, maxSessions, founded, version, recalls, crowded = false }: Cluster,
+  { hosts, maxSessions, founded, version, recalls, logging, crowded = false }: Cluster,
   subject: Subject,
 ): Pick<WorldOptions, "hosts" | "hostClass" | "checkers" | "chain" | "apart" | "tolerates"> {
   const { createMachine, hostClass, tolerates, nodeClass: givenClass = DEFAULT_NODE } = subject;
@@ -65,8 +73,9 @@ export function worldOf(
   const isMixed = hosts.some(({ program }) => program === "first");
   // Before protocol version 3, the server keeps nodes with different windows apart.
   const windowsDiffer = subject.faults?.includes("operator") && founded && !isMixed && version === undefined;
+  const quota = logging?.hasQuota ? DEFAULT_QUOTA_BYTES : undefined;
   const initial = founded
-    ? bootstrappedStates(names, createMachine, version ?? (isMixed ? 1 : NEWEST_VERSION))
+    ? bootstrappedStates(names, createMachine, version ?? (isMixed ? 1 : NEWEST_VERSION), quota)
     : new Map();
   const before = (founders: ReadonlyMap<string, string>) => {
     const state = new ChainState(new Members(founders), createMachine?.(), maxSessions);
@@ -95,6 +104,7 @@ export function worldOf(
       seed,
       ...(maxSessions !== undefined && { maxSessions }),
       ...(program && { program }),
+      ...(logging && { sizes: logging.sizes, logsChanges: logging.except !== name }),
       ...(version !== undefined && { newestVersion: version }),
       recalls: recalls ?? subject.faults?.includes("copies") ?? false,
       ...(createMachine && { createMachine }),

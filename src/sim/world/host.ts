@@ -1,6 +1,7 @@
 import { FollowingNode } from "../../mod.ts";
 import { type Clocks, envOf } from "../../node/clock.ts";
 import { EffectLoop } from "../../node/effect_loop.ts";
+import { ChangeLog } from "../../node/log/change_log.ts";
 import {
   decodeState,
   encodeState,
@@ -12,6 +13,8 @@ import {
 import type { Env, Input, NodeOptions, Outside, Store } from "../../node/ports.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import { SimDisk } from "./disk.ts";
+import { wholeSavedState } from "./logging.ts";
+import { SimSegments } from "./segments.ts";
 import { type Program, understands, writtenBy } from "./protocol_v1.ts";
 import { Random } from "../../machine/random.ts";
 
@@ -53,6 +56,12 @@ export const CLUSTER = "sim";
 export class Host {
   /** The simulated disk. */
   readonly disk: SimDisk = this.createDisk();
+  /**
+   * The segments of its change log.
+   *
+   * @internal
+   */
+  readonly segments: SimSegments = this.createSegments(() => this.options.saving());
   /** The random numbers for the node and its faults. */
   readonly random: Random;
   /** The node; `null` while the host is down. */
@@ -79,6 +88,7 @@ export class Host {
   readonly outside: Outside;
   #backlog: Input[] = [];
   #loop: EffectLoop | null = null;
+  #changeLog: ChangeLog | null = null;
   #starts = 0;
   /** The reading and the time when the clock last changed its speed. */
   #clock: Clock & { readonly sinceMs: number };
@@ -95,7 +105,11 @@ export class Host {
       const written = writtenBy(this.program, message);
       if (understands(this.program, written)) outside.send(to, written);
     };
-    this.outside = { ...outside, send };
+    const announce: Outside["announce"] = (event) => {
+      if (event.kind === "receiving") this.#changeLog?.advance();
+      outside.announce(event);
+    };
+    this.outside = { ...outside, send, announce };
     this.random = new Random(options.seed, 7);
     this.#clock = { ...options.clock, sinceMs: 0 };
     this.joins = options.join ?? false;
@@ -172,14 +186,19 @@ export class Host {
       ...(this.program === "first" && { newestVersion: 1 }),
       ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },
     });
+    const store = this.store();
+    const { stopped } = this.outside;
+    this.#changeLog = this.options.logsChanges
+      ? new this.changeLogClass(this.node, store, this.segments, stopped)
+      : null;
     if (state === null) this.disk.durable = encodeState(this.node.save(), this.owner);
     else {
-      this.node.restore(state);
+      this.node.restore(this.#changeLog?.load(state) ?? state);
       this.disk.renew();
       // Like the real server, save a new storage ID before sending anything.
       if (this.node.voter.storageId !== state.memory) this.disk.durable = encodeState(this.node.save(), this.owner);
     }
-    this.#loop = this.createLoop(this.node, this.store());
+    this.#loop = this.createLoop(this.node, this.#changeLog ?? store);
     this.#loop.push({ kind: "start" });
   }
 
@@ -222,12 +241,13 @@ export class Host {
   /** Crashes the host. `saved` decides whether the pending save survives; by default that is random. */
   crash(saved?: boolean): void {
     this.#loop?.stop();
-    this.#loop = null;
+    this.#loop = this.#changeLog = null;
     this.node = null;
     this.wake();
     this.paused = false;
     this.#backlog = [];
     this.disk.crash(this.random, saved);
+    this.segments.crash(this.random);
   }
 
   /** Crashes the host and clears its disk. */
@@ -235,7 +255,52 @@ export class Host {
     this.crash(false);
     this.disk.durable = null;
     this.disk.beforeRot = null;
+    this.segments.wipe();
     this.refusal = null;
+  }
+
+  /**
+   * Whether a save or a segment is not durable yet.
+   *
+   * @internal
+   */
+  get isWriting(): boolean {
+    return this.disk.writing !== null || this.segments.isWriting;
+  }
+
+  /**
+   * Makes the pending save or the pending segment durable. If there are both, the other one is scheduled again.
+   *
+   * @internal
+   */
+  completeWrite(): void {
+    const { disk, segments } = this;
+    if (disk.hung) return;
+    const hasBoth = disk.writing !== null && segments.isWriting;
+    if (hasBoth ? this.random.chance(0.3) : segments.isWriting) segments.complete();
+    else disk.complete();
+    if (hasBoth) this.options.saving();
+  }
+
+  /**
+   * The durable state with the keys from its segments, as an operator's copy of the directory has it.
+   *
+   * @internal
+   */
+  get copyOfDisk(): string | null {
+    const { disk: { durable }, owner } = this;
+    if (durable === null || !this.options.logsChanges) return durable;
+    return encodeState(wholeSavedState(decodeState(durable, owner), this.segments), owner);
+  }
+
+  /** @internal */
+  protected get changeLogClass(): typeof ChangeLog {
+    return ChangeLog;
+  }
+
+  /** @internal */
+  protected createSegments(began: () => void): SimSegments {
+    return new SimSegments(began);
   }
 
   /** Creates the host's disk. */

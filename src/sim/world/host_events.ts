@@ -37,7 +37,7 @@ export function applyToHost(host: Host, event: WorldEvent): boolean {
       return true;
     case "unmount":
       if (host.up || host.volume !== null || host.disk.rotten) return false;
-      host.volume = { durable: host.disk.durable, joins: host.joins };
+      host.volume = { durable: host.copyOfDisk, joins: host.joins };
       host.wipe();
       host.joins = true;
       return true;
@@ -69,9 +69,10 @@ export function applyToHost(host: Host, event: WorldEvent): boolean {
       host.disk.rot(host.random);
       return true;
     case "spoil":
+      host.segments.spoil();
       return host.disk.spoil();
     case "back_up":
-      host.disk.backup = host.disk.rotten ? null : host.disk.durable;
+      host.disk.backup = host.disk.rotten ? null : host.copyOfDisk;
       return host.disk.backup !== null;
     case "put_back":
       if (host.up || host.retired || host.disk.backup === null) return false;
@@ -87,8 +88,8 @@ export function applyToHost(host: Host, event: WorldEvent): boolean {
       host.setWallClock(event.byMs);
       return true;
     case "saved":
-      if (host.disk.writing === null || host.disk.hung || host.paused) return false;
-      host.disk.complete();
+      if (!host.isWriting || host.disk.hung || host.paused) return false;
+      host.completeWrite();
       return true;
     default:
       return false;

@@ -1,6 +1,6 @@
 // Shrinks limits that a storm could not reach otherwise.
 import type { NodeOptions } from "../../node/ports.ts";
-import type { ChainState } from "../../state/chain_state.ts";
+import { ChainState } from "../../state/chain_state.ts";
 import type { Rules } from "../../state/rules.ts";
 import type { NodeClass } from "./host.ts";
 
@@ -13,6 +13,9 @@ export function withSmallLimits(state: ChainState, crowded: boolean): ChainState
   const shrink = (rules: Rules): Rules =>
     rules.hasTransactions ? { ...rules, maxStateBytes: MAX_STATE_BYTES, ...(crowded && CROWDED) } : rules;
   let [given, small] = [state.rules, shrink(state.rules)];
+  Object.defineProperty(state, "quota", {
+    get: () => Reflect.get(ChainState.prototype, "quota", state) && MAX_STATE_BYTES,
+  });
   return Object.defineProperty(state, "rules", {
     get: () => small,
     set(rules: Rules) {

@@ -21,11 +21,11 @@ export class Twin {
     outside: Outside,
     announce: (event: Announcement) => void,
   ) {
-    const { options, founders, joins: join, disk, owner } = original;
+    const { options, founders, joins: join, owner } = original;
     const initial = event.kind === "clone"
-      ? decodeState(disk.durable!, owner)
+      ? decodeState(original.copyOfDisk!, owner)
       : earlierState(original, event.instanceNumber);
-    const saving = () => this.host.disk.complete();
+    const saving = () => this.host.completeWrite();
     const saved = event.kind === "clone" && options.saved ? options.saved : () => {};
     // Hosts have consecutive seeds. With a neighbour's seed, the twin would draw the same session IDs.
     const seed = options.seed + 2 ** 40;

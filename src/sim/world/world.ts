@@ -229,7 +229,7 @@ export class World {
   #crash(host: Host, saved: boolean | undefined): void {
     const { durable } = host.disk;
     host.crash(saved);
-    if (host.disk.durable !== durable && host.disk.durable !== null) this.#observer.survived(host, host.disk.durable);
+    if (host.disk.durable !== durable && host.disk.durable !== null) this.#observer.survived(host, host.copyOfDisk!);
   }
 
   #applyNetworkEvent(kind: "deliver" | "duplicate" | "drop", id: number): boolean {
@@ -267,13 +267,13 @@ export class World {
   }
 
   #saving(name: string): void {
-    if (this.shortcuts?.has("saves")) this.hosts.get(name)!.disk.complete();
+    if (this.shortcuts?.has("saves")) this.hosts.get(name)!.completeWrite();
     else this.options.scheduler.saving(name);
   }
 
   /** Reschedules the save and the timers that were blocked by a pause or a hung disk. */
-  #rescheduleOverdue({ name: node, disk }: Host): void {
-    if (disk.writing !== null) this.#saving(node);
+  #rescheduleOverdue({ name: node, isWriting }: Host): void {
+    if (isWriting) this.#saving(node);
     this.#timers.rescheduleOverdue(node, this.nowMs);
   }
 

@@ -1,0 +1,133 @@
+// Planted bugs in the change log on disk.
+import { ChangeLog } from "../../node/log/change_log.ts";
+import type { LogState, Segment } from "../../node/log/segment.ts";
+import { Sweep } from "../../node/log/sweep.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { Cursor, InstanceChanges } from "../../state/changes.ts";
+import type { Contents } from "../../state/contents.ts";
+import type { Subject } from "../subject.ts";
+import { Host } from "../world/host.ts";
+import { SimSegments } from "../world/segments.ts";
+import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+
+export const WITH_LOG: Subject = { ...PLAIN, faults: ["log", "store"] };
+
+/** The node finds a wrong digest or a missing segment when it restarts, and cannot start. */
+function planted(name: string, rule: string, hostClass: typeof Host, source: string = SOURCES.safety): Bug {
+  return { name, rule, ruleRef: "S12", source, ...withChange({ hostClass }, WITH_LOG), kinds: ["error"] };
+}
+
+function hostWith(Log: typeof ChangeLog): typeof Host {
+  return class extends Host {
+    protected override get changeLogClass(): typeof ChangeLog {
+      return Log;
+    }
+  };
+}
+
+function hostWithSweep(Kind: typeof Sweep): typeof Host {
+  return hostWith(
+    class extends ChangeLog {
+      protected override createSweep(contents: Contents, generation: number): Sweep {
+        return new Kind(contents, generation, this.node.sizes);
+      }
+    },
+  );
+}
+
+/** Leaves the changes of the segment that is being written out of the state file. */
+class CutsTailEarly extends Sweep {
+  #inFlight = 0;
+
+  override cut(isSaveWaiting: boolean, filled: Cursor | null): Segment | null {
+    const segment = super.cut(isSaveWaiting, filled);
+    this.#inFlight = segment?.changes.length ?? 0;
+    return segment;
+  }
+
+  override written(segment: Segment): void {
+    this.#inFlight = 0;
+    super.written(segment);
+  }
+
+  override save(directory: string, instanceNumber: number): readonly [LogState, string[]] {
+    const [log, dropped] = super.save(directory, instanceNumber);
+    return [{ ...log, tail: log.tail.slice(this.#inFlight) }, dropped];
+  }
+}
+
+/** Also drops the changes that arrived while the segment was being written. */
+class ClearsTail extends Sweep {
+  protected override dropFromTail(): void {
+    super.dropFromTail(Infinity);
+  }
+}
+
+class OmitsTombstones extends Sweep {
+  protected override append([instanceNumber, changes]: InstanceChanges, weight: number): void {
+    super.append([instanceNumber, changes.filter((change) => !Array.isArray(change) || change[1] !== null)], weight);
+  }
+}
+
+class DropsSegmentsEarly extends Sweep {
+  protected override isCovered(segment: { sweeps: number }, now: { sweeps: number }): boolean {
+    return now.sweeps > segment.sweeps;
+  }
+}
+
+class DeletesBeforeSave extends ChangeLog {
+  protected override saveAndDelete(state: NodeState, remove: () => void, done: (error: Error | null) => void): void {
+    remove();
+    super.saveAndDelete(state, () => {}, done);
+  }
+}
+
+/** Reports a segment as durable when its write begins. The next write completes it. */
+class SkipsSegmentSyncHost extends Host {
+  protected override createSegments(began: () => void): SimSegments {
+    return new class extends SimSegments {
+      override write(directory: string, name: string, segment: Segment, done: (error: Error | null) => void): void {
+        if (this.isWriting) this.complete();
+        super.write(directory, name, segment, () => {});
+        done(null);
+      }
+    }(began);
+  }
+}
+
+class SingleSegmentCopyHost extends Host {
+  protected override createSegments(began: () => void): SimSegments {
+    return new SimSegments(began, 1);
+  }
+}
+
+export const CHANGE_LOG_BUGS: readonly Bug[] = [
+  planted(
+    "tail-cut-early",
+    "changes leave the state file only when their segment is durable",
+    hostWithSweep(CutsTailEarly),
+  ),
+  planted(
+    "tail-cleared",
+    "changes that arrive while a segment is written stay in the state file",
+    hostWithSweep(ClearsTail),
+  ),
+  planted("no-tombstones", "the change log records deletions", hostWithSweep(OmitsTombstones)),
+  planted(
+    "segment-dropped-early",
+    "a segment is dropped only when later pages have covered every key",
+    hostWithSweep(DropsSegmentsEarly),
+  ),
+  planted(
+    "delete-before-save",
+    "a segment is deleted only after a durable save has dropped it",
+    hostWith(DeletesBeforeSave),
+  ),
+  planted("segment-unsynced", "a saved state names only durable segments", SkipsSegmentSyncHost),
+  planted(
+    "one-copy-per-segment",
+    "a segment has two copies, so one damaged copy loses nothing",
+    SingleSegmentCopyHost,
+    "Alagappan and others, Protocol-Aware Recovery for Consensus-Based Storage, FAST 2018",
+  ),
+];

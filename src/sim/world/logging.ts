@@ -1,0 +1,56 @@
+// Lets simulated hosts keep a change log, with thresholds so small that a few writes fill segments and need transfers.
+import type { Random } from "../../machine/random.ts";
+import { withContents } from "../../node/log/change_log.ts";
+import type { SegmentFiles } from "../../node/log/segment.ts";
+import type { NodeState } from "../../node/node_state.ts";
+import type { Sizes } from "../../node/sizes.ts";
+import type { ReplicatedValue } from "../../service/replicated_value.ts";
+import type { Contents } from "../../state/contents.ts";
+import { type Head, MISSING } from "../../state/snapshot.ts";
+
+/**
+ * How the hosts of a cluster keep their change logs.
+ *
+ * @internal
+ */
+export interface Logging {
+  readonly sizes: Sizes;
+  /** Whether a bootstrapped cluster has its quota from the start. */
+  readonly hasQuota: boolean;
+  /** A host that saves whole states instead, as one with its own `Store` does. */
+  readonly except?: string;
+}
+
+/** One write weighs about 320, and one key in a page 120. */
+export function drawLogging(random: Random, nodes: readonly string[]): Logging {
+  const segment = random.pick([50, 50, 400, 1000]);
+  const hasQuota = random.chance(0.8);
+  return {
+    sizes: {
+      slice: random.pick([200, 200, 400, 2000]),
+      unasked: random.pick([0, 400, 2000]),
+      segment,
+      tail: segment * random.pick([1, 3, 20]),
+      keptSegments: random.pick([0, 0, 2]),
+      history: random.pick([400, 1500, 1_000_000]),
+    },
+    hasQuota,
+    ...(hasQuota && random.chance(0.15) && { except: random.pick(nodes) }),
+  };
+}
+
+/** Returns a node's state with its keys. */
+export function wholeStateOf(node: ReplicatedValue): NodeState {
+  const state = node.save();
+  return state.snapshot.digest === undefined ? state : { ...state, snapshot: node.state.save() };
+}
+
+/** Returns a saved state with the keys from its change log. */
+export function wholeSavedState(saved: NodeState, files: SegmentFiles): NodeState {
+  if (saved.log === undefined) return saved;
+  const state = withContents(saved, files);
+  const { digest: _, [MISSING]: missing, ...head } = state.snapshot as Head;
+  const { rows, leases } = missing as Contents;
+  const store = head.store && { store: { ...head.store, leases: leases.list } };
+  return { ...state, snapshot: { ...head, machine: rows.list, ...store } };
+}
