@@ -3,6 +3,7 @@ import { addressAt } from "../../src/cli/bench/baseline_node.ts";
 import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import type { Update } from "../../src/state/entry.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
+import type { Cluster } from "../support/cluster.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { call, EtcdConnection, field } from "./etcd_connection.ts";
 import { startPaxos } from "./systems.ts";
@@ -12,18 +13,27 @@ const TIMEOUT_MS = 5000;
 /** A client with one request at a time. Each method tells whether it succeeded. */
 export interface Client {
   put(key: string, value: string): Promise<boolean>;
+  /** One transaction of at most `transactionBytes`. */
+  putAll(entries: readonly (readonly [key: string, value: string])[]): Promise<boolean>;
   compareAndSet(key: string, expected: string, value: string): Promise<boolean>;
   /** A linearizable read. */
   get(key: string): Promise<boolean>;
 }
 
 export interface Contestant extends AsyncDisposable {
+  /** The size of the keys and values in one transaction of a bulk load. */
+  readonly transactionBytes: number;
   pids(): number[];
+  /** The files and directories that hold a node's data. */
+  files(node: number): string[];
   /** Returns the index of the leader or master. In the default mode, any node will do. */
   leader(): Promise<number>;
   client(node: number): Promise<Client>;
   /** Sends SIGKILL. */
   kill(node: number): Promise<unknown>;
+  /** Starts a killed node. `client` fails until it listens. */
+  start(node: number): Promise<void>;
+  /** Starts a killed node, and waits until it votes. */
   restart(node: number): Promise<void>;
 }
 
@@ -34,7 +44,10 @@ class Pool<T extends { close(): void }> {
   constructor(readonly connect: (node: number) => Promise<T>) {}
 
   get(node: number): Promise<T> {
-    if (!this.#open.has(node)) this.#open.set(node, this.connect(node));
+    if (!this.#open.has(node)) {
+      this.#open.set(node, this.connect(node));
+      this.#open.get(node)!.catch(() => this.#open.delete(node));
+    }
     return this.#open.get(node)!;
   }
 
@@ -139,6 +152,8 @@ class PaxosConnection {
 export interface PaxosContestant extends Contestant {
   /** Such nodes have no TCP port, and store only 30 kB. */
   readonly isVersion1: boolean;
+  readonly cluster: Cluster;
+  setQuota(bytes: number): Promise<void>;
 }
 
 /** `program` is the URL of a program to run instead of `paxos`. `udp` is implied for protocol version 1. */
@@ -153,34 +168,50 @@ export async function paxosContestant(
   const pool = new Pool(async (node) =>
     new PaxosConnection(await connect(cluster.nodes[names[node]!]!.port), cluster.cluster)
   );
+  /** Opens a session, and returns a function that proposes in it. */
+  const writer = async (node: number) => {
+    let connection = await pool.get(node);
+    const opened = await connection.ask({ operation: "open" });
+    if (opened?.result !== "opened") throw new Error(`no session: ${JSON.stringify(opened)}`);
+    let sequence = 0;
+    return async (command: Omit<Update, "session">) => {
+      const update = { session: [...opened.session, ++sequence], ...command };
+      let response = await connection.ask({ operation: "propose", update, timeoutMs: TIMEOUT_MS });
+      if (response?.result === "redirected") {
+        connection = await pool.get(names.indexOf(response.master));
+        response = await connection.ask({ operation: "propose", update, timeoutMs: TIMEOUT_MS });
+      }
+      return response?.result === "proposed" && response.outcome === "chosen";
+    };
+  };
   return {
     isVersion1,
+    cluster,
+    transactionBytes: 150_000,
+    async setQuota(quota) {
+      await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined, 30_000);
+      if (!await (await writer(0))({ value: null, steps: [], quota })) throw new Error("the quota could not be set");
+    },
     pids: () => [...cluster.running.values()].map(({ pid }) => pid),
+    files: (node) => cluster.filesOf(names[node]!),
     leader: async () => names.indexOf((await cluster.client.status("A"))?.master ?? "A"),
     async client(node) {
-      let connection = await pool.get(node);
-      const opened = await connection.ask({ operation: "open" });
-      if (opened?.result !== "opened") throw new Error(`no session: ${JSON.stringify(opened)}`);
-      let sequence = 0;
-      const write = async (command: Omit<Update, "session">) => {
-        const update = { session: [...opened.session, ++sequence], ...command };
-        let response = await connection.ask({ operation: "propose", update, timeoutMs: TIMEOUT_MS });
-        if (response?.result === "redirected") {
-          connection = await pool.get(names.indexOf(response.master));
-          response = await connection.ask({ operation: "propose", update, timeoutMs: TIMEOUT_MS });
-        }
-        return response?.result === "proposed" && response.outcome === "chosen";
-      };
+      const write = await writer(node);
       // A reader stays with its node, even if its writes are redirected.
-      const own = connection;
+      const own = await pool.get(node);
       return {
         put: (key, value) => write({ key, value }),
+        putAll: (entries) => write({ value: null, steps: entries.map(([key, value]) => ({ op: "set", key, value })) }),
         compareAndSet: (key, expect, value) => write({ key, value, expect }),
         get: async (key) =>
           (await own.ask({ operation: "get", key, local: false, timeoutMs: TIMEOUT_MS }))?.result === "value",
       };
     },
     kill: (node) => cluster.kill([names[node]!]),
+    start(node) {
+      pool.close(node);
+      return cluster.start(names[node]!);
+    },
     async restart(node) {
       const name = names[node]!;
       await cluster.start(name);
@@ -204,13 +235,19 @@ export function etcdContestant(program: string): Contestant {
   const { children, ports } = cluster;
   const pool = new Pool((node) => EtcdConnection.open(ports[node]!));
   return {
+    // A call must fit in one HTTP/2 frame, and etcd takes at most 128 operations in one.
+    transactionBytes: 12_000,
     pids: () => children.map(({ pid }) => pid),
+    files: (node) => [cluster.directoryOf(node)],
     leader: async () => ports.indexOf(await cluster.leader()),
     async client(node) {
       const connection = await pool.get(node);
       const ask = (...request: Parameters<typeof call>) => connection.ask(call(...request));
       return {
         put: async (key, value) => await ask("Put", field(1, key), field(2, value)) !== null,
+        putAll: async (entries) =>
+          await ask("Txn", ...entries.map(([key, value]) => field(2, field(2, field(1, key), field(2, value))))) !==
+            null,
         async compareAndSet(key, expected, value) {
           const compare = field(1, TARGET_VALUE, field(3, key), field(7, expected));
           const reply = await ask("Txn", compare, field(2, field(2, field(1, key), field(2, value))));
@@ -222,6 +259,11 @@ export function etcdContestant(program: string): Contestant {
     kill(node) {
       children[node]!.kill("SIGKILL");
       return children[node]!.status;
+    },
+    start(node) {
+      pool.close(node);
+      children[node] = cluster.commands[node]!.spawn();
+      return Promise.resolve();
     },
     async restart(node) {
       children[node] = cluster.commands[node]!.spawn();

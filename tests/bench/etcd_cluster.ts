@@ -20,6 +20,8 @@ export function memberArguments(directory: string, clients: readonly string[], p
       "initial-advertise-peer-urls": `http://${peers[i]}`,
       "initial-cluster": members,
       "log-level": "error",
+      // The default of 2 GB is too small for 1 GB of values and their history.
+      "quota-backend-bytes": 8 * 2 ** 30,
     };
     return Object.entries(options).map(([option, value]) => `--${option}=${value}`);
   });
@@ -63,6 +65,10 @@ export class EtcdCluster {
       }
     });
     return new EtcdCluster(directory, children, clientPorts, commands);
+  }
+
+  directoryOf(member: number): string {
+    return join(this.directory, NAMES[member]!);
   }
 
   /** Waits for a leader and returns its client port. */

@@ -17,7 +17,7 @@ export function printTable(rows: Table): void {
   console.log(formatTable(rows));
 }
 
-function figure(value: number): string {
+export function figure(value: number): string {
   if (Number.isNaN(value)) return "";
   return value < 10 && !Number.isInteger(value) ? value.toFixed(2) : Math.round(value).toLocaleString("en");
 }

@@ -4,7 +4,7 @@
 //   deno task workloads [--rounds 5] [--seconds 1] [--only REGEXP] [--etcd PATH] [--write | --profile]
 //   deno task workloads [--rounds 5] [--seconds 1] [--only REGEXP] --against COMMIT|CHECKOUT
 //
-// `--write` puts the tables and the chart into the documents. `--profile` prints where the nodes spend their time in each
+// `--write` puts the table and the chart into the documents. `--profile` prints where the nodes spend their time in each
 // workload, which slows them down. `--against` needs no etcd.
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,7 +15,6 @@ import { HEAP_FLAG } from "../../src/cli/shared/self.ts";
 import { drawRatios } from "../pictures/ratios.ts";
 import { checkOut } from "../torture/upgrade.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
-import { measureLargeStates } from "./large_state.ts";
 import { Profile } from "./profile.ts";
 import { formatTable, median, printTable } from "./table.ts";
 
@@ -239,7 +238,7 @@ function reportEtcd(): void {
   });
   const { stdout } = new Deno.Command(options.etcd, { args: ["--version"] }).outputSync();
   const etcd = `etcd ${/[\d.]+/.exec(new TextDecoder().decode(stdout))}`;
-  const tables = [formatTable([
+  const table = formatTable([
     ["Workload", "Default", "`--master`", etcd, "Default / etcd", "`--master` / etcd"],
     ...results.map(({ title, medians, ratios }) => [
       title,
@@ -248,20 +247,15 @@ function reportEtcd(): void {
         (isRate(title) ? ratio < 1 : ratio > 1) ? `**${formatRatio(ratio)}**` : formatRatio(ratio)
       ),
     ]),
-  ])];
-  if (options.only.test("large state")) tables.push(formatTable(measureLargeStates()));
-  console.log(tables.join("\n\n"));
+  ]);
+  console.log(table);
   if (!options.write) return;
 
   const rates = results.filter(({ title }) => isRate(title))
     .map(({ title, ratios }) => [title.replace(", per second", ""), ratios] as const);
   Deno.writeTextFileSync(new URL("pictures/workloads.svg", DOCS), drawRatios(etcd, ["default", "--master"], rates));
   const page = new URL("reference/benchmarks.md", DOCS);
-  // The page begins with the same tables in the same order.
-  Deno.writeTextFileSync(
-    page,
-    Deno.readTextFileSync(page).replace(/(^\|.*\n)+/gm, (old) => tables.length > 0 ? `${tables.shift()}\n` : old),
-  );
+  Deno.writeTextFileSync(page, Deno.readTextFileSync(page).replace(/(^\|.*\n)+/m, () => `${table}\n`));
 }
 
 if (options.against === undefined) reportEtcd();

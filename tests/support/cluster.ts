@@ -1,7 +1,7 @@
 // Runs nodes as real processes on free ports, with their state in a temporary directory.
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { join } from "../../src/platform/paths.ts";
+import { dirname, join } from "../../src/platform/paths.ts";
 import { newSecret } from "../../src/security/secret.ts";
 import { statePath } from "../../src/storage/state_store.ts";
 import { PaxosProcess, runPaxos } from "./paxos_process.ts";
@@ -83,6 +83,18 @@ export class Cluster implements AsyncDisposable {
   /** The default path of a node's state file. */
   stateFile(name: string): string {
     return statePath(this.directory, this.cluster, name);
+  }
+
+  /** The paths of a node's state file, its segment directories and its other files. */
+  filesOf(name: string): string[] {
+    const directory = dirname(this.stateFile(name));
+    return [...Deno.readDirSync(directory)].filter((entry) => entry.name.startsWith(`${name}.`))
+      .map((entry) => join(directory, entry.name));
+  }
+
+  /** Deletes all files of a stopped node, as the loss of its disk would. */
+  wipe(name: string): void {
+    for (const path of this.filesOf(name)) Deno.removeSync(path, { recursive: true });
   }
 
   /** Starts the nodes, all by default, and waits until they listen. */
