@@ -17,6 +17,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
     init: () => import("./init.ts").then(({ init }) => init),
     status: () => import("./status.ts").then(({ status }) => status),
     doctor: () => import("./doctor/doctor.ts").then(({ doctor }) => doctor),
+    quota: () => import("./quota.ts").then(({ quota }) => quota),
     remove: () => import("./remove.ts").then(({ remove }) => remove),
     backup: () => import("./backup.ts").then(({ backup }) => backup),
     restore: () => import("./restore.ts").then(({ restore }) => restore),

@@ -17,8 +17,9 @@ import { createKvClient, type KvClient } from "./kv/kv.ts";
 import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
 import { DEFAULT_TIMEOUT_MS, readOptions, refuseIgnored } from "./options.ts";
 import { OutageMonitor } from "./outages.ts";
-import type { GetOutcome, ProposeOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
+import type { GetOutcome, ProposeOutcome, QuotaOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
 import { WatchRefusedError } from "./outcomes.ts";
+import { readQuota, setQuota } from "./quota.ts";
 import { RollCall } from "./roll_call.ts";
 import { Router } from "./router.ts";
 import { watchEvents } from "./watching.ts";
@@ -47,7 +48,7 @@ export type {
   StepFailure,
 } from "../state/steps.ts";
 export type { UpdateOptions } from "./options.ts";
-export type { UpdateOutcome } from "./outcomes.ts";
+export type { QuotaOutcome, UpdateOutcome } from "./outcomes.ts";
 export type { ValueChange } from "./update.ts";
 export type { Answer, Arguments, Names } from "../machine/definition.ts";
 export type { AuthFailure, AuthFailure as Objection };
@@ -256,6 +257,19 @@ export class PaxosClient extends ComposedCalls {
     const nodes = await this.#router.candidates(node);
     const found = await this.#router.ask(nodes, { operation: "explain", instanceNumber }, untilMs, judgeExplained);
     return found?.value ?? null;
+  }
+
+  /** Returns the limit on the size of the store, and how much of it is used. */
+  quota(options: CallOptions = {}): Promise<QuotaOutcome> {
+    return readQuota(this.#router, options, () => this.get(options));
+  }
+
+  /**
+   * Sets the limit on the size of the store, from 1,000 to 1,000,000,000 bytes; rejects with a `RangeError` otherwise. A limit below the
+   * present use deletes nothing. The outcome is `not_chosen` if a member cannot hold a large store.
+   */
+  async setQuota(bytes: number, options: CallOptions = {}): Promise<ProposeOutcome> {
+    return this.#withAuthFailure(await setQuota(this.#router, bytes, options));
   }
 
   /** Removes a member, which then shuts down. Without `force`, it is refused if the others would have no live quorum. */

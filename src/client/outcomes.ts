@@ -89,6 +89,26 @@ export type GetOutcome =
     readonly reason: string;
   };
 
+/** The result of `quota`. */
+export type QuotaOutcome =
+  /** The limit was read. */
+  | {
+    readonly outcome: "value";
+    /** The quota in bytes; `null` if the store has none. */
+    readonly quota: number | null;
+    /** The size of all keys and values, or of a custom state machine's state. */
+    readonly bytes: number;
+    /** The size beyond which writes that add data are refused: the quota, or else a small fixed limit. */
+    readonly maxBytes: number;
+    /** The number of keys. */
+    readonly keys: number;
+    /** Why the store has no quota, and what to do; `null` if it has one. */
+    readonly reason: string | null;
+    /** The node that answered. */
+    readonly node: string;
+  }
+  | Exclude<GetOutcome, { outcome: "value" }>;
+
 /** An event for a watcher. */
 export type WatchEvent =
   /** An update was applied. */

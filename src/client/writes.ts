@@ -20,6 +20,7 @@ export async function proposeUpdate(
   value: string | null,
   options: ProposeOptions,
   steps?: readonly Step[],
+  quota?: number,
 ): Promise<ProposeOutcome> {
   const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, expect, expectInstance } = options;
   const untilMs = performance.now() + timeoutMs;
@@ -31,6 +32,7 @@ export async function proposeUpdate(
     ...(expect !== undefined && { expect }),
     ...(expectInstance !== undefined && { expectInstance }),
     ...(steps && { steps }),
+    ...(quota !== undefined && { quota }),
   };
   const sizeError = tooLarge(jsonBytes(command), undefined, steps !== undefined);
   if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };

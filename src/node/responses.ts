@@ -129,6 +129,8 @@ export interface StatusResult extends Result<"status"> {
   readonly machine?: VersionReport & { readonly name: string };
   /** How full the store is. Absent from nodes that do not support protocol version 3. */
   readonly usage?: StoreUsage;
+  /** Why the store has no quota, and what to do. Absent if it has one, and from nodes that do not support protocol version 4. */
+  readonly noQuota?: string;
   /** Present while the node receives the store from a peer. */
   readonly transfer?: TransferReport;
 }

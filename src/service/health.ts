@@ -5,6 +5,7 @@ import type { PeerReport, StatusResult, StoreUsage } from "../node/requests.ts";
 import type { Diagnostic } from "../node/diagnostic.ts";
 import { storeOf } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
+import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
@@ -80,6 +81,7 @@ export class Health {
     const { node, node: { env, paxos: { acceptor }, state: { members } } } = this;
     const { value } = defaultKeyValue(node);
     const transfer = node.transfer.report;
+    const noQuota = whyNoQuota(node);
     return {
       result: "status",
       nodeInstanceNumber: node.instanceNumber,
@@ -100,6 +102,7 @@ export class Health {
       rules: node.upgrade.report,
       ...node.machines.report,
       usage: this.#usage(),
+      ...(noQuota !== null && { noQuota }),
       ...(transfer !== null && { transfer }),
     };
   }
@@ -143,6 +146,7 @@ export class Health {
       ...voter.troubles,
       ...upgrade.troubles,
       ...machines.troubles,
+      ...quotaTroubles(this.node),
       ...this.node.stateChecksums.troubles,
       ...(exhausted ? [{ kind: "other", about: null, text } as const] : []),
     ];

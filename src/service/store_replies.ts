@@ -9,6 +9,7 @@ import { OVER_BUDGET, refuse, refuseUnreadable, respond } from "./replies.ts";
 
 /** Refuses a request that needs `state.store`, and says why there is none. */
 export function refuseWithoutStore(node: ChainView, asker: Asker): void {
+  if (refuseUntilReceived(node, asker)) return;
   const subject = "transactions, leases and lists of keys need";
   if (storeOf(node.state.machine) === null) {
     return refuse(
@@ -25,6 +26,13 @@ export function refuseWithoutStore(node: ChainView, asker: Asker): void {
   const reason = `${subject} protocol version ${needed}, and the cluster is at version ${version}`;
   if (lacking.length === 0) return refuse(node, asker, "busy", `${reason}: it is about to upgrade, so try again`);
   refuse(node, asker, "unsupported", `${reason}: start or upgrade ${lacking.join(", ")}, and see paxos status`);
+}
+
+/** Sends the client to another node if this one still has the rules and limits of an empty disk. Returns whether it did. */
+export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
+  if (node.transfer.stage === null || node.state.quota !== undefined) return false;
+  refuse(node, asker, "busy", `node ${node.name} is receiving the store: try again later, or ask another node`);
+  return true;
 }
 
 /** Answers a read of keys or leases from the local state. */

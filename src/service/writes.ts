@@ -15,8 +15,9 @@ import { updateBytes } from "../state/sizes.ts";
 import { revisionOf, type Step } from "../state/steps.ts";
 import { Administration } from "./administration.ts";
 import type { ChainView } from "./chain_view.ts";
+import { quotaRefusal, withAdvice } from "./quota.ts";
 import { redirection, refuse, respond } from "./replies.ts";
-import { refuseWithoutStore } from "./store_replies.ts";
+import { refuseUntilReceived, refuseWithoutStore } from "./store_replies.ts";
 import { sizeError } from "./update_limits.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
@@ -61,16 +62,20 @@ export class Writes {
     const bytes = updateBytes(update);
     const { steps } = update;
     const reason = sizeError(node, update, bytes);
+    if (reason !== null && refuseUntilReceived(node, asker)) return;
     if (reason !== null) return refuse(node, asker, "too_large", reason);
     const known = node.state.sessions.resultOf(update, node.instanceNumber);
     if (known !== null) return respond(this.node, asker, this.outcomeOf(known));
     const redirect = redirection(node, node.delegate);
     if (redirect !== null) return respond(this.node, asker, redirect);
+    // A refusal is final, so it must not answer the retry of an update that waits here.
+    if (update.quota !== undefined && !node.proposals.all.some((other) => other.asker.requestId === asker.requestId)) {
+      if (refuseUntilReceived(node, asker)) return;
+      const refusal = quotaRefusal(node, update.quota);
+      if (refusal !== null) return refuse(node, asker, "unsupported", refusal);
+    }
     // Older members would ignore the steps, and apply the update as a plain deletion.
     if (steps && node.state.store === null) return refuseWithoutStore(node, asker);
-    if (update.quota !== undefined && node.state.rules.defaultQuota === 0) {
-      return refuse(node, asker, "unsupported", "a quota needs protocol version 4: upgrade all nodes");
-    }
     const deadlineMs = node.env.now() + timeoutMs;
     if (!node.proposals.add({ update, bytes, asker, deadlineMs })) {
       // The outcome is unknown, because another node may already have proposed the update.
@@ -137,9 +142,11 @@ export class Writes {
         : { result: "proposed", outcome: "chosen", instanceNumber, text, revision };
     }
     if (applied) return { result: "proposed", outcome: "chosen", instanceNumber, text };
-    const why = result === NO_ROOM
-      ? { text: SESSIONS_FULL, cause: "busy" }
-      : { text, cause: causeOfResult(text ?? ""), ...(update.steps && failedStepOf(text ?? "")) };
+    const why = result === NO_ROOM ? { text: SESSIONS_FULL, cause: "busy" } : {
+      text: text && withAdvice(this.node, text),
+      cause: causeOfResult(text ?? ""),
+      ...(update.steps && failedStepOf(text ?? "")),
+    };
     return { result: "proposed", outcome: "not_chosen", instanceNumber, ...why };
   }
 

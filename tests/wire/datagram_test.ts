@@ -61,7 +61,7 @@ Deno.test("a malformed datagram is rejected with the path of the invalid field",
     [accept, '[3,"s",9]', '[3,"s"]', "the datagram.message.value.updates[1].session must be a list of 3"],
     [propose, '"timeoutMs":5000', '"timeoutMs":1e99', "the datagram.requests[0].timeoutMs must be a whole number"],
     [propose, '"key":"k"', '"kez":"k"', "the datagram.requests[0].update.kez is unknown"],
-    [propose, '"key":"k"', '"key":null', "the datagram.requests[0].update.key must be a text of 0 to 200 characters"],
+    [propose, '"key":"k"', '"key":null', "the datagram.requests[0].update.key must be a text of 0 to 1024 characters"],
   ];
   for (const [text, part, replacement, reason] of cases) {
     assert(text.includes(part), part);

@@ -1,0 +1,83 @@
+import type { PaxosClient, QuotaOutcome } from "../client/client.ts";
+import { UsageError } from "../platform/errors.ts";
+import { formatBytes } from "../state/byte_sizes.ts";
+import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
+import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
+import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
+import { counted } from "./shared/counted.ts";
+import { escapeForTerminal } from "./shared/escape.ts";
+import { explainWait } from "./shared/explain_wait.ts";
+import { awaitWrite, failureText, reportFailedRead, WRITE_EXIT } from "./shared/requests.ts";
+import { asTyped } from "./shared/self.ts";
+
+type Usage = Extract<QuotaOutcome, { outcome: "value" }>;
+
+export const quota: Command = command({
+  name: "quota",
+  summary: "show or set the limit on the size of the store",
+  parameters: ["SIZE?"],
+  options: { ...TIMEOUT, json: "print one JSON object", ...CONFIG },
+  help: [
+    "SIZE is from 1kB to 1GB, such as 500MB or 64MiB, and applies to all nodes. A full store refuses writes that add data. " +
+    "Reads, deletions and renewals still work, and keys with a lease may take 20 kB more. A quota below the present use deletes nothing.",
+    "Exit codes: 0 shown or set, 1 refused, 3 no answer in time.",
+  ],
+  examples: { "paxos quota": "how full the store is", "paxos quota 1GB": "raise the limit" },
+}, (given, terminal) => {
+  const bytes = given.SIZE === undefined ? null : parseQuota(given.SIZE);
+  const options = { timeoutMs: timeoutMs(given.timeout) };
+  const display = (text: string) => escapeForTerminal(asTyped(text));
+  return withClient(terminal, given.config, async (client: PaxosClient, configuration) => {
+    if (bytes === null) {
+      const found = await explainWait(client, configuration, terminal, client.quota(options));
+      if (found.outcome !== "value") return reportFailedRead(found, terminal);
+      if (given.json) terminal.print(JSON.stringify({ ...usageToJson(found), node: found.node, reason: found.reason }));
+      else for (const line of linesOf(found)) terminal.print(display(line));
+      return EXIT.done;
+    }
+    const outcome = await awaitWrite(client, configuration, terminal, client.setQuota(bytes, options));
+    const found = outcome.outcome === "chosen" ? await client.quota(options) : null;
+    const usage = found?.outcome === "value" ? found : null;
+    if (given.json) {
+      const [instance_number, reason] = outcome.outcome === "chosen"
+        ? [outcome.instanceNumber, null]
+        : [null, outcome.reason];
+      const fields = { outcome: outcome.outcome, instance_number, ...usageToJson(usage), node: outcome.node, reason };
+      terminal.print(JSON.stringify(fields));
+    } else if (outcome.outcome !== "chosen") terminal.print(asTyped(failureText(outcome)));
+    else terminal.print(usage?.quota === bytes ? linesOf(usage)[0]! : `quota: ${formatBytes(bytes)}`);
+    if (usage !== null && usage.bytes > usage.maxBytes) {
+      terminal.note(
+        `warning: the store exceeds the quota by ${formatBytes(usage.bytes - usage.maxBytes)}. Nothing is lost, ` +
+          "but writes that add data are refused until you delete keys or raise the quota",
+      );
+    }
+    return WRITE_EXIT[outcome.outcome];
+  });
+});
+
+const UNIT_BYTES: Readonly<Record<string, number>> = {
+  ...{ "": 1, b: 1, kb: 1e3, mb: 1e6, gb: 1e9 },
+  ...{ kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30 },
+};
+
+/** Parses a size such as `500MB`, `0.5 GB` or `64MiB`. Without a unit it is in bytes. */
+export function parseQuota(text: string): number {
+  const [, number, unit = ""] = /^(\d+\.?\d*|\.\d+) ?(b|[kmg]i?b|)$/.exec(text.toLowerCase()) ?? [];
+  const bytes = Math.round(Number(number) * UNIT_BYTES[unit]!);
+  if (bytes >= MIN_QUOTA_BYTES && bytes <= MAX_QUOTA_BYTES) return bytes;
+  const size = Number.isFinite(bytes) && unit !== "" ? `, which is ${bytes} bytes` : "";
+  throw new UsageError(`SIZE is ${JSON.stringify(text)}${size}: use a size from 1kB to 1GB, such as 500MB or 64MiB`);
+}
+
+function linesOf({ quota, bytes, maxBytes, keys, reason }: Usage): string[] {
+  const used = `${formatBytes(bytes)} (${Math.floor(100 * bytes / maxBytes)} %) used` +
+    (keys === 0 ? "" : ` by ${counted(keys, "key")}`);
+  if (quota !== null) return [`quota: ${formatBytes(quota)}, ${used}`];
+  return [`quota: none, so the limit is ${formatBytes(maxBytes)}, ${used}`, `why: ${reason}`];
+}
+
+function usageToJson(usage: Usage | null): Record<string, number | null> {
+  const { quota = null, bytes = null, maxBytes = null, keys = null } = usage ?? {};
+  return { quota, bytes, max_bytes: maxBytes, keys };
+}
