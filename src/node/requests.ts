@@ -52,6 +52,15 @@ export interface ListRequest extends Request<"list"> {
   readonly prefix: boolean;
   /** Whether to send empty values. */
   readonly keysOnly?: boolean;
+  /**
+   * Asks for a page of at most this many keys. It also ends at about 500 kB, but has at least one key. Without it, a list above 2 MB is
+   * refused as `too_large`. Older nodes refuse this key and the next two; no member of a store with a quota does.
+   */
+  readonly limit?: number;
+  /** Lists only the keys after this one. */
+  readonly after?: string;
+  /** Lists only the first key of each folder. A folder ends at the first separator after the prefix. That of `after` is skipped. */
+  readonly separator?: string;
   /** Whether the node may answer at once with its own state, which may be out of date. */
   readonly local: boolean;
   /** How long the node may try, in milliseconds. */
@@ -62,6 +71,10 @@ export interface ListRequest extends Request<"list"> {
 export interface LeasesRequest extends Request<"leases"> {
   /** The ID of the only lease of interest. */
   readonly lease?: string;
+  /** Asks for a page of at most this many leases, ordered by ID. Sizes and older nodes are as for `list`. */
+  readonly limit?: number;
+  /** Lists only the leases after this ID. */
+  readonly after?: string;
   /** How long the node may try, in milliseconds. */
   readonly timeoutMs: number;
 }

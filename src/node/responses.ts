@@ -56,6 +56,8 @@ export interface ValueResult extends Result<"value"> {
 export interface ListedResult extends Result<"listed"> {
   /** The matching keys, in the order of their UTF-8 bytes. */
   readonly rows: readonly Row[];
+  /** Whether keys remain after this page. Present if the request has a limit or the store has a quota. */
+  readonly more?: boolean;
   /**
    * A positive number that grows whenever the answer changes, also by a deletion. It is the revision of a single key
    * that exists. Otherwise, deletions of many other keys can raise it too.
@@ -69,8 +71,10 @@ export interface ListedResult extends Result<"listed"> {
 
 /** Answers `leases`. */
 export interface LeasesResult extends Result<"leases"> {
-  /** The leases, oldest first. */
+  /** The leases: oldest first, or by ID in a page. */
   readonly leases: readonly KeyLease[];
+  /** Whether leases remain after this page. Present if the request has a limit or the store has a quota. */
+  readonly more?: boolean;
   /** A positive number that grows whenever a lease is granted or ends. */
   readonly revision: number;
 }

@@ -14,6 +14,11 @@ class AnswerBudget {
 
   constructor(readonly untilMs: number) {}
 
+  /** The length of the largest answer that may be sent now. */
+  get allowance(): number {
+    return this.#units >= WINDOW_UNITS ? FREE_UNITS : Infinity;
+  }
+
   /** Charges for an answer. Returns `false` if it must not be sent. */
   spend(units: number): boolean {
     if (units <= FREE_UNITS) return true;

@@ -1,7 +1,8 @@
 // Answers that need the built-in store and protocol version 3.
 import type { Asker } from "../node/pending_updates.ts";
-import type { LeasesRequest, ListedResult, ListRequest } from "../node/requests.ts";
-import type { Row } from "../state/steps.ts";
+import type { LeasesRequest, LeasesResult, ListedResult, ListRequest } from "../node/requests.ts";
+import { type Listing, MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../state/listing.ts";
+import type { Store, StoredLease } from "../state/store.ts";
 import { storeOf } from "../state/values.ts";
 import { budgetOf } from "./answer_budget.ts";
 import type { ChainView } from "./chain_view.ts";
@@ -45,32 +46,42 @@ export function respondList(
   const { store } = node.state;
   if (store === null) return refuseWithoutStore(node, asker);
   const budget = budgetOf(node);
+  const isPaged = request.limit !== undefined;
+  // Reading stops at this size, so a refusal costs no more than an answer.
+  const maxBytes = isPaged ? PAGE_BYTES : MAX_LIST_BYTES;
+  const readBytes = Math.min(maxBytes, budget.allowance);
+  const answer = ({ items, bytes, next }: Taken<unknown>, result: ListedResult | LeasesResult) => {
+    const more = next !== undefined;
+    const isCutByBudget = more && readBytes < maxBytes && items.length !== request.limit;
+    if (isCutByBudget || !budget.spend(bytes)) return refuse(node, asker, "busy", OVER_BUDGET);
+    if (more && !isPaged) return refuse(node, asker, "too_large", TOO_LARGE);
+    respond(node, asker, isPaged || node.state.quota !== undefined ? { ...result, more } : result);
+  };
   if (request.operation === "leases") {
-    const all = request.lease === undefined ? store.leases.list : [store.leases.get(request.lease)];
-    const leases = all.flatMap((lease) => lease === undefined || lease.delayedKeys ? [] : [lease]);
-    if (!budget.spend(leases.length > 1 ? store.leases.bytes : 0)) return refuse(node, asker, "busy", OVER_BUDGET);
-    return respond(node, asker, { result: "leases", leases, revision: store.leasesRevision });
+    const page = take(selectLeases(store, request), request.limit ?? Infinity, readBytes);
+    const leases = isPaged || !store.contents.isSorted
+      ? page.items
+      : page.items.sort((a, b) => a.createRevision - b.createRevision);
+    return answer(page, { result: "leases", leases, revision: store.leasesRevision });
   }
-  let found: Row[];
-  let revision: number;
+  let page: Listing;
   try {
-    ({ rows: found, revision } = node.state.list(request.key, request.prefix, node.instanceNumber));
+    page = node.state.list(request, readBytes, node.instanceNumber);
   } catch (error) {
     return refuseUnreadable(node, asker, request.key, error);
   }
-  const rows = request.keysOnly ? found.map((row) => row.with(1, "") as unknown as Row) : found;
-  const units = rows.reduce(
-    (sum, [key, value]) => sum + key.length + value.length + '["","",1000,1,2048000],'.length,
-    0,
-  );
-  if (!budget.spend(units)) return refuse(node, asker, "busy", OVER_BUDGET);
-  rows.sort(([a], [b]) => compareCodePoints(a, b));
-  respond(node, asker, { result: "listed", rows, revision, nodeInstanceNumber: node.instanceNumber, read });
+  const { items: rows, revision } = page;
+  answer(page, { result: "listed", rows, revision, nodeInstanceNumber: node.instanceNumber, read });
 }
 
-/** Orders texts like their UTF-8 bytes. The `<` operator would put emoji before U+E000 to U+FFFF. */
-function compareCodePoints(a: string, b: string): number {
-  let at = 0;
-  while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
-  return (a.codePointAt(at) ?? -1) - (b.codePointAt(at) ?? -1);
+const TOO_LARGE = `the list takes more than ${MAX_LIST_BYTES} bytes, which is the limit of one answer: ` +
+  "use a longer prefix, or upgrade this client to a release that reads in pages";
+
+function* selectLeases({ leases }: Store, { lease, limit, after = "" }: LeasesRequest): Generator<StoredLease, void> {
+  const candidates = lease !== undefined
+    ? [leases.get(lease)]
+    : limit === undefined && after === ""
+    ? leases.withPrefix("")
+    : leases.from(after);
+  for (const found of candidates) if (found !== undefined && !found.delayedKeys && found.id > after) yield found;
 }

@@ -2,6 +2,7 @@ import { Contents } from "./contents.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry, Update } from "./entry.ts";
 import { LeaseClock } from "./lease_clock.ts";
+import type { Listing, Selection } from "./listing.ts";
 import { MachineRunner } from "./machine_runner.ts";
 import type { Members } from "./members.ts";
 import { type Rules, rulesOf } from "./rules.ts";
@@ -225,12 +226,12 @@ export class ChainState {
   }
 
   /**
-   * Returns the rows of a key or prefix in `store`, unsorted, and a revision that grows whenever they change. Throws like `read`.
+   * Returns a page of a key or prefix in `store`. Throws like `read`.
    *
    * @internal
    */
-  list(key: string, prefix: boolean, instanceNumber: number): { rows: Row[]; revision: number } {
-    return this.#storeRunner!.list(key, prefix, { instanceNumber, position: 0, now: this.now });
+  list(selection: Selection, maxBytes: number, instanceNumber: number): Listing {
+    return this.#storeRunner!.list(selection, maxBytes, { instanceNumber, position: 0, now: this.now });
   }
 
   /** Returns a snapshot, which is cached until the next `apply`. */

@@ -1,6 +1,7 @@
 import { type Change, changeBytes, isKeyChange, type StoredLease, weightOf } from "./changes.ts";
 import { Contents } from "./contents.ts";
 import type { History } from "./history.ts";
+import { type Listing, seekIn, type Selection, takeRows } from "./listing.ts";
 import type { Command } from "./state_machine.ts";
 import { instanceOf, type KeyAttributes, POSITIONS, revisionOf, type Row } from "./steps.ts";
 import type { Table } from "./table.ts";
@@ -102,14 +103,22 @@ export class Store {
     return this.contents.delays.has(key);
   }
 
-  /** Returns the rows of a key or prefix, unsorted, and a revision that grows whenever they change. */
-  list(key: string, prefix: boolean): { rows: Row[]; revision: number } {
-    const row = this.rows.get(key);
-    if (!prefix && row !== undefined) return { rows: [row], revision: revisionOf(row) };
-    const rows = prefix ? [...this.rows.withPrefix(key)] : [];
+  /**
+   * Returns a page of a key or prefix. Its revision includes the row after the page, because a write can push a row out of a page, or
+   * add one behind it.
+   */
+  list(selection: Selection, maxBytes: number): Listing {
+    const { key, prefix } = selection;
+    const row = prefix ? undefined : this.rows.get(key);
+    const seek = prefix && this.contents.isSorted
+      ? (start: string) => this.rows.from(start)
+      : seekIn(prefix ? [...this.rows.withPrefix(key)] : row ? [row] : []);
+    const page = takeRows(seek, selection, maxBytes);
+    if (row !== undefined) return { ...page, revision: revisionOf(row) };
     const { deletions, floor } = this.#revisions;
-    const deletedAt = deletions.findLast(([deleted]) => prefix ? deleted.startsWith(key) : deleted === key)?.[1];
-    return { rows, revision: rows.reduce((highest, row) => Math.max(highest, revisionOf(row)), deletedAt ?? floor) };
+    let revision = deletions.findLast(([deleted]) => prefix ? deleted.startsWith(key) : deleted === key)?.[1] ?? floor;
+    for (const row of page.items) revision = Math.max(revision, revisionOf(row));
+    return { ...page, revision: Math.max(revision, page.next ? revisionOf(page.next) : 0) };
   }
 
   /** Performs a write of `Values.apply`. A subclass may have changed the pending command, or added others. */

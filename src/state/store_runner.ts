@@ -1,5 +1,6 @@
 import type { Entry, Update } from "./entry.ts";
 import { jsonBytes } from "./limits.ts";
+import { type Listing, seekIn, type Selection, takeRows } from "./listing.ts";
 import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
 import type { Applied, Command, CommandPlace } from "./state_machine.ts";
@@ -101,20 +102,21 @@ export class StoreRunner implements Writer {
   }
 
   /**
-   * Returns the rows of a key or prefix as `read` presents them, including keys that a subclass computes. Throws if that does. A prefix
+   * Returns a page of a key or prefix as `read` presents them, including keys that a subclass computes. Throws if that does. A prefix
    * shows what reading all values does, because backups have always held that.
    */
-  list(key: string, prefix: boolean, place: CommandPlace): { rows: Row[]; revision: number } {
+  list(selection: Selection, maxBytes: number, place: CommandPlace): Listing {
     const { store, runner } = this;
-    const found = store.list(key, prefix);
-    if (!this.#overridesRead) return found;
+    if (!this.#overridesRead) return store.list(selection, maxBytes);
+    const { key, prefix } = selection;
     this.#place = place;
     runner.begin(this.rules);
     const all = prefix ? this.#allValues() : null;
     const rows = [...prefix ? this.keys(key, all) : [key]].map((name) =>
       this.#present(name, all === null || name === "" ? undefined : all.get(name) ?? null)
     );
-    return { ...found, rows: rows.filter((row) => row !== undefined) };
+    const { revision } = store.list({ key, prefix }, Infinity);
+    return { ...takeRows(seekIn(rows.filter((row) => row !== undefined)), selection, maxBytes), revision };
   }
 
   /** Returns a key as `read` presents it, or with the value that is `known` from reading all. */

@@ -30,8 +30,13 @@ export const clientRequest: Shape = variant("operation", {
   propose: request({ update: plainOrTransaction, timeoutMs }),
   // The key limit is higher here, because a state machine query encodes its argument in the key.
   get: request({ local: typed("boolean"), timeoutMs }, { key: text(4000) }),
-  list: request({ key: text(MAX_KEY_UNITS), prefix: flag, local: flag, timeoutMs }, { keysOnly: flag }),
-  leases: request({ timeoutMs }, { lease: leaseId }),
+  list: request({ key: text(MAX_KEY_UNITS), prefix: flag, local: flag, timeoutMs }, {
+    keysOnly: flag,
+    limit: whole(1),
+    after: text(),
+    separator: text(MAX_KEY_UNITS, 1),
+  }),
+  leases: request({ timeoutMs }, { lease: leaseId, limit: whole(1), after: leaseId }),
   watch: request({ from: orNull(whole()), timeoutMs }, { key: text(MAX_KEY_UNITS), prefix: flag }),
   status: request({ reach: typed("boolean") }),
   explain: request({ instanceNumber: whole() }),
@@ -105,8 +110,8 @@ export const clientResponse: Shape = variant("result", {
     revision,
     nodeInstanceNumber: whole(),
     read: oneOf("linearizable", "local"),
-  }),
-  leases: response({ leases: listOf(keyLease("remove")), revision }),
+  }, { more: flag }),
+  leases: response({ leases: listOf(keyLease("remove")), revision }, { more: flag }),
   updates: response({ from: whole(), next: whole(), updates: listOf(tuple([whole(), maybeText])) }),
   status: response({
     nodeInstanceNumber: whole(),

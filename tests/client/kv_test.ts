@@ -68,7 +68,7 @@ for (const master of [false, true]) {
           await kv.put("k", 5 as never),
           await kv.put("k", "v", { ttlMs: 0 }),
           await client.propose({ a: 1 } as never, { key: "o" }),
-          await kv.get("k".repeat(201)),
+          await kv.get("k".repeat(1025)),
         ]
       ) assertEquals("cause" in outcome && outcome.cause, "refused", JSON.stringify(outcome));
     });

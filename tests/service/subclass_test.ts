@@ -282,8 +282,9 @@ Deno.test("a key that read masks is masked in a read of that key, and whole in a
   }
   const { state, transact } = replicaOf(new Masking());
   transact(set("secret", "pw"), set("", "unnamed"));
-  const values = (key: string, prefix: boolean) => state.list(key, prefix, 2).rows.map(([, value]) => value);
-  assertEquals([values("secret", false), values("", true)], [["***"], ["pw", "unnamed"]]);
+  const values = (key: string, prefix: boolean) =>
+    state.list({ key, prefix }, Infinity, 2).items.map(([, value]) => value);
+  assertEquals([values("secret", false), values("", true)], [["***"], ["unnamed", "pw"]]);
 });
 
 Deno.test("a key that read hides or refuses still exists, and can be written without a condition", () => {

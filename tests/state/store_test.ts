@@ -61,7 +61,7 @@ function randomCommand(random: Random, { store }: Replica): Command {
       random.pick(["", "AA==", "é"]),
     ];
     const conditions = random.pick([
-      ...[{}, {}, {}, { ifRevision: 0 }, { ifRevision: store.list(key, false).revision }],
+      ...[{}, {}, {}, { ifRevision: 0 }, { ifRevision: store.list({ key, prefix: false }, Infinity).revision }],
       ...[{ ifValue: value }, { ifExists: random.chance(0.5) }, { ifLease: lease }],
     ]);
     const options = {
@@ -120,7 +120,7 @@ Deno.test("random transactions agree with the sequential model", () => {
     restarted.state.restore(JSON.parse(text));
 
     for (const [key, prefix] of [["a/", true], ["a", false]] as const) {
-      const { rows, revision } = replica.store.list(key, prefix);
+      const { items: rows, revision } = replica.store.list({ key, prefix }, Infinity);
       const [last, text] = [lists.get(key), JSON.stringify(rows)];
       if (last) {
         assert(revision >= last.revision + Number(text !== last.text), `the revision of ${key} in instance ${at}`);

@@ -5,6 +5,8 @@ const encoder = new TextEncoder();
 /** Minimum interval between redraws. */
 const INTERVAL_MS = 100;
 
+const BAR_WIDTH = 20;
+
 /** Shows progress on standard error if that is a terminal. */
 export class Progress {
   #shownAtMs = -Infinity;
@@ -20,6 +22,19 @@ export class Progress {
     Deno.stderr.writeSync(encoder.encode(`\r${line}\x1b[K`));
   }
 
+  /** Shows a bar such as `[#####     ] 25% TEXT`. `total` may be an estimate; without it, only the text appears. */
+  bar(done: number, total: number | undefined, text: string): void {
+    if (!total) return this.show(text);
+    const share = Math.min(done / total, 1);
+    const bar = "#".repeat(Math.floor(share * BAR_WIDTH)).padEnd(BAR_WIDTH);
+    this.show(`[${bar}] ${`${Math.floor(share * 100)}`.padStart(3)}% ${text}`);
+  }
+
+  [Symbol.dispose](): void {
+    this.clear();
+  }
+
+  /** Call it before printing anything else. */
   clear(): void {
     if (this.#shown) Deno.stderr.writeSync(encoder.encode("\r\x1b[K"));
     this.#shown = false;

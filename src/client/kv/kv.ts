@@ -1,13 +1,14 @@
 import type { ClientResponse } from "../../node/requests.ts";
 import type { KeyLeaseOptions, Step } from "../../state/steps.ts";
 import { platform } from "../../platform/platform.ts";
-import { nodeTimeoutMs, refusedRead } from "../answers.ts";
+import { refusedRead } from "../answers.ts";
 import type { Question } from "../exchange.ts";
 import type { Verdict } from "../failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored, type WatchOptions } from "../options.ts";
 import type { OutageMonitor } from "../outages.ts";
 import { type GetOutcome, type ProposeOutcome, type WatchEvent, WatchRefusedError } from "../outcomes.ts";
-import { encodeValue, entryOf } from "./encoding.ts";
+import { encodeValue } from "./encoding.ts";
+import { Lists } from "./lists.ts";
 import type * as Kv from "./types.ts";
 
 /** The protocol version that introduced transactions and listings. */
@@ -40,8 +41,16 @@ export interface KvClient {
     key: string,
     options?: Kv.KvReadOptions,
   ): Promise<Kv.KvReadOutcome<Kv.KvListing & { readonly entry: Kv.KvEntry | null }>>;
-  /** Reads all keys that begin with the prefix, at one point in time. */
-  list(prefix?: string, options?: Kv.KvReadOptions): Promise<Kv.KvReadOutcome<Kv.KvListing>>;
+  /**
+   * Reads the keys that begin with the prefix. Up to 2 MB, or 500 kB with `limit`, that is one linearizable read. More are read as by
+   * `pages`, and then reflect at least the instances before `nodeInstanceNumber`. The default timeout counts for each page.
+   */
+  list(prefix?: string, options?: Kv.KvListOptions): Promise<Kv.KvReadOutcome<Kv.KvPage>>;
+  /**
+   * Reads the keys that begin with the prefix in pages of about 500 kB, each a linearizable read with its own timeout. A key that exists
+   * throughout appears exactly once, but two pages may show different sides of a transaction. A failure is yielded last.
+   */
+  pages(prefix?: string, options?: Kv.KvListOptions): AsyncGenerator<Kv.KvReadOutcome<Kv.KvPage>, void, void>;
   /** Deletes a key or a prefix. It also succeeds if there is nothing to delete, unless `ifExists` is set. */
   delete(key: string, options?: Kv.KvDeleteOptions): Promise<Kv.KvWriteOutcome>;
   /** Runs the steps in order: all of them or none, at most once. */
@@ -59,10 +68,21 @@ export interface KvClient {
   revoke(lease: string, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
   /** Reads all leases, or only the given one. */
   leases(options?: CallOptions & { readonly lease?: string }): Promise<Kv.KvReadOutcome<Kv.KvLeases>>;
+  /**
+   * Reads the leases by ID, as `pages` reads keys.
+   *
+   * @internal
+   */
+  leasePages(
+    options?: CallOptions & Pick<Kv.KvListOptions, "limit" | "after">,
+  ): AsyncGenerator<Kv.KvReadOutcome<Kv.KvLeases & { readonly more: boolean }>, void, void>;
 }
 
 export function createKvClient(transport: Transport): KvClient {
   let isSupported = false;
+  const lists = new Lists((request, options, judge) =>
+    ifSupported(options, (timeoutMs) => transport.ask(request(timeoutMs), { ...options, timeoutMs }, judge))
+  );
 
   /** Older nodes ignore the new requests, so sending one would end as "unknown" instead of a clear refusal. */
   async function ifSupported<T>(
@@ -76,7 +96,10 @@ export function createKvClient(transport: Transport): KvClient {
       const failure = await transport.ask(
         { operation: "status", reach: false },
         { ...options, timeoutMs: leftMs },
-        (response) => judgeSupport(response, options.local ?? false),
+        (response) => {
+          if (response.result === "status" && response.usage?.quota !== undefined) lists.hasQuota = true;
+          return judgeSupport(response, options.local ?? false);
+        },
       );
       if (failure === null) isSupported = true;
       else if (failure.outcome === "unknown" || failure.cause !== "busy") return failure;
@@ -92,18 +115,7 @@ export function createKvClient(transport: Transport): KvClient {
     prefix: boolean,
     options: Kv.KvReadOptions & WatchOptions,
   ): Promise<Kv.KvReadOutcome<Kv.KvListing>> {
-    const { local = false, keysOnly = false } = options;
-    return ifSupported(options, (timeoutMs) => {
-      const request = { operation: "list", key, prefix, keysOnly, local, timeoutMs: nodeTimeoutMs(timeoutMs) } as const;
-      return transport.ask<Kv.KvReadOutcome<Kv.KvListing>>(request, { ...options, timeoutMs }, (response) => {
-        if (response.result !== "listed") return refusedRead(response);
-        const { rows, revision, nodeInstanceNumber, node } = response;
-        return {
-          kind: "final",
-          value: { outcome: "value", entries: rows.map(entryOf), revision, nodeInstanceNumber, node },
-        };
-      });
-    });
+    return prefix ? lists.list(key, options) : lists.read({ key, prefix }, options);
   }
 
   async function txn(steps: readonly Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
@@ -165,9 +177,12 @@ export function createKvClient(transport: Transport): KvClient {
     async get(key, options = {}) {
       refuseIgnored("read", "kv.get", options, "it reads one key; for a prefix, use kv.list");
       const found = await read(key, false, options);
-      return found.outcome === "value" ? { ...found, entry: found.entries[0] ?? null } : found;
+      if (found.outcome !== "value") return found;
+      const { outcome, entries, revision, nodeInstanceNumber, node } = found;
+      return { outcome, entries, revision, nodeInstanceNumber, node, entry: entries[0] ?? null };
     },
-    list: (prefix = "", options = {}) => read(prefix, true, options),
+    list: (prefix = "", options = {}) => lists.list(prefix, options),
+    pages: (prefix = "", options = {}) => lists.pages(prefix, options),
     delete(key, options = {}) {
       const [call, fields] = split(options);
       return write([{ ...fields, op: "delete", key }], call);
@@ -176,19 +191,8 @@ export function createKvClient(transport: Transport): KvClient {
     grant: (settings, options) => withNewLease(settings, () => [], options),
     renew: (lease, options) => write([{ op: "renew", lease }], options),
     revoke: (lease, options) => write([{ op: "revoke", lease }], options),
-    leases: ({ lease, ...options } = {}) =>
-      ifSupported(options, (timeoutMs) => {
-        const request = {
-          operation: "leases",
-          timeoutMs: nodeTimeoutMs(timeoutMs),
-          ...(lease !== undefined && { lease }),
-        } as const;
-        return transport.ask<Kv.KvReadOutcome<Kv.KvLeases>>(request, { ...options, timeoutMs }, (response) => {
-          if (response.result !== "leases") return refusedRead(response);
-          const { leases, revision, node } = response;
-          return { kind: "final", value: { outcome: "value", leases, revision, node } };
-        });
-      }),
+    leases: ({ lease, ...options } = {}) => lists.leases(lease, options),
+    leasePages: (options = {}) => lists.leasePages(options),
   };
 }
 

@@ -24,12 +24,18 @@ export type KvReadOutcome<Found> =
   | Found & { readonly outcome: "value"; readonly revision: number; readonly node: string }
   | Exclude<GetOutcome, { outcome: "value" }>;
 
-/** The result of `list`. */
+/** Keys as they were read. */
 export interface KvListing {
   /** The keys, in the order of their UTF-8 bytes. */
   readonly entries: readonly KvEntry[];
   /** The listing reflects all instances before this one. */
   readonly nodeInstanceNumber: number;
+}
+
+/** The result of `list`, or a page of `pages`. */
+export interface KvPage extends KvListing {
+  /** Whether keys remain. To continue, pass the last key as `after`. */
+  readonly more: boolean;
 }
 
 /** The result of `leases`. */
@@ -54,6 +60,16 @@ export interface KvReadOptions extends CallOptions {
   readonly local?: boolean;
   /** Return empty values. */
   readonly keysOnly?: boolean;
+}
+
+/** Options for listing keys. */
+export interface KvListOptions extends KvReadOptions {
+  /** Return at most this many keys in total. */
+  readonly limit?: number;
+  /** Return only the keys after this one, which need not exist. */
+  readonly after?: string;
+  /** Return only the first key of each folder, which ends at the first separator after the prefix. The folder of `after` is skipped. */
+  readonly separator?: string;
 }
 
 /** Options for writing a key. */

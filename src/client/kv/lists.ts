@@ -1,0 +1,241 @@
+// Reads keys and leases, in pages if there are many.
+import type { ClientResponse, LeasesResult, ListedResult } from "../../node/requests.ts";
+import { seekIn, type Selection, takeRows } from "../../state/listing.ts";
+import { type KeyLease, revisionAt } from "../../state/steps.ts";
+import { platform } from "../../platform/platform.ts";
+import { nodeTimeoutMs, refusedRead } from "../answers.ts";
+import type { Question } from "../exchange.ts";
+import type { Verdict } from "../failover.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../options.ts";
+import type { GetOutcome } from "../outcomes.ts";
+import { entryOf } from "./encoding.ts";
+import type * as Kv from "./types.ts";
+
+type Failure = Exclude<GetOutcome, { outcome: "value" }>;
+type Options = Kv.KvReadOptions & { readonly signal?: AbortSignal };
+type Answer<Result> = Result & Pick<ClientResponse, "node" | "clusterId"> & { readonly outcome: "value" };
+type Page = Kv.KvReadOutcome<Kv.KvPage>;
+
+/** Asks nodes that have the built-in store. `request` receives the time that remains. */
+export type Ask = <T>(
+  request: (timeoutMs: number) => Question,
+  options: Options,
+  judge: (response: ClientResponse) => Verdict<T>,
+) => Promise<T | Failure>;
+
+/** A limit that leaves the size of a page to the node. */
+const FULL_PAGE = 1_000_000;
+/** The pause before busy nodes are asked again. They limit their large answers in windows of 50 ms. */
+const BUSY_MS = 25;
+
+const REPLACED: Failure = {
+  outcome: "refused",
+  cause: "busy",
+  reason: "the cluster was recovered or re-created between two pages: list again",
+};
+
+export class Lists {
+  /**
+   * Whether the store has a quota, which means that all members take requests for pages. An older node discards such a request together
+   * with the others in its datagram. A store without a quota fits in one answer, from which the client cuts the page.
+   */
+  hasQuota = false;
+
+  constructor(private readonly ask: Ask) {}
+
+  /** Reads a key or a prefix with one request. Without a limit, it is refused as `too_large` above 2 MB. */
+  async read(selection: Selection, options: Options): Promise<Page> {
+    return pageOf(await this.#rows(selection, options));
+  }
+
+  async *pages(prefix: string, options: Kv.KvListOptions): AsyncGenerator<Page, void, void> {
+    const selection = selectionOf(prefix, options);
+    let left = selection.limit ?? Infinity;
+    let last: Answer<ListedResult> | undefined;
+    do {
+      const cursor = last && { after: last.rows.at(-1)![0] };
+      const page = await this.#rows({ ...selection, ...cursor, limit: Math.min(left, FULL_PAGE) }, options);
+      if (page.outcome !== "value") return yield page;
+      if (isReplaced(last, page)) return yield REPLACED;
+      yield pageOf(page);
+      last = page;
+      left -= page.rows.length;
+    } while (last.more && left > 0);
+  }
+
+  async list(prefix: string, options: Kv.KvListOptions): Promise<Page> {
+    const timed = withDeadline(options);
+    const selection = selectionOf(prefix, options);
+    if (selection.limit === undefined) {
+      const whole = await this.read(selection, timed);
+      if (!isTooLarge(whole)) return whole;
+    }
+    const entries: Kv.KvEntry[] = [];
+    let all: Extract<Page, { outcome: "value" }> | undefined;
+    for await (const page of this.pages(prefix, timed)) {
+      if (page.outcome !== "value") return page;
+      for (const entry of page.entries) entries.push(entry);
+      all = { ...page, ...spanOf(all, page), entries };
+    }
+    return all!;
+  }
+
+  async leases(lease: string | undefined, options: CallOptions): Promise<Kv.KvReadOutcome<Kv.KvLeases>> {
+    const timed = withDeadline(options);
+    const whole = await this.#leases(lease === undefined ? {} : { lease }, timed);
+    if (!isTooLarge(whole)) return leasesOf(whole);
+    const leases: KeyLease[] = [];
+    let all: Kv.KvReadOutcome<Kv.KvLeases> | undefined;
+    for await (const page of this.leasePages(timed)) {
+      if (page.outcome !== "value") return page;
+      for (const lease of page.leases) leases.push(lease);
+      // With the first revision, a change between two pages makes the next read look newer.
+      all ??= { outcome: "value", leases, revision: page.revision, node: page.node };
+    }
+    leases.sort((a, b) => a.createRevision - b.createRevision);
+    return all!;
+  }
+
+  async *leasePages(
+    options: CallOptions & Pick<Kv.KvListOptions, "limit" | "after">,
+  ): AsyncGenerator<Kv.KvReadOutcome<Kv.KvLeases & { readonly more: boolean }>, void, void> {
+    let { after, limit: left = Infinity } = options;
+    let last: Answer<LeasesResult> | undefined;
+    do {
+      const page = await this.#leases({ ...(after && { after }), limit: Math.min(left, FULL_PAGE) }, options);
+      if (page.outcome !== "value") return yield page;
+      if (isReplaced(last, page)) return yield REPLACED;
+      const { outcome, leases, revision, node, more = false } = last = page;
+      [after, left] = [leases.at(-1)?.id, left - leases.length];
+      yield { outcome, leases, revision, node, more };
+    } while (last.more && left > 0);
+  }
+
+  #rows(selection: Selection, options: Options): Promise<Answer<ListedResult> | Failure> {
+    const { key, prefix, ...page } = selection;
+    const { local = false, keysOnly = false } = options;
+    return this.#page<ListedResult>(
+      "listed",
+      { operation: "list", key, prefix, keysOnly, local },
+      page,
+      options,
+      (all) => {
+        const { items: rows, next } = takeRows(seekIn([...all.rows]), selection, Infinity);
+        return { rows, more: next !== undefined };
+      },
+    );
+  }
+
+  #leases(
+    { lease, ...page }: { readonly lease?: string; readonly after?: string; readonly limit?: number },
+    options: Options,
+  ): Promise<Answer<LeasesResult> | Failure> {
+    const { after = "", limit = Infinity } = page;
+    const request = { operation: "leases", ...(lease !== undefined && { lease }) } as const;
+    return this.#page<LeasesResult>("leases", request, page, options, (all) => {
+      const leases = all.leases.filter(({ id }) => id > after).sort((a, b) => a.id < b.id ? -1 : 1);
+      return { leases: leases.slice(0, limit), more: leases.length > limit };
+    });
+  }
+
+  /** Sends the fields of `page` if the nodes know them, and otherwise lets `cut` apply them. */
+  async #page<Result extends ListedResult | LeasesResult>(
+    result: Result["result"],
+    request: object,
+    page: object,
+    options: Options,
+    cut: (all: Result) => Partial<Result>,
+  ): Promise<Answer<Result> | Failure> {
+    const isPartial = Object.keys(page).length > 0;
+    const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+    let [isPaged, hasSwitched] = [false, false];
+    const question = (timeoutMs: number) => {
+      isPaged = isPartial && this.hasQuota;
+      return { ...request, ...(isPaged && page), timeoutMs: nodeTimeoutMs(timeoutMs) } as Question;
+    };
+    const judge = (response: ClientResponse): Verdict<Answer<Result> | Failure> => {
+      if (response.result === result) {
+        return { kind: "final", value: { ...response, outcome: "value" } as unknown as Answer<Result> };
+      }
+      const refusal = refusedRead(response);
+      return isTooLarge(refusal.value) ? { ...refusal, kind: "final" } : refusal;
+    };
+    while (true) {
+      const timeoutMs = Math.max(Math.ceil(untilMs - performance.now()), 1);
+      const found = await this.ask(question, { ...options, timeoutMs }, judge);
+      if (found.outcome === "value") {
+        this.hasQuota = isPaged || found.more !== undefined;
+        return isPartial && !isPaged ? { ...found, ...cut(found) } : found;
+      }
+      if (found.outcome === "unknown") return found;
+      // The store has got a quota since the last answer, or an older cluster has replaced this one.
+      if (isPartial && !hasSwitched && (isPaged ? /\.\w+ is unknown/.test(found.reason) : isTooLarge(found))) {
+        [this.hasQuota, hasSwitched] = [!isPaged, true];
+      } else if (found.cause === "busy" && this.hasQuota && untilMs - performance.now() > 4 * BUSY_MS) {
+        await new Promise<void>((resolve) => platform.startTimer(BUSY_MS, resolve));
+      } else return found;
+    }
+  }
+}
+
+/**
+ * Returns the position of a listing that continues with another page. A key may have changed after its page was read, so the revision stays
+ * below every change since the first page. Waiting for a higher one then misses nothing.
+ */
+export function spanOf(earlier: Span | undefined, page: Span): Span {
+  if (earlier === undefined) return { revision: page.revision, nodeInstanceNumber: page.nodeInstanceNumber };
+  const nodeInstanceNumber = Math.min(earlier.nodeInstanceNumber, page.nodeInstanceNumber);
+  const revision = Math.min(Math.max(earlier.revision, page.revision), revisionAt(nodeInstanceNumber) - 1);
+  return { revision, nodeInstanceNumber };
+}
+
+export interface Span {
+  readonly revision: number;
+  readonly nodeInstanceNumber: number;
+}
+
+function selectionOf(key: string, { limit, after, separator }: Kv.KvListOptions): Selection {
+  if (limit !== undefined && !(limit >= 1 && (Number.isInteger(limit) || limit === Infinity))) {
+    throw new RangeError(`limit is ${limit}: use a whole number from 1, or omit it`);
+  }
+  if (after !== undefined && typeof after !== "string") {
+    throw new TypeError("after must be a key: the last one that was listed");
+  }
+  const page = { ...(limit && { limit }), ...(after !== undefined && { after }), ...(separator && { separator }) };
+  return { key, prefix: true, ...page };
+}
+
+/** Makes a given timeout count for all requests together. The default one counts for each. */
+function withDeadline<Given extends CallOptions>(options: Given): Given {
+  if (options.timeoutMs === undefined) return options;
+  const untilMs = performance.now() + options.timeoutMs;
+  return {
+    ...options,
+    get timeoutMs() {
+      return Math.max(untilMs - performance.now(), 0);
+    },
+  };
+}
+
+function isTooLarge(found: { readonly outcome: string; readonly cause?: string }): boolean {
+  return found.cause === "too_large";
+}
+
+function isReplaced(
+  last: Pick<ClientResponse, "clusterId"> | undefined,
+  page: Pick<ClientResponse, "clusterId">,
+): boolean {
+  return last?.clusterId !== undefined && last.clusterId !== page.clusterId;
+}
+
+function pageOf(found: Answer<ListedResult> | Failure): Page {
+  if (found.outcome !== "value") return found;
+  const { outcome, rows, revision, nodeInstanceNumber, node, more = false } = found;
+  return { outcome, entries: rows.map(entryOf), revision, nodeInstanceNumber, node, more };
+}
+
+function leasesOf(found: Answer<LeasesResult> | Failure): Kv.KvReadOutcome<Kv.KvLeases> {
+  if (found.outcome !== "value") return found;
+  const { outcome, leases, revision, node } = found;
+  return { outcome, leases, revision, node };
+}
