@@ -252,11 +252,14 @@ export type { RoundTrips } from "./node/peers/round_trips.ts";
 export type { /** @deprecated */ isBehind } from "./node/membership/rollback_detector.ts";
 export type {
   AdvanceRequest,
+  ChangesRequest,
+  ChangesResult,
   ClientRequest,
   ClientResponse,
   ClientResult,
   ExplainedResult,
   ExplainRequest,
+  GapResult,
   GetRequest,
   LeasesRequest,
   LeasesResult,
@@ -298,6 +301,7 @@ export type {
   SetStep,
   Step,
   StepFailure,
+  Tombstone,
 } from "./state/steps.ts";
 export type { /** @deprecated */ NEWEST_VERSION, Rules, /** @deprecated */ rulesOf } from "./state/rules.ts";
 export type { VoterStatus } from "./node/membership/voter.ts";

@@ -13,6 +13,7 @@ import { ComposedCalls } from "./composed.ts";
 import { type ConditionOptions, type FormerOptions, optionsOf, proposeArguments } from "./deprecated.ts";
 import type { Question } from "./exchange.ts";
 import type { Verdict } from "./failover.ts";
+import { type ChangesOptions, type ChangesOutcome, judgeChanges } from "./kv/changes.ts";
 import { createKvClient, type KvClient } from "./kv/kv.ts";
 import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
 import { DEFAULT_TIMEOUT_MS, readOptions, refuseIgnored } from "./options.ts";
@@ -235,6 +236,21 @@ export class PaxosClient extends ComposedCalls {
         ask: (request, untilMs, judge) => router.ask(router.nodes.candidates(node), request, untilMs, judge, signal),
       }, options);
     });
+  }
+
+  /**
+   * Returns the first changes of the built-in store above a revision, or a gap. Repeat it from `through` for more. It needs protocol version
+   * 4, which every store with a quota has. With `waits`, an unknown outcome is normal: nothing has changed.
+   *
+   * @internal
+   */
+  async changes({ key, prefix, after, waits = false, ...options }: ChangesOptions): Promise<ChangesOutcome> {
+    const { node, timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
+    const request = { operation: "changes", key, prefix, after, timeoutMs: waits ? Math.ceil(timeoutMs) : 0 } as const;
+    if (!waits) return await this.#read(request, options, judgeChanges);
+    const nodes = await this.#router.candidates(node);
+    const found = await this.#router.ask(nodes, request, performance.now() + timeoutMs, judgeChanges, signal);
+    return found?.value ?? { outcome: "unknown", reason: "nothing has changed, or no node has answered" };
   }
 
   /** Returns the status of a node; `null` if it does not answer in time. */

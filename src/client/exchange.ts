@@ -9,7 +9,7 @@ import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../security/secret_f
 import { clientRequest } from "../wire/client_shapes.ts";
 import { decodeDatagram } from "../wire/datagram.ts";
 import { legacyCauseOf } from "./legacy_causes.ts";
-import { RetryTiming, workOf } from "./retry_timing.ts";
+import { isLongPoll, RetryTiming, workOf } from "./retry_timing.ts";
 import { type ExchangeOptions, type Pending, TCP_ID_SUFFIX, Transmitter } from "./transmitter.ts";
 
 /** A request that takes this long suggests that the cluster has moved. */
@@ -85,7 +85,7 @@ export class Exchange {
         const leftMs = deadlineMs - performance.now();
         if (leftMs <= 0) return finish(null);
         pending.resume = undefined;
-        if (request.operation === "watch" && pending.connection?.isClosed === false) {
+        if (isLongPoll(request) && pending.connection?.isClosed === false) {
           stopTimer = platform.startTimer(leftMs, abort);
           pending.resume = () => {
             stopTimer();
@@ -94,7 +94,7 @@ export class Exchange {
           return this.#watchSecrets();
         }
         // Watches are silent by design, and surveys must not cause further surveys.
-        const isLate = performance.now() - beganMs >= LATE_MS && request.operation !== "watch" &&
+        const isLate = performance.now() - beganMs >= LATE_MS && !isLongPoll(request) &&
           request.operation !== "status";
         if (isLate) this.options.tracker.doubt();
         this.#transmitter.sendSoon(pending);
@@ -125,7 +125,7 @@ export class Exchange {
   /** Ends the requests that name a session or an instance, because they must not reach another cluster. */
   endClusterRequests(): void {
     for (const { request, finish } of [...this.#pending.values()]) {
-      if (request.operation === "watch" || workOf(request) === "write") finish(null);
+      if (["watch", "changes"].includes(request.operation) || workOf(request) === "write") finish(null);
     }
   }
 

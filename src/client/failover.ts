@@ -2,7 +2,7 @@
 import type { ClientResponse, RedirectedResult } from "../node/requests.ts";
 import { platform } from "../platform/platform.ts";
 import type { Exchange, Question } from "./exchange.ts";
-import { workOf } from "./retry_timing.ts";
+import { isLongPoll, workOf } from "./retry_timing.ts";
 
 /** How long to wait for a final response after an inconclusive one. */
 const GRACE_MS = 1000;
@@ -81,7 +81,7 @@ export function askWithFailover<T>(
       // All requests share one deadline, so one timeout ends the call.
       if (response === null) {
         // A watch is not answered while nothing changes.
-        const isLate = request.operation !== "watch" && !signal?.aborted;
+        const isLate = !isLongPoll(request) && !signal?.aborted;
         for (const name of isLate ? [node, ...inFlight] : []) exchange.timing.unanswered(name);
         return finish();
       }

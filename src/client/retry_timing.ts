@@ -22,6 +22,13 @@ export function workOf(
   return local === false || reach === true || operation === "leases" ? "read" : "nothing";
 }
 
+/** Returns whether the node stays silent until something changes. */
+export function isLongPoll(
+  { operation, timeoutMs }: Pick<ClientRequest, "operation"> & { timeoutMs?: number },
+): boolean {
+  return operation === "watch" || (operation === "changes" && timeoutMs !== 0);
+}
+
 /** Smoothed latency and its variation for one kind of request. Source: RFC 6298, section 2. */
 class Estimate {
   #smoothedMs: number;
@@ -73,7 +80,8 @@ export class RetryTiming {
   answered(node: string, work: Work, response: ClientResponse, tookMs: number, wasResent: boolean): void {
     this.#timedOut.delete(node);
     // Long polls and timeouts do not measure latency.
-    if (response.result === "updates" || (response.result === "proposed" && response.outcome === "unknown")) return;
+    if (["updates", "changes", "gap"].includes(response.result)) return;
+    if (response.result === "proposed" && response.outcome === "unknown") return;
     if (response.result === "status" && response.peers.some(({ answers }) => answers === false)) return;
     const done = response.result === "redirected" || response.result === "refused" ? "nothing" : work;
     const estimates = this.#latest = this.#byNode.get(node) ?? {};

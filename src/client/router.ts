@@ -12,6 +12,7 @@ import { Exchange, type Question } from "./exchange.ts";
 import { askWithFailover, type BestResponse, type Verdict } from "./failover.ts";
 import { NodeList } from "./node_list.ts";
 import type { ClientOptions } from "./options.ts";
+import { isLongPoll } from "./retry_timing.ts";
 import { SessionPool } from "./sessions.ts";
 import type { ExchangeOptions } from "./transmitter.ts";
 
@@ -100,7 +101,7 @@ export class Router {
     };
     const found = await askWithFailover(this.exchange, request, failover, judge);
     if (found?.kind === "final" && this.nodes.has(found.node)) this.nodes.preferred = found.node;
-    if (request.operation !== "watch" && found?.node !== nodes[0]) this.tracker.doubt();
+    if (!isLongPoll(request) && found?.node !== nodes[0]) this.tracker.doubt();
     else this.tracker.refresh();
     return found;
   }

@@ -10,6 +10,7 @@ import { isNamed } from "../platform/errors.ts";
 import type { MessageSecurity } from "../security/message_security.ts";
 import { CipherNegotiation, type OutgoingMessage } from "../security/version_1_negotiation.ts";
 import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
+import { isLongPoll } from "./retry_timing.ts";
 
 /** Number of unanswered datagrams before TCP is tried. */
 const MAX_UNANSWERED = 2;
@@ -53,11 +54,13 @@ export interface Pending {
 }
 
 function isRead({ operation }: ClientRequest): boolean {
-  return ["get", "list", "leases", "status", "watch"].includes(operation);
+  return ["get", "list", "leases", "status", "watch", "changes"].includes(operation);
 }
 
 function asDatagram({ request }: Pending): ClientRequest {
-  return request.operation === "watch" ? { ...request, timeoutMs: Math.min(request.timeoutMs, UDP_WATCH_MS) } : request;
+  return isLongPoll(request) && "timeoutMs" in request
+    ? { ...request, timeoutMs: Math.min(request.timeoutMs, UDP_WATCH_MS) }
+    : request;
 }
 
 /** Guards against queueing a large request repeatedly on a slow connection. */
@@ -132,7 +135,7 @@ export class Transmitter {
       }
       const overTcp = batch.filter((pending) =>
         (large.length > 0 || prefersTcp ||
-          pending.sent > (pending.request.operation === "watch" ? 1 : MAX_UNANSWERED)) &&
+          pending.sent > (isLongPoll(pending.request) ? 1 : MAX_UNANSWERED)) &&
         !isInFlightOverTcp(pending)
       );
       this.#sendOverTcp(node, overTcp, () => {

@@ -180,9 +180,12 @@ export class Chain extends Components {
   protected override applyChosenEntry(entry: Entry): { results: unknown; next: number } {
     const { instanceNumber } = this;
     this.#results = this.state.apply(entry, instanceNumber);
+    const next = instanceAfter(entry, instanceNumber);
+    // See `isSkip`.
+    if (next > instanceNumber + 1) this.state.store?.contents.record([next - 1, []]);
     this.state.store?.history.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
-    return { results: this.#results, next: instanceAfter(entry, instanceNumber) };
+    return { results: this.#results, next };
   }
 
   /** Installs a peer's snapshot if it is ahead of this node. */

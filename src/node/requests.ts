@@ -91,6 +91,24 @@ export interface WatchRequest extends Request<"watch"> {
   readonly timeoutMs: number;
 }
 
+/**
+ * Asks for the changes of a key or prefix in the built-in store, from the node's own history. Send it from protocol version 4 on, because
+ * older nodes discard its whole datagram.
+ */
+export interface ChangesRequest extends Request<"changes"> {
+  /** The key or prefix. */
+  readonly key: string;
+  /** Whether to report all keys that begin with `key`. */
+  readonly prefix: boolean;
+  /** Only changes with a higher revision are of interest. */
+  readonly after: number;
+  /**
+   * How long the node shall wait for a change, in milliseconds. It does not answer if there is none. With 0 it answers at once, or refuses
+   * as `busy` if it has not reached `after`.
+   */
+  readonly timeoutMs: number;
+}
+
 /** Asks for the status of a node. */
 export interface StatusRequest extends Request<"status"> {
   /** Whether the node should first ask its peers. This takes longer if one of them is down. */
@@ -131,6 +149,7 @@ export type ClientRequest =
   | ListRequest
   | LeasesRequest
   | WatchRequest
+  | ChangesRequest
   | StatusRequest
   | ExplainRequest
   | AdvanceRequest

@@ -3,7 +3,7 @@ import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { Decision } from "./decisions.ts";
 import type { Member } from "../state/members.ts";
 import type { Diagnostic } from "./diagnostic.ts";
-import type { KeyLease, Row, StepFailure } from "../state/steps.ts";
+import type { KeyLease, Row, StepFailure, Tombstone } from "../state/steps.ts";
 import type { PeerReport, SecretsReport, StoreUsage, TransferReport, VersionReport } from "./status_reports.ts";
 
 /** What every answer contains. */
@@ -52,7 +52,7 @@ export interface ValueResult extends Result<"value"> {
   readonly read: "linearizable" | "local";
 }
 
-/** Answers `list`. To follow changes, watch from `nodeInstanceNumber`, and list again after an update or a gap. */
+/** Answers `list`. It reflects every revision below `revisionAt(nodeInstanceNumber)`; `changes` continues from there. */
 export interface ListedResult extends Result<"listed"> {
   /** The matching keys, in the order of their UTF-8 bytes. */
   readonly rows: readonly Row[];
@@ -87,6 +87,20 @@ export interface UpdatesResult extends Result<"updates"> {
   readonly next: number;
   /** The new values, each with its instance; `null` if the value was deleted. */
   readonly updates: readonly (readonly [instanceNumber: number, value: string | null])[];
+}
+
+/** Answers `changes`. It may have none, if the node only reports progress or is short of time. */
+export interface ChangesResult extends Result<"changes"> {
+  /** The written and deleted keys, in the order of their revisions. The changes of one revision are never split between answers. */
+  readonly changes: readonly (Row | Tombstone)[];
+  /** The last revision covered, and the `after` of the next request. */
+  readonly through: number;
+}
+
+/** Answers `changes` if the node's history does not reach back far enough. That of another node may. */
+export interface GapResult extends Result<"gap"> {
+  /** The lowest `after` beyond the gap. */
+  readonly oldest: number;
 }
 
 /** Answers `status`. */
@@ -176,6 +190,8 @@ export type ClientResult =
   | ListedResult
   | LeasesResult
   | UpdatesResult
+  | ChangesResult
+  | GapResult
   | StatusResult
   | ExplainedResult
   | RefusedResult

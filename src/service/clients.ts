@@ -56,6 +56,8 @@ export class Clients implements Service {
         return node.reads.begin(asker, request, node.env.now() + request.timeoutMs);
       case "watch":
         return node.watchers.add(asker, request);
+      case "changes":
+        return node.watchers.addForChanges(asker, request);
       case "status":
         this.#hedging.sawStatusRequest(address, request.reach);
         return node.health.ask(asker, request.reach);

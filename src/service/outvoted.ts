@@ -7,7 +7,7 @@ import { redirection, refuse, respond } from "./replies.ts";
 /** Returns whether the node is outvoted and must not handle the request. The client is then told to ask another node. */
 export function turnsAway(node: ChainView, asker: Asker, { operation }: ClientRequest): boolean {
   if (node.stateChecksums.outvotedAt === undefined || operation === "status" || operation === "explain") return false;
-  if (!["propose", "remove", "advance", "watch"].includes(operation)) {
+  if (!["propose", "remove", "advance", "watch", "changes"].includes(operation)) {
     refuse(node, asker, "busy", node.stateChecksums.verdict!);
     return true;
   }

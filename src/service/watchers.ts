@@ -1,15 +1,25 @@
 import { Groups } from "../state/groups.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientAddress } from "../node/ports.ts";
-import type { UpdatesResult, WatchRequest } from "../node/requests.ts";
+import type { ChangesRequest, ChangesResult, GapResult, UpdatesResult, WatchRequest } from "../node/requests.ts";
+import { type InstanceChanges, isSkip } from "../state/changes.ts";
+import { MIN_HISTORY_BYTES } from "../state/limits.ts";
 import type { UpdateResult } from "../state/sessions.ts";
+import { revisionAt } from "../state/steps.ts";
+import { overrides } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
-import { ChangeHistory, MAX_RECENT, type Target } from "./change_history.ts";
 import { sendElsewhere } from "./outvoted.ts";
 import { refuse, respond } from "./replies.ts";
-import { Values } from "../state/values.ts";
+import { refuseWithoutStore } from "./store_replies.ts";
+import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
+import { RecentWrites, updatesOf } from "./watch/recent_writes.ts";
+import { Subscriptions, type Target } from "./watch/subscriptions.ts";
 
-export { MAX_RECENT, MAX_RECENT_UNITS } from "./change_history.ts";
+/** The number of instances that released nodes remember. A watcher that is half as far behind is told its new position. */
+export const MAX_RECENT = 1024;
+
+/** The total length of the values that released nodes remember, in UTF-16 units. */
+export const MAX_RECENT_UNITS = 100_000;
 
 /** Maximum number of pending watch requests per node. Further ones are refused. */
 export const MAX_WATCHERS = 20_000;
@@ -17,32 +27,39 @@ export const MAX_WATCHERS = 20_000;
 /** Minimum interval between scans for expired watch requests. */
 const SWEEP_MS = 1000;
 
-interface Subscription extends Target {
-  readonly from: number;
-  readonly wake: (result: UpdatesResult) => void;
-}
+type Cancel = () => void;
 
 interface Watch {
   readonly asker: Asker;
   readonly deadlineMs: number;
-  readonly cancel: () => void;
+  readonly cancel: Cancel;
 }
 
 /** Wakes those who wait for a key or prefix to change. A write costs nothing for the watchers of other keys. */
 export class Watchers {
-  readonly #history = new ChangeHistory((key) => {
-    const { machine } = this.node.state.sessions;
-    return machine instanceof Values ? machine.decidedBy(key) : null;
-  });
-  readonly #byKey = new Groups<Subscription>();
-  readonly #byPrefix = new Groups<Subscription>();
-  /** Pending watch requests by request ID. */
+  /**
+   * Reads the store's history.
+   *
+   * @internal
+   */
+  reader: ChangeReader;
+  readonly #writes: RecentWrites;
+  readonly #forUpdates: Subscriptions<UpdatesResult>;
+  readonly #forChanges: Subscriptions<ChangesResult | GapResult>;
+  /** The first instance that the subscriptions have not heard of. */
+  #unseen = 0;
+  /** Pending requests by their ID. */
   readonly #watches = new Map<string, Watch>();
   readonly #byClient = new Groups<string>();
   #sweptAtMs = -Infinity;
 
   /** `node` is the node to watch. */
-  constructor(readonly node: ChainView) {}
+  constructor(readonly node: ChainView) {
+    this.reader = new ChangeReader(node);
+    this.#writes = new RecentWrites(node);
+    this.#forUpdates = new Subscriptions(node);
+    this.#forChanges = new Subscriptions(node);
+  }
 
   /** How many clients are watching. */
   get size(): number {
@@ -51,29 +68,82 @@ export class Watchers {
 
   /** Responds immediately if the history has matching updates, and otherwise when one is applied. */
   add(asker: Asker, request: WatchRequest): void {
-    const { node, node: { instanceNumber, env } } = this;
-    const { requestId, key = "", prefix = false, from, timeoutMs } = request;
-    this.#end(requestId);
-    this.#sweep();
+    const { key = "", prefix = false, from } = request;
+    const target = { key, prefix };
+    this.#end(request.requestId);
     // Give a new watcher its start position first, so that it can retry a lost notification without missing updates.
-    // Also advance one that is far behind, so that it can resume on a node with a shorter history.
-    if (from === null || instanceNumber - from >= MAX_RECENT / 2) {
-      return respond(node, asker, {
-        result: "updates",
-        ...this.#history.since({ key, prefix }, from ?? instanceNumber),
-      });
+    if (from === null || this.#isFarBehind(from)) {
+      const first = from ?? this.node.instanceNumber;
+      return respond(this.node, asker, this.#updates(target, first, this.#forUpdates.skipIdle(target, first)));
     }
+    this.#park(asker, request.timeoutMs, (wake) => this.subscribe(target, from, wake));
+  }
+
+  /**
+   * Answers a request for changes, immediately or when there is one.
+   *
+   * @internal
+   */
+  addForChanges(asker: Asker, { requestId, key, prefix, after, timeoutMs }: ChangesRequest): void {
+    const { node } = this;
+    const target = { key, prefix };
+    this.#end(requestId);
+    if (node.state.store === null) return refuseWithoutStore(node, asker);
+    if (!this.hasChanges) {
+      const reason = "the subclass of Values overrides read(), so the stored changes are not what readers see";
+      return refuse(node, asker, "unsupported", reason);
+    }
+    const from = instanceAbove(after);
+    if (timeoutMs > 0 && !this.#isFarBehind(from)) {
+      return this.#park(asker, timeoutMs, (wake) => this.subscribeToChanges(target, after, wake));
+    }
+    if (after <= this.reader.revision) return respond(node, asker, this.changes(target, after));
+    refuse(node, asker, "busy", `node ${node.name} has only reached revision ${this.reader.revision}, not ${after}`);
+  }
+
+  /**
+   * Whether the store's history holds what readers see.
+   *
+   * @internal
+   */
+  get hasChanges(): boolean {
+    const { store, machine } = this.node.state;
+    return store !== null && !overrides(machine, "read");
+  }
+
+  /**
+   * Returns the first changes above a revision. Needs `hasChanges`.
+   *
+   * @internal
+   */
+  changes(target: Target, after: number): ChangesResult | GapResult {
+    return this.reader.read(target, after, this.#forChanges.skipIdle(target, instanceAbove(after)));
+  }
+
+  /** Such a watcher gets its new position at once, so that it can resume on a node that has only its history to go by. */
+  #isFarBehind(from: number): boolean {
+    const { instanceNumber, state: { store } } = this.node;
+    return instanceNumber - from >= MAX_RECENT / 2 || (store?.history.weightSince(from) ?? 0) >= MIN_HISTORY_BYTES / 2;
+  }
+
+  #park(
+    asker: Asker,
+    timeoutMs: number,
+    subscribe: (wake: (result: UpdatesResult | ChangesResult | GapResult) => void) => Cancel | null,
+  ): void {
+    const { node, node: { env } } = this;
+    this.#sweep();
     if (this.size >= MAX_WATCHERS) {
       return refuse(node, asker, "busy", `node ${node.name} has ${MAX_WATCHERS} watchers, which is the limit`);
     }
     const deadlineMs = env.now() + timeoutMs;
-    const cancel = this.subscribe({ key, prefix }, from, (result) => {
-      this.#end(requestId);
+    const cancel = subscribe((result) => {
+      this.#end(asker.requestId);
       if (env.now() < deadlineMs) respond(node, asker, result);
     });
     if (cancel === null) return;
-    this.#watches.set(requestId, { asker, deadlineMs, cancel });
-    this.#byClient.add(asker.address, requestId);
+    this.#watches.set(asker.requestId, { asker, deadlineMs, cancel });
+    this.#byClient.add(asker.address, asker.requestId);
   }
 
   /**
@@ -82,20 +152,40 @@ export class Watchers {
    *
    * @internal
    */
-  subscribe(
-    { key, prefix = false }: { readonly key: string; readonly prefix?: boolean },
-    from: number,
-    wake: (result: UpdatesResult) => void,
-  ): (() => void) | null {
-    const subscription = { key, prefix, from, wake };
-    const found = this.#history.since(subscription, from);
-    if (found.updates.length > 0 || found.from > from || found.next < this.node.instanceNumber) {
-      wake({ result: "updates", ...found });
-      return null;
-    }
-    const index = prefix ? this.#byPrefix : this.#byKey;
-    index.add(key, subscription);
-    return () => index.remove(key, subscription);
+  subscribe({ key, prefix = false }: Target, from: number, wake: (result: UpdatesResult) => void): Cancel | null {
+    const target = { key, prefix };
+    const read = (start: number, record?: InstanceChanges): UpdatesResult | null => {
+      if (record !== undefined) return { result: "updates", from, next: start + 1, updates: updatesOf(record, target) };
+      const found = this.#updates(target, from, start);
+      return found.updates.length > 0 || found.from > from || found.next < this.node.instanceNumber ? found : null;
+    };
+    return this.#forUpdates.add({ target, from, read, wake });
+  }
+
+  #updates(target: Target, from: number, start: number): UpdatesResult {
+    const found = this.#writes.since(target, start);
+    return { result: "updates", ...found, from: found.from > start ? found.from : from };
+  }
+
+  /**
+   * Like `subscribe`, for the changes above a revision. Needs `hasChanges`.
+   *
+   * @internal
+   */
+  subscribeToChanges(target: Target, after: number, wake: (result: ChangesResult | GapResult) => void): Cancel | null {
+    const from = instanceAbove(after);
+    const read = (start: number, record?: InstanceChanges) => {
+      const { instanceNumber, state: { store } } = this.node;
+      // A node that joins another cluster can lose its store.
+      if (store === null) return { result: "gap", oldest: this.reader.revision } as const;
+      if (start >= instanceNumber) return null;
+      const found = this.reader.read(target, after, start, record);
+      if (found.result === "gap" || found.changes.length > 0 || found.through < this.reader.revision) return found;
+      // To wait would declare the target idle, also to watchers that have not seen what this one has.
+      const hasSeenMore = after >= revisionAt(start) || start < store.history.from(instanceNumber);
+      return hasSeenMore ? found : null;
+    };
+    return this.#forChanges.add({ target, from, read, wake });
   }
 
   /**
@@ -121,41 +211,28 @@ export class Watchers {
 
   /** Call this when an instance was applied with these results. */
   applied(results: readonly UpdateResult[]): void {
-    const changes = this.node.state.changes ??
-      results.flatMap(({ applied, isNew, update: { key = "", value } }) => applied && isNew ? [key, value] : []);
-    const unseen = this.#history.next;
-    if (!this.#history.add(changes)) return this.#wakeAll(unseen, true);
-    for (let at = 0; at < changes.length; at += 2) {
-      const key = changes[at]!;
-      this.#wake(this.#byKey, key, unseen);
-      for (let end = 0; this.#byPrefix.size > 0 && end <= key.length; end++) {
-        this.#wake(this.#byPrefix, key.slice(0, end), unseen);
-      }
-    }
+    this.#writes.applied(results);
+    this.#notify();
   }
 
-  /** Records the instances skipped by a snapshot, which watchers see as a gap. */
+  /** Call this when the node has started or caught up. Watchers see a gap unless the store's history has the missed instances. */
   skipped(): void {
-    const unseen = this.#history.next;
-    this.#history.skipTo(this.node.instanceNumber);
-    if (this.#history.next !== unseen) this.#wakeAll(unseen, false);
+    this.#writes.skipped();
+    this.#notify();
   }
 
-  #wakeAll(unseen: number, includesIdle: boolean): void {
-    for (const index of [this.#byKey, this.#byPrefix]) {
-      for (const key of index.keys()) this.#wake(index, key, unseen, includesIdle);
+  #notify(): void {
+    const { instanceNumber, state: { store } } = this.node;
+    const unseen = Math.min(this.#unseen, instanceNumber);
+    const hasGoneBack = this.#unseen > instanceNumber;
+    this.#unseen = instanceNumber;
+    if (!this.#forUpdates.isEmpty) {
+      notify(this.#forUpdates, unseen, hasGoneBack ? null : this.#writes.recordsSince(unseen));
     }
-  }
-
-  /** Pending subscriptions have missed nothing before instance `unseen`, even if the history no longer shows that. */
-  #wake(index: Groups<Subscription>, key: string, unseen: number, includesIdle = false): void {
-    for (const subscription of index.get(key) ?? []) {
-      if (subscription.from >= this.#history.next) continue;
-      const { from, next, updates } = this.#history.since(subscription, unseen);
-      if (updates.length === 0 && from === unseen && !includesIdle) continue;
-      index.remove(key, subscription);
-      subscription.wake({ result: "updates", from: from > unseen ? from : subscription.from, next, updates });
-    }
+    if (this.#forChanges.isEmpty) return;
+    const history = store?.history;
+    const isKnown = !hasGoneBack && history !== undefined && history.from(instanceNumber) <= unseen;
+    notify(this.#forChanges, unseen, isKnown ? history.since(unseen).map(([record]) => record) : null);
   }
 
   #sweep(): void {
@@ -171,5 +248,14 @@ export class Watchers {
     watch.cancel();
     this.#watches.delete(requestId);
     this.#byClient.remove(watch.asker.address, requestId);
+  }
+}
+
+/** `records` are those from the instance `unseen` on; `null` if some are missing. */
+function notify<T>(subscriptions: Subscriptions<T>, unseen: number, records: Iterable<InstanceChanges> | null): void {
+  if (records === null) return subscriptions.interrupt(unseen);
+  for (const record of records) {
+    if (isSkip(record)) return subscriptions.interrupt(record[0]);
+    subscriptions.notify(record);
   }
 }

@@ -1,3 +1,4 @@
+import type { KeyChange } from "./changes.ts";
 import { Contents } from "./contents.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry, Update } from "./entry.ts";
@@ -16,7 +17,7 @@ import {
   USUAL_MACHINE,
 } from "./state_machine.ts";
 import { POSITIONS, revisionAt, type Row } from "./steps.ts";
-import type { Changes, Store } from "./store.ts";
+import type { Store } from "./store.ts";
 import { StoreRunner } from "./store_runner.ts";
 import { isInstanceFull } from "./transactions.ts";
 import { isCustomized, storeOf, Values } from "./values.ts";
@@ -47,7 +48,7 @@ export class ChainState {
   readonly leaseClock: LeaseClock = new LeaseClock();
   readonly #storeRunner: StoreRunner | null;
   #hasCustomValues: boolean;
-  #changes: Changes | null = null;
+  #announced: readonly KeyChange[] | null = null;
   #saved: Snapshot | null = null;
   #head: Snapshot | null = null;
   #version = 1;
@@ -100,12 +101,12 @@ export class ChainState {
   }
 
   /**
-   * What the last entry changed; `null` if it was applied without `store`.
+   * The last entry's plain writes that have changed no row; `null` if it was applied without `store`.
    *
    * @internal
    */
-  get changes(): Changes | null {
-    return this.#changes;
+  get announced(): readonly KeyChange[] | null {
+    return this.#announced;
   }
 
   /**
@@ -167,7 +168,7 @@ export class ChainState {
    */
   applyUpdates(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[] {
     const { store, sessions, runner, rules } = this;
-    this.#changes = store?.beginEntry() ?? null;
+    this.#announced = store?.beginEntry() ?? null;
     if (updates.length === 0) return [];
     const storeRunner = store && this.#storeRunner;
     // Further updates would have no revision of their own. Like those beyond a full instance, they stay pending for a later entry.

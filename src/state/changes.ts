@@ -1,7 +1,7 @@
 // The records in which the store reaches disks, peers and watchers.
 import { jsonBytes } from "./limits.ts";
 import { valueBytes } from "./sizes.ts";
-import type { KeyLease, Row } from "./steps.ts";
+import type { KeyLease, Row, Tombstone } from "./steps.ts";
 
 /** A lease, or what remains of it during its lock delay. */
 export interface StoredLease extends KeyLease {
@@ -9,11 +9,13 @@ export interface StoredLease extends KeyLease {
   readonly delayedKeys?: readonly string[];
 }
 
-/** A deleted key, with the instance and the position of the deletion. */
-export type Tombstone = readonly [key: string, value: null, instanceNumber: number, position: number];
+export type { Tombstone };
+
+/** A key as it was written, or its deletion. */
+export type KeyChange = Row | Tombstone;
 
 /** A key or a lease as it was written, a deleted key, or the ID of a lease that is gone. */
-export type Change = Row | Tombstone | StoredLease | string;
+export type Change = KeyChange | StoredLease | string;
 
 /** What an instance has changed, in order. */
 export type InstanceChanges = readonly [instanceNumber: number, changes: readonly Change[]];
@@ -42,8 +44,13 @@ export interface Digest {
 /** Roughly what a change or an instance takes in memory besides its text. */
 export const OVERHEAD_BYTES = 100;
 
-export function isKeyChange(change: Change): change is Row | Tombstone {
+export function isKeyChange(change: Change): change is KeyChange {
   return Array.isArray(change);
+}
+
+/** A record without changes marks the last of the instances that the chain has skipped. An earlier cluster may have used them. */
+export function isSkip([, changes]: InstanceChanges): boolean {
+  return changes.length === 0;
 }
 
 /** Returns the size of a change as JSON. */

@@ -4,7 +4,7 @@ import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
 import type { SessionsState, UpdateResult } from "./session_records.ts";
 import type { MachineIdentity, RunningMachine, StateMachine } from "./state_machine.ts";
-import type { Changes, Store } from "./store.ts";
+import type { Store } from "./store.ts";
 import { revisionAt } from "./steps.ts";
 
 /**
@@ -15,7 +15,7 @@ import { revisionAt } from "./steps.ts";
 export interface SessionOwner extends
   Pick<
     DeprecatedSessionMembers,
-    "rules" | "now" | "machine" | "store" | "changes" | "hasCustomValues" | "stateBytes" | "read"
+    "rules" | "now" | "machine" | "store" | "hasCustomValues" | "stateBytes" | "read"
   > {
   readonly runner: MachineRunner;
   applyUpdates(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[];
@@ -93,11 +93,6 @@ export class DeprecatedSessionMembers {
   /** @deprecated Use `state.store`. */
   get store(): Store | null {
     return this.state.store;
-  }
-
-  /** @deprecated Use `state.changes`. */
-  get changes(): Changes | null {
-    return this.state.changes;
   }
 
   /** @deprecated Use `state.hasCustomValues`. */

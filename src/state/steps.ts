@@ -154,6 +154,9 @@ export type Row = readonly [
   attributes?: KeyAttributes,
 ];
 
+/** A deleted key, with the instance and the position of the deletion. */
+export type Tombstone = readonly [key: string, value: null, instanceNumber: number, position: number];
+
 /** Revisions per instance. An entry holds fewer updates than this; the last position is for expiry. */
 export const POSITIONS = 2048;
 
@@ -167,8 +170,8 @@ export function instanceOf(revision: number): number {
   return Math.floor(revision / POSITIONS) - 1;
 }
 
-/** Returns the revision of a row's last write. */
-export function revisionOf(row: Row): number {
+/** Returns the revision of a row's last write, or of a deletion. */
+export function revisionOf(row: Row | Tombstone): number {
   return revisionAt(row[2], row[3]);
 }
 

@@ -1,4 +1,4 @@
-import { type Change, changeBytes, isKeyChange, type StoredLease, weightOf } from "./changes.ts";
+import { type Change, changeBytes, isKeyChange, type KeyChange, type StoredLease, weightOf } from "./changes.ts";
 import { Contents } from "./contents.ts";
 import type { History } from "./history.ts";
 import { type Listing, seekIn, type Selection, takeRows } from "./listing.ts";
@@ -20,9 +20,6 @@ export interface StoreState {
   readonly floor: number;
 }
 
-/** One instance's changes as alternating keys and values. A flat array costs the garbage collector less than pairs. */
-export type Changes = readonly (string | null)[];
-
 /** A write that is passing through the state machine, with what `Values.apply` cannot be told. */
 interface PendingWrite {
   readonly command: Command;
@@ -40,7 +37,7 @@ export class Store {
   /** Replaced as a whole by a transfer, and when a quota is first set. */
   contents: Contents = new Contents(false);
   #revisions: Omit<StoreState, "leases"> = EMPTY;
-  #changes: (string | null)[] = [];
+  #announced: KeyChange[] = [];
   /** What the current entry has changed so far, and its weight. */
   #committed: Change[] = [];
   #committedWeight = 0;
@@ -72,10 +69,10 @@ export class Store {
     return this.#committedWeight;
   }
 
-  /** Starts an entry. Returns the list in which its changes will be collected. */
-  beginEntry(): Changes {
+  /** Starts an entry. Returns the list in which `announce` will collect its writes. */
+  beginEntry(): readonly KeyChange[] {
     [this.#committed, this.#committedWeight] = [[], 0];
-    return this.#changes = [];
+    return this.#announced = [];
   }
 
   /** Adds the changes of the entry to the history. */
@@ -214,9 +211,7 @@ export class Store {
     const deleted: (readonly [string, number])[] = [];
     for (const change of changes) {
       this.#committed.push(change);
-      if (!isKeyChange(change)) continue;
-      if (change[1] === null) deleted.push([change[0], revision]);
-      this.#changes.push(change[0], change[1] !== null && change[5]?.binary ? null : change[1]);
+      if (isKeyChange(change) && change[1] === null) deleted.push([change[0], revision]);
     }
     if (changes.length > 0) this.#committedWeight += weightOf(changes);
     if (deleted.length > 0) {
@@ -234,17 +229,17 @@ export class Store {
   }
 
   /** Reports a write to watchers although it has changed no row. */
-  announce(key: string, value: string | null): void {
-    this.#changes.push(key, value);
+  announce(key: string, value: string | null, revision: number): void {
+    this.#announced.push([key, value, instanceOf(revision), revision % POSITIONS] as KeyChange);
   }
 
   /** Returns a function that undoes all later commits, except for their rows. */
   mark(): () => void {
-    const [state, changes, { length }] = [this.save(), this.#changes, this.#changes];
+    const [state, announced, { length }] = [this.save(), this.#announced, this.#announced];
     const [count, weight] = [this.#committed.length, this.#committedWeight];
     return () => {
       this.restore(state);
-      changes.length = length;
+      announced.length = length;
       [this.#committed.length, this.#committedWeight] = [count, weight];
     };
   }

@@ -73,7 +73,9 @@ export function applyUpdate(writer: Writer, update: Update): Applied | string {
   if (typeof outcome === "string") store.rollBack();
   else {
     // Watchers hear of every plain write, even if its key did not exist or a subclass keeps it elsewhere.
-    if (steps === undefined && outcome.applied && !store.rows.replaced.has(key)) store.announce(key, update.value);
+    if (steps === undefined && outcome.applied && !store.rows.replaced.has(key)) {
+      store.announce(key, update.value, writer.revision);
+    }
     store.commit(writer.revision);
   }
   return outcome;

@@ -4,7 +4,7 @@ import { MAX_SKIP_TO } from "../node/instance_numbers.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
 import { anything, listOf, oneOf, orNull, record, type Shape, text, tuple, typed, variant, whole } from "./shapes.ts";
 import { member, name, proposalId, update } from "./peer_shapes.ts";
-import { keyLease, leaseId, revision, row } from "./store_shapes.ts";
+import { keyChange, keyLease, leaseId, revision, row } from "./store_shapes.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const timeoutMs = whole(0, DAY_MS);
@@ -38,6 +38,7 @@ export const clientRequest: Shape = variant("operation", {
   }),
   leases: request({ timeoutMs }, { lease: leaseId, limit: whole(1), after: leaseId }),
   watch: request({ from: orNull(whole()), timeoutMs }, { key: text(MAX_KEY_UNITS), prefix: flag }),
+  changes: request({ key: text(MAX_KEY_UNITS), prefix: flag, after: revision, timeoutMs }),
   status: request({ reach: typed("boolean") }),
   explain: request({ instanceNumber: whole() }),
   remove: request({ member: name, memory: orNull(name), timeoutMs }, { force: flag }),
@@ -113,6 +114,8 @@ export const clientResponse: Shape = variant("result", {
   }, { more: flag }),
   leases: response({ leases: listOf(keyLease("remove")), revision }, { more: flag }),
   updates: response({ from: whole(), next: whole(), updates: listOf(tuple([whole(), maybeText])) }),
+  changes: response({ changes: listOf(keyChange), through: revision }),
+  gap: response({ oldest: revision }),
   status: response({
     nodeInstanceNumber: whole(),
     value: maybeText,

@@ -89,8 +89,9 @@ const storedLease = record({ id: leaseId, createRevision: revision, revision }, 
   delayedKeys: listOf(key),
 }, "keep");
 const tombstone = tuple([key, () => null, whole(), whole()]);
+export const keyChange: Shape = (json) => (Array.isArray(json) && json[1] === null ? tombstone : row)(json);
 const change: Shape = (json) =>
-  (Array.isArray(json) ? json[1] === null ? tombstone : row : typeof json === "string" ? leaseId : storedLease)(json);
+  (Array.isArray(json) ? keyChange : typeof json === "string" ? leaseId : storedLease)(json);
 
 export const slice: Shape = record(
   { since: whole(), upTo: whole(), changes: listOf(tuple([whole(), listOf(change)])) },

@@ -175,7 +175,7 @@ Deno.test("a subclass's own state has a size limit, and can shrink again", () =>
   const values = ["x".repeat(200_000), "x".repeat(200_000), null, "x".repeat(200_000)];
   const outcomes = values.map((value, at) => state.apply({ updates: [{ value, session: [0, "s", at] }] }, at + 1)[0]!);
   assertEquals(outcomes.map(({ applied }) => applied), [true, false, true, true]);
-  assertEquals(state.changes, ["", values[3]!], "watchers hear of a write that changes no row");
+  assertEquals(state.announced, [["", values[3]!, 4, 0]], "watchers hear of a write that changes no row");
 });
 
 Deno.test("a cluster that mixes Values with a subclass skips protocol version 3, and waits for a member without 4", () => {
@@ -271,7 +271,9 @@ Deno.test("an expiry jams no subclass, whether it overfills that state or makes 
   const { state, transact, expire } = replicaOf(new Archiving());
   for (const lease of ["bad", "large", "live"]) transact({ op: "grant", lease }, set(lease, "", { lease }));
   expire("bad");
-  assertEquals([state.store!.rows.get("bad")![5], state.changes], [undefined, ["bad", ""]]);
+  const { rows, history } = state.store!;
+  const [, changes] = history.since(history.latest).next().value![0];
+  assertEquals([rows.get("bad")![5], changes.filter(Array.isArray)], [undefined, [rows.get("bad")]]);
   expire("large");
   assertEquals([state.read("large"), transact({ op: "renew", lease: "live" }).applied], [null, true]);
 });

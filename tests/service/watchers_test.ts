@@ -1,5 +1,6 @@
 // Watch requests.
 import type { UpdatesResult } from "../../src/node/requests.ts";
+import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
 import { MAX_RECENT, MAX_WATCHERS } from "../../src/service/watchers.ts";
 import { assertEquals } from "../assert.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
@@ -54,13 +55,15 @@ Deno.test("a watcher sees a gap when its node catches up from a snapshot", () =>
 });
 
 Deno.test("the watcher of an idle key gets no traffic and no gap while other keys fill the history", () => {
-  const cluster = new VirtualCluster();
-  const idle = watch(cluster, "B", 1, "idle");
-  const next = MAX_RECENT + 11;
+  const cluster = new VirtualCluster({ nodes: ["A"] });
+  cluster.crash("A");
+  cluster.start("A", { sizes: { ...DEFAULT_SIZES, history: 0 } });
+  const idle = watch(cluster, "A", 1, "idle");
+  const next = MAX_RECENT / 2 + 1;
   choose(cluster, Array(next - 1).fill("x"));
   assertEquals(idle, []);
-  assertEquals(batches(watch(cluster, "B", 1, "idle")), [[1, [], next]], "a renewed watch is advanced");
-  assertEquals(batches(watch(cluster, "B", 1))[0]?.[0], 11, "forgotten updates are reported as a gap");
+  assertEquals(batches(watch(cluster, "A", 1, "idle")), [[1, [], next]], "a renewed watch is advanced");
+  assertEquals(batches(watch(cluster, "A", 1))[0]?.[0], next - 1, "forgotten updates are reported as a gap");
   choose(cluster, ["y"], "idle");
   assertEquals(batches(idle), [[1, [[next, "y"]], next + 1]]);
 });

@@ -69,6 +69,7 @@ export const REQUESTS: {
   list: { operation: "list", requestId, key: "k", prefix: true, keysOnly: false, local: false, timeoutMs: 5000 },
   leases: { operation: "leases", requestId, lease: "l", timeoutMs: 5000 },
   watch: { operation: "watch", requestId, key: "k", from: null, timeoutMs: 5000 },
+  changes: { operation: "changes", requestId, key: "k", prefix: true, after: 2048, timeoutMs: 0 },
   status: { operation: "status", requestId, reach: true },
   explain: { operation: "explain", requestId, instanceNumber: 3 },
   advance: { operation: "advance", requestId, instanceNumber: 9, timeoutMs: 5000 },
@@ -96,6 +97,8 @@ export const RESPONSES: { readonly [Result in ClientResponse["result"]]: ClientR
     revision: 2048,
   },
   updates: { result: "updates", ...from, from: 3, next: 5, updates: [[3, "x"], [4, null]] },
+  changes: { result: "changes", ...from, changes: [["a", "x", 1], ["b", null, 1, 2]], through: 6143 },
+  gap: { result: "gap", ...from, oldest: 6143 },
   status: {
     result: "status",
     ...from,

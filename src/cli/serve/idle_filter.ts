@@ -5,7 +5,7 @@ import type { Message, NodeEvent } from "../../server/log.ts";
 const ROUTINE_DROP = /\byet\b|may not vote for its sender now|not known to have the version/;
 
 /** Requests and responses that a client repeats while nothing happens, or that only prepare another one. */
-const ROUTINE_CALLS: readonly string[] = ["status", "open", "opened", "watch"];
+const ROUTINE_CALLS: readonly string[] = ["status", "open", "opened", "watch", "changes"];
 
 /** Recognizes what is neither Paxos nor a client's work: start-up, heartbeats, polls and lease renewals. */
 export class IdleFilter {
@@ -22,6 +22,7 @@ export class IdleFilter {
       return ROUTINE_CALLS.includes(message.operation);
     }
     if ("result" in message) {
+      if (message.result === "changes") return message.changes.length === 0;
       return message.result === "updates" ? message.updates.length === 0 : ROUTINE_CALLS.includes(message.result);
     }
     if (message.type === "sync") return message.updates === undefined;
