@@ -1,35 +1,25 @@
+import { isKeyChange } from "../state/changes.ts";
 import type { Entry } from "../state/entry.ts";
+import type { History } from "../state/history.ts";
 import type { StoredLease } from "../state/store.ts";
+import { isInstanceFull } from "../state/transactions.ts";
 import type { ChainView } from "./chain_view.ts";
+import { Countdowns } from "./countdowns.ts";
 
 /** Lifetimes are stretched by this factor, which covers a holder's and a node's clock that each drift by 2.5 %. */
 const DRIFT_ALLOWANCE = 1.06;
 
-/** The most extra time that the holder of one revision gets after outages. */
-const MAX_GRACE_MS = 30_000;
-
 /** Keeps an entry within a datagram. */
 const MAX_PER_ENTRY = 100;
+
+/** Maximum number of unchanged leases to visit in one step. The others wait, because a late countdown is safe. */
+const MAX_PER_STEP = 1000;
 
 /** How often the lease clock advances within the shortest lifetime, and the limits of that interval. */
 const ADVANCES_PER_LIFETIME = 6;
 const [MIN_INTERVAL_MS, MAX_INTERVAL_MS] = [250, 60_000];
 /** On slow links, a shorter interval would make nodes duel, and ordinary decisions look like outages. */
 const MIN_INTERVAL_ROUND_TRIPS = 16;
-
-interface Countdown {
-  readonly revision: number;
-  readonly lifetimeMs: number;
-  /** In service time, without the grace. */
-  endMs: number;
-  /** The holder may renew until then, unless that is more than `maxGraceMs` after the end. */
-  graceUntilMs: number;
-  maxGraceMs: number;
-}
-
-function dueMsOf({ endMs, graceUntilMs, maxGraceMs }: Countdown): number {
-  return Math.max(endMs, Math.min(graceUntilMs, endMs + maxGraceMs));
-}
 
 /**
  * Proposes the end of overdue key leases and lock delays.
@@ -41,14 +31,18 @@ function dueMsOf({ endMs, graceUntilMs, maxGraceMs }: Countdown): number {
  * never goes long without a decision. Such a gap is an outage, whatever its cause, and leases run on **service time**, which leaves it out.
  */
 export class LeaseExpiry {
-  #countdowns = new Map<string, Countdown>();
-  #leases: readonly StoredLease[] | undefined;
+  readonly #countdowns = new Countdowns();
+  /** The history that the countdowns follow, and the first instance whose changes they lack. */
+  #history: History | undefined;
+  #unseen = 0;
+  /** The IDs that a visit to all leases has not reached yet. */
+  #scan: Iterator<string> | null = null;
+  /** Whether updates have filled the last instance, and left no room for an overdue lease. */
+  #isCrowdedOut = false;
   /** When this node last learned a decision, on its own clock and in service time. */
   #decided = { atMs: 0, serviceMs: 0 };
   /** The reading of the lease clock, and the service time from which this node may add to it. */
   #clock = { readingMs: 0, sinceMs: 0 };
-  #nextDueMs = Infinity;
-  #shortestMs = Infinity;
   #intervalMs = MAX_INTERVAL_MS;
 
   /** `node` is the node that proposes the entries. */
@@ -69,44 +63,77 @@ export class LeaseExpiry {
 
   /** Starts timing new revisions. Call it whenever the replicated state has changed. */
   review(): void {
-    const { env, heartbeats, state: { store, leaseClock } } = this.node;
-    const leases = store?.leases.list;
-    const isIdle = this.#countdowns.size === 0;
-    if (leases === this.#leases && isIdle) return;
+    const { env, state: { store, leaseClock } } = this.node;
+    const countdowns = this.#countdowns;
+    const changed = this.#takeChangedIds();
+    const hasChanged = changed === null || changed.length > 0;
+    const isIdle = countdowns.size === 0 && this.#scan === null;
+    if (!hasChanged && isIdle) return;
     const [gapMs, nowMs] = [this.#gapMs, this.#serviceMs];
     this.#decided = { atMs: env.now(), serviceMs: nowMs };
     const wasOutage = gapMs > this.maxGapMs;
     if (wasOutage) this.#grantGrace(gapMs);
-    const hasAdvanced = leaseClock.nowMs !== this.#clock.readingMs;
-    if (leases === this.#leases && !hasAdvanced && !wasOutage) return;
-    if (hasAdvanced || isIdle) this.#clock = { readingMs: leaseClock.nowMs, sinceMs: nowMs };
-    this.#leases = leases;
-    this.#updateCountdowns(nowMs);
-    const minMs = Math.max(MIN_INTERVAL_MS, MIN_INTERVAL_ROUND_TRIPS * heartbeats.roundTrips.quorumMs);
-    this.#intervalMs = Math.min(Math.max(this.#shortestMs / ADVANCES_PER_LIFETIME, minMs), MAX_INTERVAL_MS);
-    this.schedule();
+    this.#isCrowdedOut = store !== null && isInstanceFull(store) && countdowns.nextDueMs <= nowMs &&
+      !changed?.includes(countdowns.next!);
+    const advanceMs = leaseClock.nowMs - this.#clock.readingMs;
+    if (!hasChanged && advanceMs === 0 && !wasOutage) return;
+    // The others have counted time that this node has missed, so unchanged leases are older than it thinks.
+    const isBehind = advanceMs > nowMs - this.#clock.sinceMs + this.#intervalMs;
+    if (changed === null || isBehind) this.#scan = this.#allIds();
+    if (advanceMs !== 0 || isIdle) this.#clock = { readingMs: leaseClock.nowMs, sinceMs: nowMs };
+    for (const id of changed ?? []) this.#time(id, nowMs);
+    this.#continueScan();
+    this.#intervalMs = this.#suitableIntervalMs;
+    this.#setTimer();
   }
 
-  #updateCountdowns(nowMs: number): void {
-    const earlier = this.#countdowns;
-    this.#countdowns = new Map();
-    this.#shortestMs = Infinity;
-    for (const lease of this.#leases ?? []) {
-      const { id, revision } = lease;
-      const lifetimeMs = this.lifetimeOf(lease);
-      if (lifetimeMs === Infinity) continue;
-      const known = earlier.get(id);
-      const ageMs = this.recordedAgeOf(revision);
-      // An age at first sight means that this node was away, and the others may have been too. More grace would let rolling restarts
-      // double every lease.
-      const graceMs = ageMs > 0 ? Math.min(lifetimeMs / 2, MAX_GRACE_MS) : 0;
-      const countdown = known?.revision === revision
-        ? known
-        : { revision, lifetimeMs, endMs: Infinity, graceUntilMs: nowMs + graceMs, maxGraceMs: graceMs };
-      countdown.endMs = Math.min(countdown.endMs, nowMs + lifetimeMs - ageMs);
-      this.#countdowns.set(id, countdown);
-      this.#shortestMs = Math.min(this.#shortestMs, lifetimeMs);
+  /** Returns the IDs of the leases that have changed since the last call; `null` if the history does not tell. */
+  #takeChangedIds(): string[] | null {
+    const { instanceNumber, state: { store } } = this.node;
+    const [earlier, since, history] = [this.#history, this.#unseen, store?.history];
+    [this.#history, this.#unseen] = [history, instanceNumber];
+    if (!store?.leases.size && this.#countdowns.size === 0) return [];
+    if (history === undefined || history !== earlier || since < history.from(instanceNumber)) return null;
+    const ids: string[] = [];
+    for (const [[, changes]] of history.since(since)) {
+      for (const change of changes) if (!isKeyChange(change)) ids.push(typeof change === "string" ? change : change.id);
     }
+    return ids;
+  }
+
+  *#allIds(): Iterator<string> {
+    const leases = () => this.node.state.store?.leases;
+    // The table may change between steps, so it is read in pages.
+    for (let from: string | undefined = ""; from !== undefined;) {
+      const page: string[] = [];
+      for (const { id } of leases()?.from(from) ?? []) if (page.push(id) > MAX_PER_STEP) break;
+      from = page[MAX_PER_STEP];
+      yield* page.slice(0, MAX_PER_STEP);
+    }
+    // Some may have ended unseen.
+    yield* this.#countdowns.ids();
+  }
+
+  #continueScan(): void {
+    const nowMs = this.#serviceMs;
+    for (let steps = 0; this.#scan !== null && steps < MAX_PER_STEP; steps++) {
+      const { done, value: id } = this.#scan.next();
+      if (done) this.#scan = null;
+      else this.#time(id, nowMs);
+    }
+  }
+
+  /** Brings the countdown of a lease up to date. */
+  #time(id: string, nowMs: number): void {
+    const lease = this.node.state.store?.leases.get(id);
+    const lifetimeMs = lease === undefined ? Infinity : this.lifetimeOf(lease);
+    if (lease === undefined || lifetimeMs === Infinity) this.#countdowns.stop(id);
+    else this.#countdowns.time(id, lease.revision, lifetimeMs, this.recordedAgeOf(lease.revision), nowMs);
+  }
+
+  get #suitableIntervalMs(): number {
+    const minMs = Math.max(MIN_INTERVAL_MS, MIN_INTERVAL_ROUND_TRIPS * this.node.heartbeats.roundTrips.quorumMs);
+    return Math.min(Math.max(this.#countdowns.shortestLifetimeMs / ADVANCES_PER_LIFETIME, minMs), MAX_INTERVAL_MS);
   }
 
   /** Returns how long after its last revision a lease is overdue. */
@@ -125,25 +152,30 @@ export class LeaseExpiry {
     this.schedule();
   }
 
-  /** Gives holders as long to renew as an outage has lasted, because they have backed off. */
   #grantGrace(outageMs: number): void {
-    const nowMs = this.#serviceMs;
-    for (const countdown of this.#countdowns.values()) {
-      const limitMs = Math.min(countdown.lifetimeMs, MAX_GRACE_MS);
-      countdown.graceUntilMs = Math.max(countdown.graceUntilMs, nowMs + Math.min(outageMs, limitMs));
-      // The limit keeps recurring outages and restarts from adding up. Without the lease clock, the outage itself has counted.
-      countdown.maxGraceMs = Math.max(countdown.maxGraceMs, this.node.state.rules.hasLeaseClock ? limitMs : Infinity);
-    }
+    // Without the lease clock, the outage itself has counted, so the grace must not depend on the end of the lease.
+    this.#countdowns.grantGrace(this.#serviceMs, outageMs, this.node.state.rules.hasLeaseClock);
   }
 
   /** Proposes what is due, and sets the `expiry` timer, which calls this again. */
   schedule(): void {
-    this.#nextDueMs = Infinity;
-    if (this.#countdowns.size === 0) return;
-    for (const countdown of this.#countdowns.values()) this.#nextDueMs = Math.min(this.#nextDueMs, dueMsOf(countdown));
-    const waits = [this.#nextDueMs, this.#advanceAtMs(false)].map((atMs) => atMs - this.#serviceMs);
+    if (this.#scan !== null) {
+      this.#continueScan();
+      // Between decisions, a longer interval would make service time jump ahead.
+      this.#intervalMs = Math.min(this.#intervalMs, this.#suitableIntervalMs);
+    }
+    this.#setTimer();
+  }
+
+  #setTimer(): void {
+    const isDone = this.#countdowns.settle(MAX_PER_STEP) && this.#scan === null;
+    if (this.#countdowns.size === 0 && isDone) return;
+    const waits = [this.#countdowns.nextDueMs, this.#advanceAtMs(false)].map((atMs) => atMs - this.#serviceMs);
     if (waits.some((waitMs) => waitMs <= 0)) this.node.offerSoon();
-    this.node.out.setTimer("expiry", Math.min(MAX_INTERVAL_MS, ...waits.filter((waitMs) => waitMs > 0)) + 1);
+    this.node.out.setTimer(
+      "expiry",
+      Math.min(isDone ? MAX_INTERVAL_MS : 0, ...waits.filter((waitMs) => waitMs > 0)) + 1,
+    );
   }
 
   /** Returns when to advance the lease clock. An entry that is proposed anyway does it early, and members take turns to avoid a duel. */
@@ -158,9 +190,10 @@ export class LeaseExpiry {
     if (this.#countdowns.size === 0) return entry;
     const [nowMs, isOutage] = [this.#serviceMs, this.#gapMs > this.maxGapMs];
     // After an outage, the first decision grants the grace.
-    if (nowMs >= this.#nextDueMs && !isOutage && this.node.quorumCheck.hasQuorum) {
-      const overdue = [...this.#countdowns].filter(([, countdown]) => dueMsOf(countdown) <= nowMs);
-      entry = { ...entry, expired: overdue.slice(0, MAX_PER_ENTRY).map(([id, { revision }]) => [id, revision]) };
+    if (nowMs >= this.#countdowns.nextDueMs && !isOutage && this.node.quorumCheck.hasQuorum) {
+      const expired = this.#countdowns.overdue(nowMs, MAX_PER_ENTRY);
+      // Updates are applied first. Large ones take turns with expiries, and stay pending meanwhile.
+      if (expired.length > 0) entry = { ...entry, expired, ...(this.#isCrowdedOut && { updates: [] }) };
     }
     if (nowMs < this.#advanceAtMs(entry !== null)) return entry;
     const untilMs = isOutage ? this.#decided.serviceMs + 1 : nowMs;

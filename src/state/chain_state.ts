@@ -147,8 +147,9 @@ export class ChainState {
       this.#storeRunner!.expire(entry.expired, instanceNumber, this.now);
     }
     if (store !== null && entry.leaseClockMs !== undefined && this.rules.hasLeaseClock) {
-      this.leaseClock.advance(entry.leaseClockMs, revisionAt(instanceNumber, POSITIONS - 1), store.leases.list);
+      this.leaseClock.advance(entry.leaseClockMs, revisionAt(instanceNumber, POSITIONS - 1), store.leases);
     }
+    if (store?.leases.size === 0) this.leaseClock.dropMarks();
     store?.endEntry(instanceNumber);
     this.#setVersion(Math.max(version, this.#version));
     this.#setQuota(results.findLast(isNewQuota)?.update.quota ?? this.#quota ?? entry.quota);

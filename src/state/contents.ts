@@ -13,8 +13,8 @@ import {
 import { leaseHash, rowHash } from "./digest.ts";
 import { Groups } from "./groups.ts";
 import { History } from "./history.ts";
-import { jsonBytes, MIN_HISTORY_BYTES } from "./limits.ts";
-import { storedBytes, valueBytes } from "./sizes.ts";
+import { MIN_HISTORY_BYTES } from "./limits.ts";
+import { leaseBytes, storedBytes, valueBytes } from "./sizes.ts";
 import type { Row } from "./steps.ts";
 import { InsertionOrderTable, SortedTable, type Table } from "./table.ts";
 
@@ -81,15 +81,14 @@ export class Contents {
   }
 
   #accountLease(stored: StoredLease, sign: 1 | -1): number {
-    const { delayedKeys, ...lease } = stored;
+    const { id, delayedKeys } = stored;
     if (this.isSorted) this.#sum = this.#sum + sign * leaseHash(stored) | 0;
     if (delayedKeys !== undefined) this.#endedLeases += sign;
     for (const key of delayedKeys ?? []) {
-      this.delays[sign > 0 ? "add" : "remove"](key, lease.id);
+      this.delays[sign > 0 ? "add" : "remove"](key, id);
       this.#delayedBytes += sign * (valueBytes(key) + 1);
     }
-    // Revisions count at their full width, so that a renewal never grows a lease.
-    return jsonBytes({ ...lease, createRevision: Number.MAX_SAFE_INTEGER, revision: Number.MAX_SAFE_INTEGER });
+    return leaseBytes(stored);
   }
 
   /** Adds changes that have been made to the history, which keeps a quarter of the store's size. */

@@ -12,6 +12,10 @@ function addText(hash: number, text: string): number {
   return addWord(at === length ? addWord(hash, text.charCodeAt(at - 1)) : hash, length);
 }
 
+function addOptionalText(hash: number, text: string | undefined): number {
+  return text === undefined ? addWord(hash, -1) : addText(hash, text);
+}
+
 function addWord(hash: number, word: number): number {
   return Math.imul((hash << 13 | hash >>> 19) ^ word, PRIME);
 }
@@ -37,6 +41,9 @@ export function rowHash(row: Row): number {
 
 export function leaseHash(lease: StoredLease): number {
   const { id, createRevision, revision, ttlMs, behavior, lockDelayMs, endsWhenEmpty, name, note, delayedKeys } = lease;
-  const fields = [id, createRevision, revision, ttlMs, behavior, lockDelayMs, endsWhenEmpty, name, note, delayedKeys];
-  return finish(addText(2, JSON.stringify(fields)));
+  let hash = addNumber(addNumber(addText(2, id), createRevision), revision);
+  hash = addNumber(addNumber(hash, ttlMs ?? -1), lockDelayMs ?? -1);
+  hash = addWord(hash, endsWhenEmpty === undefined ? -1 : Number(endsWhenEmpty));
+  hash = addOptionalText(addOptionalText(addOptionalText(hash, behavior), name), note);
+  return finish(addWord(delayedKeys?.reduce(addText, hash) ?? hash, delayedKeys?.length ?? -1));
 }

@@ -1,7 +1,7 @@
 // Computes JSON sizes without serializing. They must be exact, because all nodes evict sessions based on them.
 import type { Update } from "./entry.ts";
 import { jsonBytes } from "./limits.ts";
-import type { KeyAttributes } from "./steps.ts";
+import type { KeyAttributes, KeyLease } from "./steps.ts";
 
 /** A character that JSON escapes, or that takes several bytes. */
 const SPECIAL = /[^ !#-[\]-~]/;
@@ -58,4 +58,18 @@ export function storedBytes(key: string, value: string, attributes?: KeyAttribut
   if (attributes === undefined) return bytes;
   const { binary, flags, lease, lockIndex } = attributes;
   return bytes + (binary ? 16 : 0) + (flags ? 32 : 0) + (lease || lockIndex ? 80 : 0);
+}
+
+const REVISION_BYTES = valueBytes(Number.MAX_SAFE_INTEGER);
+
+/** Returns the JSON size of a lease without the keys that it delays. Revisions count at their full width, so that a renewal never grows it. */
+export function leaseBytes(lease: KeyLease): number {
+  let bytes = 1;
+  for (const key in lease) {
+    const value = lease[key as keyof KeyLease];
+    if (value === undefined || key === "delayedKeys") continue;
+    bytes += valueBytes(key) + ":,".length +
+      (key === "revision" || key === "createRevision" ? REVISION_BYTES : valueBytes(value));
+  }
+  return bytes;
 }

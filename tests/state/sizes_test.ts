@@ -1,5 +1,6 @@
 import { Random } from "../../src/machine/random.ts";
-import { measureList, updateBytes, valueBytes } from "../../src/state/sizes.ts";
+import { leaseHash } from "../../src/state/digest.ts";
+import { leaseBytes, measureList, updateBytes, valueBytes } from "../../src/state/sizes.ts";
 import { assertEquals } from "../assert.ts";
 
 const bytesOf = (data: unknown) => new TextEncoder().encode(JSON.stringify(data)).length;
@@ -31,4 +32,19 @@ Deno.test("an incrementally measured list matches its JSON size", () => {
     );
     assertEquals(measured.bytes, bytesOf(measured.list));
   }
+});
+
+Deno.test("each field of a lease counts towards its hash, and towards its size as in JSON", () => {
+  const plain = { id: "l", createRevision: 1, revision: 2 };
+  const changes = [
+    ...[{}, { id: "m" }, { createRevision: 2 }, { revision: 2 ** 32 + 2 }, { ttlMs: 0 }, { lockDelayMs: 0 }],
+    ...[{ behavior: "release" } as const, { endsWhenEmpty: false }, { endsWhenEmpty: true }, { name: "" }, {
+      note: "",
+    }],
+    ...[{ note: '"€' }, { delayedKeys: [] }, { delayedKeys: ["ab"] }, { delayedKeys: ["a", "b"] }],
+  ];
+  const leases = changes.map((change) => ({ ...plain, ...change }));
+  assertEquals(new Set(leases.map(leaseHash)).size, leases.length);
+  const widest = { createRevision: Number.MAX_SAFE_INTEGER, revision: Number.MAX_SAFE_INTEGER, delayedKeys: undefined };
+  for (const lease of leases) assertEquals(leaseBytes(lease), bytesOf({ ...lease, ...widest }));
 });

@@ -1,0 +1,134 @@
+import { Heap, type HeapNode } from "./heap.ts";
+
+/** The most extra time that the holder of one revision gets after outages. */
+const MAX_GRACE_MS = 30_000;
+
+interface Countdown {
+  readonly id: string;
+  readonly lifetimeMs: number;
+  readonly byLifetime: HeapNode<string>;
+  /** Its key may lack the grace for the latest outages. */
+  readonly byDue: HeapNode<string>;
+  revision: number;
+  /** Without any grace. */
+  endMs: number;
+  /** When this node first saw the revision, if it had an age by then. */
+  foundAtMs: number;
+  /** The number of outages before this node saw the revision. */
+  outages: number;
+}
+
+/** The deadlines of key leases, in service time. No operation takes time in proportion to their number. */
+export class Countdowns {
+  readonly #byId = new Map<string, Countdown>();
+  readonly #byDue = new Heap<string>();
+  readonly #byLifetime = new Heap<string>();
+  /** One record for all outages so far, which a countdown consults when it seems due. */
+  #grace = { outages: 0, fromMs: 0, untilMs: 0, isLimited: true };
+
+  get size(): number {
+    return this.#byId.size;
+  }
+
+  get shortestLifetimeMs(): number {
+    return this.#byLifetime.top?.key ?? Infinity;
+  }
+
+  /** No lease is due before this time. */
+  get nextDueMs(): number {
+    return this.#byDue.top?.key ?? Infinity;
+  }
+
+  /** The ID of the lease that is due next. */
+  get next(): string | undefined {
+    return this.#byDue.top?.item;
+  }
+
+  /** The iterator stays valid while countdowns change. */
+  ids(): Iterable<string> {
+    return this.#byId.keys();
+  }
+
+  /** Starts timing a revision that is at least `ageMs` old. If it is being timed already, its end can only come closer. */
+  time(id: string, revision: number, lifetimeMs: number, ageMs: number, nowMs: number): void {
+    let countdown = this.#byId.get(id);
+    if (countdown?.lifetimeMs !== lifetimeMs) {
+      this.stop(id);
+      const [byLifetime, byDue] = [this.#byLifetime.add(id, lifetimeMs), this.#byDue.add(id, Infinity)];
+      countdown = {
+        id,
+        lifetimeMs,
+        byLifetime,
+        byDue,
+        revision: -1,
+        endMs: Infinity,
+        foundAtMs: -Infinity,
+        outages: 0,
+      };
+      this.#byId.set(id, countdown);
+    }
+    if (countdown.revision !== revision) {
+      countdown.revision = revision;
+      countdown.endMs = Infinity;
+      countdown.foundAtMs = ageMs > 0 ? nowMs : -Infinity;
+      countdown.outages = this.#grace.outages;
+    }
+    countdown.endMs = Math.min(countdown.endMs, nowMs + lifetimeMs - ageMs);
+    this.#reorder(countdown);
+  }
+
+  stop(id: string): void {
+    const countdown = this.#byId.get(id);
+    if (countdown === undefined) return;
+    this.#byId.delete(id);
+    this.#byDue.remove(countdown.byDue);
+    this.#byLifetime.remove(countdown.byLifetime);
+  }
+
+  /**
+   * Gives holders as long to renew as an outage has lasted, because they have backed off, but at most a lifetime. `isLimited` keeps
+   * recurring outages and restarts from adding up to more.
+   */
+  grantGrace(nowMs: number, outageMs: number, isLimited: boolean): void {
+    const untilMs = Math.max(this.#grace.untilMs, nowMs + Math.min(outageMs, MAX_GRACE_MS));
+    this.#grace = { outages: this.#grace.outages + 1, fromMs: nowMs, untilMs, isLimited };
+  }
+
+  /** Adds the grace to the earliest deadlines until `nextDueMs` is exact. Returns false if that takes more steps than `limit`. */
+  settle(limit: number): boolean {
+    for (let steps = 0; steps < limit; steps++) {
+      const { next } = this;
+      if (next === undefined || !this.#reorder(this.#byId.get(next)!)) return true;
+    }
+    return false;
+  }
+
+  /** Returns at most `limit` overdue leases. `next` comes first, if it is one of them. */
+  overdue(nowMs: number, limit: number): [id: string, revision: number][] {
+    const candidates = this.#byDue.upTo(nowMs, limit).map((id) => this.#byId.get(id)!);
+    for (const countdown of candidates) this.#reorder(countdown);
+    return candidates.filter(({ byDue }) => byDue.key <= nowMs).map(({ id, revision }) => [id, revision]);
+  }
+
+  /** Returns whether the deadline has changed. */
+  #reorder(countdown: Countdown): boolean {
+    const dueMs = this.#dueMsOf(countdown);
+    if (dueMs === countdown.byDue.key) return false;
+    this.#byDue.move(countdown.byDue, dueMs);
+    return true;
+  }
+
+  #dueMsOf({ lifetimeMs, endMs, foundAtMs, outages }: Countdown): number {
+    // An age at first sight means that this node was away, and the others may have been too. More grace would let rolling restarts double
+    // every lease.
+    let maxGraceMs = Math.min(lifetimeMs / 2, MAX_GRACE_MS);
+    let untilMs = foundAtMs + maxGraceMs;
+    const grace = this.#grace;
+    if (outages < grace.outages) {
+      const limitMs = Math.min(lifetimeMs, MAX_GRACE_MS);
+      untilMs = Math.max(untilMs, Math.min(grace.untilMs, grace.fromMs + limitMs));
+      maxGraceMs = grace.isLimited ? limitMs : Infinity;
+    }
+    return Math.max(endMs, Math.min(untilMs, endMs + maxGraceMs));
+  }
+}
