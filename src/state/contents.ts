@@ -106,6 +106,27 @@ export class Contents {
     }
   }
 
+  /**
+   * Fills an empty store with the changes that `read` passes on. It is faster than `replay`: only the rows that remain are hashed, and
+   * none is measured. `bytes` is the size that was saved with the digest, so it is right if the sum is.
+   */
+  load(bytes: number, read: (replay: (changes: readonly Change[]) => void) => void): void {
+    const { rows } = this;
+    // The size also limits the history.
+    rows.wrote(bytes);
+    read((changes) => {
+      for (const change of changes) {
+        if (isKeyChange(change)) rows.write(change[0], change[1] === null ? undefined : change);
+        else this.replay([change]);
+      }
+    });
+    for (const row of rows.from("")) {
+      if (row[5]?.lease === undefined) this.#sum = this.#sum + rowHash(row) | 0;
+      else this.#accountRow(row, 1);
+    }
+    rows.wrote(bytes - this.#delayedBytes);
+  }
+
   /** Returns the sum that the digest would have after replaying these changes. */
   sumAfter(records: readonly InstanceChanges[]): number {
     const [rows, leases] = [new Map<string, Row | undefined>(), new Map<string, StoredLease | undefined>()];

@@ -14,6 +14,10 @@ export function compareKeys(a: string, b: string): number {
   return at === a.length || at === b.length ? a.length - b.length : rank(a.charCodeAt(at)) - rank(b.charCodeAt(at));
 }
 
+export function isBefore(a: string, b: string): boolean {
+  return HIGH_UNIT.test(b) ? compareKeys(a, b) < 0 : a < b;
+}
+
 /** Returns how many of the sorted keys are at or before this one. */
 export function countUpTo(keys: readonly string[], key: string): number {
   const isPlain = !HIGH_UNIT.test(key);

@@ -1,4 +1,4 @@
-import { countUpTo } from "./key_order.ts";
+import { countUpTo, isBefore } from "./key_order.ts";
 
 /** The size at which a leaf is split. */
 const LEAF_SIZE = 256;
@@ -78,12 +78,19 @@ export class SortedMap<Item> {
   }
 
   #find(key: string): Leaf<Item> {
-    if (key !== this.#found) {
-      this.#found = key;
+    if (key !== this.#found && !this.#isInSameGap(key)) {
       this.#leaf = countUpTo(this.#bounds, key) - 1;
       this.#count = countUpTo(this.#leaves[this.#leaf]!.keys, key);
     }
+    this.#found = key;
     return this.#leaves[this.#leaf]!;
+  }
+
+  /** Pages add keys in order, so the last search usually holds for the next key too. */
+  #isInSameGap(key: string): boolean {
+    if (this.#found === null) return false;
+    const next = this.#leaves[this.#leaf]!.keys[this.#count] ?? this.#bounds[this.#leaf + 1];
+    return isBefore(this.#found, key) && (next === undefined || isBefore(key, next));
   }
 
   /** Both halves are copies, which have no spare capacity. */

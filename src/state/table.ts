@@ -39,7 +39,14 @@ export abstract class Table<Item> {
 
   protected abstract toArray(): Item[];
 
-  protected abstract write(key: string, item: Item | undefined): void;
+  /** Sets or deletes an item without accounting for it. */
+  abstract write(key: string, item: Item | undefined): void;
+
+  /** Ends a series of direct calls of `write`. */
+  wrote(bytes: number): void {
+    this.#bytes = bytes;
+    this.#list = null;
+  }
 
   /** Sets an item provisionally, or deletes it with `undefined`. */
   set(key: string, item: Item | undefined): void {
@@ -116,7 +123,7 @@ export class SortedTable<Item> extends Table<Item> {
     return this.#items.toArray();
   }
 
-  protected write(key: string, item: Item | undefined): void {
+  write(key: string, item: Item | undefined): void {
     if (item === undefined) this.#items.delete(key);
     else this.#items.set(key, item);
   }
@@ -157,7 +164,7 @@ export class InsertionOrderTable<Item> extends Table<Item> {
     return [...this.#items.values()].filter((item) => item !== undefined);
   }
 
-  protected write(key: string, item: Item | undefined): void {
+  write(key: string, item: Item | undefined): void {
     this.#items.set(key, item);
   }
 

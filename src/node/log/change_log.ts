@@ -150,7 +150,7 @@ export function withContents(saved: NodeState, files: Pick<SegmentFiles, "read">
 }
 
 function readInto(sweep: Sweep, { log, ...state }: NodeState, files: Pick<SegmentFiles, "read">): NodeState {
-  sweep.load(log!, (name) => files.read(log!.directory, name));
+  sweep.load(log!, state.snapshot.digest?.bytes ?? 0, (name) => files.read(log!.directory, name));
   const [found, expected] = [sweep.contents.digest, state.snapshot.digest];
   if (found.sum !== expected?.sum) {
     throw new StateDamage(

@@ -4,6 +4,8 @@ import type { InstanceChanges, Page } from "../../state/changes.ts";
 /** Changes in order, and then a page as it was when the segment was written. Later changes may therefore be older than the page. */
 export interface Segment {
   readonly changes: readonly InstanceChanges[];
+  /** The weight of each, which saves measuring them at startup. */
+  readonly weights: readonly number[];
   readonly page: Page;
   /** How often the pages have covered all keys, including this one. */
   readonly sweeps: number;

@@ -1,6 +1,6 @@
-import { type Cursor, type InstanceChanges, weightOf } from "../../state/changes.ts";
+import { type Change, type Cursor, type InstanceChanges, isKeyChange, weightOf } from "../../state/changes.ts";
 import type { Contents } from "../../state/contents.ts";
-import { compareKeys } from "../../state/key_order.ts";
+import { compareKeys, isBefore } from "../../state/key_order.ts";
 import type { Sizes } from "../sizes.ts";
 import { type LogState, type Segment, segmentName } from "./segment.ts";
 
@@ -46,28 +46,33 @@ export class Sweep {
     this.#tailWeight += weight;
   }
 
-  /** Rebuilds the empty store and its history from a saved log. */
-  load({ first, next, historyFrom, tail }: LogState, read: (name: string) => Segment): void {
+  /** Rebuilds the empty store and its history from a saved log. `bytes` is the size in its digest. */
+  load({ first, next, historyFrom, tail }: LogState, bytes: number, read: (name: string) => Segment): void {
     const { contents, contents: { history }, contents: { history: { listener } } } = this;
-    const replay = (record: InstanceChanges) => {
-      contents.replay(record[1]);
-      if (record[0] >= historyFrom) contents.record(record);
-    };
     history.listener = null;
     history.covers(historyFrom);
     [this.isNamed, this.#first, this.#historyFrom] = [true, first, historyFrom];
     this.#position = { sweeps: 1, cursor: "" };
-    for (let number = first; number < next; number++) {
-      const segment = read(segmentName(this.generation, number));
-      segment.changes.forEach(replay);
-      contents.replay(segment.page.rows);
-      contents.replay(segment.page.leases);
-      this.#note(segment);
-    }
-    for (const record of tail) {
-      replay(record);
-      this.append(record, weightOf(record[1]));
-    }
+    const last = next > first ? read(segmentName(this.generation, next - 1)) : null;
+    contents.load(bytes, (replay) => {
+      const add = (record: InstanceChanges, weight: number, changes = record[1]) => {
+        replay(changes);
+        if (record[0] >= historyFrom) contents.record(record, weight);
+      };
+      for (let number = first; number < next; number++) {
+        const segment = number === next - 1 ? last! : read(segmentName(this.generation, number));
+        const isNeeded = notCoveredAfter(segment, last!);
+        segment.changes.forEach((record, index) => add(record, segment.weights[index]!, record[1].filter(isNeeded)));
+        replay(segment.page.rows.filter(isNeeded));
+        replay(segment.page.leases);
+        this.#note(segment);
+      }
+      for (const record of tail) {
+        const weight = weightOf(record[1]);
+        add(record, weight);
+        this.append(record, weight);
+      }
+    });
     history.listener = listener;
   }
 
@@ -102,14 +107,15 @@ export class Sweep {
       weight += this.#weights[changes.length]!;
       changes.push(this.#tail[changes.length]!);
     }
+    const weights = this.#weights.slice(0, changes.length);
     if (isSaveWaiting && !isFirstSweep) {
       this.#owed += 2 * weight;
-      return { changes, page: { cursor, next: cursor, rows: [], leases: [] }, sweeps };
+      return { changes, weights, page: { cursor, next: cursor, rows: [], leases: [] }, sweeps };
     }
     const [page, pageWeight] = contents.page(cursor, this.pageWeight(weight));
     if (filled !== null && (page.next === "" || compareKeys(page.next, filled) > 0)) return null;
     this.#owed = page.next === "" ? 0 : Math.max(this.#owed + 2 * weight - pageWeight, 0);
-    return { changes, page, sweeps: sweeps + Number(page.next === "") };
+    return { changes, weights, page, sweeps: sweeps + Number(page.next === "") };
   }
 
   /** Pages must outrun new keys, or a sweep would never end. */
@@ -152,4 +158,18 @@ export class Sweep {
     const sweeps = now.sweeps - segment.sweeps;
     return sweeps > 1 || (sweeps === 1 && compareKeys(now.cursor, segment.cursor) >= 0);
   }
+}
+
+/** Returns a filter for the changes of a segment that drops the keys which later pages cover. Pages then load in key order, which is faster. */
+function notCoveredAfter(segment: Segment, last: Segment): (change: Change) => boolean {
+  const sweeps = last.sweeps - segment.sweeps;
+  const [isBeforeStart, isBeforeEnd] = [segment, last].map(({ page: { next } }) => {
+    const bound = next.slice(1);
+    return (key: string) => next[0] === "l" || isBefore(key, bound);
+  });
+  return (change) => {
+    if (!isKeyChange(change)) return true;
+    // Counts the later pages that cover the key.
+    return sweeps - Number(isBeforeStart!(change[0])) + Number(isBeforeEnd!(change[0])) === 0;
+  };
 }
