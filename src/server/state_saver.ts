@@ -15,7 +15,7 @@ export class StateSaver implements Store {
   failed: (error: Error) => void = () => {};
 
   constructor(private readonly node: ReplicatedValue, store: StateStore, owner: Owner) {
-    const segments = this.segments = new SegmentStore(store.path, store.machine, true);
+    const segments = this.segments = new SegmentStore(store.path, store.machine);
     const stateFile: Store = {
       save(state, done) {
         try {

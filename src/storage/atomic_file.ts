@@ -2,12 +2,12 @@
 import { osCode, osReason, StateError } from "../platform/errors.ts";
 import { dirname } from "../platform/paths.ts";
 
-export type OpenedFile = Pick<
-  Deno.FsFile,
-  "writeSync" | "seekSync" | "syncSync" | "syncDataSync" | "tryLockSync" | "unlockSync" | "close"
->;
+export type OpenedFile =
+  & Pick<Deno.FsFile, "readSync" | "writeSync" | "seekSync" | "syncSync" | "syncDataSync" | "close">
+  & Pick<Deno.FsFile, "tryLockSync" | "unlockSync">
+  & Partial<Pick<Deno.FsFile, "sync">>;
 
-export type OpenMode = Pick<Deno.OpenOptions, "write" | "create" | "createNew" | "mode">;
+export type OpenMode = Pick<Deno.OpenOptions, "read" | "write" | "create" | "createNew" | "mode">;
 
 /** The subset of Deno's file system API that storage uses. */
 export interface FileSystem {
@@ -22,7 +22,8 @@ export interface FileSystem {
   statSync(path: string): unknown;
   chownSync?(path: string, uid: number, gid: number | null): void;
   readDirSync?(path: string): Iterable<{ readonly name: string }>;
-  /** Without these three, background work uses the blocking calls. */
+  /** Without the following, background work uses the blocking calls. */
+  readFile?(path: string): Promise<Uint8Array>;
   open?(path: string, mode?: OpenMode): Promise<Pick<Deno.FsFile, "write" | "sync" | "close">>;
   rename?(from: string, to: string): Promise<void>;
   remove?(path: string): Promise<void>;
@@ -54,7 +55,8 @@ export function step<T>(verb: string, path: string, run: () => T): T {
   }
 }
 
-function explained(verb: string, path: string, error: unknown): unknown {
+/** Returns the error that `step` throws. */
+export function explained(verb: string, path: string, error: unknown): unknown {
   // A missing Deno permission is not a disk problem; the CLI reports it separately.
   if (error instanceof Deno.errors.NotCapable) return error;
   const remedy = advice[osCode(error) ?? ""] ?? "Fix the cause, then start the node again";
@@ -182,6 +184,26 @@ export function inheritOwner({ files }: Machine, path: string): void {
   } catch {
     // Only root can chown, and only root needs to.
   }
+}
+
+/** Opens a file for `read`, and returns its result; `null` if the file does not exist. Throws a `StateError`. */
+export function reading<T>({ files }: Machine, path: string, read: (file: OpenedFile) => T): T | null {
+  return step("read", path, () => {
+    const file = absentAsNull(() => files.openSync(path, { read: true }));
+    try {
+      return file && read(file);
+    } finally {
+      file?.close();
+    }
+  });
+}
+
+/** Fills a buffer from this offset on, and returns the part that the file has filled. */
+export function readAt(file: OpenedFile, offset: number, buffer: Uint8Array): Uint8Array {
+  file.seekSync(offset, Deno.SeekMode.Start);
+  let length = 0;
+  for (let count; length < buffer.length && (count = file.readSync(buffer.subarray(length)));) length += count;
+  return buffer.subarray(0, length);
 }
 
 export function writeAll(file: OpenedFile, bytes: Uint8Array, chunkBytes = Infinity): void {

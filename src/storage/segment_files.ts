@@ -1,111 +1,225 @@
-// The segment files of the change log. Each holds one segment twice, as JSON after a line with its length and checksum.
-import { Buffer } from "node:buffer";
-import { crc32 } from "node:zlib";
+// Reads, writes, checks and deletes the segment files of the change log.
 import type { Segment, SegmentFiles } from "../node/log/segment.ts";
 import { StateDamage } from "../node/node_state.ts";
-import { join } from "../platform/paths.ts";
-import { absentAsNull, type Machine, makeDirectory, step, writeAtomically, writeInBackground } from "./atomic_file.ts";
-import { REAL_HOST } from "./state_store.ts";
+import { isOutOfDescriptors, StateError } from "../platform/errors.ts";
+import { dirname, join } from "../platform/paths.ts";
+import {
+  absentAsNull,
+  exists,
+  explained,
+  inheritOwner,
+  type Machine,
+  type OpenedFile,
+  readAt,
+  reading,
+  step,
+  syncDirectory,
+  temporaryPath,
+  writeAtomically,
+  writeInBackground,
+} from "./atomic_file.ts";
+import { decodeSegment, encodeSegment, repairedSegment } from "./segment_format.ts";
+import { adviceFor, REAL_HOST } from "./state_store.ts";
 
-const HEADER = /^\{"bytes":(\d{1,9}),"checksum":"([0-9a-f]{8})"\}\n/;
-const MAX_HEADER_BYTES = 48;
+const SEGMENT_FILE = /^\d+-\d+\.json(\.tmp)?$/;
+/** Each call of `verify` looks for this many files. */
+const FILES_PER_CHECK = 32;
+/** One segment is read in this many calls of `verify`. */
+const CHECKS_PER_SCRUB = 4;
 
-/** Returns the directory of the segments that a state file names by this ID. */
+/** Returns the directory of the segments that a state file names by this ID. No ID can name a path elsewhere. */
 export function segmentDirectory(statePath: string, id: string): string {
-  return `${statePath.replace(/\.json(\.[^/\\]*)?$/, "")}.${encodeURIComponent(id)}.log`;
+  return `${statePath.replace(/\.json(\.[^/\\]*)?$/, "")}.${encodeURIComponent(id.toWellFormed())}.log`;
 }
 
-/** Returns the content of a segment file. */
-export function encodeSegment(segment: Segment): Uint8Array {
-  const body = Buffer.from(JSON.stringify(segment));
-  const header = Buffer.from(`{"bytes":${body.length},"checksum":"${checksumOf(body)}"}\n`);
-  return Buffer.concat([header, body, NEWLINE, header, body, NEWLINE]);
-}
-
-const NEWLINE = Buffer.from("\n");
-
-function checksumOf(body: Uint8Array): string {
-  return crc32(body).toString(16).padStart(8, "0");
-}
-
-/** Returns the first intact copy of a segment, and whether the file has no other; `null` if there is none. */
-export function decodeSegment(file: Uint8Array): { segment: Segment; isDegraded: boolean } | null {
-  const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
-  const half = bytes.length >> 1;
-  for (const start of [0, half]) {
-    const match = HEADER.exec(bytes.toString("latin1", start, start + MAX_HEADER_BYTES));
-    if (match === null) continue;
-    const body = bytes.subarray(start + match[0].length, start + match[0].length + Number(match[1]));
-    if (checksumOf(body) !== match[2]) continue;
-    const isDegraded = half !== match[0].length + body.length + 1 ||
-      !bytes.subarray(0, half).equals(bytes.subarray(half));
-    return { segment: JSON.parse(body.toString()), isDegraded };
-  }
-  return null;
-}
-
-/** The segments of one node, next to its state file. The caller must hold the node's lock, unless it only reads. */
+/** The segments of one node, next to its state file. To do more than `read`, hold the node's lock until `close` has resolved. */
 export class SegmentStore implements SegmentFiles {
+  /** The paths of the segments that must exist. */
+  readonly #paths = new Set<string>();
+  /** Those whose first copy was damaged when they were read. */
+  readonly #degraded: string[] = [];
+  readonly #toFind = roundRobin(this.#paths);
+  readonly #toScrub = roundRobin(this.#paths);
+  #checks = 0;
+  #isScrubbing = false;
+  /** What the last scrub has failed with. */
+  #failure: unknown = null;
+  #writes: Promise<unknown> = Promise.resolve();
+  /** Deletions and scrubs run one at a time, so a repair cannot bring a deleted file back. */
+  #chores: Promise<unknown> = Promise.resolve();
   #madeDirectory: string | null = null;
+  /** A descriptor to give up when clients hold all others. */
+  #reserve: OpenedFile | null = null;
+  #buffer = new Uint8Array();
 
-  /** With `repairs`, reading a segment rewrites its damaged copy. */
-  constructor(readonly statePath: string, readonly machine: Machine = REAL_HOST, private readonly repairs = false) {}
+  constructor(readonly statePath: string, readonly machine: Machine = REAL_HOST) {}
 
   pathOf(directory: string, name: string): string {
     return join(segmentDirectory(this.statePath, directory), `${name}.json`);
   }
 
+  /** Reads the second copy only if the first is damaged. */
   read(directory: string, name: string): Segment {
-    const { machine } = this;
     const path = this.pathOf(directory, name);
-    const bytes = step("read", path, () => absentAsNull(() => machine.files.readFileSync(path)));
-    if (bytes === null) throw new StateDamage("damaged", `its segment ${path} is missing`);
-    const found = decodeSegment(bytes);
-    if (found === null) throw new StateDamage("damaged", `no copy in its segment ${path} has the right checksum`);
-    if (found.isDegraded && this.repairs) {
-      step("remove", `${path}.tmp`, () => absentAsNull(() => machine.files.removeSync(`${path}.tmp`)));
-      writeAtomically(machine, path, encodeSegment(found.segment));
-    }
-    return found.segment;
+    const segment = reading(this.machine, path, (file) => {
+      const size = file.seekSync(0, Deno.SeekMode.End);
+      if (this.#buffer.length < size) this.#buffer = new Uint8Array(2 * size);
+      const first = decodeSegment(readAt(file, 0, this.#buffer.subarray(0, size >> 1)));
+      if (first !== null) return first;
+      this.#degraded.push(path);
+      return decodeSegment(readAt(file, 0, this.#buffer.subarray(0, size))) ?? "damaged";
+    });
+    if (segment === "damaged") throw new StateDamage("damaged", noCopyIn(path));
+    if (segment === null) throw new StateDamage("damaged", this.#missing(path));
+    return segment;
   }
 
   write(directory: string, name: string, segment: Segment, done: (error: Error | null) => void): void {
-    const bytes = encodeSegment(segment);
-    const write = async () => {
-      if (this.#madeDirectory !== directory) makeDirectory(this.machine, segmentDirectory(this.statePath, directory));
-      this.#madeDirectory = directory;
-      await writeInBackground(this.machine, this.pathOf(directory, name), bytes);
-    };
-    this.#track(write().then(() => done(null), done));
+    const path = this.pathOf(directory, name);
+    const written = this.#create(path, encodeSegment(segment)).then(() => {
+      this.#paths.add(path);
+      done(null);
+    }, done);
+    this.#writes = this.#writes.then(() => written);
   }
 
   remove(directory: string, name: string): void {
-    const { files } = this.machine;
     const path = this.pathOf(directory, name);
+    const { files } = this.machine;
+    this.#paths.delete(path);
     // The next start deletes what remains.
-    this.#track((async () => await (files.remove ?? files.removeSync)(path))().catch(() => {}));
+    this.#chores = this.#chores.then(() => files.remove ? files.remove(path) : files.removeSync(path)).catch(() => {});
   }
 
   keepOnly(directory: string, names: readonly string[]): void {
-    const { files } = this.machine;
     const path = segmentDirectory(this.statePath, directory);
-    const kept = new Set(names.map((name) => `${name}.json`));
-    const found = step("read", path, () => absentAsNull(() => [...files.readDirSync?.(path) ?? []])) ?? [];
-    for (const { name } of found) {
-      if (kept.has(name) || !/^\d+-\d+\.json(\.tmp)?$/.test(name)) continue;
-      step("remove", join(path, name), () => files.removeSync(join(path, name)));
+    for (const name of names) this.#paths.add(this.pathOf(directory, name));
+    for (const file of this.#list(path).filter((name) => SEGMENT_FILE.test(name)).map((name) => join(path, name))) {
+      if (!this.#paths.has(file)) step("remove", file, () => this.machine.files.removeSync(file));
+    }
+    if (names.length > 0) return;
+    try {
+      this.machine.files.removeSync(path);
+    } catch {
+      // It does not exist, or holds somebody else's files.
     }
   }
 
-  readonly #pending = new Set<Promise<unknown>>();
-
-  #track(work: Promise<unknown>): void {
-    const tracked = work.finally(() => this.#pending.delete(tracked));
-    this.#pending.add(tracked);
+  /** Returns the segment directories of this node's other state files. */
+  otherDirectories(own: string): string[] {
+    const [parent, prefix] = [dirname(this.statePath), segmentDirectory(this.statePath, "").replace(/\.log$/, "")];
+    return this.#list(parent).map((name) => join(parent, name)).filter((path) =>
+      path.startsWith(prefix) && /^[^.]+\.log$/.test(path.slice(prefix.length)) &&
+      path !== segmentDirectory(this.statePath, own)
+    );
   }
 
-  /** Resolves once no write or deletion is under way. The lock must be held until then. */
+  /** Sets a descriptor aside, so that clients cannot keep segments from being written. Windows has no such limit. */
+  reserveDescriptor(): void {
+    const { files, os } = this.machine;
+    try {
+      if (os !== "windows") this.#reserve ??= files.openSync(dirname(this.statePath));
+    } catch {
+      // The next write tries again.
+    }
+  }
+
+  /**
+   * Looks for some segments, and now and then checks one in the background and rewrites its damaged copy. Call it regularly. Throws a
+   * `StateError` if a segment is lost, because the node could not start again.
+   */
+  verify(): void {
+    if (this.#failure !== null) throw this.#failure;
+    for (let count = Math.min(FILES_PER_CHECK, this.#paths.size); count > 0; count--) {
+      const path = this.#toFind()!;
+      if (!exists(this.machine, path)) throw this.#lost(this.#missing(path));
+    }
+    if (this.#isScrubbing) return;
+    const path = this.#degraded.pop() ?? (this.#checks++ % CHECKS_PER_SCRUB === 0 ? this.#toScrub() : undefined);
+    if (path === undefined) return;
+    this.#isScrubbing = true;
+    this.#chores = this.#chores.then(() => this.#scrub(path))
+      .catch((error) => this.#failure = error).finally(() => this.#isScrubbing = false);
+  }
+
+  /** Resolves once no write or deletion is under way. */
   async idle(): Promise<void> {
-    while (this.#pending.size > 0) await Promise.allSettled(this.#pending);
+    for (let writes, chores; writes !== this.#writes || chores !== this.#chores;) {
+      await Promise.allSettled([writes = this.#writes, chores = this.#chores]);
+    }
   }
+
+  async close(): Promise<void> {
+    await this.idle();
+    this.#reserve?.close();
+    this.#reserve = null;
+  }
+
+  async #scrub(path: string): Promise<void> {
+    const { files } = this.machine;
+    let bytes: Uint8Array;
+    try {
+      bytes = files.readFile ? await files.readFile(path) : files.readFileSync(path);
+    } catch (error) {
+      // `verify` reports a missing file, unless it was dropped.
+      if (error instanceof Deno.errors.NotFound || isOutOfDescriptors(error)) return;
+      throw explained("read", path, error);
+    }
+    const repaired = repairedSegment(bytes);
+    if (repaired === bytes || !this.#paths.has(path)) return;
+    if (repaired === null) throw this.#lost(noCopyIn(path));
+    await this.#create(path, repaired);
+  }
+
+  /** Creates or replaces a file durably. */
+  async #create(path: string, bytes: Uint8Array): Promise<void> {
+    const { machine } = this;
+    this.reserveDescriptor();
+    try {
+      this.#makeDirectory(dirname(path));
+      await writeInBackground(machine, path, bytes);
+    } catch (error) {
+      if (!isOutOfDescriptors((error as Error).cause)) throw error;
+      // Blocking calls leave clients no chance to take the freed descriptor.
+      this.#reserve?.close();
+      this.#reserve = null;
+      this.#makeDirectory(dirname(path));
+      step("remove", temporaryPath(path), () => absentAsNull(() => machine.files.removeSync(temporaryPath(path))));
+      writeAtomically(machine, path, bytes);
+      this.reserveDescriptor();
+    }
+  }
+
+  /** Syncs the parent even if the directory exists, because whoever made it may have failed before that. */
+  #makeDirectory(path: string): void {
+    if (this.#madeDirectory === path) return;
+    step("create the directory", path, () => this.machine.files.mkdirSync(path, { recursive: true, mode: 0o700 }));
+    inheritOwner(this.machine, path);
+    syncDirectory(this.machine, dirname(path));
+    this.#madeDirectory = path;
+  }
+
+  #list(path: string): string[] {
+    const found = step("read", path, () => absentAsNull(() => [...this.machine.files.readDirSync?.(path) ?? []]));
+    return (found ?? []).map(({ name }) => name);
+  }
+
+  #missing(path: string): string {
+    if (exists(this.machine, dirname(path))) return `its segment ${path} is missing`;
+    return `its keys are in the directory ${dirname(path)}, which is missing (copy or move both together)`;
+  }
+
+  #lost(reason: string): StateError {
+    return new StateError(`The state file ${this.statePath} is damaged: ${reason}. ${adviceFor(this.statePath)}`);
+  }
+}
+
+function noCopyIn(path: string): string {
+  return `no copy in its segment ${path} has the right checksum`;
+}
+
+/** Returns a function that returns the items of a changing set in turn. */
+function roundRobin<Item>(items: ReadonlySet<Item>): () => Item | undefined {
+  let rest = items.values();
+  return () => rest.next().value ?? (rest = items.values()).next().value;
 }

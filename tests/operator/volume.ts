@@ -33,10 +33,15 @@ export class Volume implements FileSystem {
   }
 
   openSync(path: string, mode?: OpenMode): OpenedFile {
-    const file = this.#files.get(path) ?? { bytes: new Uint8Array() };
+    const file = mode?.read ? this.#file(path) : this.#files.get(path) ?? { bytes: new Uint8Array() };
     if (mode !== undefined) this.#files.set(path, file);
     let at = 0;
     return {
+      readSync(buffer) {
+        const bytes = file.bytes.subarray(at, at += buffer.length);
+        buffer.set(bytes);
+        return bytes.length || null;
+      },
       writeSync(bytes) {
         if (at + bytes.length > file.bytes.length) {
           const grown = new Uint8Array(at + bytes.length);

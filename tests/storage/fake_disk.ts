@@ -21,6 +21,7 @@ const [BLOCK_BYTES, HEADER_BYTES, TEAR_STEP] = [4096, 60, 200];
 export class FakeDisk implements FileSystem {
   /** The calls so far as `verb path`, excluding reads, seeks and closes. */
   readonly calls: string[] = [];
+  bytesRead = 0;
   /** Index of the call that fails. */
   failAt: number = Infinity;
   /** An error code fails one call; `power` also fails every later call. */
@@ -99,6 +100,7 @@ export class FakeDisk implements FileSystem {
   }
 
   readFileSync(path: string): Uint8Array {
+    this.bytesRead += this.#inode(path).bytes.length;
     return this.#inode(path).bytes;
   }
 
@@ -116,6 +118,7 @@ export class FakeDisk implements FileSystem {
 
   openSync(path: string, mode?: OpenMode): OpenedFile {
     if (mode === undefined) return this.#opened(path, () => this.#durableNames = new Map(this.#names));
+    if (mode.read) return this.#opened(path, () => {}, this.#inode(path));
     this.#call(`open ${path}`);
     if (mode.createNew && this.#names.has(path)) throw new Deno.errors.AlreadyExists("File exists (os error 17): open");
     const inode = this.#names.get(path) ?? { bytes: new Uint8Array(), versions: [new Uint8Array()] };
@@ -128,6 +131,12 @@ export class FakeDisk implements FileSystem {
   #opened(path: string, sync: (works: boolean) => void, inode?: Inode): OpenedFile {
     let at = 0;
     return {
+      readSync: (buffer) => {
+        const bytes = inode!.bytes.subarray(at, at += buffer.length);
+        buffer.set(bytes);
+        this.bytesRead += bytes.length;
+        return bytes.length || null;
+      },
       writeSync: (bytes) => {
         this.#call(`write ${path}`);
         if (inode === undefined) throw new Error(`${path} is a directory`);
