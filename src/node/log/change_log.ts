@@ -4,7 +4,7 @@ import { type NodeState, StateDamage } from "../node_state.ts";
 import type { Parts } from "../parts.ts";
 import type { Store } from "../ports.ts";
 import { DEFAULT_SIZES } from "../sizes.ts";
-import { type SegmentFiles, segmentNames } from "./segment.ts";
+import { type LogState, type SegmentFiles, segmentNames } from "./segment.ts";
 import { Sweep } from "./sweep.ts";
 
 /** What the log needs from a node that has the option `logsChanges`. */
@@ -39,12 +39,22 @@ export class ChangeLog implements Store {
 
   /** Returns a saved state with its keys, for `restore`, and deletes the segments that it does not name. Throws `StateDamage`. */
   load(saved: NodeState): NodeState {
-    const { log } = saved;
+    const log = logOf(saved);
     this.#current = log === undefined ? null : this.createSweep(new Contents(), this.#generation = log.generation);
     const state = this.#current === null ? saved : readInto(this.#current, saved, this.files);
     if (log !== undefined) this.#directory = log.directory;
     this.files.keepOnly(log?.directory ?? saved.memory, log === undefined ? [] : segmentNames(log));
     return state;
+  }
+
+  /** Deletes the segments of a saved state that the node will never use again. The next save overwrites it. */
+  discard(saved: NodeState): void {
+    this.files.keepOnly(logOf(saved)?.directory ?? saved.memory, []);
+  }
+
+  /** The ID of the directory that new segments would go to. */
+  get directory(): string {
+    return this.#directory ?? this.node.voter.storageId;
   }
 
   /** Saves the state that the node has just returned. */
@@ -145,12 +155,22 @@ export class ChangeLog implements Store {
 
 /** Returns a saved state with its keys, without changing any file. Throws `StateDamage`. */
 export function withContents(saved: NodeState, files: Pick<SegmentFiles, "read">): NodeState {
-  if (saved.log === undefined) return saved;
-  return readInto(new Sweep(new Contents(), saved.log.generation, DEFAULT_SIZES), saved, files);
+  const log = logOf(saved);
+  return log === undefined ? saved : readInto(new Sweep(new Contents(), log.generation, DEFAULT_SIZES), saved, files);
+}
+
+/** Throws `StateDamage` unless a state has either all its keys, or a digest and a log. */
+function logOf({ log, snapshot: { digest } }: NodeState): LogState | undefined {
+  if (log === undefined && digest === undefined) return undefined;
+  const { directory, generation, first, next, historyFrom, tail } = log ?? {};
+  const isWhole = typeof directory === "string" && Array.isArray(tail) &&
+    [generation, first, next, historyFrom, digest?.bytes].every(Number.isSafeInteger);
+  if (!isWhole) throw new StateDamage("damaged", "it neither has its keys nor says where they are");
+  return log;
 }
 
 function readInto(sweep: Sweep, { log, ...state }: NodeState, files: Pick<SegmentFiles, "read">): NodeState {
-  sweep.load(log!, state.snapshot.digest?.bytes ?? 0, (name) => files.read(log!.directory, name));
+  sweep.load(log!, state.snapshot.digest!.bytes, (name) => files.read(log!.directory, name));
   const [found, expected] = [sweep.contents.digest, state.snapshot.digest];
   if (found.sum !== expected?.sum) {
     throw new StateDamage(

@@ -102,13 +102,16 @@ export class Sweep {
     const changes: InstanceChanges[] = [];
     let weight = 0;
     // Larger segments shorten the wait.
-    const maxWeight = isSaveWaiting ? 3 * sizes.segment : sizes.segment;
+    const wanted = isSaveWaiting ? 3 * sizes.segment : sizes.segment;
+    // Under overload, saves wait all the time. Without a limit, no page would be written and no segment dropped.
+    const isOverdue = !isFirstSweep && this.#owed > Math.max(2 * sizes.tail, contents.weight / 8);
+    const maxWeight = isOverdue ? 0 : wanted;
     for (; changes.length < this.#tail.length && weight < maxWeight;) {
       weight += this.#weights[changes.length]!;
       changes.push(this.#tail[changes.length]!);
     }
     const weights = this.#weights.slice(0, changes.length);
-    if (isSaveWaiting && !isFirstSweep) {
+    if (isSaveWaiting && !isFirstSweep && !isOverdue) {
       this.#owed += 2 * weight;
       return { changes, weights, page: { cursor, next: cursor, rows: [], leases: [] }, sweeps };
     }
