@@ -20,7 +20,6 @@ import { Messenger } from "./messenger.ts";
 import { MessageSecurity } from "../security/message_security.ts";
 import { NONE } from "../security/secret.ts";
 import { SecretFile } from "../security/secret_file.ts";
-import { savedState } from "../storage/saved_state.ts";
 import { statePath, StateStore } from "../storage/state_store.ts";
 import { VERSION } from "../version.ts";
 import { Timers } from "../platform/timers.ts";
@@ -85,7 +84,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   });
   const found = await listener.find();
 
-  using undo = new DisposableStack();
+  await using undo = new AsyncDisposableStack();
   const owner: Owner = { name, cluster };
   const path = statePath(options.stateDir, cluster, name);
   const founders = new Map([...nodes].map(([node, at]) => [node, writeAddress(at)]));
@@ -106,14 +105,15 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   });
   const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
   if (upgradeWarning !== null) warn(upgradeWarning);
-  const store = undo.adopt(StateStore.open(path, options.machine), (store) => store.close());
-  const saver = new StateSaver(node, store, owner);
-  const state = savedState(store, owner, options.join === true, saver.changeLog);
+  const store = StateStore.open(path, options.machine);
+  const saver = undo.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
+  const state = saver.load(options.join === true);
   const refusal = state && node.machines.refusalOf(state.snapshot);
   if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
   if (state !== null) node.restore(state);
   // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
   await saver.saveAtStartup();
+  saver.warnings().forEach(warn);
   const monitor = new HealthMonitor(name, warn);
   const timers = new Timers();
   const drops = new Drops((counts) => log.event({ kind: "dropped", counts }), timers);

@@ -89,7 +89,7 @@ export class Server {
 
   #verifyStore(): void {
     try {
-      this.#parts.store.verify();
+      this.#parts.saver.verify();
     } catch (error) {
       // Clients can use up all descriptors, which says nothing about the file. The next check tries again.
       if (!isOutOfDescriptors(asError(error).cause)) throw error;
@@ -189,7 +189,7 @@ export class Server {
       });
     }
     log.event({ kind: "stopped", name: owner.name });
-    const released = saver.close().then(() => store.close());
+    const released = saver.close();
     // The port is free only once the receive loop has exited.
     Promise.all([this.#receiving, released]).then(() => this.#finish(error));
   }

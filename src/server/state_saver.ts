@@ -1,7 +1,7 @@
-import { ChangeLog } from "../node/log/change_log.ts";
+import { ChangeLog, type LoggedNode } from "../node/log/change_log.ts";
 import type { NodeState, Owner } from "../node/node_state.ts";
 import type { Store } from "../node/ports.ts";
-import type { ReplicatedValue } from "../service/replicated_value.ts";
+import { savedState } from "../storage/saved_state.ts";
 import { SegmentStore } from "../storage/segment_files.ts";
 import type { StateStore } from "../storage/state_store.ts";
 
@@ -14,7 +14,12 @@ export class StateSaver implements Store {
   /** Called if a background write fails while no save waits for it. */
   failed: (error: Error) => void = () => {};
 
-  constructor(private readonly node: ReplicatedValue, store: StateStore, owner: Owner) {
+  /** Takes over the store, which `close` closes. */
+  constructor(
+    private readonly node: LoggedNode & { save(): NodeState },
+    private readonly store: StateStore,
+    private readonly owner: Owner,
+  ) {
     const segments = this.segments = new SegmentStore(store.path, store.machine);
     const stateFile: Store = {
       save(state, done) {
@@ -33,6 +38,26 @@ export class StateSaver implements Store {
       write: (directory, name, segment, done) =>
         segments.write(directory, name, segment, (error) => this.resume(() => done(error))),
     }, (error) => this.failed(error));
+  }
+
+  /** Returns the saved state with its keys; `null` if the node starts from nothing. Throws a `ReportedError` if it cannot be used. */
+  load(joins: boolean): NodeState | null {
+    this.segments.reserveDescriptor();
+    return savedState(this.store, this.owner, joins, this.changeLog);
+  }
+
+  /** Names the segments of other state files. They are never deleted, because such a file may have been moved away to keep it. */
+  warnings(): string[] {
+    return this.segments.otherDirectories(this.changeLog.directory).map((path) =>
+      `${path} holds the keys of an earlier state file of node ${this.owner.name}, and is not in use: ` +
+      "delete it unless you have kept that file"
+    );
+  }
+
+  /** Checks a bounded part of the files. Throws a `StateError` if the node could not start from them. */
+  verify(): void {
+    this.store.verify();
+    this.segments.verify();
   }
 
   save(state: NodeState, done: (error: Error | null) => void): void {
@@ -56,9 +81,11 @@ export class StateSaver implements Store {
     });
   }
 
-  /** Resolves once nothing writes any more. */
-  close(): Promise<void> {
+  /** Releases the lock once nothing writes any more. */
+  async close(): Promise<void> {
     this.changeLog.stop();
-    return this.segments.idle();
+    await this.segments.close();
+    await this.store.idle();
+    this.store.close();
   }
 }

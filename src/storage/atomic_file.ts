@@ -120,7 +120,8 @@ export function writeAtomically(machine: Machine, path: string, bytes: Uint8Arra
 
 /** Creates a file like `writeAtomically`, without blocking. After a failure, the temporary file remains. */
 export async function writeInBackground(machine: Machine, path: string, bytes: Uint8Array): Promise<void> {
-  const { files: { open, rename }, os } = machine;
+  const { files, os } = machine;
+  const [open, rename] = [files.open?.bind(files), files.rename?.bind(files)];
   if (open === undefined || rename === undefined) return writeAtomically(machine, path, bytes);
   const attempt = <T>(verb: string, at: string, work: Promise<T>) =>
     work.catch((error) => Promise.reject(explained(verb, at, error)));

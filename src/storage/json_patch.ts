@@ -103,10 +103,10 @@ function realign(before: readonly unknown[], from: number, after: readonly unkno
   return [oldCount, newCount];
 }
 
-/** The first string of a row is its key or session ID. A wrong guess only makes the patch longer. */
+/** A row has its key or session ID as its first string, and changes begin with their instance. A wrong guess only makes the patch longer. */
 function identify(item: unknown): string {
-  if (Array.isArray(item)) { for (const field of item) if (typeof field === "string") return field; }
-  return JSON.stringify(item);
+  if (!Array.isArray(item)) return JSON.stringify(item);
+  return item.find((field) => typeof field === "string") ?? JSON.stringify(item[0] ?? null);
 }
 
 function equal(a: unknown, b: unknown, depth = 0): boolean {

@@ -31,7 +31,9 @@ export function savedState(store: StateStore, owner: Owner, joins: boolean, log?
   if (text === null) return null;
   try {
     const state = decodeState(text, owner);
-    return joins && wasRemoved(state, owner.name) ? null : log?.load(state) ?? state;
+    if (!joins || !wasRemoved(state, owner.name)) return log?.load(state) ?? state;
+    log?.discard(state);
+    return null;
   } catch (error) {
     if (!(error instanceof StateDamage)) throw error;
     const start = `Cannot start node ${owner.name} from ${store.path}: ${error.message}.`;

@@ -5,7 +5,6 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { checkInvariants, encodeState, formatOf, type NodeState, type Owner } from "../node/node_state.ts";
-import { COPIES } from "../node/state_copies.ts";
 import { diff } from "./json_patch.ts";
 import { logPreamble, logTrailer, MAX_HEADER_BYTES } from "./state_slots.ts";
 
@@ -13,6 +12,10 @@ const SMALLEST_LOG_SLOT_BYTES = 32_768;
 /** The last block of a slot is never overwritten, which distinguishes an incomplete copy of the file from a torn write. */
 const RESERVED_BYTES = 4096;
 const SPACE = 0x20;
+/** What one save blanks of an older log. Blanking megabytes at once would be a noticeable pause. */
+const BLANKS = new Uint8Array(32_768).fill(SPACE);
+/** A larger file is prepared when a checkpoint of twice the size, or of this many bytes more, would need it. */
+const MAX_HEADROOM_BYTES = 600_000;
 
 /** Bytes to write to both slots of a pair, at an offset within the slot. */
 export interface SlotWrite {
@@ -20,19 +23,23 @@ export interface SlotWrite {
   readonly bytes: Uint8Array;
 }
 
-/** The length and checksum of a slot's content before its trailer. */
-interface Tail {
+/** What both slots of a pair hold. */
+export interface Pair {
+  /** The length and checksum of the content before the trailer. */
   readonly offset: number;
   readonly sum: number;
+  readonly trailer: string;
+  /** The save that wrote the checkpoint. Until the next one, content is only appended. */
+  readonly since: number;
+  /** Where the remains of an older log end. Readers stop at the first trailer, so they do no harm. */
+  readonly staleEnd: number;
 }
 
-const EMPTY: Tail = { offset: 0, sum: 0 };
-
-/** Tracks the content of one file, and computes the write for each save. */
+/** Tracks the content of one file, and computes the writes for each save. */
 export class StateLog {
-  /** The trailer of the last save. */
-  trailer = "";
-  readonly #tails: Tail[] = [];
+  readonly pairs: Pair[] = [];
+  /** The slot size that the last checkpoint calls for. If it is larger than this file's, there is time to prepare another. */
+  wantedSlotBytes = 0;
   #snapshot: unknown;
   #log: unknown;
   #fields = new Map<string, string>();
@@ -40,48 +47,72 @@ export class StateLog {
 
   private constructor(readonly owner: Owner, readonly slotBytes: number, private readonly format: number) {}
 
-  /** Returns the content of a new file, with the state as save 0 in every slot, and the log that continues it. */
-  static create(state: NodeState, owner: Owner): { log: StateLog; content: Uint8Array } {
-    const checkpoint = encodeState(state, owner);
-    const log = new StateLog(owner, slotBytesFor(checkpoint), formatOf(state));
-    const slot = Buffer.alloc(log.slotBytes, " ").fill("\n", log.slotBytes - 1);
-    slot.set(log.#append(0, EMPTY, `${logPreamble(log.slotBytes)}${checkpoint}\n`).bytes);
-    log.#tails[1] = log.#tails[0]!;
+  /**
+   * Returns the log of a new file, and what each of its blank slots begins with: the state as save 0. The slots have `spareSlotBytes` if
+   * that is enough.
+   */
+  static create(state: NodeState, owner: Owner, spareSlotBytes = 0): { log: StateLog; start: Uint8Array } {
+    const checkpoint = `${encodeState(state, owner)}\n`;
+    const bytes = Buffer.byteLength(checkpoint);
+    const slotBytes = bytes + 2 * RESERVED_BYTES <= spareSlotBytes ? spareSlotBytes : slotBytesFor(bytes);
+    const log = new StateLog(owner, slotBytes, formatOf(state));
+    const start = log.#restart(0, checkpoint)[0]!.bytes;
+    log.pairs[1] = log.pairs[0]!;
     log.#snapshot = state.snapshot;
     log.#log = state.log;
     log.#patchTo(state);
-    return { log, content: Buffer.alloc(COPIES * log.slotBytes, slot) };
+    return { log, start };
   }
 
-  /** Returns the write for the next save; `null` if the state needs a file of another size or format. */
-  next(save: number, state: NodeState): SlotWrite | null {
+  /** Returns the writes for the next save; `null` if the state needs a file of another size or format. */
+  next(save: number, state: NodeState): SlotWrite[] | null {
     if (formatOf(state) !== this.format) return null;
     checkInvariants(state);
-    const tail = this.#tails[save % 2]!;
+    const pair = this.pairs[save % 2]!;
     // The pairs alternate, so this one also lacks the previous patch.
     const missed = this.#lastPatch;
     this.#lastPatch = this.#patchTo(state);
     const lines = missed + this.#lastPatch;
-    const freeBytes = this.slotBytes - RESERVED_BYTES - MAX_HEADER_BYTES - tail.offset;
-    if (Buffer.byteLength(lines) <= freeBytes) return this.#append(save, tail, lines);
+    const freeBytes = this.slotBytes - RESERVED_BYTES - MAX_HEADER_BYTES - pair.offset;
+    if (Buffer.byteLength(lines) <= freeBytes) return this.#append(save, pair, lines);
 
-    const checkpoint = encodeState(state, this.owner);
-    const needed = slotBytesFor(checkpoint);
-    // The tail of the change log grows and shrinks all the time, so the file shrinks only at startup.
-    if (needed > this.slotBytes || (4 * needed < this.slotBytes && state.log === undefined)) return null;
-    return this.#append(save, EMPTY, `${logPreamble(this.slotBytes)}${checkpoint}\n`, tail.offset);
+    const checkpoint = `${encodeState(state, this.owner)}\n`;
+    const bytes = Buffer.byteLength(checkpoint);
+    if (state.log === undefined) {
+      const needed = slotBytesFor(bytes);
+      if (needed > this.slotBytes || 4 * needed < this.slotBytes) return null;
+    } else {
+      // The tail of the change log grows and shrinks all the time, so the file grows early, and shrinks only at startup.
+      if (bytes + 2 * RESERVED_BYTES > this.slotBytes) return null;
+      this.wantedSlotBytes = slotBytesFor(bytes + Math.min(bytes, MAX_HEADROOM_BYTES));
+    }
+    return this.#restart(save, checkpoint);
   }
 
-  /** Encodes lines and a new trailer over the old trailer, and blanks an old log that ended at `oldEnd`. */
-  #append(save: number, { offset, sum }: Tail, lines: string, oldEnd = 0): SlotWrite {
-    const bytes = Buffer.allocUnsafe(Math.max(Buffer.byteLength(lines), oldEnd) + MAX_HEADER_BYTES);
-    const length = bytes.write(lines);
-    const tail = this.#tails[save % 2] = { offset: offset + length, sum: crc32(bytes.subarray(0, length), sum) };
-    this.trailer = logTrailer(save, tail.offset, tail.sum);
+  #restart(save: number, checkpoint: string): SlotWrite[] {
+    const old = this.pairs[save % 2];
+    const staleEnd = old === undefined ? 0 : Math.max(old.offset + MAX_HEADER_BYTES, old.staleEnd);
+    const empty = { offset: 0, sum: 0, trailer: "", since: save, staleEnd };
+    return this.#append(save, empty, logPreamble(this.slotBytes) + checkpoint);
+  }
+
+  /** Encodes lines and a new trailer over the old trailer, and blanks a part of an older log. */
+  #append(save: number, pair: Pair, lines: string): SlotWrite[] {
+    const length = Buffer.byteLength(lines);
+    const offset = pair.offset + length;
+    const end = offset + MAX_HEADER_BYTES;
+    const staleEnd = Math.max(pair.staleEnd - BLANKS.length, end);
+    const isLastPart = staleEnd === end;
+    const bytes = Buffer.allocUnsafe(Math.max(end, isLastPart ? pair.staleEnd : 0) - pair.offset);
+    bytes.write(lines);
+    const sum = crc32(bytes.subarray(0, length), pair.sum);
+    const trailer = logTrailer(save, offset, sum);
+    this.pairs[save % 2] = { offset, sum, trailer, since: pair.since, staleEnd };
     // `Buffer.fill` is far slower.
     Uint8Array.prototype.fill.call(bytes, SPACE, length);
-    bytes.write(this.trailer, length);
-    return { offset, bytes };
+    bytes.write(trailer, length);
+    const write = { offset: pair.offset, bytes };
+    return isLastPart ? [write] : [write, { offset: staleEnd, bytes: BLANKS }];
   }
 
   /** Fields outside the snapshot and the change log are compared as text, because a strategy may add its own and mutate them. */
@@ -107,7 +138,7 @@ export class StateLog {
 }
 
 /** The log gets at least half the checkpoint's size, so checkpoints add only a constant factor to the bytes written. */
-function slotBytesFor(checkpoint: string): number {
-  const bytes = 1.5 * Buffer.byteLength(checkpoint) + 2 * RESERVED_BYTES;
+function slotBytesFor(checkpointBytes: number): number {
+  const bytes = 1.5 * checkpointBytes + 2 * RESERVED_BYTES;
   return Math.max(SMALLEST_LOG_SLOT_BYTES, 2 ** Math.ceil(Math.log2(bytes)));
 }

@@ -4,6 +4,7 @@ import {
   type Machine,
   makeDirectory,
   type OpenedFile,
+  reading,
   step,
   syncDirectory,
   syncFile,
@@ -15,6 +16,8 @@ import { StateError } from "../platform/errors.ts";
 import { encodeState, formatOf, LOG_FORMAT, type NodeState, type Owner } from "../node/node_state.ts";
 import { COPIES, pairOf } from "../node/state_copies.ts";
 import { dirname, join } from "../platform/paths.ts";
+import { hasSave, SlotScrubber } from "./slot_scrubber.ts";
+import { blankSlots, PAGE_BYTES, SpareFile, sparePath } from "./spare_file.ts";
 import { StateLog } from "./state_log.ts";
 import { encodeSlots, newestSlot, newestText, SlotBuffer } from "./state_slots.ts";
 import { quoted } from "../platform/shell.ts";
@@ -27,9 +30,6 @@ interface WholeStates {
   /** Whether the other half still needs a copy of the last save. */
   copyDue: boolean;
 }
-
-/** Linux caches a large write in large folios, and each later append would dirty a whole one. So a log is created page by page. */
-const PAGE_BYTES = 4096;
 
 export const REAL_HOST: Machine = { files: Deno, os: Deno.build.os };
 
@@ -51,11 +51,14 @@ export class StateStore {
   #content: WholeStates | StateLog | null = null;
   #lastSave = 0;
   #isDegraded = false;
+  #scrubber = new SlotScrubber();
+  /** The next file, if the slots are about to become too small. */
+  #spare: SpareFile | null = null;
 
   private constructor(readonly path: string, readonly machine: Machine, readonly lock: OpenedFile) {}
 
   /**
-   * Creates the directory (mode 0700), takes the lock, and removes the temporary file of an interrupted save. Throws a `StateError` if
+   * Creates the directory (mode 0700), takes the lock, and removes the temporary files of an interrupted save. Throws a `StateError` if
    * another process holds the lock or a step fails.
    */
   static open(path: string, machine: Machine = REAL_HOST): StateStore {
@@ -74,7 +77,9 @@ export class StateStore {
             `Stop that process first; two processes with one node's state can break agreement.`,
         );
       }
-      step("remove", temporaryPath(path), () => absentAsNull(() => machine.files.removeSync(temporaryPath(path))));
+      for (const remains of [temporaryPath(path), sparePath(path)]) {
+        step("remove", remains, () => absentAsNull(() => machine.files.removeSync(remains)));
+      }
       return new StateStore(path, machine, lock);
     } catch (error) {
       lock.close();
@@ -101,14 +106,25 @@ export class StateStore {
     const log = this.#content;
     this.#content = null;
     // Appending would not repair a corrupt copy.
-    if (log instanceof StateLog && !this.#isDegraded) {
-      const write = log.next(this.#lastSave + 1, state);
-      if (write !== null) {
-        return this.#commit(log, (index) => this.#write(index * log.slotBytes + write.offset, write.bytes));
-      }
+    const canAppend = log instanceof StateLog && !this.#isDegraded && !this.#spare?.isReady;
+    const writes = canAppend ? log.next(this.#lastSave + 1, state) : null;
+    if (!canAppend || writes === null) return this.#restartLog(state, owner);
+    this.#commit(log, (index) => {
+      for (const { offset, bytes } of writes) this.#write(index * log.slotBytes + offset, bytes);
+    });
+    if (log.wantedSlotBytes > log.slotBytes && !this.#spare?.isUnderWay) {
+      this.#spare = new SpareFile(this.machine, this.path, log.wantedSlotBytes);
     }
-    const created = StateLog.create(state, owner);
-    this.#replace(created.log, created.content);
+    log.wantedSlotBytes = 0;
+  }
+
+  #restartLog(state: NodeState, owner: Owner): void {
+    const spare = this.#spare;
+    const { log, start } = StateLog.create(state, owner, spare?.isReady ? spare.slotBytes : 0);
+    if (spare?.isReady && spare.slotBytes === log.slotBytes) return this.#replace(log, () => spare.install(start));
+    if (spare !== null && spare.slotBytes <= log.slotBytes) spare.discard();
+    const bytes = blankSlots(log.slotBytes, start);
+    this.#replace(log, () => writeAtomically(this.machine, this.path, bytes, PAGE_BYTES));
   }
 
   /** Saves a whole encoded state durably. Call `copy` later. */
@@ -123,7 +139,8 @@ export class StateStore {
     const bytes = encodeSlots(text);
     const slot = new SlotBuffer(bytes.length / COPIES);
     slot.fill(0, text);
-    this.#replace({ slot, used: Array<number>(COPIES).fill(slot.bytes.length), copyDue: false }, bytes);
+    const used = Array<number>(COPIES).fill(slot.bytes.length);
+    this.#replace({ slot, used, copyDue: false }, () => writeAtomically(this.machine, this.path, bytes));
   }
 
   /**
@@ -139,12 +156,17 @@ export class StateStore {
 
   /**
    * Throws a `StateError` if the file no longer holds what was saved last. This process still has the old file open, and would not notice
-   * that it was deleted, unmounted or replaced.
+   * that it was deleted, unmounted or replaced. A log is read whole only if a bounded check finds something wrong.
    */
   verify(): void {
     const { path, machine } = this;
     const content = this.#content;
     if (content === null) return;
+    if (content instanceof StateLog) {
+      const isAsKnown = (file: OpenedFile) =>
+        this.#isDegraded ? hasSave(file, content, this.#lastSave) : this.#scrubber.findsNothing(file, content);
+      if (reading(machine, path, isAsKnown)) return;
+    }
     const bytes = step("read", path, () => absentAsNull(() => machine.files.readFileSync(path)));
     if (bytes === null) {
       throw new StateError(
@@ -153,16 +175,24 @@ export class StateStore {
       );
     }
     const newest = newestSlot(bytes);
-    if ("damage" in newest || newest.line !== ("slot" in content ? content.slot.header : content.trailer)) {
+    const line = "slot" in content ? content.slot.header : content.pairs[this.#lastSave % 2]!.trailer;
+    if ("damage" in newest || newest.line !== line) {
       throw new StateError(
         `The state file ${path} was changed or replaced while the node was running. ${adviceFor(path)}`,
       );
     }
-    this.#isDegraded = newest.isDegraded;
+    // Whatever the bounded check has found, the next save repairs it.
+    this.#isDegraded = newest.isDegraded || content instanceof StateLog;
+  }
+
+  /** Resolves once no larger file is being prepared. */
+  async idle(): Promise<void> {
+    await this.#spare?.finished;
   }
 
   /** Releases the lock. */
   close(): void {
+    this.#spare?.discard();
     this.#file?.close();
     // Unlock explicitly: a child process between fork and exec shares the descriptor and would keep the lock.
     this.lock.unlockSync();
@@ -175,15 +205,16 @@ export class StateStore {
     this.#content = content;
   }
 
-  #replace(content: WholeStates | StateLog, bytes: Uint8Array): void {
+  #replace(content: WholeStates | StateLog, create: () => void): void {
     const { path, machine } = this;
     // Closing first frees the one descriptor that the next steps need, even if clients hold all others.
     this.#file?.close();
     this.#file = null;
-    writeAtomically(machine, path, bytes, content instanceof StateLog ? PAGE_BYTES : undefined);
+    create();
     this.#file = step("open", path, () => machine.files.openSync(path, { write: true }));
     this.#content = content;
     this.#lastSave = 0;
+    this.#scrubber = new SlotScrubber();
     this.#isDegraded = false;
   }
 

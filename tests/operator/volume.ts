@@ -52,7 +52,7 @@ export class Volume implements FileSystem {
         at += bytes.length;
         return bytes.length;
       },
-      seekSync: (offset) => at = Number(offset),
+      seekSync: (offset, whence) => at = Number(offset) + (whence === Deno.SeekMode.End ? file.bytes.length : 0),
       syncSync() {},
       syncDataSync() {},
       tryLockSync: () => true,

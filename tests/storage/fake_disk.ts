@@ -149,7 +149,7 @@ export class FakeDisk implements FileSystem {
         inode.versions.push(after);
         return taken.length;
       },
-      seekSync: (offset) => at = Number(offset),
+      seekSync: (offset, whence) => at = Number(offset) + (whence === Deno.SeekMode.End ? inode!.bytes.length : 0),
       syncSync: () => {
         this.#call(`sync ${path}`);
         sync(this.filesSync);
