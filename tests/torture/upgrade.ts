@@ -7,14 +7,17 @@
  * COMMIT is ed101d4 (the default) or a later one, such as cc7f528.
  *
  * Fails if the client history is not linearizable, if a client or watcher is left behind, or if writes stall for longer than an election takes.
+ * Afterwards the store must have its quota and its old keys, grow past the old limit, and survive a restart and a wiped node.
  *
  * @module
  */
 import { toFileUrl } from "@std/path";
 import { PaxosClient } from "../../src/client/client.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Cluster } from "../support/cluster.ts";
+import { Ballast } from "./ballast.ts";
 import { SteadyLoad } from "./steady_load.ts";
 import { pause } from "./nemesis.ts";
 
@@ -38,6 +41,10 @@ const LONGEST_ELECTION_MS = 1.5 * LEASE_WINDOW_MS;
 const STEP_MS = 1500;
 /** A restarted node must vote within this time. */
 const TIMEOUT_MS = 30_000;
+/** Keys that the old release writes, not in key order. */
+const OLD_KEYS = ["old/z", "old/é", "old/a", "old/\u{1f600}"];
+/** Enough for several segments, and for a transfer of several slices. */
+const GROWTH_BYTES = 2_000_000;
 
 /** Runs the rolling upgrade, starting from the checkout at `old`. */
 export async function upgrade(old: URL, master: boolean, secret: boolean): Promise<UpgradeReport> {
@@ -56,6 +63,7 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
   const clients: PaxosClient[] = await Promise.all(
     [PaxosClient, PaxosClient, OldClient, OldClient].map((client) => client.open(configuration)),
   );
+  for (const key of OLD_KEYS) await clients.at(-1)!.propose(`value of ${key}`, { key, timeoutMs: TIMEOUT_MS });
   const load = new SteadyLoad(clients);
   const gapsMs: Record<string, number> = {};
   const violations: string[] = [];
@@ -96,11 +104,34 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
     break;
   }
   for (const client of clients) client.close();
+  violations.push(...await grow(cluster));
   const checked = checkLinearizability(history, 1_000_000);
   if (checked.verdict !== "LINEARIZABLE") violations.push(explainLinearizability(checked));
   const kinds = Map.groupBy(history, ({ operation, outcome }) => `${operation.type} ${outcome.type}`);
   const operations = Object.fromEntries([...kinds].map(([kind, { length }]) => [kind, length]));
   return { operations, gapsMs, violations };
+}
+
+/** Fills the upgraded store, kills all nodes, and restarts one of them without its files. Returns the violations. */
+async function grow(cluster: Cluster): Promise<string[]> {
+  const { client, names } = cluster;
+  await cluster.until("A", "it has the quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES, TIMEOUT_MS);
+  const ballast = new Ballast(GROWTH_BYTES);
+  await ballast.store(client);
+  await cluster.kill();
+  cluster.wipe("C");
+  await cluster.start();
+  const violations: string[] = [];
+  for (const node of names) {
+    await cluster.until(node, "it votes", ({ votes }) => votes, TIMEOUT_MS);
+    for (const key of OLD_KEYS) {
+      const read = await client.get({ key, node, timeoutMs: TIMEOUT_MS });
+      if (read.outcome === "value" && read.value === `value of ${key}`) continue;
+      violations.push(`after the upgrade, node ${node} reads ${key} as ${JSON.stringify(read)}`);
+    }
+    violations.push(...await ballast.check(client, node));
+  }
+  return violations;
 }
 
 /** Writes the files of a commit to a directory. */
