@@ -1,5 +1,7 @@
 // Decides which disk losses the cluster must tolerate: the simulator's rule, applied to real state files.
-import { decodeState, type NodeState } from "../../src/node/node_state.ts";
+import { withContents } from "../../src/node/log/change_log.ts";
+import { decodeState, type NodeState, StateDamage } from "../../src/node/node_state.ts";
+import { SegmentStore } from "../../src/storage/segment_files.ts";
 import { newestText } from "../../src/storage/state_slots.ts";
 import type { Cluster } from "../support/cluster.ts";
 
@@ -11,6 +13,18 @@ export function stateOf(cluster: Cluster, name: string): NodeState | null {
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return null;
     throw error;
+  }
+}
+
+/** Returns a running node's saved state with its keys. */
+export function wholeStateOf(cluster: Cluster, name: string): NodeState {
+  for (let attempt = 1;; attempt++) {
+    try {
+      return withContents(stateOf(cluster, name)!, new SegmentStore(cluster.stateFile(name)));
+    } catch (error) {
+      // The node may have deleted a segment meanwhile.
+      if (!(error instanceof StateDamage) || attempt === 3) throw error;
+    }
   }
 }
 

@@ -112,14 +112,16 @@ export class Nemesis {
     });
   }
 
-  /** Restarts a node with its usual command, after deleting its state file if the cluster can tolerate that. */
+  /** Restarts a node with its usual command, after deleting its files if the cluster can tolerate that. */
   async #loseDisk(): Promise<void> {
     await this.#withNodes(1, async ([name]) => {
       await this.cluster.kill([name!]);
       this.counts.kills++;
       if (mayLose(name!, this.cluster, this.names, this.#leaving)) {
         this.counts["lost disks"]++;
-        Deno.removeSync(this.cluster.stateFile(name!));
+        // An operator may remove only the state file, which leaves the segments behind.
+        if (this.random.chance(0.5)) Deno.removeSync(this.cluster.stateFile(name!));
+        else this.cluster.wipe(name!);
       }
       await this.#start([name!]);
     });

@@ -2,11 +2,13 @@
  * Fault injection with real processes: packet loss, duplication, reordering, partitions, SIGKILL, SIGSTOP, tolerable
  * disk losses and membership changes, while clients write, read and compare-and-set:
  *
- *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master]
+ *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master] [--preload MB]
  *
  * Each round uses two new keys. When its faults end, a final update must be chosen and reach all members. Then the
  * client history must be linearizable, the nodes' logs must agree, and client outcomes must match the replayed chain.
  * The seed selects the faults but does not reproduce their timing.
+ *
+ * `--preload` first stores that many megabytes, and keeps rewriting them. In the end, every member must have them intact.
  *
  * @module
  */
@@ -16,8 +18,9 @@ import type { ClientOperation, OperationOutcome, RecordedOperation } from "../..
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Cluster } from "../support/cluster.ts";
+import { Ballast } from "./ballast.ts";
 import { ChainChecker } from "./chain_checker.ts";
-import { stateOf } from "./losses.ts";
+import { membersOf, wholeStateOf } from "./losses.ts";
 import { FAULTY_NODE } from "./node.ts";
 import { Nemesis, pause } from "./nemesis.ts";
 
@@ -31,6 +34,8 @@ export interface TortureOptions {
   readonly master: boolean;
   /** How long each round injects faults (default: 8,000). */
   readonly roundMs?: number;
+  /** The size of the keys to store before the faults begin. */
+  readonly preloadBytes?: number;
   /** A file that exports the node class to run instead of the built-in one. */
   readonly nodeFile?: string;
 }
@@ -76,6 +81,12 @@ export async function torture(
   checker = new ChainChecker(initialMembers.map((name) => [name, writeAddress(cluster.nodes[name]!)]));
   await cluster.start();
   await cluster.founded().catch((error) => checker!.violations.push(`the cluster failed to bootstrap: ${error}`));
+  const ballast = new Ballast(options.preloadBytes ?? 0);
+  if (ballast.keys > 0) {
+    await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined, RECOVERY_MS);
+    await ballast.store(cluster.client);
+    progress(`preloaded ${ballast.keys} keys`);
+  }
   const nemesis = new Nemesis(cluster, [...initialMembers, other], random);
   const { cluster: name, nodes } = cluster;
   const clients = await Promise.all(Array.from({ length: CLIENTS }, () => PaxosClient.open({ cluster: name, nodes })));
@@ -86,7 +97,11 @@ export async function torture(
     const endMs = performance.now() + options.seconds * 1000;
     while (performance.now() < endMs && violations().length === 0) {
       const round = new Round(`round ${++rounds}`, cluster, checker, clients, random);
-      await round.run(() => nemesis.injectFaults(roundMs));
+      await round.run(async () => {
+        let isOver = false;
+        const faults = nemesis.injectFaults(roundMs).finally(() => isOver = true);
+        await Promise.all([faults, ballast.churn(cluster.client, () => isOver)]);
+      });
       for (const { operation, outcome } of round.history) {
         const kind = `${operation.type} ${outcome.type}`;
         counts.set(kind, (counts.get(kind) ?? 0) + 1);
@@ -94,6 +109,9 @@ export async function torture(
       progress(
         `${round.name}: ${round.history.length} operations, ${checker.next} instances, ${nemesis.counts.kills} kills`,
       );
+    }
+    for (const member of ballast.keys > 0 && violations().length === 0 ? membersOf(cluster, nemesis.names) : []) {
+      if (cluster.running.has(member)) checker.violations.push(...await ballast.check(cluster.client, member));
     }
   } finally {
     for (const client of clients) client.close();
@@ -188,8 +206,7 @@ class Round {
     }
     checker.replay();
     if (checker.next <= result.instanceNumber) {
-      const [name] = cluster.running.keys();
-      checker.skipTo(stateOf(cluster, name!)!);
+      checker.skipTo(wholeStateOf(cluster, result.node));
     }
     return true;
   }
@@ -236,8 +253,9 @@ if (import.meta.main) {
   };
   const seed = option("seed", Math.floor(Math.random() * 2 ** 32));
   const [seconds, nodes, master] = [option("seconds", 60), option("nodes", 3), Deno.args.includes("--master")];
+  const preloadBytes = 1e6 * option("preload", 0);
   console.error(`torture for ${seconds} s, seed ${seed}`);
-  const report = await torture({ seconds, seed, nodes, master }, (line) => console.error(line));
+  const report = await torture({ seconds, seed, nodes, master, preloadBytes }, (line) => console.error(line));
   console.log(JSON.stringify(report, null, 2));
   Deno.exit(report.violations.length === 0 ? 0 : 1);
 }
