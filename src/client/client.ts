@@ -19,7 +19,7 @@ import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOpti
 import { DEFAULT_TIMEOUT_MS, readOptions, refuseIgnored } from "./options.ts";
 import { OutageMonitor } from "./outages.ts";
 import type { GetOutcome, ProposeOutcome, QuotaOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
-import { WatchRefusedError } from "./outcomes.ts";
+import { WatchGapError, WatchRefusedError } from "./outcomes.ts";
 import { readQuota, setQuota } from "./quota.ts";
 import { RollCall } from "./roll_call.ts";
 import { Router } from "./router.ts";
@@ -59,7 +59,7 @@ export type { Decision, PromiseRecord } from "../node/decisions.ts";
 export type { Member } from "../state/members.ts";
 export type { Diagnostic, DiagnosticKind } from "../node/diagnostic.ts";
 export type { ProposalId } from "../paxos/proposal_id.ts";
-export { ConfigurationError, type ReportedError, WatchRefusedError };
+export { ConfigurationError, type ReportedError, WatchGapError, WatchRefusedError };
 
 const KEY_HINT = " To use a key, pass { key }.";
 
@@ -151,7 +151,9 @@ export class PaxosClient extends ComposedCalls {
       ask: (request, options, judge) => this.#read(request, options, judge),
       propose: async (steps, options) => this.#withAuthFailure(await proposeUpdate(router, null, options, steps)),
       watch: (options) => this.watch(options),
+      changes: (options) => this.changes(options),
       isClosed: () => router.exchange.closed,
+      tracker: router.tracker,
       outages,
     });
   }
@@ -218,8 +220,8 @@ export class PaxosClient extends ComposedCalls {
   /** @deprecated Use `watch({ node })`. */
   watch(node: string | null, options?: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   /**
-   * Returns each update once and in order, as soon as the node has applied it. Missed updates are reported as a gap. Nodes remember the
-   * last 1,024 instances since they started. If the cluster is recovered or re-created, a gap from instance 0 follows.
+   * Returns each update once and in order, as soon as the node has applied it. Updates that have left the history are reported as
+   * a gap. If the cluster is recovered or re-created, a gap from instance 0 follows.
    *
    * It ends with `signal`, with `close`, or when you leave the loop. Throws a `WatchRefusedError` if no node allows it, or after
    * `maxOutageMs` without a quorum.

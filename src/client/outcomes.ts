@@ -130,3 +130,6 @@ export type WatchEvent =
 
 /** Thrown when every node refuses a watch. */
 export class WatchRefusedError extends ReportedError {}
+
+/** Thrown when a watch cannot deliver every change above its revision. Start again with `from: 0`. */
+export class WatchGapError extends WatchRefusedError {}

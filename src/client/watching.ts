@@ -8,7 +8,7 @@ import { asksForPrefix, type WatchOptions } from "./options.ts";
 import { type WatchEvent, WatchRefusedError } from "./outcomes.ts";
 
 /** Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has silently died. */
-const WATCH_MS = 30_000;
+export const WATCH_MS = 30_000;
 
 export interface WatchSource {
   readonly tracker: ClusterTracker;

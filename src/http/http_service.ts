@@ -9,6 +9,7 @@ import { NetworkError, osReason } from "../platform/errors.ts";
 import type { Traffic } from "../server/messenger.ts";
 import "./abort_warning.ts";
 import { type AccessRules, type Certificate, readRefusal, tokenRefusal, writeRefusal } from "./access.ts";
+import { changesRoute } from "./changes_route.ts";
 import type { EventFeed } from "./event_feed.ts";
 import { stateFields } from "./event_json.ts";
 import { Health } from "./health.ts";
@@ -71,7 +72,8 @@ export interface HttpOptions {
   readonly warn?: (text: string) => void;
 }
 
-const PATHS = "/value, /values, /values/NAME, /txn, /leases, /metrics, /healthz, /livez, /readyz, /status, /events";
+const PATHS =
+  "/value, /values, /values/NAME, /changes, /txn, /leases, /metrics, /healthz, /livez, /readyz, /status, /events";
 
 /** Serves `/metrics`, `/healthz`, `/status`, `/events` and the values. */
 export class HttpService {
@@ -106,7 +108,7 @@ export class HttpService {
     this.#hosts = [host, ...options.hosts ?? [], ...Array.from(configuration.nodes.values(), ({ host }) => host)];
     const stopping = this.#stopping.signal;
     const quorum = new QuorumMonitor(node, client, stopping);
-    this.#store = { client, name, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
+    this.#store = { client, name, node, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
     this.#values = new ValueService(this.#store);
     this.#health = new Health(client, name);
     feed.extraFields = () => {
@@ -196,6 +198,7 @@ export class HttpService {
   }
 
   #storeRoute({ pathname, searchParams }: RequestTarget): Route | null {
+    if (pathname === "/changes") return changesRoute;
     if (pathname === "/txn") return transactionRoute;
     if (pathname === "/leases" || pathname.startsWith("/leases/")) return leaseRoute;
     if (pathname === "/values" && searchParams.has("prefix")) return prefixRoute;

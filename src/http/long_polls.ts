@@ -19,6 +19,8 @@ export interface LongPoll<T> extends Target {
   /** Polls with the same ID share the results of `read`. */
   readonly readId: string;
   readonly read: () => Promise<T>;
+  /** Waits in place of a subscription to the key. Whenever it wakes the poll, `hasChanged` is true. */
+  readonly subscribe?: (wake: () => void) => (() => void) | null;
   /** Whether a result ends the poll. `hasChanged` is false if a change is merely possible, as after a snapshot. */
   readonly isNew: (result: T, hasChanged: boolean) => boolean;
   readonly timeoutMs: number;
@@ -78,14 +80,16 @@ export class LongPolls {
       while (!isOver && !isCutOff) {
         let hasChanged = false;
         if (!mustRead) {
-          const { promise, resolve } = Promise.withResolvers<UpdatesResult | null>();
+          const { promise, resolve } = Promise.withResolvers<UpdatesResult | "woken" | null>();
           interruptWait = () => resolve(null);
-          const cancel = node.watchers.subscribe(poll, from, resolve);
+          const cancel = poll.subscribe
+            ? poll.subscribe(() => resolve("woken"))
+            : node.watchers.subscribe(poll, from, resolve);
           const found = await promise;
           cancel?.();
           if (found === null) continue;
-          hasChanged = found.updates.length > 0;
-          if (!hasChanged && found.from === from) {
+          hasChanged = found === "woken" || found.updates.length > 0;
+          if (found !== "woken" && !hasChanged && found.from === from) {
             from = found.next;
             continue;
           }

@@ -1,6 +1,7 @@
 // What the routes of the key-value store share: reads that can wait for a change, and the status of each outcome.
 import { maySpanRecovery } from "../node/instance_numbers.ts";
 import type { GetOutcome, KvListing, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
+import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { excerptOf } from "../state/limits.ts";
 import { revisionAt } from "../state/steps.ts";
 import { outcomeToJson } from "./json.ts";
@@ -18,6 +19,7 @@ export interface StoreOptions {
   readonly client: PaxosClient;
   /** The local node. */
   readonly name: string;
+  readonly node: ReplicatedValue;
   readonly polls: LongPolls;
   readonly quorum: QuorumMonitor;
   /** Aborts when the node stops. */

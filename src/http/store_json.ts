@@ -1,11 +1,15 @@
 // The JSON output of the key-value store, shared by the HTTP API and `paxos kv --json`.
-import type { KeyLease, KvEntry, ProposeOutcome } from "../client/client.ts";
+import type { KeyLease, KvEntry, KvUpdate, ProposeOutcome } from "../client/client.ts";
 import { toBase64 } from "../client/kv/encoding.ts";
 
 /** A binary value has `value: null` and its bytes in `base64`. */
 export function entryToJson(entry: KvEntry): Record<string, unknown> {
   const { key, text, bytes, revision, lease = null } = entry;
   return { key, value: text, ...(text === null && { base64: toBase64(bytes) }), revision, lease };
+}
+
+export function updateToJson({ revision, written, deleted }: KvUpdate): Record<string, unknown> {
+  return { revision, written: written.map(entryToJson), deleted };
 }
 
 export function leaseToJson({ id, ttlMs }: KeyLease): Record<string, unknown> {

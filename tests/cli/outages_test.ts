@@ -1,6 +1,6 @@
 // Long-running commands during an outage, against real servers in virtual time.
 import { elect } from "../../src/cli/elect/elect.ts";
-import { watch as kvWatch } from "../../src/cli/kv/reads.ts";
+import { watch as kvWatch } from "../../src/cli/kv/watch.ts";
 import type { Command } from "../../src/cli/shared/command.ts";
 import { watch } from "../../src/cli/watch/watch.ts";
 import { ReportedError, UsageError } from "../../src/platform/errors.ts";

@@ -22,7 +22,7 @@ export function pollsOf(
 ): StoreOptions {
   const client = fake as PaxosClient;
   const quorum = new QuorumMonitor(node, client, stopping);
-  return { client, name: node.name, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
+  return { client, name: node.name, node, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
 }
 
 /** Three nodes in this process, each with its HTTP service. */

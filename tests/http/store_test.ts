@@ -214,3 +214,37 @@ systemTest("a full store's refusal does not repeat the whole value", async () =>
   const { status, json } = await call(http, "PUT", "/values/b", { body });
   assertEquals([status, json.value], [507, `${"x".repeat(100)}...`]);
 });
+
+systemTest("/changes waits for whole transactions, resumes on another node, and reports a gap", async () => {
+  await using http = await HttpCluster.start();
+  await http.servers.until(
+    "version 4",
+    () => [...http.servers.running.values()].every(({ node }) => node.state.version >= 4),
+  );
+  const changes = (query: string, name = "A") => call(http, "GET", `/changes?${query}`, { name });
+  const start = (await changes("prefix=p/")).json.revision;
+  const waiting = changes(`prefix=p/&after=${start}`, "B");
+  const body = JSON.stringify(["p/b", "p/a", "q"].map((key) => ({ op: "set", key, value: "v" })));
+  const { revision } = (await call(http, "POST", "/txn", { body })).json;
+  const { json: first } = await waiting;
+  const written = ["p/a", "p/b"].map((key) => ({ key, value: "v", revision, lease: null }));
+  assertEquals(first.changes, [{ revision, written, deleted: [] }]);
+  await call(http, "DELETE", "/values/p/a");
+  assertEquals((await changes(`key=p/a&after=${first.revision}`, "C")).json.changes[0].deleted, ["p/a"]);
+  const bad = [
+    "key=p/a&after=0",
+    `key=k&after=${2 ** 50}`,
+    "after=1",
+    "key=k&prefix=k",
+    "key=k&after=x",
+    "key=k&from=1",
+  ];
+  assertEquals(await Promise.all(bad.map(async (query) => (await changes(query)).status)), [
+    410,
+    410,
+    400,
+    400,
+    400,
+    400,
+  ]);
+});

@@ -18,3 +18,8 @@ export function checkKey(key: string): string {
 export function entryLine({ key, text, bytes }: KvEntry): string {
   return escapeForTerminal(`${key} ${text ?? `(${bytes.length} bytes)`}`);
 }
+
+/** The unnamed value is not a key of the `kv` commands. */
+export function isNamed({ key }: KvEntry): boolean {
+  return key !== "";
+}

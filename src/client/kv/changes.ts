@@ -1,9 +1,17 @@
-// One request for the changes of the built-in store.
+// The request for changes of the built-in store, and its answers.
 import type { ChangesResult, ClientResponse, GapResult } from "../../node/requests.ts";
+import type { KeyChange } from "../../state/changes.ts";
+import { compareKeys } from "../../state/key_order.ts";
+import { revisionOf } from "../../state/steps.ts";
 import { refusedRead } from "../answers.ts";
 import type { Verdict } from "../failover.ts";
 import type { CallOptions } from "../options.ts";
 import type { GetOutcome } from "../outcomes.ts";
+import { entryOf } from "./encoding.ts";
+import type { KvUpdate } from "./types.ts";
+
+/** From this protocol version on, all members know the request. */
+export const CHANGES_VERSION = 4;
 
 /** @internal */
 export interface ChangesOptions extends CallOptions {
@@ -27,4 +35,28 @@ export function judgeChanges(response: ClientResponse): Verdict<ChangesOutcome> 
   if (response.result === "gap") return { kind: "inconclusive", value: { outcome: "gap", oldest: response.oldest } };
   if (response.result !== "changes") return refusedRead(response);
   return { kind: "final", value: { outcome: "value", changes: response.changes, through: response.through } };
+}
+
+/** Groups changes by their revision. */
+export function updatesOf(changes: readonly KeyChange[]): KvUpdate[] {
+  const byRevision = new Map<number, Map<string, KeyChange>>();
+  for (const change of changes) {
+    const revision = revisionOf(change);
+    byRevision.set(revision, (byRevision.get(revision) ?? new Map()).set(change[0], change));
+  }
+  return Array.from(byRevision, ([revision, byKey]) => {
+    const sorted = [...byKey.values()].sort(([a], [b]) => compareKeys(a, b));
+    const written = sorted.flatMap((change) => change[1] === null ? [] : [entryOf(change)]);
+    return { revision, written, deleted: sorted.flatMap(([key, value]) => value === null ? [key] : []) };
+  });
+}
+
+export const NO_HISTORY = "the history no longer reaches back that far";
+
+export function notReached(last: number): string {
+  return `this cluster has only reached revision ${last}, so it may have been re-created`;
+}
+
+export function gapText(after: number, why: string, advice = "Watch from revision 0 to get the current keys"): string {
+  return `The changes after revision ${after} are not available: ${why}. ${advice}.`;
 }

@@ -1,15 +1,15 @@
 import type { ClientResponse } from "../../node/requests.ts";
-import type { KeyLeaseOptions, Step } from "../../state/steps.ts";
+import type { KeyLeaseOptions } from "../../state/steps.ts";
 import { platform } from "../../platform/platform.ts";
 import { refusedRead } from "../answers.ts";
-import type { Question } from "../exchange.ts";
 import type { Verdict } from "../failover.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored, type WatchOptions } from "../options.ts";
-import type { OutageMonitor } from "../outages.ts";
-import { type GetOutcome, type ProposeOutcome, type WatchEvent, WatchRefusedError } from "../outcomes.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../options.ts";
+import type { GetOutcome } from "../outcomes.ts";
 import { encodeValue } from "./encoding.ts";
 import { Lists } from "./lists.ts";
+import type { Transport } from "./transport.ts";
 import type * as Kv from "./types.ts";
+import { KvWatch } from "./watch.ts";
 
 /** The protocol version that introduced transactions and listings. */
 const MIN_VERSION = 3;
@@ -17,20 +17,6 @@ const MIN_VERSION = 3;
 const RETRY_MS = 100;
 
 type Failure = Exclude<GetOutcome, { outcome: "value" }>;
-
-/** What the store's methods need from a client. */
-export interface Transport {
-  /** Asks nodes until one gives a final answer. Resolves with an unknown outcome if none answers. */
-  ask<T>(
-    request: Question,
-    options: CallOptions & WatchOptions,
-    judge: (response: ClientResponse) => Verdict<T>,
-  ): Promise<T | Failure>;
-  propose(steps: readonly Step[], options: CallOptions): Promise<ProposeOutcome>;
-  watch(options: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
-  isClosed(): boolean;
-  readonly outages: OutageMonitor;
-}
 
 /** The methods of `client.kv`. They are refused as `unsupported` until all members run protocol version 3. */
 export interface KvClient {
@@ -56,8 +42,13 @@ export interface KvClient {
   /** Runs the steps in order: all of them or none, at most once. */
   txn(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome>;
   /**
-   * Yields the current state, and then the latest one after each change. It may skip intermediate states, but never
-   * shows half a transaction. Throws a `WatchRefusedError` if no node allows it, or after `maxOutageMs`.
+   * Yields every transaction above the revision `from`, in order; for 0, first the keys that exist. To resume, pass the last `revision`.
+   * Throws a `WatchGapError` if the history does not reach back that far. Needs protocol version 4.
+   */
+  watch(key: string, options: Kv.KvWatchOptions & { readonly from: number }): AsyncGenerator<Kv.KvUpdate, void, void>;
+  /**
+   * Yields the current state, and then the state after each transaction. After a gap, or if the loop falls a second behind, it skips to the
+   * latest state. Throws a `WatchRefusedError` if no node allows it, or after `maxOutageMs`.
    */
   watch(key: string, options?: Kv.KvWatchOptions): AsyncGenerator<Kv.KvChange, void, void>;
   /** Creates a lease for keys to share. The outcome has its ID as `lease`. */
@@ -110,14 +101,6 @@ export function createKvClient(transport: Transport): KvClient {
     return await call(leftMs);
   }
 
-  function read(
-    key: string,
-    prefix: boolean,
-    options: Kv.KvReadOptions & WatchOptions,
-  ): Promise<Kv.KvReadOutcome<Kv.KvListing>> {
-    return prefix ? lists.list(key, options) : lists.read({ key, prefix }, options);
-  }
-
   async function txn(steps: readonly Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
     refuseIgnored("write", "this method", options, "conditions and ttlMs belong to kv.put, kv.grant or a step");
     const encoded = steps.map((step) => step.op === "set" ? { ...step, ...encodeValue(step.value) } : step);
@@ -140,29 +123,15 @@ export function createKvClient(transport: Transport): KvClient {
     return outcome.outcome === "chosen" ? { ...outcome, lease } : outcome;
   }
 
-  async function* changes(key: string, options: Kv.KvWatchOptions): AsyncGenerator<Kv.KvChange, void, void> {
-    let last: Kv.KvListing | null = null;
-    while (true) {
-      const found = await read(key, options.prefix ?? false, options);
-      if (options.signal?.aborted || transport.isClosed()) return;
-      if (found.outcome !== "value") {
-        const isFinal = found.outcome === "refused" && found.cause !== undefined && found.cause !== "busy";
-        if (isFinal) throw new WatchRefusedError(`The keys cannot be watched: ${found.reason}.`);
-        await pause(RETRY_MS);
-        continue;
-      }
-      const { entries, revision, nodeInstanceNumber } = found;
-      // Created before the yield, so that it notices if the cluster is replaced while the caller is busy.
-      const events = transport.watch({ ...options, key, from: nodeInstanceNumber });
-      const { written, deleted } = difference(last?.entries ?? [], entries);
-      if (last === null || written.length + deleted.length > 0) {
-        yield { entries, revision, nodeInstanceNumber, written, deleted };
-      }
-      last = found;
-      // An update and a gap both mean that the listing may be out of date.
-      await events.next();
-      await events.return();
+  function watch(key: string, options: Kv.KvWatchOptions & { readonly from?: number } = {}) {
+    const { from } = options;
+    if (from !== undefined && !(Number.isSafeInteger(from) && from >= 0)) {
+      throw new RangeError(`from is ${from}: use a revision, or 0 to begin with the existing keys`);
     }
+    return transport.outages.limitWatch(options, (options) => {
+      const watch = new KvWatch(transport, lists, key, options);
+      return from === undefined ? watch.states() : watch.updates(from);
+    });
   }
 
   return {
@@ -176,7 +145,7 @@ export function createKvClient(transport: Transport): KvClient {
     },
     async get(key, options = {}) {
       refuseIgnored("read", "kv.get", options, "it reads one key; for a prefix, use kv.list");
-      const found = await read(key, false, options);
+      const found = await lists.read({ key, prefix: false }, options);
       if (found.outcome !== "value") return found;
       const { outcome, entries, revision, nodeInstanceNumber, node } = found;
       return { outcome, entries, revision, nodeInstanceNumber, node, entry: entries[0] ?? null };
@@ -187,7 +156,7 @@ export function createKvClient(transport: Transport): KvClient {
       const [call, fields] = split(options);
       return write([{ ...fields, op: "delete", key }], call);
     },
-    watch: (key, options = {}) => transport.outages.limitWatch(options, (options) => changes(key, options)),
+    watch: watch as KvClient["watch"],
     grant: (settings, options) => withNewLease(settings, () => [], options),
     renew: (lease, options) => write([{ op: "renew", lease }], options),
     revoke: (lease, options) => write([{ op: "revoke", lease }], options),
@@ -222,21 +191,6 @@ function judgeSupport(response: ClientResponse, isLocal: boolean): Verdict<Failu
     : { cause: "busy" } as const;
   // A node without a vote may not have the cluster's state yet.
   return { kind: votes ? "final" : "refusal", value: { outcome: "refused", reason, ...cause } };
-}
-
-/** Compares values too, because a re-created cluster can reuse a revision. */
-function difference(
-  before: readonly Kv.KvEntry[],
-  after: readonly Kv.KvEntry[],
-): Pick<Kv.KvChange, "written" | "deleted"> {
-  const old = new Map(before.map((entry) => [entry.key, entry]));
-  const written = after.filter(({ key, revision, bytes }) => {
-    const earlier = old.get(key);
-    old.delete(key);
-    return earlier?.revision !== revision || earlier.bytes.length !== bytes.length ||
-      earlier.bytes.some((byte, index) => byte !== bytes[index]);
-  });
-  return { written, deleted: [...old.keys()] };
 }
 
 function pause(ms: number): Promise<void> {

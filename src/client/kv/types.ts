@@ -44,6 +44,16 @@ export interface KvLeases {
   readonly leases: readonly KeyLease[];
 }
 
+/** What one transaction, plain write or expiry has done to the watched keys. */
+export interface KvUpdate {
+  /** Its revision. */
+  readonly revision: number;
+  /** The keys that are new or were written again, sorted. */
+  readonly written: readonly KvEntry[];
+  /** The keys that no longer exist, sorted. */
+  readonly deleted: readonly string[];
+}
+
 /** The state of the watched keys, and how it differs from the previous one. */
 export interface KvChange extends KvListing {
   /** The revision of the listing. It is lower than the previous one only in a re-created cluster. */
@@ -52,6 +62,8 @@ export interface KvChange extends KvListing {
   readonly written: readonly KvEntry[];
   /** The keys that no longer exist. */
   readonly deleted: readonly string[];
+  /** Set after skipped states, whose combined effect this is. Before protocol version 4, they are skipped without it. */
+  readonly gap?: true;
 }
 
 /** Options for reading keys. */

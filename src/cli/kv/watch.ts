@@ -1,0 +1,101 @@
+import { type KvChange, type KvUpdate, WatchGapError } from "../../client/client.ts";
+import { entryToJson, updateToJson } from "../../http/store_json.ts";
+import { UsageError } from "../../platform/errors.ts";
+import { runWithInput, warnIfInit } from "../shared/child.ts";
+import { withClient } from "../shared/cluster.ts";
+import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
+import { escapeForTerminal } from "../shared/escape.ts";
+import { explainWait } from "../shared/explain_wait.ts";
+import { hintPrefix } from "../shared/hints.ts";
+import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
+import { onStopSignal } from "../shared/signals.ts";
+import { onStdoutClosed } from "../watch/reader.ts";
+import { checkKey, entryLine, isNamed } from "./shared.ts";
+
+/** A script must tell a gap, after which it starts again from 0, from failures after which it resumes. */
+const EXIT_GAP = 4;
+
+export const watch: Command = command({
+  name: "kv watch",
+  summary: "follow a key or a prefix, or run a command for it",
+  parameters: ["KEY", "-- COMMAND...?"],
+  options: {
+    prefix: "watch all keys that begin with KEY",
+    "from REVISION": "print every change after this revision; 0 begins with the existing keys",
+    json: "print one JSON object per change",
+    ...MAX_OUTAGE,
+    ...CONFIG,
+  },
+  help: [
+    "Prints `put KEY VALUE` or `del KEY`, first for the existing keys and then for each change. It may skip a value, but never the latest.",
+    "With --from it skips nothing, and ends each transaction with a line `rev REVISION`, from which you can resume. It exits with code 4 if the history no longer reaches back that far.",
+    "COMMAND runs now and whenever the values differ, as with `paxos watch`. With --prefix, its input is the output of `paxos kv list --json`.",
+  ],
+  examples: {
+    "paxos kv watch flags/ --prefix -- ./reload": "reload when any flag changes",
+    "paxos kv watch jobs/ --prefix --from 0": "miss nothing, and print revisions",
+  },
+}, async ({ KEY: key, COMMAND: program, prefix, from, json, config, "max-outage": maxOutage }, terminal) => {
+  if (!prefix) hintPrefix("watch", checkKey(key), terminal);
+  if (program.length > 0 && json) throw new UsageError("use only one of --json and COMMAND");
+  if (program.length > 0 && from !== undefined) throw new UsageError("use only one of --from and COMMAND");
+  const after = from === undefined ? null : parseRevision(from);
+  const end = new AbortController();
+  const { signal } = end;
+  let lastValues: string | undefined;
+
+  function print({ revision, written, deleted, gap }: KvUpdate & Pick<KvChange, "gap">): number {
+    if (gap) terminal.note("some changes may have been skipped: their combined effect follows");
+    const [puts, dels] = [written.filter(isNamed), deleted.filter((key) => key !== "")];
+    const lines = json
+      ? [JSON.stringify(updateToJson({ revision, written: puts, deleted: dels }))]
+      : [...puts.map((entry) => `put ${entryLine(entry)}`), ...dels.map((key) => escapeForTerminal(`del ${key}`))];
+    if (after !== null && !json) lines.push(`rev ${revision}`);
+    if (!lines.every((line) => terminal.print(line))) end.abort();
+    return EXIT.done;
+  }
+
+  async function run(change: KvChange): Promise<number> {
+    const entries = change.entries.filter(isNamed).map(entryToJson);
+    // Writing the same value again, as a periodic `put --ttl` does, is no reason to reload.
+    const values = JSON.stringify(entries, ["key", "value", "base64"]);
+    if (values === lastValues) return EXIT.done;
+    lastValues = values;
+    const input = prefix ? JSON.stringify({ revision: change.revision, entries }) : change.entries[0]?.bytes ?? "";
+    const env = { PAXOS_KEY: key, ...(entries.length === 0 && { PAXOS_DELETED: "1" }) };
+    return await runWithInput(program, env, input, signal, terminal);
+  }
+
+  const limit = outageLimit(maxOutage);
+  if (program.length > 0) warnIfInit(terminal);
+  using cleanUp = new DisposableStack();
+  cleanUp.defer(onStopSignal(() => end.abort()));
+  if (program.length === 0) cleanUp.defer(onStdoutClosed(() => end.abort()));
+  return await withClient(terminal, config, async (client, configuration) => {
+    using _ = noteOutages(client, terminal);
+    if (after !== null) {
+      try {
+        // The first change may be long in coming, so only a read shows whether the cluster answers.
+        await explainWait(client, configuration, terminal, client.kv.get(key, { keysOnly: true }));
+        for await (const update of client.kv.watch(key, { prefix, signal, from: after })) print(update);
+        return EXIT.done;
+      } catch (error) {
+        if (!(error instanceof WatchGapError)) throw error;
+        terminal.note(error.message);
+        return EXIT_GAP;
+      }
+    }
+    const changes = client.kv.watch(key, { prefix, signal });
+    let next = await explainWait(client, configuration, terminal, changes.next());
+    for (; !next.done; next = await changes.next()) {
+      const code = await (program.length > 0 ? run : print)(next.value);
+      if (code !== EXIT.done && !signal.aborted) return code;
+    }
+    return EXIT.done;
+  }, limit);
+});
+
+function parseRevision(text: string): number {
+  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new UsageError("--from takes the revision of a `rev` line or of a write, or 0 to begin with the existing keys");
+}

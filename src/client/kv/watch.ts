@@ -1,0 +1,267 @@
+// `kv.watch`: lists once, and then follows the changes of the store.
+import type { ClientResponse } from "../../node/requests.ts";
+import { platform } from "../../platform/platform.ts";
+import { instanceOf, revisionAt } from "../../state/steps.ts";
+import { refusedRead } from "../answers.ts";
+import type { Verdict } from "../failover.ts";
+import { type GetOutcome, WatchGapError, WatchRefusedError } from "../outcomes.ts";
+import { WATCH_MS } from "../watching.ts";
+import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, updatesOf } from "./changes.ts";
+import type { Transport } from "./transport.ts";
+import type { Lists } from "./lists.ts";
+import { difference, Mirror } from "./mirror.ts";
+import type * as Kv from "./types.ts";
+
+/** The pause before a starting cluster or a busy node is asked again. */
+const RETRY_MS = 100;
+/** How often a watcher asks while no node has room for it to wait. */
+const POLL_MS = 1000;
+/** Without `from`, a loop that has fallen this far behind skips to the latest state, as programs for earlier releases expect. */
+const MAX_LAG_MS = 1000;
+
+type Failure = Exclude<GetOutcome, { outcome: "value" }>;
+
+/** Ends the generators once the watch is cancelled. */
+class Ended {}
+
+/** The changes cannot be read, although a list may be. */
+class ChangesRefusedError extends WatchRefusedError {}
+
+export class KvWatch {
+  readonly #call: { readonly node?: string; readonly signal?: AbortSignal };
+  readonly #prefix: boolean;
+  /** Every change up to this revision has been received. */
+  #position = 0;
+  /** The cluster to which the position belongs. */
+  #epoch: number;
+  /** The revision of the last listing, or of a later change. */
+  #revision = 0;
+
+  constructor(
+    private readonly transport: Transport,
+    private readonly lists: Lists,
+    private readonly key: string,
+    { node, signal, prefix = false }: Kv.KvWatchOptions,
+  ) {
+    this.#call = { ...(node !== undefined && { node }), ...(signal && { signal }) };
+    this.#prefix = prefix;
+    this.#epoch = transport.tracker.epoch;
+  }
+
+  /** Yields every transaction above the revision; for 0, first the keys that exist. */
+  async *updates(from: number): AsyncGenerator<Kv.KvUpdate, void, void> {
+    try {
+      const last = this.#position = await this.#lastRevision();
+      if (!await this.#hasChanges()) {
+        const reason = `that needs protocol version ${CHANGES_VERSION}: upgrade all members, and see paxos status`;
+        throw new WatchRefusedError(`The keys cannot be watched from a revision: ${reason}.`);
+      }
+      if (from > last) throw new WatchGapError(gapText(from, notReached(last)));
+      this.#position = from;
+      if (from === 0) yield { written: (await this.#list()).view()(), deleted: [], revision: this.#position };
+      while (true) {
+        for (const update of await this.#receive(true)) {
+          this.#checkOpen();
+          yield update;
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof Ended)) throw error;
+    }
+  }
+
+  /** Yields the keys, and then their state after each transaction. After a gap, it lists them again. */
+  async *states(): AsyncGenerator<Kv.KvChange, void, void> {
+    let mirror: Mirror | undefined;
+    let hasGap = false;
+    try {
+      while (true) {
+        const before = mirror?.view()();
+        mirror = await this.#list();
+        const canFollow = await this.#hasChanges();
+        const from = instanceOf(this.#position + 1);
+        // Created before the yield, so that it notices if the cluster is replaced while the caller is busy.
+        const events = this.transport.watch({ ...this.#call, key: this.key, prefix: this.#prefix, from });
+        const change = this.#changeSince(before, mirror);
+        if (change !== null) yield hasGap ? { ...change, gap: true } : change;
+        hasGap = false;
+        try {
+          if (canFollow) yield* this.#follow(mirror);
+        } catch (error) {
+          if (!(error instanceof WatchGapError || error instanceof ChangesRefusedError)) throw error;
+          hasGap = error instanceof WatchGapError;
+        }
+        // Released nodes only tell that something has changed.
+        if (!hasGap) await events.next();
+        await events.return();
+      }
+    } catch (error) {
+      if (!(error instanceof Ended)) throw error;
+    }
+  }
+
+  async *#follow(mirror: Mirror): AsyncGenerator<Kv.KvChange, never, void> {
+    let lastYieldMs = 0;
+    while (true) {
+      const updates = await this.#receive(true);
+      let lagMs = lastYieldMs;
+      for (const [at, update] of updates.entries()) {
+        this.#checkOpen();
+        const isLate = lagMs > MAX_LAG_MS && at < updates.length - 1;
+        const next = updates[at + 1]?.revision ?? this.#position + 1;
+        const change = isLate ? await this.#skip(mirror, updates.slice(at)) : changeOf(mirror, update, next);
+        const beganMs = performance.now();
+        if (change !== null) yield change;
+        lagMs += lastYieldMs = performance.now() - beganMs;
+        if (isLate) break;
+      }
+    }
+  }
+
+  /** Merges these updates and all that have been chosen since. */
+  async #skip(mirror: Mirror, updates: Kv.KvUpdate[]): Promise<Kv.KvChange | null> {
+    const before = mirror.view()();
+    // If a gap interrupts this, the mirror must still be what the caller has seen.
+    for (const update of updates.concat(await this.#receiveUpTo(await this.#lastRevision()))) mirror.apply(update);
+    const change = this.#changeSince(before, mirror);
+    return change && { ...change, gap: true };
+  }
+
+  /** Returns `null` if nothing differs from the keys that the caller has seen. */
+  #changeSince(before: readonly Kv.KvEntry[] | undefined, mirror: Mirror): Kv.KvChange | null {
+    const entries = mirror.view()();
+    const { written, deleted } = difference(before ?? [], entries);
+    if (before !== undefined && written.length + deleted.length === 0) return null;
+    const nodeInstanceNumber = instanceOf(this.#position + 1);
+    return { entries, revision: this.#revision, nodeInstanceNumber, written, deleted };
+  }
+
+  /** Returns the keys at one revision, which becomes the position. */
+  async #list(): Promise<Mirror> {
+    while (true) {
+      this.#epoch = this.transport.tracker.epoch;
+      const pages = await this.#retry(() => this.#pages());
+      const instances = pages.map(({ nodeInstanceNumber }) => nodeInstanceNumber);
+      const mirror = new Mirror(pages.flatMap(({ entries }) => entries));
+      this.#position = revisionAt(Math.min(...instances)) - 1;
+      this.#revision = Math.max(...pages.map(({ revision }) => revision));
+      // The first node to answer may be left over from an earlier cluster.
+      if (!this.transport.tracker.hasSurveyed) this.transport.tracker.doubt();
+      try {
+        // The changes between the first page and the last make the pages consistent.
+        for (const update of await this.#receiveUpTo(revisionAt(Math.max(...instances)) - 1)) mirror.apply(update);
+        return mirror;
+      } catch (error) {
+        if (!(error instanceof WatchGapError)) throw error;
+      }
+    }
+  }
+
+  async #pages(): Promise<(Kv.KvListing & { readonly revision: number })[] | Failure> {
+    const { key, lists } = this;
+    const pages = [];
+    for await (
+      const page of this.#prefix ? lists.pages(key, this.#call) : [lists.read({ key, prefix: false }, this.#call)]
+    ) {
+      if (page.outcome !== "value") return page;
+      pages.push(page);
+    }
+    return pages;
+  }
+
+  /** Returns a revision that includes every acknowledged write. */
+  #lastRevision(): Promise<number> {
+    return this.#retry(async () => {
+      const found = await this.lists.read({ key: "", prefix: false }, { ...this.#call, keysOnly: true });
+      return found.outcome === "value" ? revisionAt(found.nodeInstanceNumber) - 1 : found;
+    });
+  }
+
+  /** A node that is behind may not know the version yet, so the others are asked too. */
+  #hasChanges(): Promise<boolean> {
+    const judge = (response: ClientResponse): Verdict<boolean | Failure> => {
+      if (response.result !== "status") return refusedRead(response);
+      const value = (response.rules?.version ?? 1) >= CHANGES_VERSION;
+      const isCurrent = revisionAt(response.nodeInstanceNumber) > this.#position && response.votes;
+      return { kind: value || isCurrent ? "final" : "inconclusive", value };
+    };
+    return this.#retry(() => this.transport.ask({ operation: "status", reach: false }, this.#call, judge));
+  }
+
+  async #receiveUpTo(revision: number): Promise<Kv.KvUpdate[]> {
+    const batches = [];
+    while (this.#position < revision) batches.push(await this.#receive(false));
+    return batches.flat();
+  }
+
+  /** Returns the next transactions, which may be none, and advances the position. */
+  async #receive(waits: boolean): Promise<Kv.KvUpdate[]> {
+    const { transport, key } = this;
+    const after = this.#position;
+    const ask = async (waits: boolean) => {
+      this.#checkCluster();
+      const timing = waits && { waits, timeoutMs: WATCH_MS };
+      const found = await transport.changes({ ...this.#call, key, prefix: this.#prefix, after, ...timing });
+      this.#checkCluster();
+      return found;
+    };
+    const first = await ask(waits);
+    // Other nodes may have been silent because they know that nothing has changed.
+    const found = waits && (first.outcome === "gap" || first.outcome === "refused") ? await ask(false) : first;
+    if (found.outcome === "gap") throw new WatchGapError(gapText(after, NO_HISTORY));
+    if (found.outcome === "refused" && found.cause !== "busy") {
+      throw new ChangesRefusedError(`The changes cannot be read: ${found.reason}.`);
+    }
+    const { changes, through } = found.outcome === "value" ? found : { changes: [], through: after };
+    const isRefused = first.outcome === "refused";
+    if (changes.length === 0 && first.outcome !== "unknown" && (isRefused || through === after)) {
+      await pause(isRefused && waits ? POLL_MS : RETRY_MS);
+    }
+    const updates = updatesOf(changes);
+    this.#position = through;
+    this.#revision = Math.max(this.#revision, updates.at(-1)?.revision ?? 0);
+    return updates;
+  }
+
+  #checkOpen(): void {
+    if (this.#call.signal?.aborted || this.transport.isClosed()) throw new Ended();
+  }
+
+  #checkCluster(): void {
+    this.#checkOpen();
+    if (this.#epoch === this.transport.tracker.epoch) return;
+    throw new WatchGapError(gapText(this.#position, "the cluster was recovered or re-created"));
+  }
+
+  async #retry<T>(read: () => Promise<T | Failure>): Promise<T> {
+    while (true) {
+      const found = await read();
+      this.#checkOpen();
+      if (!isFailure(found)) return found;
+      const isFinal = found.outcome === "refused" && found.cause !== undefined && found.cause !== "busy";
+      if (isFinal) throw new WatchRefusedError(`The keys cannot be watched: ${found.reason}.`);
+      await pause(RETRY_MS);
+    }
+  }
+}
+
+/** Applies a transaction. `next` is the lowest revision that the result does not reflect. */
+function changeOf(mirror: Mirror, update: Kv.KvUpdate, next: number): Kv.KvChange {
+  mirror.apply(update);
+  const view = mirror.view();
+  return {
+    ...update,
+    nodeInstanceNumber: instanceOf(next),
+    get entries() {
+      return view();
+    },
+  };
+}
+
+function isFailure(found: unknown): found is Failure {
+  return typeof found === "object" && found !== null && "reason" in found;
+}
+
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => platform.startTimer(ms, resolve));
+}

@@ -1,0 +1,61 @@
+// `/changes`: a long poll for the changes of a key or prefix above a revision.
+import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, updatesOf } from "../client/kv/changes.ts";
+import { MAX_KEY_UNITS } from "../state/limits.ts";
+import { revisionAt } from "../state/steps.ts";
+import { allowOnly } from "./parameters.ts";
+import { parseNumber, RequestError } from "./requests.ts";
+import { json, notAllowed, text, TRY_AGAIN } from "./responses.ts";
+import { CUT_OFF, LONG_POLL_MS, readFailureResponse, TIMEOUT_MS, TOO_MANY_POLLS } from "./store.ts";
+import { updateToJson } from "./store_json.ts";
+import type { Route } from "./store_routes.ts";
+
+/** Without `?after`, it answers with the current revision. */
+export const changesRoute: Route = async (options, { method, signal }, { searchParams: query }) => {
+  const { client, node, polls, stopping } = options;
+  if (method !== "GET") return notAllowed("GET");
+  allowOnly(query, "key", "prefix", "after");
+  const prefix = query.has("prefix");
+  if (prefix === query.has("key")) throw new RequestError("give either ?key=KEY or ?prefix=PREFIX");
+  const key = query.get(prefix ? "prefix" : "key")!;
+  if (key.length > MAX_KEY_UNITS) throw new RequestError(`no key is longer than ${MAX_KEY_UNITS} UTF-16 code units`);
+  const after = query.has("after") ? parseNumber("?after", query.get("after")!) : null;
+
+  // Only a quorum can tell a node that is behind from a revision of another cluster.
+  if (after === null || after >= revisionAt(node.instanceNumber) || node.state.version < CHANGES_VERSION) {
+    const found = await polls.read("revision", () => client.kv.get("", { keysOnly: true, timeoutMs: TIMEOUT_MS }));
+    if (found.outcome !== "value") return readFailureResponse(found);
+    if (node.state.version < CHANGES_VERSION) {
+      const reason = `/changes needs protocol version ${CHANGES_VERSION} on node ${node.name}: see paxos status`;
+      return readFailureResponse({ outcome: "refused", reason, cause: "refused", unsupported: true });
+    }
+    const last = revisionAt(found.nodeInstanceNumber) - 1;
+    if (after === null) return json(200, { revision: last, changes: [] });
+    if (after > last) return gapResponse(after, notReached(last));
+  }
+
+  const readId = JSON.stringify(["changes", key, prefix, after]);
+  const read = async () => {
+    const found = await client.changes({ key, prefix, after, timeoutMs: TIMEOUT_MS });
+    if (found.outcome !== "value") return found;
+    const changes = updatesOf(found.changes).map(updateToJson);
+    const body = `${JSON.stringify({ revision: found.through, changes })}\n`;
+    return { outcome: found.outcome, isEmpty: changes.length === 0, body };
+  };
+  const polled = await polls.until({
+    ...{ key, prefix, readId, read, signal, timeoutMs: LONG_POLL_MS },
+    subscribe: (wake) => node.watchers.subscribeToChanges({ key, prefix }, after, wake),
+    isNew: (found, wasWoken) => wasWoken || found.outcome !== "value" || !found.isEmpty,
+  });
+  if (polled === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
+  if (polled === "cut_off") return readFailureResponse(CUT_OFF);
+  if (polled === "timeout" && (signal.aborted || stopping.aborted)) return json(200, { revision: after, changes: [] });
+  // The revision of a quiet key must move on too, or it would fall out of the history.
+  const found = polled === "timeout" ? await polls.read(readId, read) : polled;
+  if (found.outcome === "gap") return gapResponse(after, NO_HISTORY);
+  if (found.outcome !== "value") return readFailureResponse(found);
+  return text(200, found.body, { "content-type": "application/json" });
+};
+
+function gapResponse(after: number, why: string): Response {
+  return json(410, { outcome: "gap", reason: gapText(after, why, "Ask without ?after, and list the keys again") });
+}
