@@ -20,7 +20,7 @@ export interface Sizes {
 
 export const DEFAULT_SIZES: Sizes = {
   slice: 800_000,
-  unasked: 300_000,
+  unasked: 30_000,
   segment: 400_000,
   tail: 3_000_000,
   keptSegments: 8,

@@ -16,7 +16,7 @@ function roundTrip(response: ClientResponse, requestId: string): ClientResponse 
 }
 
 Deno.test("nodes send error codes except to version 1 clients, and the fallback infers the same codes", () => {
-  const cluster = new VirtualCluster();
+  const cluster = new VirtualCluster({ logsChanges: false });
   const custom = new VirtualCluster({ createMachine: () => new Stock() });
   cluster.propose("A", "x".repeat(200_000));
   cluster.run(100);

@@ -62,7 +62,7 @@ Deno.test("a client gets its outcome when the node learns it from a snapshot", (
 
 Deno.test("an oversized update is refused, and an update to a full queue is unknown", () => {
   const cluster = new VirtualCluster();
-  assertEquals(cluster.propose("A", "x".repeat(300_000)).map(formatResult), ["refused"]);
+  assertEquals(cluster.propose("A", "x".repeat(2_000_000)).map(formatResult), ["refused"]);
   cluster.isolate("A");
   for (let i = 0; i < MAX_PROPOSALS; i++) assertEquals(cluster.propose("A", `${i}`), []);
   const responses = cluster.propose("A", "one more");

@@ -6,7 +6,7 @@ import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.
 
 function clusterOf(hosts: Record<string, Partial<NodeOptions>> = {}, options: ClusterOptions = {}): VirtualCluster {
   const cluster = new VirtualCluster({ ...options, founded: false });
-  for (const name of ["A", "B", "C"]) cluster.start(name, { logsChanges: true, ...hosts[name] });
+  for (const name of ["A", "B", "C"]) cluster.start(name, hosts[name]);
   cluster.run(5000);
   return cluster;
 }
@@ -61,7 +61,7 @@ Deno.test("a member that is down blocks no change of the quota, and one that can
   cluster.wipe("C");
   cluster.run(10_000);
   assertEquals(setQuota(cluster, 300_000_000), "chosen");
-  cluster.start("C");
+  cluster.start("C", { logsChanges: false });
   cluster.run(20_000);
   assertMatch(setQuota(cluster, 300_000_001), /^node C cannot hold/);
   assertEquals(setQuota(cluster, 5000), "chosen");

@@ -75,7 +75,7 @@ Deno.test("transactions and lists are refused until every member supports them, 
 });
 
 Deno.test("status shows how full the store is", () => {
-  const cluster = new VirtualCluster();
+  const cluster = new VirtualCluster({ logsChanges: false });
   register(cluster, 1000);
   const { bytes, maxBytes, keys, leases } = expect(
     cluster,

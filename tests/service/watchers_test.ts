@@ -45,7 +45,7 @@ Deno.test("a watch replays past updates in order and omits rejected ones", () =>
 });
 
 Deno.test("a watcher sees a gap when its node catches up from a snapshot", () => {
-  const cluster = new VirtualCluster();
+  const cluster = new VirtualCluster({ logsChanges: false });
   const waiting = watch(cluster, "C", 1);
   cluster.isolate("C");
   choose(cluster, ["x", "y"]);
@@ -96,7 +96,7 @@ Deno.test("watchers beyond the limit are refused, and expired watchers get no re
 });
 
 Deno.test("the watch history keeps the updates before and after a skipped instance", () => {
-  const cluster = new VirtualCluster();
+  const cluster = new VirtualCluster({ logsChanges: false });
   for (const value of ["before", "missed", "after"]) {
     if (value === "missed") cluster.isolate("C");
     cluster.propose("A", value);
@@ -114,7 +114,7 @@ Deno.test("the watch history keeps the updates before and after a skipped instan
 });
 
 Deno.test("a snapshot is no gap for a key whose value is older than the watch", () => {
-  const cluster = new VirtualCluster();
+  const cluster = new VirtualCluster({ logsChanges: false });
   for (const key of ["idle", "changed", "deleted"]) choose(cluster, ["x"], key);
   const waiting = ["idle", "changed", "deleted"].map((key) => watch(cluster, "C", 4, key));
   cluster.isolate("C");

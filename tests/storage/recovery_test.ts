@@ -35,7 +35,12 @@ function read(cluster: VirtualCluster, name: string): string | null {
 
 for (const version of [1, 2, 3]) {
   Deno.test(`a custom state machine of protocol version ${version} is recovered, and empty nodes join it`, () => {
-    const cluster = new VirtualCluster({ version, nodeClass: FollowingNode, createMachine: () => new Counter() });
+    const cluster = new VirtualCluster({
+      logsChanges: false,
+      version,
+      nodeClass: FollowingNode,
+      createMachine: () => new Counter(),
+    });
     cluster.propose("A", "5");
     cluster.run(100);
     const old = stateOf(cluster, "A");
@@ -51,7 +56,7 @@ for (const version of [1, 2, 3]) {
 }
 
 Deno.test("a write that the survivor has accepted but not learned is kept, and applied once", () => {
-  const cluster = new VirtualCluster({ nodeClass: MasterNode, createMachine: () => new Counter() });
+  const cluster = new VirtualCluster({ logsChanges: false, nodeClass: MasterNode, createMachine: () => new Counter() });
   cluster.run(1000);
   const survivor = cluster.masters[0] === "A" ? "B" : "A";
   const answers = cluster.propose(cluster.masters[0]!, "5");
@@ -63,7 +68,7 @@ Deno.test("a write that the survivor has accepted but not learned is kept, and a
 });
 
 Deno.test("old nodes that return with their disks neither vote in a recovered cluster nor overwrite it", () => {
-  const cluster = new VirtualCluster();
+  const cluster = new VirtualCluster({ logsChanges: false });
   cluster.propose("A", "old");
   cluster.run(100);
   recover(cluster, "A");
@@ -74,7 +79,7 @@ Deno.test("old nodes that return with their disks neither vote in a recovered cl
 });
 
 Deno.test("recovery refuses a clock that would exhaust the instance numbers", () => {
-  const state = stateOf(new VirtualCluster(), "A");
+  const state = stateOf(new VirtualCluster({ logsChanges: false }), "A");
   assertThrows(
     () => recoveredState(state, { name: "A", address: "A", nowMs: Date.UTC(2200, 0) }),
     ConfigurationError,
@@ -83,7 +88,7 @@ Deno.test("recovery refuses a clock that would exhaust the instance numbers", ()
 });
 
 Deno.test("a recovered key keeps its lease for a full ttl, and then expires", () => {
-  const cluster = new VirtualCluster({ nodeClass: FollowingNode });
+  const cluster = new VirtualCluster({ logsChanges: false, nodeClass: FollowingNode });
   const steps = [{ op: "grant", lease: "l", ttlMs: 5000 }, { op: "set", key: "", value: "held", lease: "l" }] as const;
   cluster.propose("A", null, { steps });
   cluster.run(3000);

@@ -9,7 +9,7 @@ import type { ClientResult } from "../../src/node/requests.ts";
 /** Formats type, proposal ID, instance and payload: `promise 2.B @1, accepted 1.A x`. */
 export function formatMessage(message: PeerMessage): string {
   const { type } = message;
-  const at = "instanceNumber" in message ? ` @${message.instanceNumber}` : "";
+  const at = "instanceNumber" in message && type !== "join" ? ` @${message.instanceNumber}` : "";
   const id = "proposalId" in message ? ` ${formatProposalId(message.proposalId)}` : "";
   switch (type) {
     case "promise":
@@ -51,6 +51,8 @@ export function formatAnnouncement(event: Announcement): string {
       return `learns that instance ${event.instanceNumber} chose ${describeEntry(event.entry)}`;
     case "caught_up":
       return `catches up with ${event.from} to instance ${event.instanceNumber}`;
+    case "receiving":
+      return `has ${event.keys} of ${event.totalKeys} keys from ${event.from}`;
     case "dropped":
       return `ignores ${event.reason}`;
     case "lease":

@@ -2,18 +2,28 @@
 // saves pass through the real codecs.
 import { EffectLoop } from "../../src/node/effect_loop.ts";
 import type { Entry, Update } from "../../src/state/entry.ts";
+import { ChangeLog } from "../../src/node/log/change_log.ts";
 import type { PeerMessage } from "../../src/node/messages.ts";
 import { decodeState, encodeState } from "../../src/node/node_state.ts";
-import { type Announcement, DEFAULT_SETTINGS, type NodeOptions, type Settings } from "../../src/node/ports.ts";
+import {
+  type Announcement,
+  DEFAULT_SETTINGS,
+  type NodeOptions,
+  type Settings,
+  type Store,
+} from "../../src/node/ports.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
+import { SimSegments } from "../../src/sim/world/segments.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/wire/datagram.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
 
-export interface ClusterOptions extends Partial<Pick<NodeOptions, "createMachine" | "maxSessions" | "recalls">> {
+export interface ClusterOptions
+  extends Partial<Pick<NodeOptions, "createMachine" | "maxSessions" | "recalls" | "logsChanges" | "sizes">> {
   /** The initial members. */
   readonly nodes?: readonly string[];
   /** Whether the cluster starts bootstrapped and running (the default). Otherwise the test starts each node. */
@@ -39,6 +49,8 @@ export class VirtualCluster {
   readonly trace: string[] = [];
   /** The encoded state file of each node. */
   readonly disks: Map<string, string> = new Map();
+  /** The segments of each node. Writes complete at once. */
+  readonly segments: Map<string, SimSegments> = new Map();
   /** Every entry that any node has learned. Conflicting entries for one instance throw. */
   readonly chain: Map<number, Entry> = new Map();
   /** The final message of each node that stopped because it was removed or replaced. */
@@ -69,7 +81,12 @@ export class VirtualCluster {
     this.settings = { ...DEFAULT_SETTINGS, ...settings };
     this.founders = new Map(nodes.map((name) => [name, name]));
     if (!founded) return;
-    const states = bootstrappedStates(nodes, createMachine, version);
+    const states = bootstrappedStates(
+      nodes,
+      createMachine,
+      version,
+      (options.logsChanges ?? true) && createMachine === undefined ? DEFAULT_QUOTA_BYTES : undefined,
+    );
     for (const [name, state] of states) this.disks.set(name, encodeState(state, { name, cluster: "test" }));
     for (const name of nodes) this.start(name);
   }
@@ -86,6 +103,7 @@ export class VirtualCluster {
       ...(wallMs && { wallNow: () => wallMs(name) + this.nowMs }),
     };
     const node = new nodeClass({
+      logsChanges: true,
       ...rest,
       founders: this.founders,
       address: name,
@@ -95,11 +113,8 @@ export class VirtualCluster {
       settings: this.settings,
     });
     const owner = { name, cluster: "test" };
-    const saved = this.disks.get(name);
-    if (saved !== undefined) node.restore(decodeState(saved, owner));
-    else this.disks.set(name, encodeState(node.save(), owner));
     const timers = new Map<string, object>();
-    const loop = new EffectLoop(node, {
+    const stateFile: Store = {
       save: (state, done) => {
         const fate = this.saveFate(name);
         if (fate === "fails") done(new Error("the disk is full"));
@@ -113,7 +128,14 @@ export class VirtualCluster {
         if (this.saveMs === 0) finish();
         else this.schedule(this.saveMs, () => this.#hosts.get(name)?.loop === loop && finish());
       },
-    }, {
+    };
+    const changeLog = node.options.logsChanges
+      ? new ChangeLog(node, stateFile, this.#segmentsOf(name), () => {})
+      : null;
+    const saved = this.disks.has(name) ? decodeState(this.disks.get(name)!, owner) : null;
+    if (saved !== null) node.restore(changeLog?.load(saved) ?? saved);
+    else this.disks.set(name, encodeState(node.save(), owner));
+    const loop: EffectLoop = new EffectLoop(node, changeLog ?? stateFile, {
       send: (to, message) => this.#transmit(name, to, message),
       respond: (_to, response) => this.#respond(response),
       setTimer: (timer, delayMs, fire) => {
@@ -126,7 +148,10 @@ export class VirtualCluster {
         });
       },
       cancelTimer: (timer) => timers.delete(timer),
-      announce: (event) => this.#announce(name, event),
+      announce: (event) => {
+        if (event.kind === "receiving") changeLog?.advance();
+        this.#announce(name, event);
+      },
       stopped: (error) => {
         this.#hosts.delete(name);
         this.#record(`${name} stops: ${error.message}`);
@@ -135,6 +160,11 @@ export class VirtualCluster {
     this.#hosts.set(name, { node, loop });
     this.#record(`${name} starts`);
     loop.push({ kind: "start" });
+  }
+
+  #segmentsOf(name: string): SimSegments {
+    if (!this.segments.has(name)) this.segments.set(name, new SimSegments(() => this.segments.get(name)!.complete()));
+    return this.segments.get(name)!;
   }
 
   /** Stops a node immediately, keeping its disk. */
@@ -148,6 +178,7 @@ export class VirtualCluster {
   wipe(name: string): void {
     this.crash(name);
     this.disks.delete(name);
+    this.segments.delete(name);
     this.#record(`${name} loses its disk`);
   }
 

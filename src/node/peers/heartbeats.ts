@@ -1,6 +1,6 @@
 import type { Hello } from "../messages.ts";
 import { RoundTrips } from "./round_trips.ts";
-import { holdsQuota } from "../versions/first_quota.ts";
+import type { NodeView } from "../node_view.ts";
 import { MAX_PAUSE_INTERVALS } from "../versions/protocol_v1.ts";
 import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
 import { USUAL_MACHINE } from "../../state/state_machine.ts";
@@ -13,6 +13,11 @@ const REPEAT_INTERVALS = 2;
 const VALID_INTERVALS = 8;
 /** Maximum number of tracked peers. Without a secret, senders can invent names. */
 const MAX_KNOWN = 256;
+
+/** Returns whether a commit on this node costs the same in a large store as in a small one, as far as the node can tell. */
+export function holdsQuota({ options, state: { runner } }: NodeView): boolean {
+  return options.logsChanges === true && runner.identity === USUAL_MACHINE && !runner.hasOwnState;
+}
 
 /**
  * The fields of a heartbeat that belong to other parts.

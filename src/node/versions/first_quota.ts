@@ -1,14 +1,8 @@
 import type { Entry } from "../../state/entry.ts";
 import { rulesOf } from "../../state/rules.ts";
-import { USUAL_MACHINE } from "../../state/state_machine.ts";
 import { isCustomized } from "../../state/values.ts";
 import type { NodeView } from "../node_view.ts";
-import type { Heartbeats } from "../peers/heartbeats.ts";
-
-/** Returns whether a commit on this node costs the same in a large store as in a small one, as far as the node can tell. */
-export function holdsQuota({ options, state: { runner } }: NodeView): boolean {
-  return options.logsChanges === true && runner.identity === USUAL_MACHINE && !runner.hasOwnState;
-}
+import { type Heartbeats, holdsQuota } from "../peers/heartbeats.ts";
 
 /**
  * Gives the store its first quota once all members can hold one. A host with its own `Store` cannot, nor can a state machine that saves

@@ -11,7 +11,7 @@ function choose(cluster: VirtualCluster, name: string, value: string): void {
 
 /** Returns a new cluster, and the state file of node C of an earlier one that got further. */
 function recreated(): { cluster: VirtualCluster; oldDisk: string } {
-  const old = new VirtualCluster();
+  const old = new VirtualCluster({ logsChanges: false });
   for (let count = 0; count < 20; count++) choose(old, "C", "old");
   old.run(100);
   const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode });

@@ -5,7 +5,7 @@ import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 
 /** Three nodes at protocol version 1. Those in `old` imitate the old program: they neither send nor receive heartbeats. */
 function upgrading(...old: string[]): VirtualCluster {
-  const cluster = new VirtualCluster({ version: 1 });
+  const cluster = new VirtualCluster({ logsChanges: false, version: 1 });
   cluster.isLost = (from, to, message) => "hello" in message && (old.includes(from) || old.includes(to));
   // Restart, to discard the heartbeats sent so far.
   for (const name of cluster.founders.keys()) cluster.crash(name);

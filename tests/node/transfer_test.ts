@@ -1,0 +1,216 @@
+// Catching up under a quota, in virtual time.
+import { FollowingNode, MasterNode, Values } from "../../src/mod.ts";
+import type { PeerMessage } from "../../src/node/messages.ts";
+import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
+
+const KEYS = 300;
+const VALUE = "x".repeat(400);
+const sizes = { ...DEFAULT_SIZES, slice: 5000, unasked: 2000, segment: 2500, tail: 10_000, history: 20_000 };
+
+/** A cluster whose store takes 30 slices. */
+function filled(options: ClusterOptions = {}): VirtualCluster {
+  const cluster = new VirtualCluster({ nodeClass: FollowingNode, recalls: true, sizes, ...options });
+  cluster.run(3000);
+  for (let first = 0; first < KEYS; first += 30) {
+    const steps = Array.from({ length: 30 }, (_, at) => ({ op: "set", key: `k${first + at}`, value: VALUE } as const));
+    assertEquals(write(cluster, null, { steps }), "chosen");
+  }
+  cluster.run(100);
+  return cluster;
+}
+
+function write(cluster: VirtualCluster, value: string | null, more = {}) {
+  const answers = cluster.propose(cluster.masters[0] ?? "A", value, more);
+  cluster.runUntil(() => answers.length > 0);
+  return answers[0]?.result === "proposed" ? answers[0].outcome : answers[0]?.result;
+}
+
+/** Counts the keys that are sent to a node from now on. */
+function countKeys(cluster: VirtualCluster, name: string, isLost = (_from: string, _message: PeerMessage) => false) {
+  const count = { paged: 0, changed: 0 };
+  cluster.isLost = (from, to, message) => {
+    if (to !== name) return false;
+    const slice = "slice" in message ? message.slice : undefined;
+    count.paged += (slice?.page?.rows.length ?? 0) +
+      (message.type === "snapshot" ? Object(message.snapshot.machine).length : 0);
+    for (const [, changes] of slice?.changes ?? []) count.changed += changes.length;
+    return isLost(from, message);
+  };
+  return count;
+}
+
+function assertInStep(cluster: VirtualCluster, name: string, other = "A"): void {
+  const [node, peer] = [cluster.node(name), cluster.node(other)];
+  assert(cluster.runUntil(() => node.hasVote && node.instanceNumber === peer.instanceNumber), `${name} does not vote`);
+  assertEquals(JSON.stringify(node.state.save()), JSON.stringify(peer.state.save()));
+}
+
+const keysOf = (cluster: VirtualCluster, name: string) => cluster.node(name).transfer.report?.keys ?? 0;
+
+Deno.test("a node that was briefly absent fetches only the changes, also from peers that have restarted", () => {
+  const cluster = filled();
+  cluster.crash("C");
+  for (let index = 0; index < 12; index++) write(cluster, index % 3 ? VALUE : null, { key: `k${index}` });
+  cluster.run(100);
+  write(cluster, "last");
+  for (const name of ["A", "B"]) {
+    cluster.crash(name);
+    cluster.start(name);
+    cluster.run(500);
+  }
+  const count = countKeys(cluster, "C");
+  cluster.start("C");
+  assertInStep(cluster, "C");
+  assert(count.paged === 0 && count.changed >= 12, JSON.stringify(count));
+});
+
+for (const nodeClass of [FollowingNode, MasterNode]) {
+  Deno.test(`a wiped ${nodeClass.name} gets each key about once while writes go on, and restarts from its segments`, () => {
+    const cluster = filled({ nodeClass });
+    const name = cluster.masters[0] === "C" ? "B" : "C";
+    cluster.wipe(name);
+    const count = countKeys(cluster, name);
+    cluster.start(name);
+    for (let index = 0; cluster.node(name).instanceNumber === 0; index++) {
+      assertEquals(write(cluster, index % 4 ? `${index}` : null, { key: `k${index * 37 % KEYS}` }), "chosen");
+      assert(index < 100 && (cluster.node(name).instanceNumber > 0 || !cluster.node(name).hasVote));
+    }
+    assertInStep(cluster, name);
+    assert(count.paged < 1.1 * KEYS && count.changed > 3, JSON.stringify(count));
+    cluster.crash(name);
+    cluster.start(name);
+    assertEquals(cluster.node(name).state.head().digest, cluster.node("A").state.head().digest);
+  });
+}
+
+Deno.test("a transfer continues at another peer when its donor crashes, and status shows its progress", () => {
+  const cluster = filled();
+  cluster.wipe("C");
+  const count = countKeys(cluster, "C");
+  cluster.start("C");
+  cluster.runUntil(() => keysOf(cluster, "C") >= KEYS / 2);
+  const { transfer, votes } = cluster.node("C").health.status(null);
+  assertEquals([votes, transfer?.totalKeys, transfer?.keys], [false, KEYS, keysOf(cluster, "C")]);
+  cluster.crash(transfer!.from);
+  assert(cluster.runUntil(() => cluster.node("C").state.store?.rows.size === KEYS));
+  assert(count.paged < 1.1 * KEYS, `${count.paged}`);
+});
+
+Deno.test("two wiped members do not bootstrap a new cluster while they wait for the third one's store", () => {
+  const cluster = filled();
+  for (const name of ["B", "C"]) cluster.wipe(name);
+  cluster.isLost = (_from, _to, { type }) => type === "slice";
+  for (const name of ["B", "C"]) cluster.start(name);
+  cluster.run(20_000);
+  assertEquals(["B", "C"].map((name) => [cluster.node(name).instanceNumber, cluster.node(name).hasVote]), [[0, false], [
+    0,
+    false,
+  ]]);
+  assert(cluster.node("B").health.status(null).troubles.some(({ text }) => text.includes("no member sends the rest")));
+  cluster.heal();
+  assert(cluster.runUntil(() => cluster.node("B").state.store?.rows.size === KEYS));
+});
+
+Deno.test("a receiver that is slower than the writes says so, and finishes once they slow down", () => {
+  const cluster = filled();
+  cluster.wipe("C");
+  let isOpen = false;
+  countKeys(cluster, "C", (_from, { type }) => type === "slice" && !isOpen);
+  cluster.start("C");
+  for (let round = 0; round < 2; round++) {
+    isOpen = true;
+    cluster.runUntil(() => keysOf(cluster, "C") > 0 && cluster.node("C").transfer.stage!.restarts === round);
+    isOpen = false;
+    for (let index = 0; index < 5; index++) write(cluster, "y".repeat(9000));
+  }
+  isOpen = true;
+  cluster.runUntil(() => cluster.node("C").transfer.stage!.restarts === 2);
+  assert(
+    cluster.node("C").health.status(null).troubles.some(({ text }) => text.includes("more slowly than it changes")),
+  );
+  assertInStep(cluster, "C");
+});
+
+Deno.test("a node whose keys are wrong after the missed changes fetches all keys again", () => {
+  const cluster = filled();
+  cluster.node("C").state.contents!.replay([["k7", "wrong", 1]]);
+  cluster.isolate("C");
+  write(cluster, "missed");
+  cluster.heal();
+  assertInStep(cluster, "C");
+  assert(cluster.trace.some((line) => line.includes("fetches all of them again")));
+});
+
+Deno.test("a node that waits for admission is not sent the store again", () => {
+  const cluster = filled({ sizes: DEFAULT_SIZES });
+  cluster.crash("B");
+  cluster.wipe("C");
+  const count = countKeys(cluster, "C");
+  cluster.start("C");
+  cluster.run(60_000);
+  assert(!cluster.node("C").hasVote && count.paged >= KEYS && count.paged <= 3 * KEYS, `${count.paged}`);
+});
+
+Deno.test("the state file stays small, and the segments stay in proportion to the store, however often it is overwritten", () => {
+  const cluster = filled();
+  for (let index = 0; index < 3 * KEYS / 10; index++) {
+    const steps = Array.from(
+      { length: 10 },
+      (_, at) => ({ op: "set", key: `k${(index * 70 + at * 7) % KEYS}`, value: VALUE }),
+    );
+    write(cluster, null, { steps });
+    const [{ length }, { size }] = [cluster.disks.get("A")!, cluster.segments.get("A")!];
+    assert(length < 25_000 && size <= 45, `${length} bytes, ${size} segments`);
+  }
+});
+
+class OwnState extends Values {
+  override save() {
+    return super.save();
+  }
+}
+
+class Observer extends Values {
+  override apply(...given: Parameters<Values["apply"]>) {
+    return super.apply(...given);
+  }
+}
+
+Deno.test("a new cluster gets a quota only if every member keeps a change log of plain Values", () => {
+  const quotaWith = (all: ClusterOptions, onlyC = {}) => {
+    const cluster = new VirtualCluster({ founded: false, ...all });
+    for (const name of ["A", "B", "C"]) cluster.start(name, name === "C" ? onlyC : {});
+    cluster.run(5000);
+    assertEquals([write(cluster, "x"), cluster.node("A").state.version], ["chosen", 4]);
+    return cluster.node("A").state.quota;
+  };
+  assertEquals(quotaWith({}), DEFAULT_QUOTA_BYTES);
+  assertEquals(quotaWith({}, { logsChanges: false }), undefined);
+  for (const Machine of [OwnState, Observer]) {
+    assertEquals(quotaWith({ createMachine: () => new Machine() }), undefined);
+  }
+});
+
+for (
+  const [what, options] of [["its own Store", { logsChanges: false }], ["a subclass that saves its state", {
+    createMachine: () => new OwnState(),
+  }]] as const
+) {
+  Deno.test(`a node with ${what} joins a cluster with a quota, is not outvoted, and refills a peer`, () => {
+    const cluster = filled();
+    cluster.wipe("C");
+    cluster.start("C", options);
+    assertInStep(cluster, "C");
+    write(cluster, "x");
+    cluster.run(20_000);
+    const troubles = cluster.nodes.flatMap((node) => node.health.status(null).troubles);
+    assertEquals(troubles.map(({ text }) => text.includes("node C saves all keys at every commit")), [true]);
+    cluster.wipe("B");
+    cluster.isLost = (from, to, { type }) => from === "A" && to === "B" && (type === "snapshot" || type === "slice");
+    cluster.start("B");
+    assertInStep(cluster, "B");
+  });
+}
