@@ -1,13 +1,22 @@
 import type { PaxosClient } from "../client/client.ts";
-import { osReason } from "../platform/errors.ts";
-import { type Backup, backupOf } from "./backup_file.ts";
+import { osReason, ReportedError } from "../platform/errors.ts";
+import type { Item } from "./backup/item.ts";
+import { writeFile } from "./backup/output.ts";
+import { type Failure, ReadError, readPage } from "./backup/store_contents.ts";
+import { copyStore, InconsistentCopy, type StoreCopy } from "./backup/store_copy.ts";
+import { TaskProgress } from "./backup/task_progress.ts";
+import { writeBackup } from "./backup/writer.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
 import { commandLine } from "./shared/findings.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { asTyped, quoted } from "./shared/self.ts";
-import { type Contents, type Failure, readContents } from "./store_contents.ts";
+
+/** Deno would open the second only with `--allow-all`. */
+const STANDARD_OUTPUT = ["-", "/dev/stdout"];
+
+class ClosedOutput extends Error {}
 
 export const backup: Command = command({
   name: "backup",
@@ -19,7 +28,8 @@ export const backup: Command = command({
     ...CONFIG,
   },
   help: [
-    "Writes all values, except expiring keys, as JSON to FILE (`-` for standard output). It replaces the file only when the backup is complete.",
+    "Writes all values, except expiring keys, as JSON to FILE (`-` for standard output). They are those of one " +
+    "instance, even while writes go on. It replaces the file only when the backup is complete and on the disk.",
     "Exit codes: 0 saved, 1 the file cannot be written, 3 no majority of the nodes answered in time.",
   ],
   examples: {
@@ -28,60 +38,73 @@ export const backup: Command = command({
   },
 }, async ({ FILE: file, local, config, timeout }, terminal) => {
   const waitMs = timeoutMs(timeout);
-  return await withClient(terminal, config, async (client, { cluster }) => {
-    const fail = (found: Failure): number => {
-      const next = found.outcome === "refused" && found.cause === "refused"
-        ? `Backups need the built-in key-value store. To print a custom state machine's state: ${
-          asTyped(commandLine("get", { config }))
-        }`
-        : local
-        ? "Start one of the nodes"
-        : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${quoted(file)}`)}`;
-      terminal.note(escapeForTerminal(`error: nothing was saved: ${found.reason}. ${next}`));
-      return EXIT.unknown;
-    };
-    const found = local ? await newestCopy(client, waitMs) : await readContents(client, { timeoutMs: waitMs });
-    if ("reason" in found) return fail(found);
-    const items = await lasting(found, client, local, waitMs);
-    if ("reason" in items) return fail(items);
-    const { node, instance } = found;
-    const { clusterId } = client;
-    const content: Backup = { cluster, ...(clusterId && { cluster_id: clusterId }), instance, ...backupOf(items) };
-    const json = JSON.stringify(content, null, 2);
-    if (file === "-") return terminal.print(json) ? EXIT.done : EXIT.no;
-    try {
-      Deno.writeTextFileSync(`${file}.new`, `${json}\n`, { mode: 0o600 });
-      Deno.renameSync(`${file}.new`, file);
-    } catch (error) {
-      if (error instanceof Deno.errors.NotCapable) throw error;
-      terminal.note(escapeForTerminal(`error: cannot write ${file}: ${osReason(error)}`));
-      return EXIT.no;
+  using progress = new TaskProgress();
+  const note = progress.around((text) => terminal.note(escapeForTerminal(text)));
+  const adviceFor = (failure: Failure): string =>
+    failure.outcome === "refused" && failure.cause === "refused"
+      ? `Backups need the built-in key-value store. To print a custom state machine's state: ${
+        asTyped(commandLine("get", { config }))
+      }`
+      : local
+      ? "Start one of the nodes"
+      : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${quoted(file)}`)}`;
+
+  const save = async (copy: StoreCopy, cluster: string): Promise<number> => {
+    const origin = { cluster, ...copy.origin };
+    function* items(): Generator<Item, void> {
+      let count = 0;
+      for (const item of copy.items()) {
+        progress.report("writing", count++, copy.size);
+        yield item;
+      }
     }
-    const from = local ? `node ${node}, which may lack the last changes` : "the cluster";
+    if (STANDARD_OUTPUT.includes(file)) {
+      await writeBackup(origin, items, (lines) => {
+        if (terminal.isInteractive) progress.clear();
+        if (!terminal.print(lines)) throw new ClosedOutput();
+      });
+      return EXIT.done;
+    }
+    const count = await writeFile(file, (write) => writeBackup(origin, items, (lines) => write(`${lines}\n`)));
+    const from = local ? `node ${copy.node}, which may lack the last changes` : "the cluster";
+    progress.clear();
     terminal.print(
-      escapeForTerminal(`saved ${counted(items.length, "value")} of instance ${instance} from ${from}: ${file}`),
+      escapeForTerminal(`saved ${counted(count, "value")} of instance ${origin.instance} from ${from}: ${file}`),
     );
     return EXIT.done;
+  };
+
+  return await withClient(terminal, config, async (client, { cluster }) => {
+    let found: StoreCopy;
+    try {
+      const options = { timeoutMs: waitMs, ...(local && { local, node: await newestNode(client, waitMs) }) };
+      const retrying = (reason: string) => note(`starting again: ${reason}`);
+      found = await copyStore(client, options, { onProgress: progress.report, retrying });
+    } catch (error) {
+      if (!(error instanceof ReadError || error instanceof InconsistentCopy)) throw error;
+      const advice = error instanceof ReadError ? adviceFor(error.failure) : "Try again with fewer writes";
+      note(`error: nothing was saved: ${error.message}. ${advice}`);
+      return EXIT.unknown;
+    }
+    using copy = found;
+    try {
+      return await save(copy, cluster);
+    } catch (error) {
+      if (error instanceof Deno.errors.NotCapable || error instanceof ReportedError) throw error;
+      if (!(error instanceof ClosedOutput)) note(`error: cannot write ${file}: ${osReason(error)}`);
+      return EXIT.no;
+    }
   });
 });
 
-/** Leaves out the keys that would end with their lease. Without a quorum, that is assumed of every leased key. */
-async function lasting(
-  { items }: Contents,
-  client: PaxosClient,
-  local: boolean,
-  timeoutMs: number,
-): Promise<Contents["items"] | Failure> {
-  const found = local || items.every(({ lease }) => !lease) ? null : await client.kv.leases({ timeoutMs });
-  if (found !== null && found.outcome !== "value") return found;
-  const releasing = new Set(found?.leases.filter(({ behavior }) => behavior === "release").map(({ id }) => id));
-  return items.filter(({ lease }) => lease === undefined || releasing.has(lease));
-}
-
-/** Returns the local copy of the node with the highest instance number. */
-async function newestCopy(client: PaxosClient, timeoutMs: number): Promise<Contents | Failure> {
-  const copies = await Promise.all(client.nodes.map((node) => readContents(client, { timeoutMs, node, local: true })));
-  const found = copies.filter((copy) => "items" in copy).sort((a, b) => b.instance - a.instance);
-  return found[0] ?? copies.find((copy) => "outcome" in copy && copy.outcome === "refused") ??
-    { outcome: "unknown", reason: `no node answers: ${client.nodes.join(", ")}` };
+/** Returns the node whose local copy has the highest instance number. Throws a `ReadError`. */
+async function newestNode(client: PaxosClient, timeoutMs: number): Promise<string> {
+  const results = await Promise.allSettled(
+    client.nodes.map((node) => readPage(client, { timeoutMs, node, local: true })),
+  );
+  const pages = results.flatMap((result) => result.status === "fulfilled" ? [result.value] : []);
+  if (pages.length > 0) return pages.sort((a, b) => b.instance - a.instance)[0]!.node;
+  const errors = results.map((result) => (result as PromiseRejectedResult).reason);
+  throw errors.find((error) => !(error instanceof ReadError) || error.failure.outcome === "refused") ??
+    new ReadError({ outcome: "unknown", reason: `no node answers: ${client.nodes.join(", ")}` });
 }

@@ -1,11 +1,10 @@
-import { type ClusterConfiguration, nodeAddress } from "../config/configuration.ts";
+import { nodeAddress } from "../config/configuration.ts";
 import { writeAddress } from "../net/addresses.ts";
 import { instanceAfterRecovery, MAX_SKIP_TO } from "../node/instance_numbers.ts";
-import { StateDamage } from "../node/node_state.ts";
-import { ConfigurationError, osReason, ReportedError, UsageError } from "../platform/errors.ts";
-import { installState, recoveredState, type Survivor } from "../storage/recovery.ts";
-import { readState } from "../storage/saved_state.ts";
-import { statePath } from "../storage/state_store.ts";
+import { ConfigurationError, UsageError } from "../platform/errors.ts";
+import { installState, recoveredState } from "../storage/recovery.ts";
+import { isIntact, localSurvivors, readSurvivor, segmentsOf } from "./backup/survivors.ts";
+import { TaskProgress } from "./backup/task_progress.ts";
 import { warnIfAheadOfClock } from "./shared/advance.ts";
 import { withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
@@ -14,7 +13,6 @@ import { commandLine } from "./shared/findings.ts";
 import { answersOf, askNodes } from "./shared/reports.ts";
 import { asTyped } from "./shared/self.ts";
 import { stateDirectory } from "./shared/state_directory.ts";
-import { survivorOfBackup } from "./survivor_of_backup.ts";
 
 const STATUS_MS = 1000;
 
@@ -52,10 +50,14 @@ export const recover: Command = command(
       const { cluster, nodes } = configuration;
       const address = writeAddress(nodeAddress(configuration, name));
       const stateDir = stateDirectory(directory, configuration, terminal);
-      const local = localSurvivors(configuration, stateDir, note);
+      using progress = new TaskProgress();
+      const search = { configuration, stateDir, warn: progress.around(note), onProgress: progress.report };
+      const local = localSurvivors(search);
       const [nowMs, highest] = [Date.now(), Math.max(Number(above), local[0]?.instanceNumber ?? 0)];
       const writtenAt = (instanceNumber: number) => instanceAfterRecovery(Math.max(instanceNumber, highest), nowMs) - 1;
-      const source = from === undefined ? local[0] : { path: from, ...readSurvivor(from, writtenAt, note) };
+      using named = from === undefined ? null : readSurvivor(from, writtenAt, search);
+      const source = named ?? local.find((found) => isIntact(found, search));
+      progress.clear();
       if (source === undefined) {
         throw new ConfigurationError(
           `${stateDir} has no data of cluster ${cluster}: run this on a host that has some, or name a state file or a backup with --from.`,
@@ -63,7 +65,7 @@ export const recover: Command = command(
       }
       const state = recoveredState(source, { name, address, nowMs, above: highest });
       print(`${source.path} ends at instance ${source.instanceNumber}: what the old cluster chose later is lost`);
-      if (local[0] !== undefined && local[0].instanceNumber > source.instanceNumber) {
+      if (named !== null && local[0] !== undefined && local[0].instanceNumber > source.instanceNumber) {
         print(`${local[0].path} is newer, at instance ${local[0].instanceNumber}: to use it, leave out --from`);
       }
       warnIfAheadOfClock(state.instanceNumber, nowMs, "pass the highest token with --above", terminal);
@@ -84,9 +86,10 @@ export const recover: Command = command(
             'set "join": true in the configuration of every host (`paxos init` writes one), and repeat this command.',
         );
       }
-      for (const path of installState(state, { stateDir, cluster, name, others })) {
-        print(`kept the old state as ${path}`);
-      }
+      const segments = segmentsOf(source, "writing", search);
+      const kept = installState(state, { stateDir, cluster, name, others }, segments);
+      progress.clear();
+      for (const path of kept) print(`kept the old state as ${path}`);
       const serve = (node: string) => asTyped(commandLine(`serve ${node}`, { config, "state-dir": directory }));
       print(
         `node ${name} is now the only member of a new cluster, which continues at instance ${state.instanceNumber}`,
@@ -101,57 +104,3 @@ export const recover: Command = command(
       return EXIT.done;
     }),
 );
-
-type Found = Survivor & { readonly path: string };
-
-/** Returns the state files on this host that hold data, the newest first. */
-function localSurvivors(
-  { cluster, nodes }: ClusterConfiguration,
-  stateDir: string,
-  note: (text: string) => void,
-): Found[] {
-  return [...nodes.keys()].flatMap((name) => {
-    const path = statePath(stateDir, cluster, name);
-    try {
-      const state = readState(path, { name, cluster })?.state;
-      return state === undefined || state.instanceNumber === 0 ? [] : [{ path, ...state }];
-    } catch (error) {
-      if (!(error instanceof StateDamage) || error.kind !== "damaged") throw unusable(path, error);
-      note(`warning: ${path} is not used: ${error.message}`);
-      return [];
-    }
-  }).sort((a, b) => b.instanceNumber - a.instanceNumber || votesOf(b) - votesOf(a));
-}
-
-function votesOf({ acceptor }: Survivor): number {
-  return acceptor?.acceptedId?.number ?? -1;
-}
-
-function readSurvivor(
-  path: string,
-  writtenAt: (instanceNumber: number) => number,
-  note: (text: string) => void,
-): Survivor {
-  let damage = "it does not exist";
-  try {
-    const state = readState(path)?.state;
-    if (state?.instanceNumber === 0) throw new StateDamage("foreign", "its node never received any data");
-    if (state !== undefined) return state;
-  } catch (error) {
-    if (!(error instanceof StateDamage) || error.kind !== "damaged") throw unusable(path, error);
-    damage = error.message;
-  }
-  try {
-    return survivorOfBackup(path, writtenAt, note);
-  } catch (error) {
-    if (!(error instanceof ReportedError)) throw error;
-    throw new ConfigurationError(`${path} is no state file (${damage}), and no backup: ${error.message}`);
-  }
-}
-
-function unusable(path: string, error: unknown): unknown {
-  if (error instanceof Deno.errors.NotCapable) return error;
-  return new ConfigurationError(
-    `Cannot recover from ${path}: ${error instanceof StateDamage ? error.message : osReason(error)}.`,
-  );
-}

@@ -40,13 +40,23 @@ export function parseJson(text: string, source: string): JsonDocument {
 }
 
 function describeSyntaxError(text: string, source: string, error: unknown): string {
-  if (error instanceof RangeError) return `${source} is nested too deeply. Check that it is the right file.`;
+  if (error instanceof RangeError) return nestedTooDeeply(source);
   const position = / at position (\d+)$/.exec(error instanceof Error ? error.message : "")?.[1];
-  if (position === undefined) {
-    return `${source} is not JSON: it ends too early. Close all braces, quotes and comments.`;
-  }
-  const [rest] = text.slice(Number(position)).split(/[\r\n]/, 1);
-  const line = lineOf(text, Number(position));
+  if (position === undefined) return endsTooEarly(source);
+  return notJson(source, lineOf(text, Number(position)), text.slice(Number(position)));
+}
+
+export function nestedTooDeeply(source: string): string {
+  return `${source} is nested too deeply. Check that it is the right file.`;
+}
+
+export function endsTooEarly(source: string): string {
+  return `${source} is not JSON: it ends too early. Close all braces, quotes and comments.`;
+}
+
+/** Describes a syntax error at the start of `remainder`. */
+export function notJson(source: string, line: number, remainder: string): string {
+  const [rest] = remainder.split(/[\r\n]/, 1);
   const advice = /^[A-Za-z_$'‘’“”„«]/.test(rest!)
     ? 'Put names and text in straight double quotes (")'
     : /^\s/.test(rest!)
@@ -105,7 +115,11 @@ export function fieldsOf(
 
 /** Throws an error that gives the line number of the key at `keyPath`. */
 export function refuse(document: JsonDocument, key: string, value: unknown, why: string, keyPath: string = key): never {
+  throw new ConfigurationError(`${document.locate(keyPath)}: ${key} is ${excerpt(value)}: ${why}.`);
+}
+
+/** Shortens a value for an error message. */
+export function excerpt(value: unknown): string {
   const text = JSON.stringify(value) ?? "missing";
-  const shown = text.length > 80 ? `${text.slice(0, 80)}...` : text;
-  throw new ConfigurationError(`${document.locate(keyPath)}: ${key} is ${shown}: ${why}.`);
+  return text.length > 80 ? `${text.slice(0, 80)}...` : text;
 }

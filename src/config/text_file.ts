@@ -2,7 +2,7 @@
 import { ConfigurationError, isNamed, osReason } from "../platform/errors.ts";
 import { platform } from "../platform/platform.ts";
 
-/** Default size limit. A backup of a full store fits, even indented and in UTF-16. */
+/** Default size limit. */
 export const MAX_FILE_BYTES = 4_000_000;
 
 /** Reads a text file. Throws a `ConfigurationError` that calls it `what`, such as "the backup", and ends with `advice`. */
@@ -36,10 +36,7 @@ export function readBytes(path: string, maxBytes: number = MAX_FILE_BYTES): Uint
 
 /** Decodes UTF-8 or UTF-16. Throws a `ConfigurationError` for any other encoding. */
 export function decodeText(bytes: Uint8Array, source: string): string {
-  // All our formats begin with an ASCII character, which shows the encoding of a file without a byte-order mark.
-  const isBigEndian = bytes[0] === 0 || (bytes[0] === 0xfe && bytes[1] === 0xff);
-  const isLittleEndian = bytes[1] === 0 || (bytes[0] === 0xff && bytes[1] === 0xfe);
-  const encoding = isBigEndian ? "utf-16be" : isLittleEndian ? "utf-16le" : "utf-8";
+  const encoding = encodingOf(bytes);
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (error) {
@@ -49,6 +46,13 @@ export function decodeText(bytes: Uint8Array, source: string): string {
       cause: error,
     });
   }
+}
+
+/** All our formats begin with an ASCII character, so two bytes show the encoding even without a byte-order mark. */
+export function encodingOf(bytes: Uint8Array): string {
+  const isBigEndian = bytes[0] === 0 || (bytes[0] === 0xfe && bytes[1] === 0xff);
+  const isLittleEndian = bytes[1] === 0 || (bytes[0] === 0xff && bytes[1] === 0xfe);
+  return isBigEndian ? "utf-16be" : isLittleEndian ? "utf-16le" : "utf-8";
 }
 
 /** Returns the 1-based line number of a position. */

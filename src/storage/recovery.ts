@@ -2,14 +2,33 @@
 import { instanceAfter, instanceAfterRecovery, MAX_SKIP_TO } from "../node/instance_numbers.ts";
 import { randomId } from "../node/storage_id.ts";
 import type { NodeState } from "../node/node_state.ts";
+import { type LogState, type Segment, segmentName } from "../node/log/segment.ts";
 import { rulesOf } from "../state/rules.ts";
 import { ConfigurationError } from "../platform/errors.ts";
-import { exists, type Machine, step, syncDirectory, writeAtomically } from "./atomic_file.ts";
+import {
+  absentAsNull,
+  exists,
+  type Machine,
+  makeDirectory,
+  step,
+  syncDirectory,
+  temporaryPath,
+  writeAtomically,
+} from "./atomic_file.ts";
 import { dirname } from "../platform/paths.ts";
+import { segmentDirectory, SegmentStore } from "./segment_files.ts";
+import { encodeSegment } from "./segment_format.ts";
 import { REAL_HOST, statePath, StateStore } from "./state_store.ts";
 
 /** A surviving state file, or a backup in the same form. */
-export type Survivor = Pick<NodeState, "instanceNumber" | "snapshot"> & Partial<Pick<NodeState, "acceptor">>;
+export interface Survivor extends Pick<NodeState, "instanceNumber" | "snapshot">, Partial<Pick<NodeState, "acceptor">> {
+  readonly log?: Omit<LogState, "directory" | "historyFrom">;
+  /** Reads the segments of `log`, one at a time. */
+  readonly segments?: () => Iterable<Segment>;
+}
+
+/** Names the directory in which segments are collected, so that a repeated recovery finds those of an interrupted one. */
+const UNFINISHED = "recovering";
 
 /** The only member of the new cluster. The others join it with empty disks. */
 export interface FirstMember {
@@ -27,7 +46,7 @@ export interface FirstMember {
 export function recoveredState(survivor: Survivor, member: FirstMember): NodeState {
   const { name, address, nowMs, above = 0, random = Math.random } = member;
   // Holders need time to find the new cluster, so key leases start their lifetimes again.
-  const { snapshot: { leaseClock: _, ...snapshot }, acceptor } = survivor;
+  const { snapshot: { leaseClock: _, ...snapshot }, acceptor, log } = survivor;
   const accepted = acceptor?.acceptedValue;
   const reached = Math.max(instanceAfter(accepted ?? {}, survivor.instanceNumber), above);
   const instanceNumber = instanceAfterRecovery(reached, nowMs);
@@ -47,6 +66,8 @@ export function recoveredState(survivor: Survivor, member: FirstMember): NodeSta
     acceptor: acceptor === undefined || updates === undefined
       ? { promisedId: null, acceptedId: null, acceptedValue: null }
       : { ...acceptor, acceptedValue: { updates, ...(now !== undefined && { now }) } },
+    // Changes may be lost between the survivor and the new cluster, so a watcher must get a gap.
+    ...(log !== undefined && { log: { ...log, directory: storageId, historyFrom: instanceNumber } }),
   };
 }
 
@@ -63,15 +84,18 @@ export interface StateFiles {
 
 /**
  * Saves the new state, and sets the old files of all nodes aside so that they cannot revive the old cluster. Returns their new paths.
- * Throws a `StateError` before any change if one of the nodes is running. After a crash it can be repeated.
+ * They keep their segments. Throws a `StateError` before any change if one of the nodes is running. After a crash it can be repeated.
  */
-export function installState(state: NodeState, files: StateFiles): string[] {
+export function installState(state: NodeState, files: StateFiles, segments: Iterable<Segment> = []): string[] {
   const { stateDir, cluster, name, others = [], machine = REAL_HOST } = files;
   using locks = new DisposableStack();
   const lock = (path: string) => locks.adopt(StateStore.open(path, machine), (store) => store.close());
   const own = lock(statePath(stateDir, cluster, name));
   const otherPaths = others.map((other) => statePath(stateDir, cluster, other)).filter((path) => exists(machine, path));
   otherPaths.forEach(lock);
+  const store = new SegmentStore(own.path, machine);
+  store.keepOnly(UNFINISHED, []);
+  if (state.log !== undefined) writeUnfinished(store, state.log, segments);
   const kept: string[] = [];
   const keep = (path: string): string => {
     let count = 1;
@@ -81,10 +105,39 @@ export function installState(state: NodeState, files: StateFiles): string[] {
   };
   // Copy instead of renaming, so that the node never lacks a state file.
   if (exists(machine, own.path)) {
-    writeAtomically(machine, keep(own.path), step("read", own.path, () => machine.files.readFileSync(own.path)));
+    const copy = keep(own.path);
+    // An interrupted recovery may have left it.
+    step("remove", temporaryPath(copy), () => absentAsNull(() => machine.files.removeSync(temporaryPath(copy))));
+    writeAtomically(machine, copy, step("read", own.path, () => machine.files.readFileSync(own.path)));
+  }
+  if (state.log !== undefined) {
+    const [from, to] = [segmentDirectory(own.path, UNFINISHED), segmentDirectory(own.path, state.log.directory)];
+    step("move", from, () => machine.files.renameSync(from, to));
+    syncDirectory(machine, dirname(own.path));
   }
   own.saveState(state, { name, cluster });
   for (const path of otherPaths) step("move", path, () => machine.files.renameSync(path, keep(path)));
   syncDirectory(machine, dirname(own.path));
   return kept;
+}
+
+function writeUnfinished(store: SegmentStore, { generation, first }: LogState, segments: Iterable<Segment>): void {
+  try {
+    makeDirectory(store.machine, segmentDirectory(store.statePath, UNFINISHED));
+    let number = first;
+    for (const segment of segments) {
+      writeAtomically(
+        store.machine,
+        store.pathOf(UNFINISHED, segmentName(generation, number++)),
+        encodeSegment(segment),
+      );
+    }
+  } catch (error) {
+    try {
+      store.keepOnly(UNFINISHED, []);
+    } catch {
+      // Report the first error. The next recovery removes the rest.
+    }
+    throw error;
+  }
 }

@@ -159,6 +159,7 @@ systemTest("a backup through pipes keeps bytes and flags, and drops expiring key
 systemTest("restore fills the store in one commit or not at all, and doctor then warns", async () => {
   await using servers = await startStore();
   const run = commandsFor(servers);
+  await run("quota 300kB");
   const file = (count: number) =>
     JSON.stringify(Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, "x".repeat(35)])));
   const tooLarge = await run("restore -", file(7000));

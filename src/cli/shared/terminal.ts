@@ -16,6 +16,8 @@ export interface Terminal {
   unblockNotes?(): void;
   /** Reads standard input to the end, up to a limit; returns `null` if it is closed. */
   readInput(limitBytes: number): Promise<Uint8Array | null>;
+  /** Reads the next bytes of standard input, for input that may not fit in memory. Returns `null` at the end. */
+  readSync?(buffer: Uint8Array): number | null;
 }
 
 const encoder = new TextEncoder();
@@ -69,6 +71,7 @@ export const systemTerminal: Terminal = {
       // There is nowhere left to report this.
     }
   },
+  readSync: (buffer) => Deno.stdin.readSync(buffer),
   async readInput(limitBytes) {
     const chunks: Uint8Array<ArrayBuffer>[] = [];
     let length = 0;

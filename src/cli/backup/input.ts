@@ -1,0 +1,76 @@
+// Reads a file or standard input once, in chunks, so that pipes work too.
+import { Buffer } from "node:buffer";
+import { UndecodableText } from "../../config/json_scanner.ts";
+import { encodingOf, lineOf } from "../../config/text_file.ts";
+import { ConfigurationError, isNamed, osReason } from "../../platform/errors.ts";
+import { readInput } from "../shared/requests.ts";
+import type { Terminal } from "../shared/terminal.ts";
+
+const CHUNK_BYTES = 65_536;
+
+export interface Input {
+  /** The path, or another name for messages. */
+  readonly source: string;
+  /** The size in bytes; `null` for a pipe. */
+  readonly size: number | null;
+  readonly chunks: Iterable<Uint8Array>;
+}
+
+/** Opens a file, or standard input for `-`. Errors call it `what`, such as "the backup", and end with `advice`. */
+export async function inputOf(terminal: Terminal, file: string, what: string, advice: string): Promise<Input> {
+  if (file !== "-") return fileInput(file, what, advice);
+  const source = "standard input";
+  const rest = chunksOf((buffer) => explained(source, advice, () => terminal.readSync?.(buffer) ?? null));
+  // If there is nothing, `readInput` tells a closed input from an empty one.
+  const first = rest.next().value ?? await readInput(terminal, what, Infinity);
+  function* chunks(): Generator<Uint8Array, void> {
+    yield first;
+    yield* rest;
+  }
+  return { source, size: null, chunks: chunks() };
+}
+
+export function fileInput(path: string, what: string, advice: string): Input {
+  const attempt = <T>(run: () => T) => explained(`${what} ${path}`, advice, run);
+  function* chunks(): Generator<Uint8Array, void> {
+    using file = attempt(() => Deno.openSync(path));
+    yield* chunksOf((buffer) => attempt(() => file.readSync(buffer)));
+  }
+  const { isFile, size } = attempt(() => Deno.statSync(path));
+  return { source: path, size: isFile ? size : null, chunks: chunks() };
+}
+
+function* chunksOf(read: (buffer: Uint8Array) => number | null): Generator<Uint8Array, undefined> {
+  const buffer = new Uint8Array(CHUNK_BYTES);
+  for (let count = read(buffer); count !== null; count = read(buffer)) yield buffer.slice(0, count);
+}
+
+function explained<T>(subject: string, advice: string, run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    if (isNamed(error, "NotCapable")) throw error;
+    throw new ConfigurationError(`Cannot read ${subject}: ${osReason(error)}. ${advice}.`, { cause: error });
+  }
+}
+
+/** Decodes UTF-8 or UTF-16, with or without a byte-order mark. Throws `UndecodableText` at anything else. */
+export function* decodeChunks(chunks: Iterable<Uint8Array>): Generator<string, void> {
+  let decoder: TextDecoder | undefined;
+  let start: Uint8Array = new Uint8Array();
+  const decode = (bytes: Uint8Array, stream: boolean): string => {
+    decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
+    try {
+      return decoder.decode(bytes, { stream });
+    } catch {
+      // The chunk may begin within a character, which is not the error.
+      const text = new TextDecoder(decoder.encoding).decode(bytes).replace(/^\ufffd+/, "");
+      throw new UndecodableText(lineOf(text, Math.max(text.indexOf("\ufffd"), 0)) - 1);
+    }
+  };
+  for (const chunk of chunks) {
+    if (decoder !== undefined) yield decode(chunk, true);
+    else if ((start = Buffer.concat([start, chunk])).length >= 2) yield decode(start, true);
+  }
+  yield decode(decoder === undefined ? start : new Uint8Array(), false);
+}

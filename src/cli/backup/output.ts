@@ -1,0 +1,61 @@
+// Replaces a file so that a crash leaves either its old content or all of the new.
+import { Buffer } from "node:buffer";
+import { isAbsolute } from "node:path";
+import { dirname } from "../../platform/paths.ts";
+import { absentAsNull, syncDirectory } from "../../storage/atomic_file.ts";
+import { REAL_HOST } from "../../storage/state_store.ts";
+import { onStopSignal } from "../shared/signals.ts";
+
+type Write = (text: string) => Promise<void>;
+
+/** The file operations that tests replace. */
+export type OutputFiles = Pick<typeof Deno, "open" | "rename">;
+
+/**
+ * Writes a file (mode 0600), and resolves with the result of `produce` once it is durable. It follows symbolic links, and writes
+ * straight into a pipe or device. Rejects with the OS error, or after a stop signal, and then leaves no temporary file.
+ */
+export async function writeFile<T>(
+  path: string,
+  produce: (write: Write) => Promise<T>,
+  files: OutputFiles = Deno,
+): Promise<T> {
+  if (absentAsNull(() => Deno.statSync(path))?.isFile === false) {
+    using device = await files.open(path, { write: true });
+    return await produce((text) => writeText(device, text));
+  }
+  const target = followLinks(path);
+  // With a fixed name, two commands at once would mix their output.
+  const temporary = `${target}.${crypto.randomUUID().slice(0, 8)}.new`;
+  const stop = new AbortController();
+  using cleanup = new DisposableStack();
+  cleanup.defer(onStopSignal(() => stop.abort(new Error("interrupted"))));
+  const file = await files.open(temporary, { write: true, createNew: true, mode: 0o600 });
+  cleanup.defer(() => absentAsNull(() => Deno.removeSync(temporary)));
+  let result: T;
+  try {
+    result = await produce((text) => stop.signal.aborted ? Promise.reject(stop.signal.reason) : writeText(file, text));
+    await file.sync();
+  } finally {
+    file.close();
+  }
+  await files.rename(temporary, target);
+  try {
+    syncDirectory(REAL_HOST, dirname(target));
+  } catch {
+    // A drop box cannot be read, and some network file systems cannot sync a directory. Either file is complete after a crash.
+  }
+  return result;
+}
+
+async function writeText(file: Deno.FsFile, text: string): Promise<void> {
+  const bytes = Buffer.from(text);
+  for (let written = 0; written < bytes.length;) written += await file.write(bytes.subarray(written));
+}
+
+/** Unlike `realPath`, this also follows a link to a file that does not exist yet. `stat` has ruled out a cycle. */
+function followLinks(path: string): string {
+  if (!absentAsNull(() => Deno.lstatSync(path))?.isSymlink) return path;
+  const target = Deno.readLinkSync(path);
+  return followLinks(isAbsolute(target) ? target : `${dirname(path)}/${target}`);
+}

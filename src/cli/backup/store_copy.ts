@@ -1,0 +1,168 @@
+// Copies the store as it is at one instance, while writes go on.
+//
+// Each page is followed by the changes up to its instance. The latest record of each key is then the store at the instance of the last page.
+import type { PaxosClient } from "../../client/client.ts";
+import { entryOf } from "../../client/kv/encoding.ts";
+import { DEFAULT_TIMEOUT_MS } from "../../client/options.ts";
+import type { KeyChange } from "../../state/changes.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../state/limits.ts";
+import { revisionAt, revisionOf } from "../../state/steps.ts";
+import type { Item, OnProgress, Origin } from "./item.ts";
+import { Spool } from "./spool.ts";
+import {
+  itemOf,
+  orThrow,
+  type ReadOptions,
+  readPage,
+  type StoredItem,
+  type StorePage,
+  usageOf,
+} from "./store_contents.ts";
+
+/** The lasting keys of a store. They can be read repeatedly until the copy is disposed. */
+export interface StoreCopy extends Disposable {
+  readonly origin: Origin;
+  /** The node that sent the last page. */
+  readonly node: string;
+  /** At least the number of items. */
+  readonly size: number;
+  items(): Iterable<Item>;
+}
+
+export interface CopyListener {
+  readonly onProgress: OnProgress;
+  /** Called when the copy starts again. */
+  retrying(reason: string): void;
+}
+
+/** The pages that were read do not belong to one state. */
+export class InconsistentCopy extends Error {}
+
+/** A key as it was read or written; its value is `null` if it was deleted. */
+type Record = readonly [key: string, value: string | null, rest?: Omit<StoredItem, "key" | "value">];
+
+const MAX_ATTEMPTS = 3;
+/** The pause before asking a node that lags, or has used up its budget for large answers. */
+const BUSY_MS = 25;
+
+/** Throws a `ReadError` if a request fails, and `InconsistentCopy` if several attempts have missed changes. */
+export async function copyStore(client: PaxosClient, options: ReadOptions, listener: CopyListener): Promise<StoreCopy> {
+  for (let attempt = 1;; attempt++) {
+    const copier = new Copier(client, options);
+    try {
+      return await copier.run(listener.onProgress);
+    } catch (error) {
+      copier.records[Symbol.dispose]();
+      if (!(error instanceof InconsistentCopy) || attempt === MAX_ATTEMPTS) throw error;
+      listener.retrying(error.message);
+    }
+  }
+}
+
+class Copier {
+  readonly records = new Spool<Record>();
+  #size = 0;
+  #hasLeases = false;
+  #clusterId: string | undefined;
+
+  constructor(private readonly client: PaxosClient, private readonly options: ReadOptions) {}
+
+  async run(onProgress: OnProgress): Promise<StoreCopy> {
+    const { client, options, records } = this;
+    let page = await readPage(client, options);
+    const clusterId = this.#clusterId = client.clusterId;
+    const usage = await usageOf(client, page, options);
+    for (let keys = 0, previous = page.instance;; page = await readPage(client, options, page.items.at(-1)!.key)) {
+      for (const item of page.items) this.#add(item);
+      await this.#follow(previous, page);
+      onProgress("reading", keys += page.items.length, usage?.keys ?? null);
+      if (!page.more) break;
+      previous = page.instance;
+    }
+    // Without a quorum, every leased key is assumed to expire.
+    const outlives = this.#hasLeases && !options.local ? await this.#findLasting() : () => false;
+    this.#checkCluster();
+    const { quota = DEFAULT_QUOTA_BYTES } = usage ?? {};
+    return {
+      origin: {
+        ...(clusterId && { cluster_id: clusterId }),
+        instance: page.instance,
+        ...(quota !== DEFAULT_QUOTA_BYTES && { quota }),
+      },
+      node: page.node,
+      size: this.#size,
+      *items() {
+        for (const [key, value, { lease, createRevision: _, ...rest } = {}] of records.latest()) {
+          if (value !== null && (lease === undefined || outlives(key, lease))) yield { key, value, ...rest };
+        }
+      },
+      [Symbol.dispose]: () => records[Symbol.dispose](),
+    };
+  }
+
+  #add({ key, value, ...rest }: StoredItem): void {
+    this.#size++;
+    this.#hasLeases ||= rest.lease !== undefined;
+    this.records.add(Object.keys(rest).length > 0 ? [key, value, rest] : [key, value]);
+  }
+
+  /** Adds the changes from an instance up to that of a page. */
+  async #follow(from: number, { instance, node }: StorePage): Promise<void> {
+    this.#checkCluster();
+    if (instance < from) throw new InconsistentCopy(`node ${node} went back from instance ${from} to ${instance}`);
+    const last = revisionAt(instance) - 1;
+    for (let after = revisionAt(from) - 1; after < last;) {
+      const { changes, through } = await this.#changesAbove(after);
+      for (const change of changes) {
+        // An answer may end within a later instance.
+        if (revisionOf(change) > last) break;
+        if (change[1] === null) this.records.add([change[0], null]);
+        else this.#add(itemOf(entryOf(change)));
+      }
+      after = through;
+    }
+  }
+
+  async #changesAbove(after: number): Promise<{ readonly changes: readonly KeyChange[]; readonly through: number }> {
+    const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = this.options;
+    const request = { key: "", prefix: true, after, timeoutMs, ...(node !== undefined && { node }) };
+    for (const untilMs = performance.now() + timeoutMs;; await new Promise((resolve) => setTimeout(resolve, BUSY_MS))) {
+      const found = await this.client.changes(request);
+      this.#checkCluster();
+      if (found.outcome === "gap") {
+        throw new InconsistentCopy("the nodes no longer have all changes since the last page");
+      }
+      if (found.outcome === "refused" && found.cause !== "busy") {
+        throw new InconsistentCopy(`the store may have changed between two pages, and ${found.reason}`);
+      }
+      if (found.outcome === "value" && found.through > after) return found;
+      if (found.outcome === "unknown" || performance.now() > untilMs) {
+        orThrow(found.outcome === "value" ? { outcome: "unknown", reason: "the nodes are too busy" } : found);
+      }
+    }
+  }
+
+  #checkCluster(): void {
+    if (this.client.clusterId === (this.#clusterId ?? this.client.clusterId)) return;
+    throw new InconsistentCopy("the cluster was recovered or re-created meanwhile");
+  }
+
+  /** Returns a test for the leased keys that the end of their lease only releases. */
+  async #findLasting(): Promise<(key: string, lease: string) => boolean> {
+    const { client: { kv }, options } = this;
+    const releases = new Map<string, boolean>();
+    for await (const page of kv.leasePages(options)) {
+      for (const { id, behavior } of orThrow(page).leases) releases.set(id, behavior === "release");
+    }
+    // A lease that has ended since the last page tells nothing, so look at what became of its keys.
+    const survivors = new Set<string>();
+    for (const [key, , { lease, createRevision } = {}] of this.records.latest()) {
+      if (lease === undefined || releases.has(lease)) continue;
+      const { entry } = orThrow(await kv.get(key, options));
+      if (entry === null || entry.createRevision !== createRevision) continue;
+      const holder = entry.lease === undefined ? null : orThrow(await kv.leases({ ...options, lease: entry.lease }));
+      if (holder === null || holder.leases[0]?.behavior === "release") survivors.add(key);
+    }
+    return (key, lease) => releases.get(lease) ?? survivors.has(key);
+  }
+}

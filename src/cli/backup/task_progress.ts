@@ -1,0 +1,23 @@
+import { Progress } from "../shared/progress.ts";
+import type { OnProgress } from "./item.ts";
+
+/** Most stores are small, and a bar would only flicker. */
+const DELAY_MS = 300;
+
+/** A progress bar for the tasks of one command. */
+export class TaskProgress extends Progress {
+  readonly #fromMs = performance.now() + DELAY_MS;
+
+  readonly report: OnProgress = (task, done, total) => {
+    if (!this.isShown || performance.now() < this.#fromMs) return;
+    this.bar(done, total ?? undefined, total === null ? `${task}: ${done}` : task);
+  };
+
+  /** Returns a function that prints a line without mixing it with the bar. */
+  around(print: (line: string) => void): (line: string) => void {
+    return (line) => {
+      this.clear();
+      print(line);
+    };
+  }
+}

@@ -1,0 +1,51 @@
+// Writes a backup: one JSON object with the fields of `Origin`, and then these:
+//
+// - `value`: the unnamed value; `null` if it is unset or binary.
+// - `values`: all other text values.
+// - `binary`: the values that are not UTF-8, in base64. Omitted if there are none.
+// - `flags`: the flags that are not 0, in decimal. Omitted if there are none.
+import type { Item, Origin } from "./item.ts";
+
+/** Lines are passed on once they are this long together. */
+const CHUNK_UNITS = 100_000;
+
+/**
+ * Passes the text of a backup to `write` in chunks of whole lines, without the last line break. Calls `items` once for each
+ * section that has any. Returns their number.
+ */
+export async function writeBackup(
+  origin: Origin,
+  items: () => Iterable<Item>,
+  write: (lines: string) => void | Promise<void>,
+): Promise<number> {
+  const [first] = items();
+  const hasUnnamed = first?.key === "" && !first.binary;
+  let text = JSON.stringify({ ...origin, value: hasUnnamed ? first.value : null }, null, 2).slice(0, -"\n}".length);
+  const section = async (name: string, valueOf: (item: Item) => string | undefined) => {
+    text += `,\n  "${name}": {`;
+    let isEmpty = true;
+    for (const item of items()) {
+      const value = valueOf(item);
+      if (value === undefined) continue;
+      if (!isEmpty) text += ",";
+      isEmpty = false;
+      if (text.length >= CHUNK_UNITS) {
+        await write(text);
+        text = "";
+      } else text += "\n";
+      text += `    ${JSON.stringify(item.key)}: ${JSON.stringify(value)}`;
+    }
+    text += isEmpty ? "}" : "\n  }";
+  };
+  let [count, hasBinary, hasFlags] = [0, false, false];
+  await section("values", ({ key, value, binary, flags }) => {
+    count++;
+    hasBinary ||= binary === true;
+    hasFlags ||= flags !== undefined;
+    return binary || key === "" ? undefined : value;
+  });
+  if (hasBinary) await section("binary", ({ value, binary }) => binary && value);
+  if (hasFlags) await section("flags", ({ flags }) => flags);
+  await write(`${text}\n}`);
+  return count;
+}
