@@ -14,7 +14,7 @@ export const WITH_LOG: Subject = { ...PLAIN, faults: ["log", "store"] };
 
 /** The node finds a wrong digest or a missing segment when it restarts, and cannot start. */
 function planted(name: string, rule: string, hostClass: typeof Host, source: string = SOURCES.safety): Bug {
-  return { name, rule, ruleRef: "S12", source, ...withChange({ hostClass }, WITH_LOG), kinds: ["error"] };
+  return { name, rule, ruleRef: "S11", source, ...withChange({ hostClass }, WITH_LOG), kinds: ["error"] };
 }
 
 function hostWith(Log: typeof ChangeLog): typeof Host {

@@ -17,7 +17,7 @@ const REFILLING: Subject = { ...WITH_LOG, restless: true };
 
 function planted(classes: PartClasses, control = REFILLING): Pick<Bug, "subject" | "control" | "source" | "ruleRef"> {
   const nodeClass = withParts(FollowingNode, classes);
-  return { ruleRef: "S13", source: SOURCES.safety, ...withChange({ nodeClass }, control) };
+  return { ruleRef: "S12", source: SOURCES.safety, ...withChange({ nodeClass }, control) };
 }
 
 function withStage(Kind: typeof Stage): PartClasses {
@@ -91,7 +91,7 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     // C loses its disk. A and B answer its join with heads. C concludes that its seat is still open, and votes in instance 0.
     name: "head-counts-as-answer",
     rule: "a snapshot counts as an answer only once it is installed",
-    ruleRef: "S13",
+    ruleRef: "S12",
     source: SOURCES.safety,
     ...withChange({ nodeClass: CountsHeadAsAnswerNode }, REFILLING),
     kinds: ["promises", "agreement", "proposals", "chain"],
