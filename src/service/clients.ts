@@ -7,7 +7,7 @@ import type { ChainView } from "./chain_view.ts";
 import type { Health } from "./health.ts";
 import { HedgingClients } from "./hedging_clients.ts";
 import type { LeaseExpiry } from "./lease_expiry.ts";
-import { turnsAway } from "./outvoted.ts";
+import { turnsAway } from "./turning_away.ts";
 import type { Reads } from "./reads.ts";
 import { respond, respondValue } from "./replies.ts";
 import { respondList } from "./store_replies.ts";

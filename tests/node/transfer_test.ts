@@ -86,7 +86,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
   });
 }
 
-Deno.test("a transfer continues at another peer when its donor crashes, and status shows its progress", () => {
+Deno.test("a transfer continues at another peer when its donor crashes, and meanwhile status shows its progress and clients are sent away", () => {
   const cluster = filled();
   cluster.wipe("C");
   const count = countKeys(cluster, "C");
@@ -94,6 +94,8 @@ Deno.test("a transfer continues at another peer when its donor crashes, and stat
   cluster.runUntil(() => keysOf(cluster, "C") >= KEYS / 2);
   const { transfer, votes } = cluster.node("C").health.status(null);
   assertEquals([votes, transfer?.totalKeys, transfer?.keys], [false, KEYS, keysOf(cluster, "C")]);
+  const [[read], [written]] = [cluster.get("C", { key: "k1", local: true }), cluster.propose("C", "x")];
+  assertEquals([read?.result, Object(written).master], ["refused", transfer!.from]);
   cluster.crash(transfer!.from);
   assert(cluster.runUntil(() => cluster.node("C").state.store?.rows.size === KEYS));
   assert(count.paged < 1.1 * KEYS, `${count.paged}`);

@@ -1,14 +1,15 @@
-// What clients hear from a node whose state differs from that of the majority.
+// What clients hear from a node that has no state to serve: it differs from that of the majority, or has not arrived yet.
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientRequest } from "../node/requests.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond } from "./replies.ts";
 
-/** Returns whether the node is outvoted and must not handle the request. The client is then told to ask another node. */
+/** Returns whether the node must not handle the request. The client is then told to ask another node. */
 export function turnsAway(node: ChainView, asker: Asker, { operation }: ClientRequest): boolean {
-  if (node.stateChecksums.outvotedAt === undefined || operation === "status" || operation === "explain") return false;
+  const reason = node.stateChecksums.verdict ?? whyEmpty(node);
+  if (reason === null || operation === "status" || operation === "explain") return false;
   if (!["propose", "remove", "advance", "watch", "changes"].includes(operation)) {
-    refuse(node, asker, "busy", node.stateChecksums.verdict!);
+    refuse(node, asker, "busy", reason);
     return true;
   }
   // A refusal would mean "not chosen", but this node may have proposed an earlier copy of the request.
@@ -18,8 +19,19 @@ export function turnsAway(node: ChainView, asker: Asker, { operation }: ClientRe
 
 /** Redirects to a peer that serves, or stays silent. A client ends its watch if a refusal is all that it hears, as it is for an idle key. */
 export function sendElsewhere(node: ChainView, asker: Asker): void {
-  const redirect = redirection(node, node.peers.find((name) => isServing(node, name)) ?? null);
+  const donor = node.transfer.report?.from;
+  const redirect = redirection(
+    node,
+    node.peers.find((name) => donor === undefined ? isServing(node, name) : name === donor) ?? null,
+  );
   if (redirect !== null) respond(node, asker, redirect);
+}
+
+/** A local read would report that no key exists, for as long as the transfer takes. */
+function whyEmpty({ name, state, transfer }: ChainView): string | null {
+  return transfer.knowsCluster && state.members.isFounding
+    ? `node ${name} is still receiving the store: try again later, or ask another node`
+    : null;
 }
 
 function isServing({ heartbeats }: ChainView, name: string): boolean {
