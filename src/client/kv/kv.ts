@@ -7,6 +7,7 @@ import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../options.
 import type { GetOutcome } from "../outcomes.ts";
 import { encodeValue } from "./encoding.ts";
 import { Lists } from "./lists.ts";
+import { deleteInBatches } from "./prefix_deletion.ts";
 import type { Transport } from "./transport.ts";
 import type * as Kv from "./types.ts";
 import { KvWatch } from "./watch.ts";
@@ -57,8 +58,10 @@ export interface KvClient {
   renew(lease: string, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
   /** Ends a lease, which deletes its keys. */
   revoke(lease: string, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
-  /** Reads all leases, or only the given one. */
-  leases(options?: CallOptions & { readonly lease?: string }): Promise<Kv.KvReadOutcome<Kv.KvLeases>>;
+  /** Reads all leases, or only the given one. Above 2 MB they are read in pages, or refused with `atomic`. */
+  leases(
+    options?: CallOptions & { readonly lease?: string; readonly atomic?: boolean },
+  ): Promise<Kv.KvReadOutcome<Kv.KvLeases>>;
   /**
    * Reads the leases by ID, as `pages` reads keys.
    *
@@ -134,7 +137,7 @@ export function createKvClient(transport: Transport): KvClient {
     });
   }
 
-  return {
+  const kv: KvClient = {
     txn,
     put(key, value, options = {}) {
       const [call, { ttlMs, ...fields }] = split(options);
@@ -153,7 +156,9 @@ export function createKvClient(transport: Transport): KvClient {
     list: (prefix = "", options = {}) => lists.list(prefix, options),
     pages: (prefix = "", options = {}) => lists.pages(prefix, options),
     delete(key, options = {}) {
-      const [call, fields] = split(options);
+      const [call, { atomic = true, ...fields }] = split(options);
+      // Anything else goes into the step, which refuses it.
+      if (!atomic && fields.prefix === true && Object.keys(fields).length === 1) return deleteInBatches(kv, key, call);
       return write([{ ...fields, op: "delete", key }], call);
     },
     watch: watch as KvClient["watch"],
@@ -163,6 +168,7 @@ export function createKvClient(transport: Transport): KvClient {
     leases: ({ lease, ...options } = {}) => lists.leases(lease, options),
     leasePages: (options = {}) => lists.leasePages(options),
   };
+  return kv;
 }
 
 /** Separates the options of the call. The rest go into the step, so that a misspelled condition is refused, not ignored. */

@@ -1,6 +1,7 @@
 // Reads keys and leases, in pages if there are many.
 import type { ClientResponse, LeasesResult, ListedResult } from "../../node/requests.ts";
-import { seekIn, type Selection, takeRows } from "../../state/listing.ts";
+import { MAX_KEY_UNITS } from "../../state/limits.ts";
+import { MAX_LIST_BYTES, seekIn, type Selection, takeRows } from "../../state/listing.ts";
 import { type KeyLease, revisionAt } from "../../state/steps.ts";
 import { platform } from "../../platform/platform.ts";
 import { nodeTimeoutMs, refusedRead } from "../answers.ts";
@@ -23,10 +24,17 @@ export type Ask = <T>(
   judge: (response: ClientResponse) => Verdict<T>,
 ) => Promise<T | Failure>;
 
-/** A limit that leaves the size of a page to the node. */
-const FULL_PAGE = 1_000_000;
+/** More than any store has. As the limit of a request, it leaves the size of the page to the node. */
+const MAX_LIMIT = 1_000_000_000;
 /** The pause before busy nodes are asked again. They limit their large answers in windows of 50 ms. */
 const BUSY_MS = 25;
+
+/** The node's reason is meant for older clients. */
+const TOO_LARGE: Failure = {
+  outcome: "refused",
+  cause: "too_large",
+  reason: `the list takes more than ${MAX_LIST_BYTES} bytes, which is the limit of one answer: read it in pages`,
+};
 
 const REPLACED: Failure = {
   outcome: "refused",
@@ -43,18 +51,18 @@ export class Lists {
 
   constructor(private readonly ask: Ask) {}
 
-  /** Reads a key or a prefix with one request. Without a limit, it is refused as `too_large` above 2 MB. */
+  /** Reads a key or a prefix with one request. Without a limit, that is refused as `too_large` above 2 MB. */
   async read(selection: Selection, options: Options): Promise<Page> {
     return pageOf(await this.#rows(selection, options));
   }
 
   async *pages(prefix: string, options: Kv.KvListOptions): AsyncGenerator<Page, void, void> {
     const selection = selectionOf(prefix, options);
-    let left = selection.limit ?? Infinity;
+    let left = selection.limit ?? MAX_LIMIT;
     let last: Answer<ListedResult> | undefined;
     do {
       const cursor = last && { after: last.rows.at(-1)![0] };
-      const page = await this.#rows({ ...selection, ...cursor, limit: Math.min(left, FULL_PAGE) }, options);
+      const page = await this.#rows({ ...selection, ...cursor, limit: left }, options);
       if (page.outcome !== "value") return yield page;
       if (isReplaced(last, page)) return yield REPLACED;
       yield pageOf(page);
@@ -66,9 +74,9 @@ export class Lists {
   async list(prefix: string, options: Kv.KvListOptions): Promise<Page> {
     const timed = withDeadline(options);
     const selection = selectionOf(prefix, options);
-    if (selection.limit === undefined) {
+    if (selection.limit === undefined || options.atomic) {
       const whole = await this.read(selection, timed);
-      if (!isTooLarge(whole)) return whole;
+      if (!isTooLarge(whole) || options.atomic) return whole;
     }
     const entries: Kv.KvEntry[] = [];
     let all: Extract<Page, { outcome: "value" }> | undefined;
@@ -80,10 +88,13 @@ export class Lists {
     return all!;
   }
 
-  async leases(lease: string | undefined, options: CallOptions): Promise<Kv.KvReadOutcome<Kv.KvLeases>> {
+  async leases(
+    lease: string | undefined,
+    options: CallOptions & Pick<Kv.KvListOptions, "atomic">,
+  ): Promise<Kv.KvReadOutcome<Kv.KvLeases>> {
     const timed = withDeadline(options);
     const whole = await this.#leases(lease === undefined ? {} : { lease }, timed);
-    if (!isTooLarge(whole)) return leasesOf(whole);
+    if (!isTooLarge(whole) || options.atomic) return leasesOf(whole);
     const leases: KeyLease[] = [];
     let all: Kv.KvReadOutcome<Kv.KvLeases> | undefined;
     for await (const page of this.leasePages(timed)) {
@@ -102,7 +113,7 @@ export class Lists {
     let { after, limit: left = Infinity } = options;
     let last: Answer<LeasesResult> | undefined;
     do {
-      const page = await this.#leases({ ...(after && { after }), limit: Math.min(left, FULL_PAGE) }, options);
+      const page = await this.#leases({ ...(after && { after }), limit: Math.min(left, MAX_LIMIT) }, options);
       if (page.outcome !== "value") return yield page;
       if (isReplaced(last, page)) return yield REPLACED;
       const { outcome, leases, revision, node, more = false } = last = page;
@@ -158,7 +169,7 @@ export class Lists {
         return { kind: "final", value: { ...response, outcome: "value" } as unknown as Answer<Result> };
       }
       const refusal = refusedRead(response);
-      return isTooLarge(refusal.value) ? { ...refusal, kind: "final" } : refusal;
+      return isTooLarge(refusal.value) ? { kind: "final", value: TOO_LARGE } : refusal;
     };
     while (true) {
       const timeoutMs = Math.max(Math.ceil(untilMs - performance.now()), 1);
@@ -201,7 +212,12 @@ function selectionOf(key: string, { limit, after, separator }: Kv.KvListOptions)
   if (after !== undefined && typeof after !== "string") {
     throw new TypeError("after must be a key: the last one that was listed");
   }
-  const page = { ...(limit && { limit }), ...(after !== undefined && { after }), ...(separator && { separator }) };
+  const page = {
+    ...(limit && { limit: Math.min(limit, MAX_LIMIT) }),
+    ...(after !== undefined && { after }),
+    // No key contains a longer one.
+    ...(separator && separator.length <= MAX_KEY_UNITS && { separator }),
+  };
   return { key, prefix: true, ...page };
 }
 

@@ -82,6 +82,8 @@ export interface KvListOptions extends KvReadOptions {
   readonly after?: string;
   /** Return only the first key of each folder, which ends at the first separator after the prefix. The folder of `after` is skipped. */
   readonly separator?: string;
+  /** Make `list` one linearizable read. It then returns one page if it has a `limit`, and is otherwise refused as `too_large` above 2 MB. */
+  readonly atomic?: boolean;
 }
 
 /** Options for writing a key. */
@@ -96,6 +98,11 @@ export interface KvPutOptions extends CallOptions, KeyConditions {
 export interface KvDeleteOptions extends CallOptions, KeyConditions {
   /** Delete all keys that begin with the given one. Conditions are not allowed then. */
   readonly prefix?: boolean;
+  /**
+   * With `false`, a prefix that is too large for one update is deleted in batches instead of being refused as `too_large`. Each has its
+   * own timeout, and readers see the keys disappear gradually. If a batch fails, the outcome is `unknown`.
+   */
+  readonly atomic?: boolean;
 }
 
 /** Options for watching keys. */

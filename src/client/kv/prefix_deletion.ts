@@ -1,0 +1,44 @@
+// Deletes more keys than one update may change.
+import type { CallOptions } from "../options.ts";
+import type { KvClient } from "./kv.ts";
+import type { KvWriteOutcome } from "./types.ts";
+
+/** Keeps the nodes' pause short. The size of a page bounds a batch of long keys. */
+const BATCH_KEYS = 1000;
+/** Clients that keep writing could otherwise keep the deletion going forever. */
+const MAX_PASSES = 3;
+
+/**
+ * Deletes a prefix: atomically if possible, and otherwise in batches. The last update deletes the prefix as a whole, so it is empty at the
+ * returned revision. `onBatch` receives the number of keys deleted so far.
+ */
+export async function deleteInBatches(
+  kv: Pick<KvClient, "delete" | "list" | "txn">,
+  prefix: string,
+  options: CallOptions,
+  onBatch: (deleted: number) => void = () => {},
+): Promise<KvWriteOutcome> {
+  let deleted = 0;
+  // `not_chosen` would promise that nothing has changed.
+  const interrupted = ({ reason }: { readonly reason: string }): KvWriteOutcome => ({
+    outcome: "unknown",
+    reason: `stopped after deleting ${deleted} keys: ${reason}; repeat the deletion for the others`,
+    node: null,
+  });
+  for (let pass = 0;; pass++) {
+    const whole = await kv.delete(prefix, { ...options, prefix: true });
+    if (whole.outcome === "chosen") return whole;
+    const isTooLarge = whole.outcome === "not_chosen" && whole.cause === "too_large";
+    if (!isTooLarge || pass === MAX_PASSES) return deleted === 0 ? whole : interrupted(whole);
+    for (let cursor: { after?: string } | null = {}; cursor !== null;) {
+      const page = await kv.list(prefix, { ...options, ...cursor, keysOnly: true, limit: BATCH_KEYS, atomic: true });
+      if (page.outcome !== "value") return interrupted(page);
+      const keys: string[] = page.entries.map(({ key }) => key);
+      const outcome = await kv.txn(keys.map((key) => ({ op: "delete", key })), options);
+      if (outcome.outcome === "not_chosen" && deleted === 0) return outcome;
+      if (outcome.outcome !== "chosen") return interrupted(outcome);
+      onBatch(deleted += keys.length);
+      cursor = page.more ? { after: keys.at(-1)! } : null;
+    }
+  }
+}
