@@ -36,12 +36,13 @@ export function eventFields(event: NodeEvent): Record<string, unknown> {
   }
 }
 
-/** Returns a durable state, with the same names as in a trace of the simulator. */
+/** Returns a durable state, with the same names as in a trace of the simulator. Of a large store it has only the size. */
 export function stateFields({ instanceNumber, snapshot, acceptor }: NodeState): Record<string, unknown> {
   const { promisedId, acceptedId, acceptedValue } = acceptor;
+  const { machine, digest } = snapshot;
   return {
     node_instance_number: instanceNumber,
-    state: snapshot.machine,
+    ...(digest === undefined ? { state: machine } : { state: null, keys: digest.keys, bytes: digest.bytes }),
     promised_id: proposalIdToJson(promisedId),
     accepted_id: proposalIdToJson(acceptedId),
     accepted: acceptedValue,

@@ -11,6 +11,7 @@ import "./abort_warning.ts";
 import { type AccessRules, type Certificate, readRefusal, tokenRefusal, writeRefusal } from "./access.ts";
 import { changesRoute } from "./changes_route.ts";
 import type { EventFeed } from "./event_feed.ts";
+import { shownState } from "../server/shown_state.ts";
 import { stateFields } from "./event_json.ts";
 import { Health } from "./health.ts";
 import { statusToJson } from "./json.ts";
@@ -235,7 +236,7 @@ export class HttpService {
     // nginx would hold events back until its buffer is full.
     const headers = { ...HEADERS, "content-type": "text/event-stream", "x-accel-buffering": "no" };
     if (method === "HEAD") return new Response(null, { headers });
-    const stream = feed.open(stateFields(node.save()));
+    const stream = feed.open(stateFields(shownState(node.state, node.save())));
     if (stream === null) return text(503, "too many clients are reading /events", TRY_AGAIN);
     return new Response(stream.pipeThrough(new TextEncoderStream()), { headers });
   }

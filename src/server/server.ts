@@ -6,13 +6,13 @@ import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { formatAddress } from "../net/addresses.ts";
 import { RESOLVE_INTERVAL_MS } from "../net/listener.ts";
 import { ConfigurationError, isOutOfDescriptors } from "../platform/errors.ts";
-import { MAX_READ_BYTES } from "../state/limits.ts";
 import { adviceFor } from "../storage/state_store.ts";
 import { LEAVE } from "../strategies/lease/leadership_transfer.ts";
 import { assemble, type ServerOptions, type ServerParts } from "./assembly.ts";
 import { CHECK_INTERVAL_MS } from "./health_monitor.ts";
 import type { NodeEvent } from "./log.ts";
 import type { Traffic } from "./messenger.ts";
+import { shownState } from "./shown_state.ts";
 import { reloadSecrets, withHostStatus } from "./status.ts";
 import { ANNOUNCE } from "../strategies/distinguished_learner.ts";
 
@@ -195,13 +195,13 @@ export class Server {
   }
 }
 
-/** Readers get the keys of a small store too. They are collected on demand, which must be before the node's next step. */
+/** The keys are collected on demand, which must be before the node's next step. */
 function savedEvent({ state: chain }: ReplicatedValue, state: NodeState, saveMs: number): NodeEvent {
-  if (state.snapshot.digest === undefined || chain.stateBytes > MAX_READ_BYTES) return { kind: "saved", state, saveMs };
+  if (state.snapshot.digest === undefined) return { kind: "saved", state, saveMs };
   return {
     kind: "saved",
     get state() {
-      return { ...state, snapshot: chain.save() };
+      return shownState(chain, state);
     },
     saveMs,
   };

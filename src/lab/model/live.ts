@@ -14,6 +14,8 @@ interface NodeEvent {
   readonly master?: string | null;
   readonly node_instance_number?: number;
   readonly state?: unknown;
+  /** The number of keys, if the store is too large for `state`. */
+  readonly keys?: number;
   readonly promised_id?: readonly [number, string] | null;
   readonly accepted_id?: readonly [number, string] | null;
   readonly accepted?: Entry | null;
@@ -82,8 +84,11 @@ export class LiveCluster {
     for (const name of nodes) if (!this.#nodes.has(name)) this.#nodes.set(name, absent(name, "not watched"));
     const [promisedId, acceptedId] = [idOf(promised_id), idOf(accepted_id)];
     const acceptor = { promisedId, acceptedId, acceptedValue: accepted };
-    const snapshot = { machine: rest.state, members: { members: [], removed: [] }, sessions: [], watermark: -1 };
     const instanceNumber = rest.node_instance_number ?? 0;
+    // The card shows the size in place of the latest value.
+    const size = rest.keys !== undefined && `${rest.keys.toLocaleString("en-US")} ${rest.keys === 1 ? "key" : "keys"}`;
+    const machine = size ? [["", size, instanceNumber - 1]] : rest.state;
+    const snapshot = { machine, members: { members: [], removed: [] }, sessions: [], watermark: -1 };
     const state: NodeState = { memory: "", wasMember: true, instanceNumber, snapshot, acceptor, leaseWindowMs: 0 };
     if (this.#nodes.get(node)?.trouble === "no answer") {
       // The event stream may reconnect after the node has caught up.
