@@ -1,12 +1,16 @@
 // `/v1/kv/KEY`
 import type { KvListing } from "../client/client.ts";
-import { bodyOf, decodeKey, parseNumber, RequestError } from "../http/requests.ts";
+import { bodyOf, decodeKey, parseNumber, RequestError, validate } from "../http/requests.ts";
 import { notAllowed, text } from "../http/responses.ts";
-import type { StoreOptions } from "../http/store.ts";
+import { type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
 import type { Route } from "../http/store_routes.ts";
 import { keyError } from "../state/limits.ts";
+import { folderOf } from "../state/listing.ts";
+import { revisionAt } from "../state/steps.ts";
 import { execute } from "./operations.ts";
-import { booleanResponse, pairOf, read, type View, waitOf } from "./protocol.ts";
+import { booleanResponse, failureOf, pairOf, read, type View, waitOf } from "./protocol.ts";
+import { streamList } from "./streams.ts";
+import { steps } from "../wire/store_shapes.ts";
 
 /** The verb of a write, by method and parameter. */
 const VERBS: Readonly<Record<string, string>> = {
@@ -33,24 +37,27 @@ export const keyRoute: Route = (options, request, { pathname, searchParams: quer
   // Consul accepts the misspelling too.
   const separator = query.get("separator") || query.get("seperator") || "";
   const isRaw = !prefix && query.has("raw");
-  const render = (listing: KvListing): View => {
+  const itemsOf = ({ entries }: KvListing) =>
     // Consul has no empty key, and its clients cannot write one back.
-    const entries = listing.entries.filter(({ key }) => key !== "");
-    if (entries.length === 0 && !(keysOnly && key === "")) return { status: 404, body: null };
-    if (isRaw) return { status: 200, body: entries[0]!.bytes };
-    const items = keysOnly
-      ? [...new Set(entries.map((entry) => cut(entry.key, key.length, separator)))]
-      : entries.map(pairOf);
-    return { status: 200, body: JSON.stringify(items) };
+    entries.filter((entry) => entry.key !== "").map((entry) =>
+      keysOnly ? folderOf(entry.key, key, separator) ?? entry.key : pairOf(entry)
+    );
+  const render = (listing: KvListing): View => {
+    if (isRaw && listing.entries.length > 0) return { status: 200, body: listing.entries[0]!.bytes };
+    const items = itemsOf(listing);
+    return items.length > 0 || (keysOnly && key === "")
+      ? { status: 200, body: JSON.stringify(items) }
+      : { status: 404, body: null };
   };
-  return read(options, { key, prefix, keysOnly, viewId: `kv ${isRaw} ${separator}`, render }, waitOf(request, query));
+  const page = keysOnly ? { separator } : {};
+  const stream = () =>
+    streamList(options, {
+      pages: options.client.kv.pages(key, { ...page, keysOnly, timeoutMs: TIMEOUT_MS }),
+      itemsOf,
+      indexOf: ({ nodeInstanceNumber }) => revisionAt(nodeInstanceNumber) - 1,
+    });
+  return read(options, { key, prefix, keysOnly, page, viewId: `kv ${isRaw}`, render }, waitOf(request, query), stream);
 };
-
-/** Cuts a key after the first separator that follows the prefix. */
-function cut(key: string, prefixLength: number, separator: string): string {
-  const at = separator === "" ? -1 : key.indexOf(separator, prefixLength);
-  return at < 0 ? key : key.slice(0, at + separator.length);
-}
 
 async function write(options: StoreOptions, key: string, request: Request, query: URLSearchParams): Promise<Response> {
   const modifiers = ["cas", "acquire", "release", "recurse", "ttl", "prefix"].filter((name) => query.has(name));
@@ -59,10 +66,19 @@ async function write(options: StoreOptions, key: string, request: Request, query
   const session = query.get("acquire") ?? query.get("release") ?? "";
   const index = parseNumber("?cas", query.get("cas") ?? "0");
   const operation = { verb, key, session, index, flags: query.get("flags") ?? "0", value: await bodyOf(request) };
+  if (verb === "delete-tree") return await deleteTree(options, key);
   const outcome = await execute(options, [operation]);
   if (outcome.outcome === "not_chosen" && outcome.failure === "no_lease" && verb === "lock") {
     // Patroni looks for the first two words.
     return text(500, `invalid session "${session}": it has expired or was destroyed`);
   }
   return booleanResponse(outcome.outcome === "chosen");
+}
+
+/** Consul's clients have no way to ask for batches, and must be able to empty a full store. `/v1/txn` stays atomic. */
+async function deleteTree({ client }: StoreOptions, key: string): Promise<Response> {
+  validate("operation", steps, [{ op: "delete", key, prefix: true }]);
+  const outcome = await client.kv.delete(key, { prefix: true, atomic: false, timeoutMs: TIMEOUT_MS });
+  if (outcome.outcome !== "chosen") throw failureOf(outcome);
+  return booleanResponse(true);
 }

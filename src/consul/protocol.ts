@@ -21,7 +21,7 @@ const MAX_WAIT_MS = 10 * 60_000;
 /** The answer to a read. A string is JSON. */
 export interface View {
   readonly status: number;
-  readonly body: Body | null;
+  readonly body: Body | ReadableStream<Uint8Array> | null;
 }
 
 /** Returns the parameters of a blocking query; `null` if the request is not one. */
@@ -36,21 +36,30 @@ export async function requireQuorum({ quorum }: StoreOptions): Promise<void> {
   if (quorum.isCutOff && await quorum.staysCutOff()) throw failureOf(CUT_OFF);
 }
 
-/** Reads keys linearizably, whatever consistency mode the client asks for. */
-export async function read(options: StoreOptions, query: KeyQuery<View>, wait: Wait | null = null): Promise<Response> {
+/** Reads keys linearizably, whatever consistency mode the client asks for. `stream` sends a list that is too large for one read. */
+export async function read(
+  options: StoreOptions,
+  given: KeyQuery<View>,
+  wait: Wait | null = null,
+  stream?: () => Promise<Response>,
+): Promise<Response> {
   await requireQuorum(options);
+  const query: KeyQuery<View | null> = { ...given, ...(stream && { whenTooLarge: null }) };
   let found = await readKeys(options, query, wait);
   if (found === "busy") throw new RequestError(TOO_MANY_POLLS, 500);
   if (wait?.signal.aborted) throw new RequestError("the client disconnected", 500);
   // Reading again keeps a node that was cut off meanwhile from confirming an old value.
   if (found === "timeout") found = await readKeys(options, query);
   if (found.outcome !== "value") throw failureOf(found);
-  return respond(found.view, found.revision);
+  return found.view === null ? await stream!() : respond(found.view, found.revision);
 }
 
 export function respond({ status, body }: View, index: number): Response {
   const headers = { "x-consul-index": `${index}`, "x-consul-knownleader": "true", "x-consul-lastcontact": "0" };
   if (body === null) return new Response(null, { status, headers: { ...HEADERS, ...headers } });
+  if (body instanceof ReadableStream) {
+    return new Response(body, { status, headers: { ...HEADERS, ...headers, "content-type": "application/json" } });
+  }
   const type = typeof body === "string" ? "application/json" : "application/octet-stream";
   return withBody(status, body, { ...headers, "content-type": type });
 }

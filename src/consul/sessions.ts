@@ -8,6 +8,7 @@ import { ALL_VALUES } from "../state/values.ts";
 import { listOf, oneOf, record, type Shape, text as textShape, whole } from "../wire/shapes.ts";
 import { leaseId } from "../wire/store_shapes.ts";
 import { booleanResponse, commit, failureOf, parseBody, requireQuorum, respond, waitOf } from "./protocol.ts";
+import { streamList } from "./streams.ts";
 
 /** Consul ends a session after twice its TTL. Patroni relies on that: it asks for half the time that it needs. */
 const TTL_FACTOR = 2;
@@ -57,7 +58,7 @@ export const sessionRoute: Route = async (options, request, { pathname, searchPa
     return booleanResponse(true);
   }
   const renewed = await commit(options, [{ op: "renew", lease }]);
-  const body = renewed.outcome === "chosen" ? (await readSessions(options, { lease })()).body : "[]";
+  const body = renewed.outcome === "chosen" ? (await readSessions(options, { lease })())!.body : "[]";
   if (body === "[]") return text(404, `Session id '${lease}' not found`);
   return text(200, body, { "content-type": "application/json" });
 };
@@ -88,10 +89,15 @@ interface Filter {
   readonly node?: string;
 }
 
-async function list(options: StoreOptions, filter: Filter, wait: Wait | null): Promise<Response> {
-  const { polls, stopping } = options;
+async function list(
+  options: StoreOptions,
+  filter: Filter,
+  wait: Wait | null,
+): Promise<Response> {
+  const { client, polls, stopping } = options;
   await requireQuorum(options);
-  const [readId, read] = [`sessions ${JSON.stringify(filter)}`, readSessions(options, filter)];
+  // Every read of leases has the same index, so waiting needs only the cheapest.
+  const [readId, read] = ["sessions index", async () => (await readSessions(options, { lease: "-" })())!];
   const deadlineMs = performance.now() + (wait?.timeoutMs ?? 0);
   while (wait !== null && !wait.signal.aborted && !stopping.aborted && performance.now() < deadlineMs) {
     const timeoutMs = Math.min(POLL_MS, deadlineMs - performance.now());
@@ -102,20 +108,30 @@ async function list(options: StoreOptions, filter: Filter, wait: Wait | null): P
     if (found === "cut_off") throw failureOf(CUT_OFF);
     if (found !== "timeout") break;
   }
-  const { body, index } = await polls.read(readId, read);
-  return respond({ status: 200, body }, index);
+  const whole = await polls.read(`sessions ${JSON.stringify(filter)}`, readSessions(options, filter));
+  if (whole !== null) return respond({ status: 200, body: whole.body }, whole.index);
+  return await streamList(options, {
+    pages: client.kv.leasePages({ timeoutMs: TIMEOUT_MS }),
+    itemsOf: ({ leases }) => sessionsOf(leases, filter.node),
+    indexOf: ({ revision }) => revision,
+  });
 }
 
+/** The read returns `null` if the sessions are too many for one answer. */
 function readSessions(
   { client }: StoreOptions,
   { node, ...only }: Filter,
-): () => Promise<{ body: string; index: number }> {
+): () => Promise<{ body: string; index: number } | null> {
   return async () => {
-    const found = await client.kv.leases({ ...only, timeoutMs: TIMEOUT_MS });
+    const found = await client.kv.leases({ ...only, atomic: true, timeoutMs: TIMEOUT_MS });
+    if (found.outcome === "refused" && found.cause === "too_large") return null;
     if (found.outcome !== "value") throw failureOf(found);
-    const sessions = found.leases.map(sessionOf).filter(({ Node }) => node === undefined || Node === node);
-    return { body: JSON.stringify(sessions), index: found.revision };
+    return { body: JSON.stringify(sessionsOf(found.leases, node)), index: found.revision };
   };
+}
+
+function sessionsOf(leases: readonly KeyLease[], node: string | undefined): object[] {
+  return leases.map(sessionOf).filter(({ Node }) => node === undefined || Node === node);
 }
 
 function sessionOf(lease: KeyLease): Record<string, unknown> {

@@ -4,15 +4,15 @@ import { bodyOf, RequestError, validate } from "../http/requests.ts";
 import { json, notAllowed } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
 import type { Route } from "../http/store_routes.ts";
-import { MAX_READ_BYTES } from "../state/limits.ts";
 import { anything, listOf, oneOf, record, text } from "../wire/shapes.ts";
 import { revision } from "../wire/store_shapes.ts";
 import { execute, type Operation } from "./operations.ts";
-import { flagsToJson, pairOf, parseBody, read, type View } from "./protocol.ts";
+import { flagsToJson, pairOf, parseBody, requireQuorum, respond, type View } from "./protocol.ts";
+import { readTogether, resultsTooLarge } from "./snapshot_reads.ts";
 
 const MAX_OPERATIONS = 128;
-/** Bounds the search for a common prefix. A shorter one only reads more. */
-const MAX_PREFIX_LENGTH = 100;
+/** In base64, this is more than the bytes that may be read. */
+const MAX_RESULTS_LENGTH = 4_000_000;
 const READS = ["get", "get-tree", "check-index", "check-session", "check-not-exists"];
 const SETS = ["set", "cas", "lock", "unlock"];
 const VERBS = oneOf(...READS, ...SETS, "delete", "delete-cas", "delete-tree");
@@ -63,27 +63,27 @@ function operationsOf(body: unknown): Operation[] {
   });
 }
 
-/** One read of the keys' common prefix sees them all at the same point in time. */
-function readAll(options: StoreOptions, operations: readonly Operation[]): Promise<Response> {
-  const common = [...operations[0]?.key ?? ""].slice(0, MAX_PREFIX_LENGTH);
-  while (!operations.every(({ key }) => key.startsWith(common.join("")))) common.pop();
-  const viewId = JSON.stringify(operations.map(({ verb, key, index, session }) => [verb, key, index, session]));
-  return read(options, {
-    key: common.join(""),
-    prefix: true,
-    viewId,
-    render: ({ entries }) => evaluate(operations, entries),
+async function readAll(options: StoreOptions, operations: readonly Operation[]): Promise<Response> {
+  await requireQuorum(options);
+  const id = JSON.stringify(["txn", operations.map(({ verb, key, index, session }) => [verb, key, index, session])]);
+  const ranges = operations.map(({ verb, key }) => ({
+    key,
+    prefix: verb === "get-tree",
+    keysOnly: verb.startsWith("check"),
+  }));
+  const { view, revision } = await options.polls.read(id, async () => {
+    const { entries, revision } = await readTogether(options.client, ranges);
+    return { view: evaluate(operations, entries), revision };
   });
+  return respond(view, revision);
 }
 
-function evaluate(operations: readonly Operation[], entries: readonly KvEntry[]): View {
+function evaluate(operations: readonly Operation[], entries: readonly (readonly KvEntry[])[]): View {
   const results: string[] = [];
   let length = 0;
   for (const [OpIndex, operation] of operations.entries()) {
     const { verb, key } = operation;
-    const found = entries.filter((entry) =>
-      verb === "get-tree" ? entry.key !== "" && entry.key.startsWith(key) : entry.key === key
-    );
+    const found = entries[OpIndex]!.filter((entry) => entry.key !== "");
     const problem = problemOf(operation, found[0]);
     if (problem !== null) {
       const Errors = [{ OpIndex, What: `key ${JSON.stringify(key)} ${problem}` }];
@@ -94,7 +94,7 @@ function evaluate(operations: readonly Operation[], entries: readonly KvEntry[])
       results.push(result);
       length += result.length;
     }
-    if (length > MAX_READ_BYTES) throw new RequestError("the results are too large: read fewer keys at once", 413);
+    if (length > MAX_RESULTS_LENGTH) throw resultsTooLarge();
   }
   return { status: 200, body: `{"Results":[${results.join()}],"Errors":null}` };
 }

@@ -1,6 +1,7 @@
 // What the routes of the key-value store share: reads that can wait for a change, and the status of each outcome.
 import { maySpanRecovery } from "../node/instance_numbers.ts";
-import type { GetOutcome, KvListing, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
+import type { GetOutcome, KvListOptions, KvPage, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
+import { type Span, spanOf } from "../client/kv/lists.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { excerptOf } from "../state/limits.ts";
 import { revisionAt } from "../state/steps.ts";
@@ -40,9 +41,12 @@ export interface KeyQuery<View> {
   readonly prefix: boolean;
   readonly keysOnly?: boolean;
   readonly local?: boolean;
+  readonly page?: Pick<KvListOptions, "limit" | "after" | "separator">;
   /** Identifies `render`. Concurrent requests with the same ID share one read and one body, which bounds their memory. */
   readonly viewId: string;
-  readonly render: (listing: KvListing) => View;
+  readonly render: (listing: Omit<KvPage, "more"> & { readonly more?: boolean }) => View;
+  /** Stands for a list that is too large for one read, which the caller will send in pages. Without it, that is refused. */
+  readonly whenTooLarge?: View;
 }
 
 export interface Rendered<View> {
@@ -68,16 +72,26 @@ export function readKeys<View>(
 ): Promise<Rendered<View> | ReadFailure | "timeout" | "busy">;
 export function readKeys<View>(
   { client, name, polls }: StoreOptions,
-  { key, prefix, keysOnly = false, local = false, viewId, render }: KeyQuery<View>,
+  { key, prefix, keysOnly = false, local = false, page, viewId, render, whenTooLarge }: KeyQuery<View>,
   wait: Wait | null = null,
 ): Promise<Rendered<View> | ReadFailure | "timeout" | "busy"> {
-  const readId = JSON.stringify([key, prefix, keysOnly, local, viewId]);
+  const isScanned = wait !== null && whenTooLarge !== undefined;
+  const readId = JSON.stringify([key, prefix, keysOnly, local, page, isScanned, viewId]);
+  const options = { ...page, keysOnly, timeoutMs: TIMEOUT_MS, ...(local && { local, node: name }) };
   const read = async (): Promise<Rendered<View> | ReadFailure> => {
-    const options = { keysOnly, timeoutMs: TIMEOUT_MS, ...(local && { local, node: name }) };
-    const found = await (prefix ? client.kv.list(key, options) : client.kv.get(key, options));
-    if (found.outcome !== "value") return found;
-    const { outcome, revision, nodeInstanceNumber } = found;
-    return { outcome, revision, nodeInstanceNumber, view: render(found) };
+    const found = await (prefix ? client.kv.list(key, { ...options, atomic: true }) : client.kv.get(key, options));
+    if (found.outcome === "value") {
+      const { outcome, revision, nodeInstanceNumber } = found;
+      return { outcome, revision, nodeInstanceNumber, view: render(found) };
+    }
+    if (whenTooLarge === undefined || found.outcome !== "refused" || found.cause !== "too_large") return found;
+    // Only a wait needs the revision.
+    let span: Span | undefined;
+    for await (const page of isScanned ? client.kv.pages(key, { ...options, keysOnly: true }) : []) {
+      if (page.outcome !== "value") return page;
+      span = spanOf(span, page);
+    }
+    return { outcome: "value", revision: 0, nodeInstanceNumber: 0, ...span, view: whenTooLarge };
   };
   if (wait === null) return polls.read(readId, read);
   // A revision that this cluster has not reached is from another cluster. Waiting for it would hide every change.
@@ -89,8 +103,10 @@ export function readKeys<View>(
     .then((found) => found === "cut_off" ? CUT_OFF : found);
 }
 
-export function readFailureResponse(failure: ReadFailure): Response {
+/** `advice` says how to ask for less. */
+export function readFailureResponse(failure: ReadFailure, advice?: string): Response {
   if (failure.outcome === "unknown") return json(504, failure);
+  if (failure.cause === "too_large" && advice) return json(413, { ...failure, reason: `${failure.reason}, ${advice}` });
   return failure.unsupported ? json(501, failure) : json(503, failure, TRY_AGAIN);
 }
 

@@ -2,6 +2,7 @@
 import type { Step } from "../state/steps.ts";
 import { leaseId, steps } from "../wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
+import { pageOf, withNextPage } from "./pages.ts";
 import { allowOnly } from "./parameters.ts";
 import type { RequestTarget } from "./request_target.ts";
 import { bodyOf, parseDuration, parseJson, parseNumber, RequestError, validate } from "./requests.ts";
@@ -18,6 +19,7 @@ import {
 import { entryToJson, leaseToJson } from "./store_json.ts";
 
 const CALL = { timeoutMs: TIMEOUT_MS };
+const USE_PAGES = "with ?limit=1000 and the Link header";
 
 /** `refusal`, if set, is the response to any write. */
 export type Route = (
@@ -29,35 +31,59 @@ export type Route = (
 
 /** Handles `/values?prefix=`. The ETag of a listing is its revision. */
 export const prefixRoute: Route = async (options, { method, headers, signal }, { searchParams: query }, refusal) => {
-  allowOnly(query, "prefix", ...method === "DELETE" ? [] : ["keys", "after", "local", "json"]);
+  allowOnly(
+    query,
+    "prefix",
+    ...method === "DELETE" ? ["atomic"] : ["keys", "after", "local", "json", "limit", "cursor"],
+  );
   const key = query.get("prefix")!;
   if (method === "DELETE") {
-    if (key === "") throw new RequestError("the prefix is empty, which would delete every key: use /txn for that");
-    return refusal ?? await transact(options, headers, [{ op: "delete", key, prefix: true }]);
+    if (key === "") {
+      throw new RequestError(
+        "the prefix is empty, which would delete every key: use /txn or paxos kv del --all for that",
+      );
+    }
+    return refusal ?? await deletePrefix(options, headers, key, query.get("atomic") ?? "true");
   }
   if (method !== "GET" && method !== "HEAD") return notAllowed("GET, HEAD, DELETE");
   const after = query.has("after") ? parseNumber("?after", query.get("after")!) : null;
   const keysOnly = query.has("keys");
   const found = await readKeys(options, {
-    ...{ key, prefix: true, keysOnly, local: query.has("local"), viewId: "entries" },
-    render: ({ entries }) => `${JSON.stringify(entries.map((entry) => keysOnly ? entry.key : entryToJson(entry)))}\n`,
+    ...{ key, prefix: true, keysOnly, local: query.has("local"), page: pageOf(query), viewId: "entries" },
+    render: ({ entries, more }) => ({
+      body: `${JSON.stringify(entries.map((entry) => keysOnly ? entry.key : entryToJson(entry)))}\n`,
+      last: more ? entries.at(-1)!.key : null,
+    }),
   }, after === null ? null : { after, timeoutMs: LONG_POLL_MS, signal });
   if (found === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
   if (found === "timeout") return notModified(tagOf(after!));
-  if (found.outcome !== "value") return readFailureResponse(found);
-  return readResponse(headers, tagOf(found.revision), found.view, "application/json");
+  if (found.outcome !== "value") return readFailureResponse(found, USE_PAGES);
+  const { body, last } = found.view;
+  return withNextPage(readResponse(headers, tagOf(found.revision), body, "application/json"), "/values", query, last);
 };
+
+async function deletePrefix(options: StoreOptions, headers: Headers, key: string, atomic: string): Promise<Response> {
+  if (atomic !== "true" && atomic !== "false") throw new RequestError("?atomic must be true or false");
+  refuseConditions(headers);
+  validate("steps", steps, [{ op: "delete", key, prefix: true }]);
+  const outcome = await options.client.kv.delete(key, { ...CALL, prefix: true, atomic: atomic === "true" });
+  if (outcome.outcome !== "not_chosen" || outcome.cause !== "too_large") return writeResponse(options, outcome);
+  return writeResponse(options, { ...outcome, reason: `${outcome.reason}, or add ?atomic=false to delete in batches` });
+}
 
 /** Handles `/txn`. */
 export const transactionRoute: Route = async (options, request, { searchParams: query }, refusal) => {
   if (request.method !== "POST") return notAllowed("POST");
   allowOnly(query);
-  return refusal ?? await transact(options, request.headers, parseJson(await bodyOf(request)));
+  if (refusal !== null) return refusal;
+  const given = parseJson(await bodyOf(request));
+  refuseConditions(request.headers);
+  return writeResponse(options, await options.client.kv.txn(validate<Step[]>("steps", steps, given), CALL));
 };
 
 /** Handles `/leases` and `/leases/ID`. */
 export const leaseRoute: Route = async (options, { method }, { pathname, searchParams: query }, refusal) => {
-  const { client: { kv }, polls } = options;
+  const { kv } = options.client;
   const lease = pathname === "/leases"
     ? null
     : validate<string>("the lease ID", leaseId, pathname.slice("/leases/".length));
@@ -65,17 +91,9 @@ export const leaseRoute: Route = async (options, { method }, { pathname, searchP
     allowOnly(query, "ttl");
     return refusal ?? writeResponse(options, await kv.grant({ ttlMs: ttlOf(query) }, CALL));
   }
-  allowOnly(query);
-  if (method === "GET" || method === "HEAD") {
-    const found = await polls.read(`leases ${lease ?? ""}`, async () => {
-      const found = await kv.leases({ ...CALL, ...(lease !== null && { lease }) });
-      if (found.outcome !== "value") return found;
-      const leases = found.leases.map(leaseToJson);
-      return `${JSON.stringify(lease === null ? leases : leases[0] ?? null)}\n`;
-    });
-    if (typeof found !== "string") return readFailureResponse(found);
-    return found === "null\n" ? text(404, NO_LEASE) : text(200, found, { "content-type": "application/json" });
-  }
+  const isRead = method === "GET" || method === "HEAD";
+  allowOnly(query, ...isRead && lease === null ? ["limit", "cursor"] : []);
+  if (isRead) return await readLeases(options, lease, query);
   if (lease === null) return notAllowed("GET, HEAD, POST");
   if (method !== "PUT" && method !== "DELETE") return notAllowed("GET, HEAD, PUT, DELETE");
   if (refusal !== null) return refusal;
@@ -83,6 +101,27 @@ export const leaseRoute: Route = async (options, { method }, { pathname, searchP
   const hasEnded = outcome.outcome === "not_chosen" && outcome.failure === "no_lease";
   return hasEnded ? text(404, NO_LEASE) : writeResponse(options, outcome);
 };
+
+async function readLeases(
+  { client: { kv }, polls }: StoreOptions,
+  lease: string | null,
+  query: URLSearchParams,
+): Promise<Response> {
+  const page = pageOf(query);
+  if (page.after) validate("?cursor", leaseId, page.after);
+  const found = await polls.read(JSON.stringify(["leases", lease, page]), async () => {
+    const found = Object.keys(page).length > 0
+      ? (await kv.leasePages({ ...CALL, ...page }).next()).value!
+      : await kv.leases({ ...CALL, atomic: true, ...(lease !== null && { lease }) });
+    if (found.outcome !== "value") return found;
+    const leases = found.leases.map(leaseToJson);
+    const body = `${JSON.stringify(lease === null ? leases : leases[0] ?? null)}\n`;
+    return { outcome: found.outcome, body, last: "more" in found && found.more ? found.leases.at(-1)!.id : null };
+  });
+  if (found.outcome !== "value") return readFailureResponse(found, USE_PAGES);
+  if (found.body === "null\n") return text(404, NO_LEASE);
+  return withNextPage(text(200, found.body, { "content-type": "application/json" }), "/leases", query, found.last);
+}
 
 const NO_LEASE = "there is no such lease: it has expired or was revoked";
 
@@ -93,9 +132,8 @@ export function ttlOf(query: URLSearchParams): number {
   return ttlMs;
 }
 
-async function transact(options: StoreOptions, headers: Headers, given: unknown): Promise<Response> {
+function refuseConditions(headers: Headers): void {
   if (headers.has("if-match") || headers.has("if-none-match")) {
     throw new RequestError("If-Match and If-None-Match apply to one key: use a check step in /txn");
   }
-  return writeResponse(options, await options.client.kv.txn(validate<Step[]>("steps", steps, given), CALL));
 }

@@ -92,7 +92,9 @@ export class ValueService {
     }
     if (found === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
     if (found === "timeout") return notModified(tagOf(after!));
-    if (found.outcome !== "value") return readFailureResponse(found);
+    if (found.outcome !== "value") {
+      return readFailureResponse(found, key === ALL_VALUES ? "or /values?prefix=&limit=1000" : undefined);
+    }
     const { value, instanceNumber, nodeInstanceNumber } = found;
     // If there is no value, the client can use this number to wait for one.
     const latest = tagOf(instanceNumber ?? nodeInstanceNumber - 1);

@@ -122,7 +122,7 @@ systemTest("misplaced parameters and malformed transactions are refused, never i
       .map((query): [string, number] => [`PUT /values/k?${query}`, 400]),
     ...["ifRevision=1", "revision=1", "expect=zz", "if-match=1", "CAS=1", "TTL=30s", "tll=30s", "expires=30", "laese=x"]
       .map((query): [string, number] => [`PUT /values/k?${query}`, 400]),
-    ...["prefx=k", "perfix=k", "keys", "prefix=k&limit=1", "afer=1"]
+    ...["prefx=k", "perfix=k", "keys", "prefix=k&offset=1", "afer=1"]
       .map((query): [string, number] => [`GET /values?${query}`, 400]),
     ["DELETE /values/k?prevValue=x", 400],
     ["DELETE /values?prefix=k&dry", 400],

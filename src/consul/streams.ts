@@ -1,0 +1,83 @@
+// Sends a list that is too large for one read. Consul's clients know no pages, so they get one JSON array, written page by page.
+import type { KvReadOutcome } from "../client/client.ts";
+import { RequestError } from "../http/requests.ts";
+import type { StoreOptions } from "../http/store.ts";
+import { failureOf, requireQuorum, respond } from "./protocol.ts";
+
+/** Each stream holds one page. */
+export const MAX_STREAMS = 32;
+/** A client that reads nothing for this long loses its place. */
+const IDLE_MS = 60_000;
+
+const encoder = new TextEncoder();
+const openStreams = new WeakMap<StoreOptions, number>();
+
+export interface Source<Page> {
+  readonly pages: AsyncGenerator<KvReadOutcome<Page>, void, void>;
+  readonly itemsOf: (page: Page) => readonly unknown[];
+  /** Returns an index that every change after the first page exceeds. */
+  readonly indexOf: (first: Page & { readonly revision: number }) => number;
+}
+
+/** If a later page fails, the connection breaks before the array ends, so no client takes a part for the whole. */
+export async function streamList<Page>(
+  options: StoreOptions,
+  { pages, itemsOf, indexOf }: Source<Page>,
+): Promise<Response> {
+  const count = (change: number) => openStreams.set(options, (openStreams.get(options) ?? 0) + change);
+  await requireQuorum(options);
+  if (openStreams.get(options) === MAX_STREAMS) {
+    throw new RequestError(`this node is sending ${MAX_STREAMS} large lists, which is the limit: try again later`, 500);
+  }
+  count(1);
+  const next = async () => {
+    const { done, value } = await pages.next();
+    if (done) return null;
+    if (value.outcome !== "value") throw failureOf(value as Parameters<typeof failureOf>[0]);
+    return value as Page & { readonly revision: number };
+  };
+  let first = await next().catch((error) => {
+    count(-1);
+    throw error;
+  });
+  const index = indexOf(first!);
+  let [opening, isOpen] = ["[", true];
+  let idleTimer: ReturnType<typeof setTimeout> | undefined;
+  let abort = () => {};
+  const release = () => {
+    clearTimeout(idleTimer);
+    options.stopping.removeEventListener("abort", abort);
+    if (isOpen) count(-1);
+    isOpen = false;
+  };
+  const body = new ReadableStream<Uint8Array>({
+    start(stream) {
+      abort = () => {
+        release();
+        stream.error(new Error("the list is incomplete"));
+      };
+      options.stopping.addEventListener("abort", abort);
+      idleTimer = setTimeout(abort, IDLE_MS);
+    },
+    async pull(stream) {
+      clearTimeout(idleTimer);
+      let items: readonly unknown[] = [];
+      while (items.length === 0) {
+        const page = first ?? await next().catch(abort);
+        first = null;
+        if (!isOpen) return;
+        if (!page) {
+          release();
+          stream.enqueue(encoder.encode(opening === "[" ? "[]" : "]"));
+          return stream.close();
+        }
+        items = itemsOf(page);
+      }
+      stream.enqueue(encoder.encode(opening + JSON.stringify(items).slice(1, -1)));
+      opening = ",";
+      idleTimer = setTimeout(abort, IDLE_MS);
+    },
+    cancel: release,
+  }, { highWaterMark: 0 });
+  return respond({ status: 200, body }, index);
+}

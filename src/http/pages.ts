@@ -1,0 +1,35 @@
+// The parameters and headers of lists in pages.
+import { parseNumber, RequestError } from "./requests.ts";
+
+export interface PageParameters {
+  readonly limit?: number;
+  readonly after?: string;
+}
+
+/** `?after` already waits for a revision, so the key to continue after is `?cursor`. */
+export function pageOf(query: URLSearchParams): PageParameters {
+  const limit = query.has("limit") ? parseNumber("?limit", query.get("limit")!) : undefined;
+  if (limit === 0) throw new RequestError("?limit must be at least 1");
+  return { ...(limit && { limit }), ...(query.has("cursor") && { after: keyOfCursor(query.get("cursor")!) }) };
+}
+
+/** A URL cannot contain a lone surrogate, so a cursor may be a JSON string instead of the key itself. */
+function keyOfCursor(cursor: string): string {
+  try {
+    return cursor.startsWith('"') ? JSON.parse(cursor) : cursor;
+  } catch {
+    throw new RequestError(
+      "?cursor begins with a quotation mark, but is no JSON string: use the URL in the Link header",
+    );
+  }
+}
+
+/** Adds the link to the page after `last`, if there is one. Source: RFC 8288. */
+export function withNextPage(response: Response, path: string, query: URLSearchParams, last: string | null): Response {
+  if (last === null) return response;
+  const next = new URLSearchParams(query);
+  next.delete("after");
+  next.set("cursor", last.isWellFormed() && !last.startsWith('"') ? last : JSON.stringify(last));
+  response.headers.set("link", `<${path}?${next}>; rel="next"`);
+  return response;
+}
