@@ -69,7 +69,7 @@ systemTest("json.md lists the fields of every command's JSON output", async () =
     kv: [
       await ask("kv", "put", "k", "v"),
       entryToJson(entryOf(["k", "/w==", 1, 0, 1, { binary: true }])),
-      await ask("kv", "list"),
+      await ask("kv", "list", "--limit", "1"),
       await ask("kv", "watch", "k"),
     ],
     explain: explained,

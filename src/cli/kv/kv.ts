@@ -1,7 +1,8 @@
 import { UsageError } from "../../platform/errors.ts";
 import type { Command } from "../shared/command.ts";
 import { kvCommandFor } from "../shared/hints.ts";
-import { get, list } from "./reads.ts";
+import { list } from "./list.ts";
+import { get } from "./reads.ts";
 import { watch } from "./watch.ts";
 import { del, put, txn } from "./writes.ts";
 

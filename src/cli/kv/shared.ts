@@ -7,6 +7,7 @@ import { CONFIG } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 
 export const COMMON = { ...TIMEOUT, json: "print one JSON object", ...CONFIG } as const;
+export const LOCAL = { local: "read a node's local copy, which may be stale; needs no quorum" } as const;
 
 /** An empty key is usually an unset shell variable, which with --prefix would delete everything. */
 export function checkKey(key: string): string {

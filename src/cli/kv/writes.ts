@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { KeyConditions, KvWriteOutcome, PaxosClient, Step } from "../../client/client.ts";
+import type { KeyConditions, KvClient, KvWriteOutcome, PaxosClient, Step } from "../../client/client.ts";
+import { deleteInBatches } from "../../client/kv/prefix_deletion.ts";
 import { parseJson } from "../../config/json_document.ts";
 import { MAX_COMMAND_BYTES, MAX_LEASE_MS } from "../../state/limits.ts";
 import { ConfigurationError, UsageError } from "../../platform/errors.ts";
@@ -7,7 +8,9 @@ import { steps as stepsShape } from "../../wire/store_shapes.ts";
 import { duration, type Given, integerInRange, refuseGarbled } from "../shared/arguments.ts";
 import { timeoutMs, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
+import { counted } from "../shared/counted.ts";
 import { hintPrefix } from "../shared/hints.ts";
+import { Progress } from "../shared/progress.ts";
 import { awaitWrite, failureText, readFileOrInput, readInput, WRITE_EXIT } from "../shared/requests.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
@@ -59,29 +62,58 @@ export const put: Command = command({
 export const del: Command = command({
   name: "kv del",
   summary: "delete a key, or all keys with a prefix",
-  parameters: ["KEY"],
-  options: { prefix: "delete all keys that begin with KEY, atomically", ...CONDITIONS, ...COMMON },
-  help: ["Exits with code 1 if there is nothing to delete."],
+  parameters: ["KEY?"],
+  options: {
+    prefix: "delete all keys that begin with KEY",
+    all: "instead of KEY: delete every key, and the unnamed value",
+    ...CONDITIONS,
+    ...COMMON,
+  },
+  help: [
+    "Exits with code 1 if there is nothing to delete. A prefix is deleted atomically, unless its keys are too many for one update: " +
+    "then they go in batches, each with its own timeout.",
+  ],
   examples: { "paxos kv del flags/ --prefix": "delete all flags" },
 }, (given, terminal) => {
-  const key = checkKey(given.KEY);
+  if (given.all && given.KEY !== undefined) throw new UsageError("use only one of KEY and --all");
+  if (!given.all && given.KEY === undefined) throw new UsageError("KEY is missing");
+  const key = given.KEY === undefined ? "" : checkKey(given.KEY);
   const conditions = conditionsOf(given);
-  if (given.prefix && Object.keys(conditions).length > 0) throw new UsageError("--prefix allows no condition");
+  const isPrefix = given.prefix || given.all;
+  if (isPrefix && Object.keys(conditions).length > 0) {
+    throw new UsageError(`${given.all ? "--all" : "--prefix"} allows no condition`);
+  }
   return write(given, terminal, async ({ kv }, timeoutMs) => {
-    if (!given.prefix) {
-      const outcome = await kv.delete(key, { ...conditions, ifExists: true, timeoutMs });
-      if (outcome.outcome !== "not_chosen" || outcome.failure !== "missing") return outcome;
-      hintPrefix("del", key, terminal);
-      return { ...outcome, reason: `there is no key ${key}` };
-    }
-    const found = await kv.list(key, { keysOnly: true, timeoutMs });
-    if (found.outcome === "value" && found.entries.length > 0) return await kv.delete(key, { prefix: true, timeoutMs });
-    if (found.outcome === "value") {
-      return { outcome: "not_chosen", reason: `no key begins with ${key}`, node: found.node };
-    }
-    return { outcome: found.outcome === "refused" ? "not_chosen" : "unknown", reason: found.reason, node: null };
+    if (isPrefix) return await deletePrefix(kv, key, timeoutMs, terminal);
+    const outcome = await kv.delete(key, { ...conditions, ifExists: true, timeoutMs });
+    if (outcome.outcome !== "not_chosen" || outcome.failure !== "missing") return outcome;
+    hintPrefix("del", key, terminal);
+    return { ...outcome, reason: `there is no key ${key}` };
   });
 });
+
+async function deletePrefix(
+  kv: KvClient,
+  prefix: string,
+  timeoutMs: number,
+  terminal: Terminal,
+): Promise<KvWriteOutcome> {
+  const found = await kv.list(prefix, { keysOnly: true, limit: 1, timeoutMs });
+  if (found.outcome !== "value") {
+    return { outcome: found.outcome === "refused" ? "not_chosen" : "unknown", reason: found.reason, node: null };
+  }
+  if (found.entries.length === 0) {
+    const reason = prefix === "" ? "there are no keys" : `no key begins with ${prefix}`;
+    return { outcome: "not_chosen", reason, node: found.node };
+  }
+  using progress = new Progress();
+  let isAnnounced = false;
+  return await deleteInBatches(kv, prefix, { timeoutMs }, (deleted) => {
+    if (!isAnnounced) terminal.note("too many keys for one update: deleting them in batches, which is not atomic");
+    isAnnounced = true;
+    progress.show(`deleted ${counted(deleted, "key")}`);
+  });
+}
 
 export const txn: Command = command({
   name: "kv txn",

@@ -1,0 +1,103 @@
+import type { KvEntry, KvListOptions, PaxosClient } from "../../client/client.ts";
+import { entryToJson } from "../../http/store_json.ts";
+import { UsageError } from "../../platform/errors.ts";
+import { quoted } from "../../platform/shell.ts";
+import { revisionAt } from "../../state/steps.ts";
+import { integerInRange } from "../shared/arguments.ts";
+import { timeoutMs, withClient } from "../shared/cluster.ts";
+import { type Command, command, EXIT } from "../shared/command.ts";
+import { counted } from "../shared/counted.ts";
+import { escapeForTerminal } from "../shared/escape.ts";
+import { explainWait } from "../shared/explain_wait.ts";
+import { Progress } from "../shared/progress.ts";
+import { failureText, reportFailedRead } from "../shared/requests.ts";
+import { COMMON, entryLine, LOCAL } from "./shared.ts";
+
+/** A quicker list shows no progress, which would mix with the output of `| head`. */
+const PROGRESS_AFTER_MS = 500;
+
+export const list: Command = command({
+  name: "kv list",
+  summary: "print all keys, or those with a prefix, sorted",
+  parameters: ["PREFIX?"],
+  options: {
+    keys: "print no values",
+    "limit N": "print at most this many keys",
+    "after KEY": "print only the keys after this one",
+    ...LOCAL,
+    ...COMMON,
+  },
+  help: [
+    "More than 500 kB are read in pages, each with its own timeout, so keys may change meanwhile. Exit code 3 means that the list is incomplete.",
+  ],
+  examples: { "paxos kv list flags/": "one line per key: KEY VALUE; exit code 1 if there are none" },
+}, (given, terminal) => {
+  // The unnamed value, whose key is empty, is not a key of the `kv` commands.
+  const { PREFIX: prefix = "", after = "", json } = given;
+  if (given.keys && json) throw new UsageError("use only one of --keys and --json");
+  const limit = given.limit === undefined ? Infinity : integerInRange("--limit", given.limit, 1, 2 ** 52);
+  const options = { local: given.local, keysOnly: given.keys, limit, after, timeoutMs: timeoutMs(given.timeout) };
+  const lineOf = (entry: KvEntry) => `${given.keys ? escapeForTerminal(entry.key) : entryLine(entry)}\n`;
+  return withClient(terminal, given.config, async (client, configuration) => {
+    using progress = new Progress();
+    const startedMs = performance.now();
+    const pages = client.kv.pages(prefix, options);
+    let page = (await explainWait(client, configuration, terminal, pages.next())).value!;
+    if (page.outcome !== "value") return reportFailedRead(page, terminal);
+    const isOnePage = !page.more || page.entries.length === limit;
+    const total = progress.isShown && !isOnePage ? await totalOf(client, page.node, prefix, options) : undefined;
+    // Whatever changes behind the cursor gets a higher revision than this.
+    const revision = isOnePage ? page.revision : revisionAt(page.nodeInstanceNumber) - 1;
+    let count = 0;
+    while (true) {
+      const { entries, more } = page;
+      const text = json
+        ? (count === 0 ? `{"revision":${revision},"entries":[` : entries.length > 0 ? "," : "") +
+          JSON.stringify(entries.map(entryToJson)).slice(1, -1)
+        : entries.map(lineOf).join("");
+      count += entries.length;
+      const isLast = !more || count === limit;
+      const end = json && isLast ? `]${limit < Infinity ? `,"more":${more}` : ""}}\n` : "";
+      if (terminal.isInteractive || isLast) progress.clear();
+      if (text + end !== "" && !await terminal.write(text + end)) return EXIT.unknown;
+      if (count === 0) {
+        terminal.note(escapeForTerminal(nothingFound(prefix, after)));
+        if (prefix.endsWith("*")) terminal.note("PREFIX is no pattern: leave out the *");
+        return EXIT.no;
+      }
+      if (!more) return EXIT.done;
+      const advice = escapeForTerminal(`continue with --after=${quoted(entries.at(-1)!.key)}`);
+      if (isLast) {
+        if (!json) terminal.note(`there are more keys: ${advice}`);
+        return EXIT.done;
+      }
+      // On the same terminal, the bar would overwrite the unfinished line of JSON.
+      if (performance.now() - startedMs > PROGRESS_AFTER_MS && !(json && terminal.isInteractive)) {
+        progress.bar(count, total, counted(count, "key"));
+      }
+      page = (await pages.next()).value!;
+      if (page.outcome === "value") continue;
+      progress.clear();
+      // The JSON stays unfinished, so that no program takes it for the whole list.
+      terminal.note(`${failureText(page)}\nthe list is incomplete after ${counted(count, "key")}: ${advice}`);
+      return EXIT.unknown;
+    }
+  });
+});
+
+/** Returns at most how many keys will be listed, if that is known. Nodes do not count the keys of a prefix. */
+async function totalOf(
+  client: PaxosClient,
+  node: string,
+  prefix: string,
+  { after, limit = Infinity }: KvListOptions,
+): Promise<number | undefined> {
+  const status = prefix === "" && after === "" ? await client.status(node, { timeoutMs: PROGRESS_AFTER_MS }) : null;
+  const total = Math.min(status?.usage?.keys ?? Infinity, limit);
+  return total < Infinity ? total : undefined;
+}
+
+function nothingFound(prefix: string, after: string): string {
+  if (after === "") return prefix === "" ? "there are no keys" : `no key begins with ${prefix}`;
+  return prefix === "" ? `there are no keys after ${after}` : `no key after ${after} begins with ${prefix}`;
+}
