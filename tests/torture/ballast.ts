@@ -6,6 +6,7 @@ import { pause } from "./nemesis.ts";
 const PREFIX = "ballast/";
 const KEY_BYTES = 2000;
 const KEYS_PER_TRANSACTION = 100;
+const WRITERS = 3;
 const TIMEOUT_MS = 120_000;
 
 const keyOf = (index: number) => PREFIX + String(index).padStart(7, "0");
@@ -21,10 +22,12 @@ export class Ballast {
   /** Writes the keys. The store must have its quota. Throws if that fails. */
   async store(client: PaxosClient): Promise<void> {
     if (2 * this.bytes > DEFAULT_QUOTA_BYTES) await client.setQuota(MAX_QUOTA_BYTES, { timeoutMs: TIMEOUT_MS });
-    for (let first = 0; first < this.keys; first += KEYS_PER_TRANSACTION) {
-      const result = await this.#write(client, first, TIMEOUT_MS);
-      if (result.outcome !== "chosen") throw new Error(`${keyOf(first)} could not be written: ${result.reason}`);
-    }
+    await Promise.all(Array.from({ length: WRITERS }, async (_, writer) => {
+      for (let first = writer * KEYS_PER_TRANSACTION; first < this.keys; first += WRITERS * KEYS_PER_TRANSACTION) {
+        const result = await this.#write(client, first, TIMEOUT_MS);
+        if (result.outcome !== "chosen") throw new Error(`${keyOf(first)} could not be written: ${result.reason}`);
+      }
+    }));
   }
 
   /** Rewrites random keys with the values they have until `isOver`, so that nodes keep writing and deleting segments. */
