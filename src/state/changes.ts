@@ -64,3 +64,8 @@ export function weightOf(changes: readonly Change[]): number {
   for (const change of changes) weight += changeBytes(change) + OVERHEAD_BYTES;
   return weight;
 }
+
+/** Returns the size of changes as JSON, with a comma after each, from their weight. */
+export function jsonBytesOf({ length }: readonly Change[], weight: number): number {
+  return weight - OVERHEAD_BYTES * (length + 1) + length;
+}

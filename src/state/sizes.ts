@@ -8,17 +8,20 @@ const SPECIAL = /[^ !#-[\]-~]/;
 
 /** Returns the JSON size of a value, with fast paths for ASCII strings, integers and arrays. */
 export function valueBytes(value: unknown): number {
+  if (!Array.isArray(value) || value.length === 0) return scalarBytes(value);
+  let bytes = 1 + value.length;
+  // V8 does not inline a recursive call.
+  for (let index = 0; index < value.length; index++) bytes += scalarBytes(value[index]);
+  return bytes;
+}
+
+function scalarBytes(value: unknown): number {
   if (typeof value === "string" && !SPECIAL.test(value)) return value.length + 2;
   if (typeof value === "boolean") return value ? 4 : 5;
-  if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) {
-    let digits = 1;
-    for (let limit = 10; limit <= value; limit *= 10) digits++;
-    return digits;
-  }
-  if (!Array.isArray(value) || value.length === 0) return jsonBytes([value]) - 2;
-  let bytes = 1 + value.length;
-  for (const element of value) bytes += valueBytes(element);
-  return bytes;
+  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) return jsonBytes([value]) - 2;
+  let digits = 1;
+  for (let limit = 10; limit <= value; limit *= 10) digits++;
+  return digits;
 }
 
 /** A list whose elements never change, with its size as JSON in bytes. */
@@ -54,7 +57,7 @@ export function updateBytes(update: Update): number {
  * backup always fits again. A key that has a lease, or was ever acquired, pays a flat rate, so that a release never grows it.
  */
 export function storedBytes(key: string, value: string, attributes?: KeyAttributes): number {
-  const bytes = valueBytes(key) + valueBytes(value) + "[,,0],".length;
+  const bytes = scalarBytes(key) + scalarBytes(value) + "[,,0],".length;
   if (attributes === undefined) return bytes;
   const { binary, flags, lease, lockIndex } = attributes;
   return bytes + (binary ? 16 : 0) + (flags ? 32 : 0) + (lease || lockIndex ? 80 : 0);

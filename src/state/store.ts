@@ -1,4 +1,4 @@
-import { type Change, changeBytes, isKeyChange, type KeyChange, type StoredLease, weightOf } from "./changes.ts";
+import { type Change, isKeyChange, type KeyChange, type StoredLease, weightOf } from "./changes.ts";
 import { Contents } from "./contents.ts";
 import type { History } from "./history.ts";
 import { type Listing, seekIn, type Selection, takeRows } from "./listing.ts";
@@ -25,6 +25,12 @@ interface PendingWrite {
   readonly command: Command;
   readonly revision: number;
   readonly attributes: KeyAttributes | undefined;
+}
+
+/** The changes of an update before they are committed. */
+export interface Provisional {
+  readonly changes: readonly Change[];
+  readonly weight: number;
 }
 
 const EMPTY: StoreState = { leases: [], leasesRevision: 1, deletions: [], floor: 1 };
@@ -187,33 +193,26 @@ export class Store {
     }
   }
 
-  /** Returns the size of the provisional changes as JSON. */
-  provisionalBytes(revision: number): number {
-    return this.#provisional(revision).reduce((sum, change) => sum + changeBytes(change) + 1, 0);
-  }
-
-  #provisional(revision: number): Change[] {
+  /** Returns what the update with this revision has changed so far. */
+  provisional(revision: number): Provisional {
+    const { rows, leases } = this;
     const changes: Change[] = [];
-    for (const table of [this.rows, this.leases]) {
-      if (table.replaced.size === 0) continue;
-      table.replaced.forEach((old, key) => {
-        const item = table.get(key);
-        if (item === old) return;
-        changes.push(item ?? (table === this.rows ? [key, null, instanceOf(revision), revision % POSITIONS] : key));
-      });
+    for (const [key, old] of rows.replaced) {
+      const row = rows.get(key);
+      if (row !== old) changes.push(row ?? [key, null, instanceOf(revision), revision % POSITIONS]);
     }
-    return changes;
+    for (const [id, old] of leases.replaced) if (leases.get(id) !== old) changes.push(leases.get(id) ?? id);
+    return { changes, weight: weightOf(changes) };
   }
 
   /** Makes the provisional changes final, and records them for the history and for the revisions of lists. */
-  commit(revision: number): void {
-    const changes = this.#provisional(revision);
+  commit(revision: number, { changes, weight }: Provisional = this.provisional(revision)): void {
     const deleted: (readonly [string, number])[] = [];
     for (const change of changes) {
       this.#committed.push(change);
       if (isKeyChange(change) && change[1] === null) deleted.push([change[0], revision]);
     }
-    if (changes.length > 0) this.#committedWeight += weightOf(changes);
+    if (changes.length > 0) this.#committedWeight += weight;
     if (deleted.length > 0) {
       const deletions = this.#revisions.deletions.concat(deleted);
       const floor = deletions.at(-MAX_DELETIONS - 1)?.[1] ?? this.#revisions.floor;

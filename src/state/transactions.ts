@@ -1,5 +1,5 @@
 // Applies updates and expiry to the built-in store, from protocol version 3 on.
-import { changeBytes } from "./changes.ts";
+import { changeBytes, jsonBytesOf } from "./changes.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry, Update } from "./entry.ts";
 import {
@@ -23,7 +23,7 @@ import {
   type Step,
   type StepFailure,
 } from "./steps.ts";
-import type { Store, StoredLease } from "./store.ts";
+import type { Provisional, Store, StoredLease } from "./store.ts";
 import { quote } from "./values.ts";
 
 /** The store with the state machine in front of it, during one update. */
@@ -69,23 +69,29 @@ export function applyUpdate(writer: Writer, update: Update): Applied | string {
     outcome = refusalOf(error);
   }
   store.endEmptyLeases();
-  if (typeof outcome !== "string") outcome = excess(writer, update, before) ?? outcome;
-  if (typeof outcome === "string") store.rollBack();
-  else {
-    // Watchers hear of every plain write, even if its key did not exist or a subclass keeps it elsewhere.
-    if (steps === undefined && outcome.applied && !store.rows.replaced.has(key)) {
-      store.announce(key, update.value, writer.revision);
-    }
-    store.commit(writer.revision);
+  if (typeof outcome === "string") return rollBack(store, outcome);
+  const provisional = store.provisional(writer.revision);
+  const reason = excess(writer, update, before, provisional);
+  if (reason !== null) return rollBack(store, reason);
+  // Watchers hear of every plain write, even if its key did not exist or a subclass keeps it elsewhere.
+  if (steps === undefined && outcome.applied && !store.rows.replaced.has(key)) {
+    store.announce(key, update.value, writer.revision);
   }
+  store.commit(writer.revision, provisional);
   return outcome;
+}
+
+function rollBack(store: Store, reason: string): string {
+  store.rollBack();
+  return reason;
 }
 
 /** Returns which limit the provisional changes exceed. Only growth is refused, so renewals, releases and deletions succeed in a full store. */
 function excess(
-  { store, rules, quota, revision }: Writer,
+  { store, rules, quota }: Writer,
   { steps }: Update,
   before: { readonly rowBytes: number; readonly leaseBytes: number; readonly keys: number },
+  { changes, weight }: Provisional,
 ): string | null {
   const { rows, leases } = store;
   const maxBytes = quota ?? rules.maxStateBytes;
@@ -103,7 +109,7 @@ function excess(
     return `the store would have ${rows.size} keys, and ${MAX_KEYS} is the limit`;
   }
   // A single write is within the limit on updates.
-  if (rows.replaced.size + leases.replaced.size > 1 && store.provisionalBytes(revision) > MAX_CHANGE_BYTES) {
+  if (rows.replaced.size + leases.replaced.size > 1 && jsonBytesOf(changes, weight) > MAX_CHANGE_BYTES) {
     return TOO_MANY_CHANGES;
   }
   // The end of a lease cannot be refused.
