@@ -118,16 +118,20 @@ export function writeAtomically(machine: Machine, path: string, bytes: Uint8Arra
   syncDirectory(machine, dirname(path));
 }
 
-/** Creates a file like `writeAtomically`, without blocking. After a failure, the temporary file remains. */
-export async function writeInBackground(machine: Machine, path: string, bytes: Uint8Array): Promise<void> {
+/**
+ * Creates a file like `writeAtomically`, without blocking. `encode` runs in a later turn of the event loop, so that its time does not add
+ * to the caller's. After a failure, the temporary file remains.
+ */
+export async function writeInBackground(machine: Machine, path: string, encode: () => Uint8Array): Promise<void> {
   const { files, os } = machine;
   const [open, rename] = [files.open?.bind(files), files.rename?.bind(files)];
-  if (open === undefined || rename === undefined) return writeAtomically(machine, path, bytes);
+  if (open === undefined || rename === undefined) return writeAtomically(machine, path, encode());
   const attempt = <T>(verb: string, at: string, work: Promise<T>) =>
     work.catch((error) => Promise.reject(explained(verb, at, error)));
   const temporary = temporaryPath(path);
   const file = await attempt("create", temporary, open(temporary, { write: true, createNew: true, mode: 0o600 }));
   try {
+    const bytes = encode();
     for (let written = 0; written < bytes.length;) {
       written += await attempt("write", temporary, file.write(bytes.subarray(written)));
     }

@@ -76,7 +76,7 @@ export class SegmentStore implements SegmentFiles {
 
   write(directory: string, name: string, segment: Segment, done: (error: Error | null) => void): void {
     const path = this.pathOf(directory, name);
-    const written = this.#create(path, encodeSegment(segment)).then(() => {
+    const written = this.#create(path, () => encodeSegment(segment)).then(() => {
       this.#paths.add(path);
       done(null);
     }, done);
@@ -168,16 +168,16 @@ export class SegmentStore implements SegmentFiles {
     const repaired = repairedSegment(bytes);
     if (repaired === bytes || !this.#paths.has(path)) return;
     if (repaired === null) throw this.#lost(noCopyIn(path));
-    await this.#create(path, repaired);
+    await this.#create(path, () => repaired);
   }
 
   /** Creates or replaces a file durably. */
-  async #create(path: string, bytes: Uint8Array): Promise<void> {
+  async #create(path: string, encode: () => Uint8Array): Promise<void> {
     const { machine } = this;
     this.reserveDescriptor();
     try {
       this.#makeDirectory(dirname(path));
-      await writeInBackground(machine, path, bytes);
+      await writeInBackground(machine, path, encode);
     } catch (error) {
       if (!isOutOfDescriptors((error as Error).cause)) throw error;
       // Blocking calls leave clients no chance to take the freed descriptor.
@@ -185,7 +185,7 @@ export class SegmentStore implements SegmentFiles {
       this.#reserve = null;
       this.#makeDirectory(dirname(path));
       step("remove", temporaryPath(path), () => absentAsNull(() => machine.files.removeSync(temporaryPath(path))));
-      writeAtomically(machine, path, bytes);
+      writeAtomically(machine, path, encode());
       this.reserveDescriptor();
     }
   }
@@ -206,7 +206,8 @@ export class SegmentStore implements SegmentFiles {
 
   #missing(path: string): string {
     if (exists(this.machine, dirname(path))) return `its segment ${path} is missing`;
-    return `its keys are in the directory ${dirname(path)}, which is missing (copy or move both together)`;
+    return `its keys are in the directory ${dirname(path)}, which is missing. ` +
+      "If the file was moved or copied, bring that directory too. Without it, the file is of no use";
   }
 
   #lost(reason: string): StateError {

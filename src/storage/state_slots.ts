@@ -79,14 +79,15 @@ export function logTrailer(save: number, bytes: number, sum: number): string {
   return checksumLine(save, bytes, (numbers) => crc32(numbers, sum));
 }
 
-/** Returns the newest state in a file, or a description of the damage. */
-export function newestText(file: Uint8Array): { text: string } | { damage: string } {
+/** Returns the newest state in a file, or a description of the damage. `loneSlot` is set if only that slot has the newest log. */
+export function newestText(file: Uint8Array): { text: string; loneSlot?: number } | { damage: string } {
   const slot = newestSlot(file);
   if ("damage" in slot) return slot;
   const text = decoder.decode(slot.body);
   if (!slot.isLog) return { text };
   const [checkpoint, ...log] = text.split("\n").map((line) => JSON.parse(line));
-  return { text: JSON.stringify(log.reduce((state, { patch }) => applyPatch(state, patch), checkpoint)) };
+  const state = log.reduce((state, { patch }) => applyPatch(state, patch), checkpoint);
+  return { text: JSON.stringify(state), ...(slot.indexes.length === 1 && { loneSlot: slot.indexes[0]! }) };
 }
 
 interface Slot {
@@ -99,16 +100,17 @@ interface Slot {
   readonly fileSizes: readonly number[];
 }
 
-/** Returns the slot with the newest save, and whether any other is corrupt or has lost a write. */
-export function newestSlot(file: Uint8Array): Slot & { isDegraded: boolean } | { damage: string } {
+/** Returns the slot with the newest save, the indexes of its copies, and whether any other is corrupt or has lost a write. */
+export function newestSlot(file: Uint8Array): Slot & { indexes: number[]; isDegraded: boolean } | { damage: string } {
   const halfBytes = file.length / 2;
   const wrongSize = { damage: `it has an invalid size of ${file.length} bytes` };
   if (halfBytes < SMALLEST_SLOT_BYTES || !Number.isInteger(Math.log2(halfBytes))) return wrongSize;
   // In a file with two slots, the second quarter of a slot never looks like a header, because JSON has no line breaks.
-  const slots = Array.from({ length: COPIES }, (_, index) => {
+  const decoded = Array.from({ length: COPIES }, (_, index) => {
     const start = index * halfBytes / 2;
     return decodeSlot(file.subarray(start, start < halfBytes ? halfBytes : file.length));
-  }).filter((slot) => slot !== null);
+  });
+  const slots = decoded.filter((slot) => slot !== null);
   if (slots.length === 0) return { damage: "none of its copies has the right checksum" };
   if (!slots.some(({ fileSizes }) => fileSizes.includes(file.length))) return wrongSize;
   const isUnwritten = (end: number) => file[end - 1] !== NEWLINE && file[end - halfBytes / 2 - 1] !== NEWLINE;
@@ -118,7 +120,8 @@ export function newestSlot(file: Uint8Array): Slot & { isDegraded: boolean } | {
   const saves = slots.map(({ save }) => save);
   const newest = slots.find(({ save }) => save === newestSave(saves));
   if (newest === undefined) return { damage: `it holds the saves ${saves.join(", ")}, which are not consecutive` };
-  return { ...newest, isDegraded: saves.length < COPIES || saves[0] !== saves[1] || saves[2] !== saves[3] };
+  const indexes = decoded.flatMap((slot, index) => slot?.save === newest.save ? [index] : []);
+  return { ...newest, indexes, isDegraded: saves.length < COPIES || saves[0] !== saves[1] || saves[2] !== saves[3] };
 }
 
 /** Decodes the slot at the start of `bytes`; `null` if it is not valid. */

@@ -45,7 +45,7 @@ export function statePath(stateDir: string, cluster: string, name: string): stri
  * The first save replaces the file atomically. Later saves write to a pair of slots in place, until the slots need another size.
  */
 export class StateStore {
-  /** A file made by this process. Files from earlier runs are never written in place. */
+  /** A file made by this process. Files from earlier runs get no new saves. */
   #file: OpenedFile | null = null;
   /** What that file holds; `null` if it must not be written again, as after a failed write. */
   #content: WholeStates | StateLog | null = null;
@@ -96,8 +96,30 @@ export class StateStore {
     syncFile(machine, path);
     syncDirectory(machine, dirname(path));
     const newest = newestText(bytes);
-    if ("text" in newest) return newest.text;
-    throw new StateError(`The state file ${path} is damaged: ${newest.damage}. ${adviceFor(path)}`);
+    if ("damage" in newest) {
+      throw new StateError(`The state file ${path} is damaged: ${newest.damage}. ${adviceFor(path)}`);
+    }
+    if (newest.loneSlot !== undefined) this.#mirror(bytes, newest.loneSlot);
+    return newest.text;
+  }
+
+  /**
+   * Finishes a save that has reached only one slot of its pair. Startup deletes the segments that this save has dropped, so damage to that
+   * slot must not bring the previous save back.
+   */
+  #mirror(bytes: Uint8Array, slot: number): void {
+    const { path, machine } = this;
+    const slotBytes = bytes.length / COPIES;
+    const file = step("open", path, () => machine.files.openSync(path, { write: true }));
+    try {
+      step("write", path, () => {
+        file.seekSync((slot ^ 1) * slotBytes, Deno.SeekMode.Start);
+        writeAll(file, bytes.subarray(slot * slotBytes, (slot + 1) * slotBytes));
+      });
+      step("sync", path, () => file.syncDataSync());
+    } finally {
+      file.close();
+    }
   }
 
   /** Saves the state durably, in the format of its protocol version. After a `StateError` the node must stop without sending anything. */
