@@ -21,7 +21,6 @@ const [BLOCK_BYTES, HEADER_BYTES, TEAR_STEP] = [4096, 60, 200];
 export class FakeDisk implements FileSystem {
   /** The calls so far as `verb path`, excluding reads, seeks and closes. */
   readonly calls: string[] = [];
-  bytesRead = 0;
   /** Index of the call that fails. */
   failAt: number = Infinity;
   /** An error code fails one call; `power` also fails every later call. */
@@ -100,7 +99,6 @@ export class FakeDisk implements FileSystem {
   }
 
   readFileSync(path: string): Uint8Array {
-    this.bytesRead += this.#inode(path).bytes.length;
     return this.#inode(path).bytes;
   }
 
@@ -134,7 +132,6 @@ export class FakeDisk implements FileSystem {
       readSync: (buffer) => {
         const bytes = inode!.bytes.subarray(at, at += buffer.length);
         buffer.set(bytes);
-        this.bytesRead += bytes.length;
         return bytes.length || null;
       },
       writeSync: (bytes) => {

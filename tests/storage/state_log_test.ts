@@ -1,4 +1,4 @@
-// State format 4 on a fault-injecting disk, and truncated files of every format.
+// State formats 4 and 5 on a fault-injecting disk, and truncated files of every format.
 import { Buffer } from "node:buffer";
 import { encodeState, type NodeState } from "../../src/node/node_state.ts";
 import { COPIES } from "../../src/node/state_copies.ts";
@@ -10,6 +10,8 @@ import { newestText } from "../../src/storage/state_slots.ts";
 import { StateStore } from "../../src/storage/state_store.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
+import { randomFrom } from "../sim/checkers/histories.ts";
+import { CrashDisk } from "./crash_disk.ts";
 import { FakeDisk } from "./fake_disk.ts";
 
 const PATH = "state/A.json";
@@ -118,6 +120,65 @@ Deno.test("corruption anywhere in one log is tolerated and repaired, and a repla
   store.saveState(state(3, 1), OWNER);
   assertEquals(disk.bytes(PATH), saved([state(3, 1)]).file);
   disk.put(PATH, file);
+  assertThrows(() => store.verify(), StateError, "changed or replaced");
+});
+
+/** A state of format 5 whose tail has the changes of these instances. */
+function withTail(from: number, upTo: number, valueBytes = 300): NodeState {
+  const tail = Array.from({ length: upTo - from }, (_, index) => {
+    const at = from + index;
+    return [at, [[`key${at}`, "v".repeat(valueBytes), at]]] as const;
+  });
+  const log = { directory: "d", generation: 1, first: 0, next: 0, historyFrom: 0, tail };
+  return { ...BASE, snapshot: { ...BASE.snapshot, version: 4 }, log };
+}
+
+Deno.test("a patch has only the ends of a tail that grows and loses its front", () => {
+  const { file } = saved([withTail(0, 1000, 1), withTail(0, 1001, 1), withTail(700, 1002, 1)]);
+  assertEquals(Buffer.from(file).toString().split("\n").slice(3, 5), [
+    '{"patch":{"log":{"tail":{"1000":[0,[1000,[["key1000","v",1000]]]]}}}}',
+    '{"patch":{"log":{"tail":{"0":[700],"1001":[0,[1001,[["key1001","v",1001]]]]}}}}',
+  ]);
+});
+
+Deno.test("under a growing tail, no save writes a blank file or blanks a whole log", async () => {
+  const disk = new CrashDisk(randomFrom(1));
+  const store = StateStore.open(PATH, { files: disk, os: "linux" });
+  store.saveState(withTail(0, 14, 3000), OWNER);
+  let calls = 0;
+  disk.before = () => calls++;
+  for (let at = 15; at < 150; at++) {
+    const [next, before] = [withTail(Math.max(at - 25, 0), at, 3000), disk.bytesWritten];
+    calls = 0;
+    store.saveState(next, OWNER);
+    assert(calls <= 8, `${calls} calls in save ${at}`);
+    assert(at < 60 || disk.bytesWritten - before < 250_000, `${disk.bytesWritten - before} bytes in save ${at}`);
+    await store.idle();
+  }
+  const file = disk.readFileSync(PATH);
+  assertEquals([file.length, textOf(file)], [COPIES * 262_144, encodeState(withTail(124, 149, 3000), OWNER)]);
+  const slots = Buffer.from(file).toString().split(/(?=\{"save":0,)/);
+  assertEquals(slots.map((slot) => /"checksum":"\w{8}"\} +\n$/.test(slot)), [true, true, true, true]);
+});
+
+Deno.test("verify reads a bounded part of a large file, and still finds damage anywhere", () => {
+  const disk = new CrashDisk(randomFrom(1));
+  const store = StateStore.open(PATH, { files: disk, os: "linux" });
+  const [next, slotBytes] = [withTail(0, 1, 300_000), 524_288];
+  store.saveState(next, OWNER);
+  const verify = (count: number) => {
+    const before = disk.bytesRead;
+    for (; count > 0; count--) store.verify();
+    return disk.bytesRead - before;
+  };
+  assert(verify(6) < 6 * 263_000);
+  const whole = disk.readFileSync(PATH);
+  disk.damage(PATH, (bytes) => bytes.fill(0, 3 * slotBytes + 290_000, 3 * slotBytes + 290_001));
+  verify(6);
+  assert(verify(1) < 200, "damage that is known is not read again");
+  store.saveState(next, OWNER);
+  assertEquals(Buffer.compare(disk.readFileSync(PATH), whole), 0);
+  disk.damage(PATH, (bytes) => bytes.subarray(0, -1));
   assertThrows(() => store.verify(), StateError, "changed or replaced");
 });
 
