@@ -1,6 +1,7 @@
 import type { PaxosClient, ProposeOutcome } from "../client/client.ts";
+import { unansweredSizeError } from "../client/deprecated.ts";
 import { outcomeToJson } from "../http/json.ts";
-import { jsonBytes, MAX_COMMAND_BYTES, tooLarge } from "../state/limits.ts";
+import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
 import { integerInRange, refuseGarbled } from "./shared/arguments.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
@@ -56,6 +57,8 @@ export const propose: Command = command({
     throw new UsageError("--no-wait takes only NODE, VALUE and --config, because it does not report an outcome");
   }
   if (given["no-wait"] && node === undefined) throw new UsageError("--no-wait needs both NODE and VALUE");
+  const unanswered = given["no-wait"] ? unansweredSizeError(value!) : null;
+  if (unanswered !== null) throw new UsageError(unanswered);
   return await withClient(terminal, given.config, async (client, configuration) => {
     if (isValueAlone && await isNodeName(client, typed!)) {
       throw new UsageError(`${typed} is a node: give either VALUE or --delete. To store its name, write it twice`);
@@ -109,7 +112,7 @@ async function valueOf(value: string | undefined, deletes: boolean, terminal: Te
 }
 
 async function readValue(terminal: Terminal): Promise<string> {
-  const bytes = await readInput(terminal, "a value", MAX_COMMAND_BYTES);
+  const bytes = await readInput(terminal, "a value", MAX_UPDATE_BYTES);
   const isUtf16 = (bytes[0] === 0xff && bytes[1] === 0xfe) || (bytes[0] === 0xfe && bytes[1] === 0xff);
   if (isUtf16) throw new UsageError(`standard input is UTF-16 text; ${convertFrom("UTF-16")}`);
   let value: string;

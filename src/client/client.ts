@@ -20,6 +20,7 @@ import { DEFAULT_TIMEOUT_MS, readOptions, refuseIgnored } from "./options.ts";
 import { OutageMonitor } from "./outages.ts";
 import type { GetOutcome, ProposeOutcome, QuotaOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
 import { WatchGapError, WatchRefusedError } from "./outcomes.ts";
+import { askWithinBudget } from "./large_reads.ts";
 import { readQuota, setQuota } from "./quota.ts";
 import { RollCall } from "./roll_call.ts";
 import { Router } from "./router.ts";
@@ -210,7 +211,7 @@ export class PaxosClient extends ComposedCalls {
     const untilMs = performance.now() + timeoutMs;
     const nodes = await this.#router.candidates(node, hint);
     const found = await this.#rollCall.explain(
-      this.#router.ask(nodes, request, untilMs, judge, signal),
+      askWithinBudget(this.#router, nodes, request, untilMs, judge, signal),
       nodes,
       timeoutMs,
     );

@@ -1,5 +1,5 @@
 // Deprecated call signatures, which take the node as first argument and a condition as an object.
-import { jsonBytes, tooLarge } from "../state/limits.ts";
+import { jsonBytes, MAX_COMMAND_BYTES } from "../state/limits.ts";
 import { platform } from "../platform/platform.ts";
 import type { CallOptions, ClientOptions, ProposeOptions } from "./options.ts";
 import type { ProposeOutcome } from "./outcomes.ts";
@@ -57,13 +57,20 @@ export abstract class DeprecatedCalls {
    * @deprecated Use `propose(value, { node })`.
    */
   async proposeWithoutAnswer(node: string, value: string): Promise<void> {
-    const sizeError = tooLarge(jsonBytes({ value }));
+    const sizeError = unansweredSizeError(value);
     if (sizeError !== null) throw new RangeError(sizeError);
     // Node.js 20 has no `Promise.withResolvers`.
     let stopTimer = () => {};
     const promise = new Promise<void>((resolve) => stopTimer = platform.startTimer(SEND_WAIT_MS, resolve));
     await Promise.race([this.propose(value, { node }), promise]).finally(stopTimer);
   }
+}
+
+/** Explains why a value is too large to send without an answer; `null` if it is not. Nobody would hear that the store has no quota. */
+export function unansweredSizeError(value: string): string | null {
+  const bytes = jsonBytes({ value });
+  if (bytes <= MAX_COMMAND_BYTES) return null;
+  return `the value takes ${bytes} bytes as JSON, and ${MAX_COMMAND_BYTES} is the limit without an answer: wait for the outcome`;
 }
 
 /** Normalizes both signatures of `propose` to the current one. */

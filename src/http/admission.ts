@@ -1,4 +1,4 @@
-import { MAX_COMMAND_BYTES } from "../state/limits.ts";
+import { MAX_COMMAND_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { text, TRY_AGAIN } from "./responses.ts";
 
 /** Maximum number of requests in progress, including long polls. */
@@ -36,8 +36,9 @@ export class Admission {
   }
 
   async #upload(request: Request, handler: () => Promise<Response>): Promise<Response> {
-    const length = request.headers.get("content-length") ?? (request.body === null ? 0 : Infinity);
-    const bytes = Math.min(Number(length), MAX_COMMAND_BYTES);
+    // Most bodies of unknown length are small. At the full limit, two of them would hold up all others.
+    const length = request.headers.get("content-length") ?? (request.body === null ? 0 : MAX_COMMAND_BYTES);
+    const bytes = Math.min(Number(length), MAX_UPDATE_BYTES);
     if (!(bytes > FREE_BYTES)) return handler();
     const [{ signal }, untilMs] = [request, performance.now() + STALL_MS];
     const isAdmitted = await this.#uploads.acquire(bytes);

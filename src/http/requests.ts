@@ -1,5 +1,5 @@
 // Parses the bodies and query parameters of requests.
-import { MAX_COMMAND_BYTES, MAX_LEASE_MS } from "../state/limits.ts";
+import { MAX_LEASE_MS, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import type { Shape } from "../wire/shapes.ts";
 import { text } from "./responses.ts";
 
@@ -23,7 +23,7 @@ export async function bodyOf(request: Request): Promise<Uint8Array> {
   if (headers.has("content-range")) throw new RequestError("Content-Range is not supported: send the whole value");
   // Streaming costs far more time and memory, so it is used only for bodies that may exceed the limit.
   const length = headers.has("transfer-encoding") ? Infinity : Number(headers.get("content-length") ?? Infinity);
-  const body = await (length <= MAX_COMMAND_BYTES ? request.bytes() : readStream(request));
+  const body = await (length <= MAX_UPDATE_BYTES ? request.bytes() : readStream(request));
   // A proxy may have timed out and retried on another node. Applying this copy could overwrite a later write.
   if (signal.aborted) throw new RequestError("the client disconnected", 503);
   return body;
@@ -34,8 +34,8 @@ async function readStream({ body }: Request): Promise<Uint8Array> {
   let length = 0;
   for await (const chunk of body ?? []) {
     chunks.push(chunk);
-    if ((length += chunk.length) <= MAX_COMMAND_BYTES) continue;
-    const limit = `the value has more than ${MAX_COMMAND_BYTES} bytes, which is the limit`;
+    if ((length += chunk.length) <= MAX_UPDATE_BYTES) continue;
+    const limit = `the value has more than ${MAX_UPDATE_BYTES} bytes, which is the limit`;
     throw new RequestError(`${limit}: send a shorter one, or a pointer to it`, 413);
   }
   return await new Blob(chunks).bytes();

@@ -1,5 +1,5 @@
 import type { GetOutcome, KvPutOptions, ProposeOutcome } from "../client/client.ts";
-import { encodeValue } from "../client/kv/encoding.ts";
+import { textOf } from "../client/kv/encoding.ts";
 import { maySpanRecovery } from "../node/instance_numbers.ts";
 import { jsonBytes, keyError, tooLarge } from "../state/limits.ts";
 import { instanceOf } from "../state/steps.ts";
@@ -248,7 +248,9 @@ async function writeOf(request: Request, query: URLSearchParams): Promise<Write>
   };
   const body = await bodyOf(request);
   if (query.has("binary") && !isDelete) return { value: body, store };
-  const { value, binary } = isDelete ? { value: null, binary: false } : encodeValue(body);
-  if (binary) throw new RequestError("the value is not UTF-8 text: encode it, for example with base64, or add ?binary");
+  const value = isDelete ? null : textOf(body);
+  if (value === null && !isDelete) {
+    throw new RequestError("the value is not UTF-8 text: encode it, for example with base64, or add ?binary");
+  }
   return Object.keys(store).length === 0 ? { value, store: null } : { value, store };
 }

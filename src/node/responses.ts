@@ -4,7 +4,21 @@ import type { Decision } from "./decisions.ts";
 import type { Member } from "../state/members.ts";
 import type { Diagnostic } from "./diagnostic.ts";
 import type { KeyLease, Row, StepFailure, Tombstone } from "../state/steps.ts";
-import type { PeerReport, SecretsReport, StoreUsage, TransferReport, VersionReport } from "./status_reports.ts";
+import type {
+  CapacityReport,
+  PeerReport,
+  SecretsReport,
+  StoreUsage,
+  TransferReport,
+  VersionReport,
+} from "./status_reports.ts";
+
+/**
+ * The reason for refusing a read that a client should repeat shortly.
+ *
+ * @internal
+ */
+export const OVER_BUDGET = "the node is sending too many large answers: try again later, or ask another node";
 
 /** What every answer contains. */
 export interface Result<Name extends string> {
@@ -149,6 +163,8 @@ export interface StatusResult extends Result<"status"> {
   readonly usage?: StoreUsage;
   /** Why the store has no quota, and what to do. Absent if it has one, and from nodes that do not support protocol version 4. */
   readonly noQuota?: string;
+  /** The limits of the host that the node can find out. Absent without a quota. */
+  readonly capacity?: readonly CapacityReport[];
   /** Present while the node receives the store from a peer. */
   readonly transfer?: TransferReport;
 }

@@ -18,6 +18,20 @@ export interface StoreUsage {
   readonly maxLeaseBytes: number;
 }
 
+/** Compares one limit of a node's host with what the store needs, by estimate. */
+export interface CapacityReport {
+  /** `memory`, `heap` or `disk`. */
+  readonly resource: string;
+  /** `ok` if a full store fits, `notice` if it would not, and `warning` if the present one nearly exhausts the limit too. */
+  readonly level: string;
+  /** What the node may use. For `disk`, this is the free space plus that of the store. */
+  readonly limitBytes: number;
+  /** What it needs now. For `disk`, this includes the second copy that a transfer may write. */
+  readonly neededBytes: number;
+  /** What it needs when the store is full. */
+  readonly neededAtQuotaBytes: number;
+}
+
 /** The progress of a node that receives the store from a peer. */
 export interface TransferReport {
   /** The peer that was asked last. */

@@ -1,3 +1,4 @@
+import { OVER_BUDGET } from "../node/responses.ts";
 import { excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { describeBuiltInError, refusalOf } from "../state/machine_errors.ts";
 import type { Asker } from "../node/pending_updates.ts";
@@ -6,8 +7,6 @@ import { valueBytes } from "../state/sizes.ts";
 import { ALL_VALUES } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
 import { budgetOf } from "./answer_budget.ts";
-
-export const OVER_BUDGET = "the node is sending too many large answers: try again later, or ask another node";
 
 export function respond(node: ChainView, { address, requestId }: Asker, result: ClientResult): void {
   node.out.respond(address, { ...withinBudget(node, result), requestId, node: node.name });

@@ -1,4 +1,5 @@
 // Answers that need the built-in store and protocol version 3.
+import { OVER_BUDGET } from "../node/responses.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { LeasesRequest, LeasesResult, ListedResult, ListRequest } from "../node/requests.ts";
 import { type Listing, MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../state/listing.ts";
@@ -6,7 +7,7 @@ import type { Store, StoredLease } from "../state/store.ts";
 import { storeOf } from "../state/values.ts";
 import { budgetOf } from "./answer_budget.ts";
 import type { ChainView } from "./chain_view.ts";
-import { OVER_BUDGET, refuse, refuseUnreadable, respond } from "./replies.ts";
+import { refuse, refuseUnreadable, respond } from "./replies.ts";
 
 /** Refuses a request that needs `state.store`, and says why there is none. */
 export function refuseWithoutStore(node: ChainView, asker: Asker): void {

@@ -127,7 +127,7 @@ systemTest("propose, get, watch and explain have the documented output and exit 
         ["propose", "A"],
         ["propose", "A", "x", "--delete"],
         ["propose", "A", "x", "--expect", "y", "--expect-none"],
-        ["propose", "A", "\u0001".repeat(60_000)],
+        ["propose", "A", "\u0001".repeat(340_000)],
         ["propose", "D", "x"],
         ["get", "--timeout", "0"],
         ["get", "--all", "--key", "x"],

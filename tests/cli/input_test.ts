@@ -6,7 +6,7 @@ import { paxos } from "./fake_terminal.ts";
 
 systemTest("invalid keys and garbled arguments exit with code 2 before the configuration is read", async () => {
   const cases = {
-    "200 is the limit": ["elect", "w", "--key", "k".repeat(201), "--", "true"],
+    "1024 is the limit": ["elect", "w", "--key", "k".repeat(1025), "--", "true"],
     "is reserved": ["elect", "w", "--key", "*", "--", "true"],
     "not UTF-8": ["propose", "A", "caf\ufffd"],
     "the value is not UTF-8": ["propose", "caf\ufffd"],

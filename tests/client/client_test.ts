@@ -155,13 +155,13 @@ Deno.test("a session refused by a full session table is not reused", async () =>
 Deno.test("the client refuses an oversized value or key without sending it", async () => {
   using network = new VirtualNetwork({ A: withSessions(() => CHOSEN) });
   const client = await network.client();
-  const large = await network.run(client.propose("x".repeat(300_000)));
+  const large = await network.run(client.propose("x".repeat(2_000_000)));
   assertStringIncludes(
     large.outcome === "not_chosen" ? large.reason : "",
-    "300000 is the limit: propose a shorter one",
+    "2000000 is the limit: propose a shorter one",
   );
-  const long = await network.run(client.propose("x", { key: "k".repeat(201) }));
-  assertStringIncludes(long.outcome === "not_chosen" ? long.reason : "", ".update.key must be a text of 0 to 200");
+  const long = await network.run(client.propose("x", { key: "k".repeat(1025) }));
+  assertStringIncludes(long.outcome === "not_chosen" ? long.reason : "", ".update.key must be a text of 0 to 1024");
   assertEquals(network.tags("A"), []);
 });
 

@@ -70,7 +70,7 @@ Deno.test("an invalid request is refused, not busy", async () => {
     A: withSessions(() => ({ result: "refused", reason: "bad", cause: "invalid" })),
   });
   using client = await network.client();
-  for (const key of ["k", "k".repeat(201)]) {
+  for (const key of ["k", "k".repeat(1025)]) {
     assertEquals(Object(await network.run(client.propose("x", { key }))).cause, "refused");
   }
 });

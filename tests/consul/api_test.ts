@@ -62,7 +62,8 @@ systemTest("concurrent transactions get distinct indexes, and a failed one names
 systemTest("sessions can be listed and watched, and lock keys even in a full store", async () => {
   await using http = await HttpCluster.start();
   const [a, b] = http.urls;
-  for (let size = 200_000, key = 0; size >= 1;) {
+  await (await http.servers.client()).setQuota(3000);
+  for (let size = 2000, key = 0; size >= 1;) {
     const { status } = await ask(a, "PUT", `kv/${key++}`, "x".repeat(size));
     if (status === 200) continue;
     assertEquals(status, 507);
@@ -96,6 +97,7 @@ systemTest("malformed, oversized and unsupported Consul requests change nothing"
     "ns=x",
   ];
   const badSessions = ["{", [], { TTL: 10 }, { TTL: "10" }, { TTL: "25h" }, { Behavior: "x" }, { Checks: ["web"] }];
+  await (await http.servers.client()).setQuota(3000);
   const badOperations = [{ Verb: "x" }, { Key: "" }, { Key: "*" }, { Value: "!" }, { Flags: 1.5 }, { Verb: "get" }];
   const cases: [status: number, method: string, path: string, body?: unknown][] = [
     ...badQueries.map((query): [number, string, string] => [400, "PUT", `kv/k?${query}`]),
@@ -103,7 +105,7 @@ systemTest("malformed, oversized and unsupported Consul requests change nothing"
     ...badOperations.map((bad): [number, string, string, unknown] => [400, "PUT", "txn", txn(set, { ...set, ...bad })]),
     [400, "PUT", "kv/"],
     [400, "PUT", "kv/%ff"],
-    [400, "PUT", `kv/${"k".repeat(201)}`],
+    [400, "PUT", `kv/${"k".repeat(1025)}`],
     [400, "DELETE", "kv/"],
     [400, "DELETE", "kv/k?recurse&cas=1"],
     [400, "GET", "kv/k?index=x"],
@@ -113,8 +115,8 @@ systemTest("malformed, oversized and unsupported Consul requests change nothing"
     [404, "PUT", "session/other"],
     [405, "POST", "kv/k"],
     [405, "GET", "session/create"],
-    [413, "PUT", "kv/k", "x".repeat(400_000)],
-    [507, "PUT", "kv/k", new Uint8Array(290_000).fill(255)],
+    [413, "PUT", "kv/k", "x".repeat(2_000_001)],
+    [507, "PUT", "kv/k", new Uint8Array(2900).fill(255)],
     [413, "PUT", "txn", txn(...Array(129).fill(set))],
     [500, "PUT", "kv/k?dc=other"],
     [501, "PUT", "txn", [{ Service: {} }]],

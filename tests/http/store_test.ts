@@ -86,7 +86,7 @@ systemTest("keys expire with their lease, which can be renewed and revoked", asy
   await http.ask("PUT", `/values/shared?lease=${lease}`, { body: "x" });
   assertEquals((await call(http, "GET", "/leases")).json, [{ lease, ttl_ms: 3_600_000 }]);
   const metrics = readMetrics((await http.ask("GET", "/metrics", { accept: "application/openmetrics-text" }))[2]);
-  assertEquals(["keys", "leases", "limit_bytes"].map((name) => metrics.get(`paxos_store_${name}`)), [1, 1, 300_000]);
+  assertEquals(["keys", "leases", "limit_bytes"].map((name) => metrics.get(`paxos_store_${name}`)), [1, 1, 256e6]);
   const statuses = [];
   for (const method of ["PUT", "GET", "DELETE", "PUT", "GET", "DELETE"]) {
     statuses.push((await http.ask(method, `/leases/${lease}`))[0]);
@@ -145,7 +145,7 @@ systemTest("misplaced parameters and malformed transactions are refused, never i
     ["POST /txn", 400, { body: "[" }],
     ["POST /txn", 400, { body: '[{"op":"delete","key":"k","ifRevison":1}]' }],
     ["POST /txn?ttl=1s", 400, { body: '[{"op":"delete","key":"k"}]' }],
-    ["POST /txn", 413, { body: " ".repeat(400_000) }],
+    ["POST /txn", 413, { body: " ".repeat(2_000_001) }],
     ["POST /leases", 400],
     ["PUT /leases/x?ttl=1s", 400],
     ["DELETE /leases", 405],
@@ -209,7 +209,8 @@ systemTest("?after= waits for the current revision of a key, but not for the ETa
 
 systemTest("a full store's refusal does not repeat the whole value", async () => {
   await using http = await HttpCluster.start();
-  const body = "x".repeat(160_000);
+  await (await http.servers.client()).setQuota(3000);
+  const body = "x".repeat(1600);
   await http.ask("PUT", "/values/a", { body });
   const { status, json } = await call(http, "PUT", "/values/b", { body });
   assertEquals([status, json.value], [507, `${"x".repeat(100)}...`]);

@@ -60,10 +60,11 @@ systemTest(
       await response.body?.cancel();
       return [response.status, response.headers.get("retry-after")];
     };
-    assertEquals(await put("/values/a", "x".repeat(200_000)), [200, null]);
+    await (await http.servers.client()).setQuota(3000);
+    assertEquals(await put("/values/a", "x".repeat(2000)), [200, null]);
     assertEquals(await put("/values/a", "1", { "if-none-match": "*" }), [412, null], "the condition does not hold");
-    assertEquals(await put("/values/b", "x".repeat(400_000)), [413, null], "the value is too long");
-    assertEquals(await put("/values/b", "x".repeat(200_000)), [507, null], "there is no room for it");
+    assertEquals(await put("/values/b", "x".repeat(2_000_000)), [413, null], "the value is too long");
+    assertEquals(await put("/values/b", "x".repeat(2000)), [507, null], "there is no room for it");
     assertEquals(await put("/values/b", "bad"), [409, null], "the state machine refuses it");
   },
 );
@@ -136,7 +137,7 @@ systemTest("every node accepts HTTP writes when the cluster has a master", async
 systemTest("malformed and oversized HTTP requests are rejected without effect", async () => {
   await using http = await HttpCluster.start();
   const cases: [method: string, path: string, status: number, more?: Record<string, string>][] = [
-    ["PUT", "/value", 413, { body: "x".repeat(400_000) }],
+    ["PUT", "/value", 413, { body: "x".repeat(2_000_001) }],
     ["PUT", "/value", 412, { body: "x", "if-match": "*" }],
     ["PUT", "/value", 412, { body: "x", "if-match": 'W/"7"' }],
     ["PUT", "/value", 412, { body: "x", "if-match": '"7"', "if-none-match": "*" }],
@@ -145,7 +146,7 @@ systemTest("malformed and oversized HTTP requests are rejected without effect", 
     ["GET", "/value?after=soon", 400],
     ["GET", "/values", 412, { "if-match": '"77"' }],
     ["PUT", "/value", 400, { body: "x", "content-range": "bytes 0-0/9" }],
-    ["PUT", `/values/${"k".repeat(201)}`, 400, { body: "x" }],
+    ["PUT", `/values/${"k".repeat(1025)}`, 400, { body: "x" }],
     ["POST", "/value", 405, { body: "x" }],
     ["PATCH", "/value", 405, { body: "x" }],
     ["PUT", "/values", 405, { body: "x" }],

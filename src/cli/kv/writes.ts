@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { KeyConditions, KvClient, KvWriteOutcome, PaxosClient, Step } from "../../client/client.ts";
 import { deleteInBatches } from "../../client/kv/prefix_deletion.ts";
 import { parseJson } from "../../config/json_document.ts";
-import { MAX_COMMAND_BYTES, MAX_LEASE_MS } from "../../state/limits.ts";
+import { MAX_LEASE_MS, MAX_UPDATE_BYTES } from "../../state/limits.ts";
 import { ConfigurationError, UsageError } from "../../platform/errors.ts";
 import { steps as stepsShape } from "../../wire/store_shapes.ts";
 import { duration, type Given, integerInRange, refuseGarbled } from "../shared/arguments.ts";
@@ -44,7 +44,7 @@ export const put: Command = command({
   const ttlMs = given.ttl === undefined ? undefined : duration("--ttl", given.ttl, 0.1, MAX_LEASE_MS / 1000);
   if (given["keep-alive"] && ttlMs === undefined) throw new UsageError("--keep-alive needs --ttl");
   const options = { ...conditionsOf(given), ...(ttlMs && { ttlMs }), ...(given["expect-none"] && { ifExists: false }) };
-  const value = given.VALUE === "-" ? await readInput(terminal, "a value", MAX_COMMAND_BYTES) : given.VALUE;
+  const value = given.VALUE === "-" ? await readInput(terminal, "a value", MAX_UPDATE_BYTES) : given.VALUE;
   const send: Send = (client, timeoutMs) => client.kv.put(key, value, { ...options, timeoutMs });
   if (!given["keep-alive"]) return await write(given, terminal, send);
   // Listening from the start leaves no moment in which a signal would skip the deletion.

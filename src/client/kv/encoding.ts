@@ -1,6 +1,10 @@
 // Converts values between bytes and their stored form: UTF-8 stays text, and anything else is base64.
+import { jsonBytes, MAX_UPDATE_BYTES } from "../../state/limits.ts";
 import { keyValueOf, type Row } from "../../state/steps.ts";
 import type { KvEntry } from "./types.ts";
+
+/** Leaves room for the key and the other fields of the update. */
+const MAX_TEXT_BYTES = MAX_UPDATE_BYTES - 10_000;
 
 const encoder = new TextEncoder();
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -8,10 +12,18 @@ const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 /** Returns the fields of a `set` step for this value. */
 export function encodeValue(value: string | Uint8Array): { readonly value: string; readonly binary?: true } {
   if (!(value instanceof Uint8Array)) return { value };
+  const text = textOf(value);
+  // JSON spells a control character with six bytes, so a megabyte of zeros fits only in base64.
+  const isText = text !== null && (6 * value.length <= MAX_TEXT_BYTES || jsonBytes(text) <= MAX_TEXT_BYTES);
+  return isText ? { value: text } : { value: toBase64(value), binary: true };
+}
+
+/** Returns `null` if the bytes are not UTF-8. */
+export function textOf(bytes: Uint8Array): string | null {
   try {
-    return { value: strictDecoder.decode(value) };
+    return strictDecoder.decode(bytes);
   } catch {
-    return { value: toBase64(value), binary: true };
+    return null;
   }
 }
 
@@ -20,11 +32,15 @@ export function entryOf(row: Row): KvEntry {
   return { ...metadata, text: binary ? null : value, bytes: binary ? fromBase64(value) : encoder.encode(value) };
 }
 
-// Node.js 20 has neither `Uint8Array.prototype.toBase64` nor `Uint8Array.fromBase64`.
+/** Node.js 20 lacks the native functions. The fallbacks would block a node for too long with a large value. */
+const HAS_BASE64: boolean = "fromBase64" in Uint8Array;
+
 export function toBase64(bytes: Uint8Array): string {
+  if (HAS_BASE64) return bytes.toBase64();
   return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }
 
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
+  if (HAS_BASE64) return Uint8Array.fromBase64(text);
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 }

@@ -168,9 +168,9 @@ Deno.test(
     for (const ttlMs of [10, NaN, Infinity]) {
       await assertRejects(() => ann.acquire("k", { ttlMs }), RangeError, "ttlMs");
     }
-    await assertRejects(() => ann.acquire("k".repeat(201)), RangeError, "200 characters");
+    await assertRejects(() => ann.acquire("k".repeat(1025)), RangeError, "1024 characters");
     await assertRejects(() => ann.acquire("*"), LeaseError, "a named value");
-    await assertRejects(() => ann.acquire("k", { value: "x".repeat(1e6) }), LeaseError, "is the limit");
+    await assertRejects(() => ann.acquire("k", { value: "x".repeat(2e6) }), LeaseError, "is the limit");
     network.nodes.A = (request) => {
       if (request.operation === "propose") network.nowMs += 400;
       return store.answer(request);

@@ -1,0 +1,29 @@
+import type { ClientResponse } from "../node/requests.ts";
+import { OVER_BUDGET } from "../node/responses.ts";
+import { platform } from "../platform/platform.ts";
+import type { Question } from "./exchange.ts";
+import type { BestResponse, Verdict } from "./failover.ts";
+import type { Router } from "./router.ts";
+
+/** A node renews its budget for large answers this often. */
+const PAUSE_MS = 50;
+
+/** Repeats a read that the nodes put off, while time remains. A few values of 1 MB are enough to use up a node's budget. */
+export async function askWithinBudget<T>(
+  router: Router,
+  nodes: readonly string[],
+  request: Question,
+  untilMs: number,
+  judge: (response: ClientResponse) => Verdict<T>,
+  signal?: AbortSignal,
+): Promise<BestResponse<T> | null> {
+  while (true) {
+    let isPutOff = false;
+    const found = await router.ask(nodes, request, untilMs, (response) => {
+      isPutOff ||= response.result === "refused" && response.reason === OVER_BUDGET;
+      return judge(response);
+    }, signal);
+    if (!isPutOff || found?.kind !== "refusal" || untilMs - performance.now() < 4 * PAUSE_MS) return found;
+    await new Promise<void>((resolve) => platform.startTimer(PAUSE_MS * (1 + Math.random()), resolve));
+  }
+}
