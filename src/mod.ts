@@ -252,6 +252,7 @@ export type { RoundTrips } from "./node/peers/round_trips.ts";
 export type { /** @deprecated */ isBehind } from "./node/membership/rollback_detector.ts";
 export type {
   AdvanceRequest,
+  CapacityReport,
   ChangesRequest,
   ChangesResult,
   ClientRequest,

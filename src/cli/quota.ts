@@ -1,4 +1,4 @@
-import type { PaxosClient, QuotaOutcome } from "../client/client.ts";
+import type { QuotaOutcome } from "../client/client.ts";
 import { UsageError } from "../platform/errors.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
@@ -8,7 +8,11 @@ import { counted } from "./shared/counted.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
 import { awaitWrite, failureText, reportFailedRead, WRITE_EXIT } from "./shared/requests.ts";
+import { answersOf, askNodes } from "./shared/reports.ts";
 import { asTyped } from "./shared/self.ts";
+import { shortages } from "./shared/usage.ts";
+
+const STATUS_MS = 600;
 
 type Usage = Extract<QuotaOutcome, { outcome: "value" }>;
 
@@ -27,7 +31,7 @@ export const quota: Command = command({
   const bytes = given.SIZE === undefined ? null : parseQuota(given.SIZE);
   const options = { timeoutMs: timeoutMs(given.timeout) };
   const display = (text: string) => escapeForTerminal(asTyped(text));
-  return withClient(terminal, given.config, async (client: PaxosClient, configuration) => {
+  return withClient(terminal, given.config, async (client, configuration) => {
     if (bytes === null) {
       const found = await explainWait(client, configuration, terminal, client.quota(options));
       if (found.outcome !== "value") return reportFailedRead(found, terminal);
@@ -52,6 +56,8 @@ export const quota: Command = command({
           "but writes that add data are refused until you delete keys or raise the quota",
       );
     }
+    const reports = usage === null ? [] : await askNodes(client, { timeoutMs: STATUS_MS, reach: true });
+    for (const { text, next } of shortages(answersOf(reports))) terminal.note(display(`warning: ${text}; ${next}`));
     return WRITE_EXIT[outcome.outcome];
   });
 });

@@ -4,7 +4,7 @@ import { formatProposalId } from "../paxos/proposal_id.ts";
 import { withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { colours, escapeForTerminal } from "./shared/escape.ts";
-import { commandLine, findingsOf } from "./shared/findings.ts";
+import { commandLine, findingsOf, noticesOf } from "./shared/findings.ts";
 import { type Answer, answersOf, askNodes, membersOf, type NodeReport } from "./shared/reports.ts";
 import { asTyped } from "./shared/self.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "./shared/summary.ts";
@@ -29,7 +29,7 @@ export const status: Command = command({
     const reports = await askNodes(client, { timeoutMs: TIMEOUT_MS, reach: true }, names);
     const findings = findingsOf(reports, { config: given.config });
     // Scripts wait for a healthy status, which a filling store must not hold up.
-    const isHealthy = findings.every(({ kind }) => kind === "full_store");
+    const isHealthy = findings.every(({ kind }) => kind === "full_store" || kind === "low_capacity");
     const colour = colours(terminal.isInteractive && !given.json, terminal.env("NO_COLOR"));
     const print = (text: string, paint = (text: string) => text) => {
       const line = paint(escapeForTerminal(asTyped(text)));
@@ -46,9 +46,8 @@ export const status: Command = command({
     for (const sentence of [...summaryOf(reports), ...usageSummary(answersOf(reports))]) {
       print(sentence, isHealthy ? colour.green : colour.red);
     }
-    for (const { text } of findings) {
-      print(text, colour.red);
-    }
+    for (const { kind, text, next } of findings) print(kind === "low_capacity" ? `${text}; ${next}` : text, colour.red);
+    for (const { text, next } of noticesOf(reports)) print(`notice: ${text}; ${next}`);
     if (names === undefined) { for (const advice of adviceOf(reports, configuration)) print(advice); }
     // `doctor` has nothing to add to these findings.
     const next = findings.find(({ kind }) => kind === "majority_lost" || kind === "separate_clusters")?.next ??

@@ -1,6 +1,6 @@
 import type { Message, NodeEvent, NodeLog } from "../server/log.ts";
 import { Counts } from "./counts.ts";
-import { eventFields, logLine } from "./event_json.ts";
+import { eventFields, loggedMessage, logLine } from "./event_json.ts";
 
 const MAX_READERS = 16;
 /** Events buffered per reader. Further ones are dropped. */
@@ -40,11 +40,11 @@ export class EventFeed implements NodeLog {
   }
 
   sent(to: string, message: Message): void {
-    this.#publish("sent", { to, message });
+    this.#publish("sent", { to, message: loggedMessage(message) });
   }
 
   received(from: string, message: Message): void {
-    this.#publish("received", { from, message });
+    this.#publish("received", { from, message: loggedMessage(message) });
   }
 
   event(event: NodeEvent): void {

@@ -2,7 +2,9 @@
 import { describeEntry } from "../state/entry.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { NodeState } from "../node/node_state.ts";
-import type { NodeEvent } from "../server/log.ts";
+import type { TransferReport } from "../node/requests.ts";
+import type { Message, NodeEvent } from "../server/log.ts";
+import { excerptOf, MAX_COMMAND_BYTES } from "../state/limits.ts";
 
 /** Formats an event as one line. `time` is the wall clock in UTC. */
 export function logLine(name: string, event: string, fields: Readonly<Record<string, unknown>>): string {
@@ -15,15 +17,14 @@ export function eventFields(event: NodeEvent): Record<string, unknown> {
     case "listening":
       return { address: event.address, state_path: event.statePath, instance_number: event.instanceNumber };
     case "chosen":
-      return { instance_number: event.instanceNumber, text: describeEntry(event.entry), entry: event.entry };
+      return { instance_number: event.instanceNumber, text: shortened(describeEntry(event.entry)), entry: event.entry };
     case "caught_up":
       return { instance_number: event.instanceNumber, from: event.from };
-    case "receiving": {
-      const { from, keys, bytes, totalKeys, totalBytes, instancesBehind } = event;
-      return { from, keys, bytes, total_keys: totalKeys, total_bytes: totalBytes, instances_behind: instancesBehind };
-    }
+    case "receiving":
+      return transferToJson(event);
     case "lease":
       return { change: event.change, master_uid: event.holder, for_ms: round(event.forMs) };
+    case "notice":
     case "trouble":
     case "retired":
       return { text: event.text };
@@ -34,6 +35,28 @@ export function eventFields(event: NodeEvent): Record<string, unknown> {
     case "stopped":
       return {};
   }
+}
+
+export function transferToJson(report: TransferReport): Record<string, unknown> {
+  const { from, keys, bytes, totalKeys, totalBytes, instancesBehind } = report;
+  return { from, keys, bytes, total_keys: totalKeys, total_bytes: totalBytes, instances_behind: instancesBehind };
+}
+
+/** Returns a message for a log, without what only a large store sends: the content of a slice, and very long values. */
+export function loggedMessage(message: Message): Record<string, unknown> {
+  if (!("slice" in message) || message.slice === undefined) return shortened({ ...message });
+  const { since, upTo, changes, page } = message.slice;
+  const count = changes.reduce((sum, [, { length }]) => sum + length, 0);
+  const slice = { since, upTo, changes: count, keys: page?.rows.length ?? 0, leases: page?.leases.length ?? 0 };
+  return shortened({ ...message, slice });
+}
+
+/** Cuts the texts that a store without a quota could not hold. Programs may rely on shorter ones being whole. */
+export function shortened<T>(json: T): T {
+  if (typeof json === "string") return json.length > MAX_COMMAND_BYTES ? excerptOf(json) as T : json;
+  if (typeof json !== "object" || json === null) return json;
+  if (Array.isArray(json)) return json.map(shortened) as T;
+  return Object.fromEntries(Object.entries(json).map(([key, value]) => [key, shortened(value)])) as T;
 }
 
 /** Returns a durable state, with the same names as in a trace of the simulator. Of a large store it has only the size. */

@@ -1,7 +1,7 @@
 // The JSON output shared by the HTTP API and `--json`.
 import type { ProposeOutcome } from "../client/client.ts";
-import type { SecretsReport, StatusResult, StoreUsage } from "../node/requests.ts";
-import { proposalIdToJson } from "./event_json.ts";
+import type { CapacityReport, SecretsReport, StatusResult, StoreUsage } from "../node/requests.ts";
+import { proposalIdToJson, transferToJson } from "./event_json.ts";
 
 /** The value of the default key, and the instance that chose it. */
 export interface DefaultValue {
@@ -38,11 +38,25 @@ export function statusToJson(
     rules: status?.rules ?? null,
     machine: status?.machine ?? null,
     usage: status?.usage === undefined ? null : usageToJson(status.usage),
+    quota: status?.usage?.quota ?? null,
+    capacity: status?.capacity?.map(capacityToJson) ?? [],
+    transfer: status?.transfer === undefined ? null : transferToJson(status.transfer),
   };
 }
 
 function usageToJson({ bytes, maxBytes, keys, leases, leaseBytes, maxLeaseBytes }: StoreUsage): Record<string, number> {
   return { bytes, max_bytes: maxBytes, keys, leases, lease_bytes: leaseBytes, max_lease_bytes: maxLeaseBytes };
+}
+
+function capacityToJson(report: CapacityReport): Record<string, unknown> {
+  const { resource, level, limitBytes, neededBytes, neededAtQuotaBytes } = report;
+  return {
+    resource,
+    level,
+    limit_bytes: limitBytes,
+    needed_bytes: neededBytes,
+    needed_at_quota_bytes: neededAtQuotaBytes,
+  };
 }
 
 function secretsToJson({ fingerprints, allowsSigned, stragglers }: SecretsReport): Record<string, unknown> {

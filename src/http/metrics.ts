@@ -1,5 +1,5 @@
 // Renders a node's metrics in the Prometheus text format or as OpenMetrics 1.0.
-import type { StatusResult } from "../node/requests.ts";
+import type { CapacityReport, StatusResult } from "../node/requests.ts";
 import type { Traffic } from "../server/messenger.ts";
 import { VERSION } from "../version.ts";
 import type { Counts } from "./counts.ts";
@@ -87,6 +87,7 @@ function familiesOf({ name, status, counts, traffic, requests }: MetricSources):
 
 function statusGauges(name: string, status: StatusResult): Family[] {
   const { nodeInstanceNumber, master, leaseRemainingMs, mode, peers, troubles, uptimeMs, votes, usage } = status;
+  const { transfer, capacity = [] } = status;
   const leases = mode === "plain" ? [] : [
     gauge("paxos_lease_held", "Whether this node is the master", Number(master === name)),
     gauge("paxos_lease_known", "Whether this node knows of a master", Number(master !== null)),
@@ -113,6 +114,27 @@ function statusGauges(name: string, status: StatusResult): Family[] {
       gauge("paxos_store_lease_bytes", "Size of the key leases", usage.leaseBytes, "bytes"),
       gauge("paxos_store_lease_limit_bytes", "Size at which new leases are refused", usage.maxLeaseBytes, "bytes"),
     ],
+    gauge("paxos_receiving", "Whether this node is receiving the store", Number(transfer !== undefined)),
+    gauge(
+      "paxos_transfer_remaining_bytes",
+      "Size of the keys that this node has yet to receive",
+      transfer === undefined ? 0 : Math.max(transfer.totalBytes - transfer.bytes, 0),
+      "bytes",
+    ),
+    ...capacityGauges(capacity),
+  ];
+}
+
+function capacityGauges(capacity: readonly CapacityReport[]): Family[] {
+  const family = (name: string, help: string, valueOf: (report: CapacityReport) => number, unit?: string): Family => ({
+    ...gauge(`paxos_capacity_${name}`, help, 0, unit),
+    samples: capacity.map((report) => [{ resource: report.resource }, valueOf(report)]),
+  });
+  return capacity.length === 0 ? [] : [
+    family("limit_bytes", "What the host offers this node", (report) => report.limitBytes, "bytes"),
+    family("needed_bytes", "Estimated need of the present store", (report) => report.neededBytes, "bytes"),
+    family("needed_at_quota_bytes", "Estimated need of a full store", (report) => report.neededAtQuotaBytes, "bytes"),
+    family("warning", "Whether the resource is nearly exhausted", ({ level }) => Number(level === "warning")),
   ];
 }
 

@@ -1,7 +1,7 @@
 // Builds executables in dist/. `deno task compile` builds dist/paxos for this platform. `deno task release [NAME...]`
 // builds the named ones, by default all five, and their checksums.
 import { bundlePage } from "../cli/lab/page.ts";
-import { ENVIRONMENT, HEAP_FLAG } from "../cli/shared/self.ts";
+import { ENVIRONMENT, HEAP_FLAG, HOST_LIMITS } from "../cli/shared/self.ts";
 
 /** Target triples by the file name of the released executable. */
 export const TARGETS: Readonly<Record<string, string>> = {
@@ -34,8 +34,8 @@ async function compile(name: string, target: string): Promise<void> {
     `--allow-env=${ENVIRONMENT.join(",")}`,
     // For the nodes of the demo, and the commands of `elect` and `watch`.
     "--allow-run",
-    // Lets `elect` detect that the host was suspended.
-    "--allow-sys=osUptime",
+    // Lets `elect` detect that the host was suspended, and a node compare the quota with its host.
+    `--allow-sys=osUptime,${HOST_LIMITS}`,
     "--no-prompt",
     ...included.map((path) => `--include=${path}`),
     "main.ts",

@@ -20,10 +20,12 @@ import { Messenger } from "./messenger.ts";
 import { MessageSecurity } from "../security/message_security.ts";
 import { NONE } from "../security/secret.ts";
 import { SecretFile } from "../security/secret_file.ts";
+import { largeStoreOf } from "../storage/saved_state.ts";
 import { statePath, StateStore } from "../storage/state_store.ts";
 import { VERSION } from "../version.ts";
 import { Timers } from "../platform/timers.ts";
 import { StateSaver } from "./state_saver.ts";
+import { CapacityMonitor, hostLimits } from "./capacity_monitor.ts";
 import { HealthMonitor } from "./health_monitor.ts";
 
 /** The node class and the state machine that a server runs. */
@@ -67,6 +69,7 @@ export interface ServerParts {
   readonly timers: Timers;
   readonly clocks: StepClocks;
   readonly monitor: HealthMonitor;
+  readonly capacity: CapacityMonitor;
   readonly log: NodeLog;
 }
 
@@ -107,6 +110,12 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   if (upgradeWarning !== null) warn(upgradeWarning);
   const store = StateStore.open(path, options.machine);
   const saver = undo.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
+  const large = largeStoreOf(path);
+  if (large !== null) {
+    log.event({ kind: "notice", text: `node ${name} loads ${large}, and then opens its port` });
+    // Loading blocks the event loop, so the log needs a turn first.
+    await new Promise((resolve) => setTimeout(resolve));
+  }
   const state = saver.load(options.join === true);
   const refusal = state && node.machines.refusalOf(state.snapshot);
   if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
@@ -115,6 +124,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   await saver.saveAtStartup();
   saver.warnings().forEach(warn);
   const monitor = new HealthMonitor(name, warn);
+  const capacity = new CapacityMonitor(name, () => hostLimits(options.stateDir), (event) => log.event(event));
   const timers = new Timers();
   const drops = new Drops((counts) => log.event({ kind: "dropped", counts }), timers);
   const listed = (peer: string) => [node.state.members.find(peer)?.address, founders.get(peer)];
@@ -151,7 +161,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const tcpWarning = options.withoutTcp ? null : messenger.transport.listen();
   if (tcpWarning !== null) warn(tcpWarning);
   undo.move();
-  return { owner, node, store, saver, messenger, listener, drops, timers, clocks, monitor, log };
+  return { owner, node, store, saver, messenger, listener, drops, timers, clocks, monitor, capacity, log };
 }
 
 /** Loads the secret file. Reloads may not re-enable unauthenticated access, so restoring an old copy cannot expose the node. */

@@ -14,6 +14,8 @@ export type NodeEvent =
     readonly instanceNumber: number;
   }
   | Exclude<Announcement, { kind: "dropped" }>
+  /** Something that the operator should know, and that is no problem yet. */
+  | { readonly kind: "notice"; readonly text: string }
   /** Recently discarded messages, by reason. */
   | { readonly kind: "dropped"; readonly counts: ReadonlyMap<string, number> }
   /**

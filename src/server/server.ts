@@ -80,6 +80,7 @@ export class Server {
   #scheduleHealthCheck(): void {
     this.#parts.timers.set("watch", CHECK_INTERVAL_MS, () => {
       this.#parts.monitor.checkClocks();
+      this.#parts.capacity.check(this.node.health.size);
       reloadSecrets(this.#parts);
       this.#parts.messenger.transport.maintain();
       this.#step(() => this.#verifyStore());

@@ -5,15 +5,17 @@ import { SILENT_INTERVALS } from "../service/health.ts";
 import type { ServerParts } from "./assembly.ts";
 import type { SilentPeer } from "./health_monitor.ts";
 
-/** Adds what a node without I/O cannot know to its status: host diagnostics and the secrets in use. */
+/** Adds what a node without I/O cannot know to its status: host diagnostics and limits, and the secrets in use. */
 export function withHostStatus(parts: ServerParts, status: ClientResponse & StatusResult): ClientResponse {
   const { messenger: { inbound: { staleClients } }, monitor } = parts;
   // An operator who has just replaced the secret file expects the status to reflect it.
   reloadSecrets(parts);
   const troubles = [...status.troubles, ...monitor.diagnostics(silentPeers(parts, status))];
-  if (staleClients === null) return { ...status, troubles };
+  const capacity = parts.capacity.report(status);
+  const own = { ...status, troubles, ...(capacity.length > 0 && { capacity }) };
+  if (staleClients === null) return own;
   const { fingerprints, allowsSigned } = staleClients.security;
-  return { ...status, troubles, secrets: { fingerprints, allowsSigned, stragglers: staleClients.report() } };
+  return { ...own, secrets: { fingerprints, allowsSigned, stragglers: staleClients.report() } };
 }
 
 export function reloadSecrets({ messenger: { options: { security } }, monitor }: ServerParts): void {

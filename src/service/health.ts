@@ -4,6 +4,7 @@ import type { Asker } from "../node/pending_updates.ts";
 import type { PeerReport, StatusResult, StoreUsage } from "../node/requests.ts";
 import type { Diagnostic } from "../node/diagnostic.ts";
 import { storeOf } from "../state/values.ts";
+import { describeTransfer } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
@@ -80,7 +81,6 @@ export class Health {
   status(poll: Poll | null): StatusResult {
     const { node, node: { env, paxos: { acceptor }, state: { members } } } = this;
     const { value } = defaultKeyValue(node);
-    const transfer = node.transfer.report;
     const noQuota = whyNoQuota(node);
     return {
       result: "status",
@@ -101,10 +101,19 @@ export class Health {
       troubles: this.#diagnostics(),
       rules: node.upgrade.report,
       ...node.machines.report,
-      usage: this.#usage(),
+      ...this.size,
       ...(noQuota !== null && { noQuota }),
-      ...(transfer !== null && { transfer }),
     };
+  }
+
+  /**
+   * The size of the store, and of the one that is arriving.
+   *
+   * @internal
+   */
+  get size(): Pick<StatusResult, "usage" | "transfer"> {
+    const transfer = this.node.transfer.report;
+    return { usage: this.#usage(), ...(transfer !== null && { transfer }) };
   }
 
   #usage(): StoreUsage {
@@ -142,7 +151,10 @@ export class Health {
     const text =
       `node ${name} can propose nothing: it has seen proposal number ${highestNumber}, the highest there is, ` +
       "which no correct node reaches: find out which peer sent it";
+    const transfer = this.node.transfer.report;
+    const receiving = transfer && `node ${name} is receiving ${describeTransfer(transfer)}`;
     return [
+      ...(receiving === null ? [] : [{ kind: "waiting", about: name, text: receiving } as const]),
       ...voter.troubles,
       ...upgrade.troubles,
       ...machines.troubles,

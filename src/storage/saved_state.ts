@@ -1,6 +1,7 @@
 import type { ChangeLog } from "../node/log/change_log.ts";
 import { decodeState, encodeState, type NodeState, type Owner, ownerOf, StateDamage } from "../node/node_state.ts";
 import { ConfigurationError, StateError } from "../platform/errors.ts";
+import { formatBytes } from "../state/byte_sizes.ts";
 import { absentAsNull } from "./atomic_file.ts";
 import { readFormat1 } from "./format_1.ts";
 import { newestText } from "./state_slots.ts";
@@ -39,6 +40,19 @@ export function savedState(store: StateStore, owner: Owner, joins: boolean, log?
     const start = `Cannot start node ${owner.name} from ${store.path}: ${error.message}.`;
     if (error.kind === "damaged") throw new StateError(`${start} ${adviceFor(store.path)}`, { cause: error });
     throw new ConfigurationError(start, { cause: error });
+  }
+}
+
+/** A smaller store loads in a moment. */
+const SLOW_LOAD_BYTES = 10_000_000;
+
+/** Describes the store that a state file names, if loading it takes a while; otherwise, and for an unusable file, `null`. */
+export function largeStoreOf(path: string): string | null {
+  try {
+    const { keys = 0, bytes = 0 } = readState(path)?.state.snapshot.digest ?? {};
+    return bytes < SLOW_LOAD_BYTES ? null : `${keys} keys (${formatBytes(bytes)})`;
+  } catch {
+    return null;
   }
 }
 

@@ -79,6 +79,13 @@ const usage = openRecord({
   leaseBytes: whole(),
   maxLeaseBytes: whole(),
 }, { quota: whole() });
+const capacity = listOf(openRecord({
+  resource: text(),
+  level: text(),
+  limitBytes: whole(),
+  neededBytes: whole(),
+  neededAtQuotaBytes: whole(),
+}));
 const transfer = openRecord({
   from: name,
   keys: whole(),
@@ -140,6 +147,7 @@ export const clientResponse: Shape = variant("result", {
     outvoted: typed("boolean"),
     usage,
     noQuota: text(),
+    capacity,
     transfer,
   }),
   explained: response({ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }),

@@ -4,7 +4,7 @@ import { excerptOf } from "../state/limits.ts";
 
 /** The response keys added after protocol version 1, by result type. */
 const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
-  status: ["rules", "memory", "secrets", "machine", "voters", "usage", "outvoted", "noQuota", "transfer"],
+  status: ["rules", "memory", "secrets", "machine", "voters", "usage", "outvoted", "noQuota", "capacity", "transfer"],
   opened: ["stale"],
   explained: ["members"],
   proposed: ["cause", "revision", "replaced", "failedStep", "failure"],

@@ -5,7 +5,7 @@ import { EXIT } from "../../src/cli/shared/command.ts";
 import { entryOf } from "../../src/client/kv/encoding.ts";
 import { entryToJson } from "../../src/http/store_json.ts";
 import { outcomeToJson, statusToJson } from "../../src/http/json.ts";
-import { eventFields, logLine } from "../../src/http/event_json.ts";
+import { eventFields, logLine, transferToJson } from "../../src/http/event_json.ts";
 import type { Diagnostic } from "../../src/node/diagnostic.ts";
 import type { NodeEvent } from "../../src/server/log.ts";
 import { join } from "../../src/platform/paths.ts";
@@ -20,6 +20,8 @@ const rows = (): string[][] =>
     line,
   ) => line.split("|").slice(1, -1).map((cell) => cell.trim()));
 const namesIn = (cell: string): string[] => [...cell.matchAll(/`(\w+)`/g)].map(([, name]) => name!);
+
+const TRANSFER = { from: "B", keys: 0, bytes: 0, totalKeys: 1, totalBytes: 1, instancesBehind: 0 };
 
 /** The fields that the page names for this command or event. */
 function fieldsOf(name: string): string[] {
@@ -64,6 +66,7 @@ systemTest("json.md lists the fields of every command's JSON output", async () =
     get: await ask("get"),
     watch: [await ask("watch", "--from", `${proposed.instance_number}`), { gap_from: 0, gap_to: 1 }],
     status: [await ask("status"), withSecrets, {
+      transfer: transferToJson(TRANSFER),
       troubles: [{ kind: "slow_disk", about: "A", text: "" } satisfies Diagnostic],
     }],
     kv: [
@@ -73,7 +76,8 @@ systemTest("json.md lists the fields of every command's JSON output", async () =
       await ask("kv", "watch", "k"),
     ],
     explain: explained,
-    doctor: [healthy, { findings: [{ kind: "other", node: "A", text: "", next: "" }] }],
+    quota: [await ask("quota"), await ask("quota", "1MB")],
+    doctor: [healthy, { notices: [], findings: [{ kind: "other", node: "A", text: "", next: "" }] }],
     sim: await json("sim", "--bug", "own-value-wins", "--seed", "0"),
     check: await json("check", "--bug", "proposes-before-admission"),
     bench: reportToJson({
@@ -106,6 +110,8 @@ systemTest("json.md lists the fields of every event", () => {
     chosen: { kind: "chosen", instanceNumber: 1, entry: { updates: [] }, results: [] },
     caught_up: { kind: "caught_up", instanceNumber: 1, from: "B" },
     lease: { kind: "lease", change: "lost", holder: "A", forMs: 1 },
+    receiving: { kind: "receiving", ...TRANSFER },
+    notice: { kind: "notice", text: "" },
     trouble: { kind: "trouble", text: "" },
     dropped: { kind: "dropped", counts: new Map() },
     retired: { kind: "retired", text: "", isReplaced: false },

@@ -69,6 +69,12 @@ function diagnoseProcess(probe: NodeProbe, evidence: Evidence): Explanation {
   const which = process === null ? `node ${name}` : `node ${name} (process ${process.pid})`;
   if (process?.isStopped) return ["stopped", `${which} is stopped by a signal`, `kill -CONT ${process.pid}`];
   const start = serveCommand(probe, evidence);
+  if (probe.loading) {
+    const text = `${which} does not listen at ${
+      formatAddress(address)
+    } yet: it is probably loading its ${probe.loading}`;
+    return ["waiting", text, `wait; if its log names another address, stop it, then: ${start}`];
+  }
   if (port === "free") {
     const text = `${which} is running, but not at ${formatAddress(address)}: it was started with another configuration`;
     return ["other_configuration", text, `stop it, then: ${start}`];
@@ -91,8 +97,10 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
   const start = serveCommand(probe, evidence);
   const file = `node ${name} is not running, and its state in ${stateDir}`;
   switch (state) {
-    case "usable":
-      return ["not_running", `node ${name} is not running`, start];
+    case "usable": {
+      const unread = probe.unreadSegments ? `; its start will verify the last ${probe.unreadSegments} segments` : "";
+      return ["not_running", `node ${name} is not running${unread}`, start];
+    }
     case "none": {
       const members = membersOf(reports);
       const doctor = commandLine("doctor", { config: options.config });
@@ -110,8 +118,11 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
       }
       return ["not_running", `node ${name} is not running, and ${stateDir} has no state file for it`, next];
     }
-    case "damaged":
-      return ["damaged_state", `${file} is damaged: ${why}`, `move the file away, and the others readmit it: ${start}`];
+    case "damaged": {
+      // Without its state file, the node starts a new segment directory.
+      const what = why?.includes("segment") ? `the state file ${name}.json, not the segment,` : "the file";
+      return ["damaged_state", `${file} is damaged: ${why}`, `move ${what} away, and the others readmit it: ${start}`];
+    }
     case "foreign":
       return [
         "other_configuration",

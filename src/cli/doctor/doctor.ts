@@ -2,12 +2,14 @@ import { PaxosClient } from "../../client/client.ts";
 import { parseAddress, resolveAddress } from "../../net/addresses.ts";
 import type { ClusterConfiguration } from "../../config/configuration.ts";
 import { inspectNode } from "./inspection.ts";
+import { leftoversOf } from "./segments.ts";
+import { statePath } from "../../storage/state_store.ts";
 import { withClient } from "../shared/cluster.ts";
 import { splitOf } from "../shared/clusters.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
-import { commandLine, findingsOf, recoverySteps, unresponsiveMembers } from "../shared/findings.ts";
+import { commandLine, findingsOf, noticesOf, recoverySteps, unresponsiveMembers } from "../shared/findings.ts";
 import { askNodes, membersOf, type NodeReport } from "../shared/reports.ts";
 import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
@@ -21,14 +23,15 @@ export const doctor: Command = command({
   name: "doctor",
   summary: "diagnose a cluster and suggest fixes",
   options: {
-    json: 'print one JSON object: {"healthy", "findings": [{"kind", "node", "text", "next"}]}',
+    json:
+      'print one JSON object: {"healthy", "findings": [{"kind", "node", "text", "next"}]}, and "notices" if there are any',
     ...CONFIG,
     "state-dir DIR": "the state directory of local nodes, if they were started with this option",
   },
   help: [
     "Asks all nodes for their status and which peers they reach. If a local node does not respond, checks its port, process, state " +
-    "file and disk. Changes nothing, and takes at most three seconds. Each problem comes with a command to run next.",
-    "Exit codes: 0 healthy, 1 problems were found.",
+    "files and disk. Changes nothing, and takes at most three seconds. Each problem comes with a command to run next.",
+    "Exit codes: 0 healthy, 1 problems were found. A notice is no problem.",
   ],
   examples: {
     "paxos doctor": "check the cluster and the nodes on this host",
@@ -56,10 +59,18 @@ export const doctor: Command = command({
       ...mayWrite ? directoryFindings(stateDir) : [],
       ...findingsOf(reports, options, diagnose),
     ].map((finding) => ({ ...finding, next: asTyped(finding.next) }));
+    const notices = [
+      ...noticesOf(reports),
+      ...reports.flatMap(({ name, status }) => {
+        const isLocked = probes.some((probe) => probe.name === name && probe.isLocked);
+        // A stuck disk would block this too.
+        return isLocked ? [] : leftoversOf(name, statePath(stateDir, configuration.cluster, name), status !== null);
+      }),
+    ].map((notice) => ({ ...notice, next: asTyped(notice.next) }));
     for (const warning of secretWarnings(secretFile)) terminal.note(escapeForTerminal(asTyped(`warning: ${warning}`)));
     const isHealthy = findings.length === 0;
     if (given.json) {
-      terminal.print(JSON.stringify({ healthy: isHealthy, findings }));
+      terminal.print(JSON.stringify({ healthy: isHealthy, findings, ...(notices.length > 0 && { notices }) }));
       return isHealthy ? EXIT.done : EXIT.no;
     }
     const colour = colours(terminal.isInteractive, terminal.env("NO_COLOR"));
@@ -70,6 +81,10 @@ export const doctor: Command = command({
     if (missing !== null) print(missing, colour.red);
     for (const { kind, text, next } of findings) {
       print(`${kind.replaceAll("_", " ")}: ${text}`, colour.red);
+      print(`  next: ${next}`);
+    }
+    for (const { text, next } of notices) {
+      print(`notice: ${text}`);
       print(`  next: ${next}`);
     }
     const silent = unresponsiveMembers(reports);

@@ -5,7 +5,9 @@ import { osCode, osReason } from "../../platform/errors.ts";
 import { newestText } from "../../storage/state_slots.ts";
 import { exists } from "../../storage/atomic_file.ts";
 import { leaseWindowOfFormat1 } from "../../storage/format_1.ts";
+import { largeStoreOf } from "../../storage/saved_state.ts";
 import { REAL_HOST, statePath } from "../../storage/state_store.ts";
+import { checkSegments } from "./segments.ts";
 
 export interface InspectionTarget {
   readonly name: string;
@@ -27,6 +29,10 @@ export interface Inspection {
   readonly hasLease: boolean;
   /** Whether the state directory has no trace of the node, not even a lock file. */
   readonly isNew?: boolean;
+  /** The number of segments that exist, but were not verified for lack of time. */
+  readonly unreadSegments?: number;
+  /** The large store that a process without its port may still be loading. */
+  readonly loading?: string | null;
 }
 
 /** Read-only: never changes the node's files. */
@@ -44,7 +50,8 @@ export async function inspectNode({ name, cluster, address, stateDir }: Inspecti
   const isNew = state.state === "none" && !exists(REAL_HOST, lockPath);
   const oldLeaseMs = isNew ? leaseWindowOfFormat1(stateDir, name) : null;
   if (oldLeaseMs !== null) return { port, isLocked, process, state: "usable", why: null, hasLease: oldLeaseMs > 0 };
-  return { port, isLocked, process, isNew, ...state };
+  const loading = isLocked && port === "free" ? largeStoreOf(path) : null;
+  return { port, isLocked, process, isNew, loading, ...state };
 }
 
 /** Returns the directory, or its nearest existing parent. */
@@ -123,12 +130,18 @@ async function readKernelFile(path: string): Promise<string> {
 function readState(
   path: string,
   owner: { name: string; cluster: string },
-): Pick<Inspection, "state" | "why" | "hasLease"> {
+): Pick<Inspection, "state" | "why" | "hasLease" | "unreadSegments"> {
   const unusable = (state: Inspection["state"], why: string | null) => ({ state, why, hasLease: false });
   try {
     const newest = newestText(Deno.readFileSync(path));
     if ("damage" in newest) return unusable("damaged", newest.damage);
-    return { state: "usable", why: null, hasLease: decodeState(newest.text, owner).leaseWindowMs > 0 };
+    const { leaseWindowMs, log } = decodeState(newest.text, owner);
+    return {
+      state: "usable",
+      why: null,
+      hasLease: leaseWindowMs > 0,
+      unreadSegments: log ? checkSegments(path, log) : 0,
+    };
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return unusable("none", null);
     if (!(error instanceof StateDamage)) return unusable("unreadable", osReason(error));

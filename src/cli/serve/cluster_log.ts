@@ -24,7 +24,7 @@ export class ClusterLog {
   /** Must be called periodically. */
   check(): void {
     const { name: self, health, heartbeats, quorumCheck, settings, state: { members } } = this.node;
-    const { peers, votes, uptimeMs } = health.status(null);
+    const { peers, votes, uptimeMs, transfer } = health.status(null);
     this.#checkMembers(uptimeMs);
     this.#checkCopies();
     const voters = votes ? [self] : [];
@@ -44,7 +44,7 @@ export class ClusterLog {
 
     const hasQuorum = quorumCheck.hasQuorum && members.hasQuorum((name) => voters.includes(name));
     if (this.#hasQuorum === null) {
-      if (!hasQuorum || !votes || members.isFounding) return;
+      if (!hasQuorum || !votes || members.isFounding || transfer !== undefined) return;
       this.log("ready", `node ${self} is ready: it votes and reaches a quorum of ${members.names.join(", ")}`);
     } else if (hasQuorum !== this.#hasQuorum) {
       if (hasQuorum) this.log("quorum_regained", "quorum regained");

@@ -2,12 +2,14 @@
 import { describeEntry } from "../../state/entry.ts";
 import type { LeaseEvent } from "../../node/ports.ts";
 import type { Message, NodeEvent, NodeLog } from "../../server/log.ts";
-import { eventFields, logLine } from "../../http/event_json.ts";
+import { eventFields, loggedMessage, logLine, shortened } from "../../http/event_json.ts";
 import { describeMessage, describeRequest, describeResult } from "../../sim/report/describe.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { SYSTEM_TIMERS, type SystemTimers } from "../../platform/timers.ts";
 import { LogBudget } from "./log_budget.ts";
 import { IdleFilter } from "./idle_filter.ts";
+import { TransferFilter } from "./transfer_filter.ts";
+import { describeTransfer } from "../../service/capacity.ts";
 
 export interface LogStyle {
   readonly name: string;
@@ -43,20 +45,27 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   // Programs read the JSON log, and may rely on every event and decision.
   const idle = format === "text" && !verbose ? new IdleFilter(style.isReady) : null;
   const messageText = verbose ? fullText : summaryOf;
+  const transfers = new TransferFilter(() => timers.now());
   const shows = (message: Message) => !idle?.hides(message) && messages.allows();
   return {
     showsMessages: !quiet,
     sent(to, message) {
-      if (shows(message)) write("sent", { to, message }, () => `-> ${to} ${messageText(message)}`, messages);
+      if (!shows(message)) return;
+      const text = () => `-> ${to} ${messageText(message)}`;
+      write("sent", { to, message: loggedMessage(message) }, text, messages);
     },
     received(from, message) {
-      if (shows(message)) write("received", { from, message }, () => `<- ${from} ${messageText(message)}`, messages);
+      if (!shows(message)) return;
+      const text = () => `<- ${from} ${messageText(message)}`;
+      write("received", { from, message: loggedMessage(message) }, text, messages);
     },
     event(original) {
+      const isProgress = transfers.shows(original);
+      if (original.kind === "receiving" && !isProgress) return;
       const event = idle === null ? original : idle.filter(original);
       if (event === null || event.kind === "saved") return;
       if (event.kind === "stopped") { for (const budget of [messages, decisions]) budget.flush(); }
-      const isDecision = event.kind === "chosen" || event.kind === "caught_up" || isRoutine(event);
+      const isDecision = event.kind === "chosen" || (event.kind === "caught_up" && !isProgress) || isRoutine(event);
       if (isDecision && (quiet || !decisions.allows())) return;
       write(
         event.kind,
@@ -82,7 +91,7 @@ function summaryOf(message: Message): string {
 
 /** Example: `accept {"instanceNumber":3,...}`. */
 function fullText(message: Message): string {
-  const fields: Record<string, unknown> = { ...message };
+  const fields = loggedMessage(message);
   const kind = ["type", "operation", "result"].find((key) => key in fields)!;
   const { [kind]: name, ...rest } = fields;
   return `${name} ${JSON.stringify(rest)}`;
@@ -99,11 +108,13 @@ function eventText(event: Exclude<NodeEvent, { kind: "saved" }>): string {
       return `node ${event.name} listens on ${event.address}, keeps its state in ${event.statePath} ` +
         `and is at instance ${event.instanceNumber}`;
     case "chosen":
-      return `chosen ${event.instanceNumber} ${describeEntry(event.entry)}`;
+      return `chosen ${event.instanceNumber} ${shortened(describeEntry(event.entry))}`;
     case "caught_up":
       return `caught up from ${event.from} to instance ${event.instanceNumber}`;
     case "receiving":
-      return `receiving the store from ${event.from}: ${event.keys} of ${event.totalKeys} keys`;
+      return `receiving ${describeTransfer(event)}`;
+    case "notice":
+      return `notice: ${event.text}`;
     case "lease":
       return leaseText(event);
     case "trouble":

@@ -4,7 +4,7 @@ import type { Diagnostic, DiagnosticKind } from "../../node/diagnostic.ts";
 import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
 import { quoted } from "./self.ts";
-import { nearLimits } from "./usage.ts";
+import { nearLimits, shortages } from "./usage.ts";
 
 export interface Finding {
   /** Stable identifier, printed by `doctor --json`. */
@@ -17,6 +17,7 @@ export interface Finding {
     | "port_in_use"
     | "full_disk"
     | "full_store"
+    | "low_capacity"
     | "unwritable_directory"
     | "damaged_state"
     | "agreement_broken"
@@ -29,6 +30,19 @@ export interface Finding {
   /** A description, without a full stop. */
   readonly text: string;
   readonly next: string;
+}
+
+/** Something to know that is no problem yet. It affects no exit code. */
+export type Notice = Omit<Finding, "kind"> & { readonly kind: "low_capacity" | "unused_segments" };
+
+/** Returns the nodes that could not hold a full store, but have room for now. */
+export function noticesOf(reports: readonly NodeReport[]): Notice[] {
+  return lowCapacity(reports, false);
+}
+
+function lowCapacity(reports: readonly NodeReport[], near: boolean): (Finding & Notice)[] {
+  return shortages(answersOf(reports)).filter(({ isNear }) => isNear === near)
+    .map(({ node, text, next }) => ({ kind: "low_capacity", node, text, next }));
 }
 
 /** Options of the current command that suggested commands must repeat. */
@@ -79,6 +93,7 @@ export function findingsOf(
       // Waiting is a symptom, so list the causes first.
       .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
     ...linkFindings(reports.filter(({ name }) => !incompatible.has(name))),
+    ...lowCapacity(reports, true),
     ...nearLimits(answersOf(reports)).map((problem): Finding => ({ kind: "full_store", node: null, ...problem })),
   ];
 }
@@ -191,12 +206,17 @@ function reportedProblems(reports: readonly NodeReport[], options: StartOptions)
   for (const problem of reported) {
     const { kind, about, text, by } = problem;
     if (MUTUAL.includes(kind) && about !== null && complaints(kind, about) < complaints(kind, by)) continue;
-    const key = `${kind} ${about ?? text}`;
+    // A node may wait for several reasons, and only it reports them.
+    const key = `${kind} ${kind === "waiting" && about === by && isReceiving(by, reports) ? text : about ?? text}`;
     if (!found.has(key)) {
       found.set(key, { kind, node: about ?? by, text, next: nextStep(problem, about ?? by, reports, options) });
     }
   }
   return [...found.values()];
+}
+
+function isReceiving(name: string, reports: readonly NodeReport[]): boolean {
+  return reports.some((report) => report.name === name && report.status?.transfer !== undefined);
 }
 
 function nextStep(
@@ -213,6 +233,9 @@ function nextStep(
   const silent = unresponsiveMembers(reports);
   switch (kind) {
     case "waiting":
+      if (isReceiving(name, reports)) {
+        return `keep the other members running, and look again: ${commandLine("status", { config: options.config })}`;
+      }
       return silent.length > 0
         ? "start the other members; a majority of them admits it"
         : `fix any other problem first, then look again: ${commandLine("doctor", options)}`;

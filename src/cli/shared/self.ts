@@ -14,6 +14,9 @@ export const ENVIRONMENT_VARIABLES = {
 
 export const ENVIRONMENT: readonly string[] = Object.keys(ENVIRONMENT_VARIABLES);
 
+/** What a node asks the operating system, to warn if it cannot hold the quota. It also runs without this permission. */
+export const HOST_LIMITS = "statfs,systemMemoryInfo";
+
 /** Keeps the heap small. Otherwise a busy node would use far more memory than it needs. */
 export const HEAP_FLAG = "--v8-flags=--max-semi-space-size=4,--heap-growing-percent=25";
 
@@ -46,6 +49,7 @@ export function selfCommand(args: readonly string[], more: readonly string[] = [
       "--unstable-net",
       HEAP_FLAG,
       ...permissions,
+      `--allow-sys=${HOST_LIMITS}`,
       ...importMap(),
       main,
       ...args,

@@ -68,9 +68,10 @@ function leaseWaitMs({ leaseWaitMs, leaseRemainingMs }: Answer): number {
 
 function lags(answers: readonly Answer[]): string[] {
   const newest = Math.max(...answers.map(({ nodeInstanceNumber }) => nodeInstanceNumber));
-  return answers.flatMap(({ name, nodeInstanceNumber }) => {
+  return answers.flatMap(({ name, nodeInstanceNumber, transfer }) => {
     const behind = newest - nodeInstanceNumber;
-    return behind === 0 ? [] : [`${name} is ${counted(behind, "instance")} behind`];
+    // A node that receives the store reports its own progress.
+    return behind === 0 || transfer !== undefined ? [] : [`${name} is ${counted(behind, "instance")} behind`];
   });
 }
 

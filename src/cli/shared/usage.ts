@@ -1,18 +1,15 @@
 // Reports how full the store is, for `status` and `doctor`.
 import type { StoreUsage } from "../../node/requests.ts";
+import { fullness, nearlyFull, type Shortage, shortagesOf } from "../../service/capacity.ts";
 import { counted } from "./counted.ts";
 import type { Answer } from "./reports.ts";
 
-/** The fraction of a limit from which it is reported as a problem. */
+/** The fraction of the limit on leases from which it is reported as a problem. */
 const WARN_FROM = 0.8;
 
 /** Returns the usage according to the node that is furthest ahead. */
 function usageOf(answers: readonly Answer[]): StoreUsage | undefined {
   return answers.toSorted((a, b) => b.nodeInstanceNumber - a.nodeInstanceNumber).find(({ usage }) => usage)?.usage;
-}
-
-function fullness(bytes: number, maxBytes: number): string {
-  return `${bytes} of ${maxBytes} bytes (${Math.floor(100 * bytes / maxBytes)} %)`;
 }
 
 /** Describes the store, unless it is empty. A custom state machine has no keys to count. */
@@ -22,14 +19,18 @@ export function usageSummary(answers: readonly Answer[]): string[] {
   return bytes + leases === 0 ? [] : [`store: ${fullness(bytes, maxBytes)}${counts}`];
 }
 
+/** Returns the resources of all nodes that do not suffice for the quota. */
+export function shortages(answers: readonly Answer[]): (Shortage & { readonly node: string })[] {
+  return answers.flatMap(({ name, capacity }) => shortagesOf(name, capacity).map((one) => ({ ...one, node: name })));
+}
+
 /** Describes each limit that is nearly reached. */
 export function nearLimits(answers: readonly Answer[]): { readonly text: string; readonly next: string }[] {
-  const { bytes = 0, maxBytes = 1, leaseBytes = 0, maxLeaseBytes = 1 } = usageOf(answers) ?? {};
+  const usage = usageOf(answers);
+  if (usage === undefined) return [];
+  const [full, { leaseBytes, maxLeaseBytes }] = [nearlyFull(usage), usage];
   return [
-    ...bytes < WARN_FROM * maxBytes ? [] : [{
-      text: `the store holds ${fullness(bytes, maxBytes)}; when it is full, new values and jobs are refused`,
-      next: "delete what you no longer need; to see all keys: paxos kv list",
-    }],
+    ...full === null ? [] : [full],
     ...leaseBytes < WARN_FROM * maxLeaseBytes ? [] : [{
       text: `key leases take ${fullness(leaseBytes, maxLeaseBytes)}; at the limit, new ones are refused`,
       next: "revoke unused leases, or let keys share one",

@@ -1,6 +1,6 @@
 // Describes events, messages and nodes in words.
 import { describeSteps, type Entry } from "../../state/entry.ts";
-import type { LeaseView, PeerMessage, Place, Slice } from "../../node/messages.ts";
+import type { LeaseView, PeerMessage, Place, Slice, SnapshotMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { ClientRequest, ClientResult } from "../../node/requests.ts";
 import { formatCommand } from "../../machine/calls.ts";
@@ -159,7 +159,9 @@ export function describeEntry({ members = [], lease, updates = [], version, mach
   return [
     ...members.map(({ kind, name }) => `${kind} ${name}`),
     ...(lease ? [`lease for ${lease.node}`] : []),
-    ...updates.map((update) => update.steps ? describeSteps(update.steps) : describeWrite(update)),
+    ...updates.map(({ quota, steps, ...write }) =>
+      quota !== undefined ? `quota of ${quota} bytes` : steps ? describeSteps(steps) : describeWrite(write)
+    ),
     ...(version ? [`version ${version}`] : []),
     ...(machineVersion ? [`machine version ${machineVersion}`] : []),
   ].join(", ");
@@ -188,12 +190,11 @@ export function describeMessage(message: PeerMessage): string {
       }${describeDecided(message)}`;
     case "fetch":
       return `fetch ${message.since === null ? "the store" : `changes from @${message.since}`}` +
-        (message.cursor ? ` and the page at ${JSON.stringify(message.cursor.slice(1))}` : "");
+        (message.cursor ? ` and the page at ${describeValue(message.cursor.slice(1))}` : "");
     case "slice":
       return describeSlice(message.slice);
     case "snapshot":
-      return `snapshot of @${message.instanceNumber}, ${describeMachine(message.snapshot.machine)}` +
-        describeLease(message.lease);
+      return `snapshot of @${message.instanceNumber}, ${describeSnapshot(message)}${describeLease(message.lease)}`;
     case "sync":
       if (message.hello !== undefined) return `hello, knows version ${message.hello.version}`;
       if (message.updates !== undefined) return `forwards ${describeEntry({ updates: message.updates })}`;
@@ -280,6 +281,12 @@ export function describeValue(value: string | null): string {
   return value.length <= MAX_VALUE_LENGTH
     ? JSON.stringify(value)
     : `${JSON.stringify(value.slice(0, MAX_VALUE_LENGTH))}...`;
+}
+
+/** A head has only a digest of its keys. */
+function describeSnapshot({ snapshot: { digest, machine }, slice }: SnapshotMessage): string {
+  if (digest === undefined) return describeMachine(machine);
+  return `digest of ${digest.keys} keys${slice === undefined ? "" : `, ${describeSlice(slice)}`}`;
 }
 
 function describeSlice({ since, upTo, changes, page }: Slice): string {

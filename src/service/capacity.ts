@@ -1,0 +1,131 @@
+// Estimates the memory and disk space that a store needs, and compares that with what its host has.
+import type { CapacityReport, StoreUsage, TransferReport } from "../node/requests.ts";
+import { formatBytes } from "../state/byte_sizes.ts";
+import { MAX_KEYS } from "../state/limits.ts";
+
+/** What a store costs. The section "Size a node" in deploy.md repeats these factors. */
+const COST = {
+  /** Memory of a node with an empty store. */
+  baseBytes: 150_000_000,
+  memoryPerByte: 1.3,
+  memoryPerKey: 200,
+  diskPerByte: 3.5,
+  /** A transfer writes a new store before it deletes the old one. */
+  diskCopies: 2,
+} as const;
+
+/** With fewer keys, their average size says little about a full store, and `USUAL_KEY_BYTES` is assumed. */
+const SAMPLE_KEYS = 1000;
+const USUAL_KEY_BYTES = 310;
+
+/** The fraction of the memory for data from which failure is near. */
+const WARN_FROM = 0.8;
+
+/** What the host offers; `null` if it does not say. */
+export interface HostLimits {
+  readonly heapBytes: number | null;
+  /** The memory of the host or of the process's control group, whichever is less. */
+  readonly memoryBytes: number | null;
+  readonly freeDiskBytes: number | null;
+}
+
+/** Returns a report for each known limit. A store without a quota is too small to matter. */
+export function capacityOf(
+  usage: StoreUsage,
+  transfer: TransferReport | undefined,
+  host: HostLimits,
+): CapacityReport[] {
+  const { quota = transfer?.totalBytes } = usage;
+  if (quota === undefined) return [];
+  const bytes = Math.max(usage.bytes, transfer?.totalBytes ?? 0);
+  const keys = Math.max(usage.keys, transfer?.totalKeys ?? 0);
+  const keyBytes = keys < SAMPLE_KEYS ? USUAL_KEY_BYTES : bytes / keys;
+  const growth = Math.max(quota - bytes, 0);
+  const now = { bytes: bytes + usage.leaseBytes, keys: keys + usage.leases };
+  const full = { bytes: now.bytes + growth, keys: Math.min(keys + growth / keyBytes, MAX_KEYS) + usage.leases };
+
+  const memory = (resource: CapacityReport["resource"], limit: number | null): CapacityReport[] => {
+    if (limit === null) return [];
+    const dataOf = ({ bytes, keys }: typeof now) => COST.memoryPerByte * bytes + COST.memoryPerKey * keys;
+    // A node that runs in less than the base evidently needs less.
+    const room = Math.max(limit - COST.baseBytes, limit / 2);
+    const isNear = dataOf(now) >= WARN_FROM * room;
+    return [report(resource, limit, COST.baseBytes + dataOf(now), COST.baseBytes + dataOf(full), isNear)];
+  };
+  const disk = (free: number | null): CapacityReport[] => {
+    if (free === null) return [];
+    const limit = free + COST.diskPerByte * (usage.bytes + usage.leaseBytes + (transfer?.bytes ?? 0));
+    const diskOf = ({ bytes }: typeof now) => COST.diskCopies * COST.diskPerByte * bytes;
+    return [report("disk", limit, diskOf(now), diskOf(full), diskOf(now) > limit)];
+  };
+  return [...memory("memory", host.memoryBytes), ...memory("heap", host.heapBytes), ...disk(host.freeDiskBytes)];
+}
+
+function report(resource: string, limit: number, now: number, full: number, isNear: boolean): CapacityReport {
+  return {
+    resource,
+    level: full <= limit ? "ok" : isNear ? "warning" : "notice",
+    limitBytes: Math.round(limit),
+    neededBytes: Math.round(now),
+    neededAtQuotaBytes: Math.round(full),
+  };
+}
+
+/** A resource that does not suffice for the quota. */
+export interface Shortage {
+  readonly resource: string;
+  /** Whether the store already needs nearly all of it. */
+  readonly isNear: boolean;
+  readonly text: string;
+  readonly next: string;
+}
+
+/** Describes what the node lacks. Of memory and heap, only the lower limit matters. */
+export function shortagesOf(name: string, capacity: readonly CapacityReport[] = []): Shortage[] {
+  const short = capacity.filter(({ level }) => level !== "ok").sort((a, b) => a.limitBytes - b.limitBytes);
+  const memory = short.find(({ resource }) => resource === "memory" || resource === "heap");
+  return [memory, short.find(({ resource }) => resource === "disk")].flatMap((one) => one ? describe(name, one) : []);
+}
+
+function describe(name: string, report: CapacityReport): Shortage {
+  const { resource, level, limitBytes, neededBytes, neededAtQuotaBytes } = report;
+  const [limit, now, full] = [limitBytes, neededBytes, neededAtQuotaBytes].map(formatBytes);
+  const heapFlag = `DENO_V8_FLAGS=--max-old-space-size=${Math.ceil(neededAtQuotaBytes / 2 ** 28) * 256}`;
+  const [has, remedy] = resource === "disk"
+    ? [`about ${limit} of disk space for its state`, `free disk space on the host of ${name}`]
+    : resource === "heap"
+    ? [`a heap limit of ${limit}`, `start ${name} with ${heapFlag}`]
+    : [`${limit} of memory`, `give ${name} more memory`];
+  const isNear = level === "warning";
+  const what = resource === "disk" ? "disk space" : "memory";
+  const text = isNear
+    ? `node ${name} may soon run out of ${what}: it has ${has}, and needs about ${now} now and ${full} at the quota`
+    : `node ${name} has ${has}, and would need about ${full} if the store reached its quota`;
+  const next = `${remedy}, or ${isNear ? "delete keys and " : ""}lower the quota: paxos quota SIZE`;
+  return { resource, isNear, text, next };
+}
+
+/** Describes a store that is nearly full; `null` if it is not. A small store has less time left, and warns earlier. */
+export function nearlyFull({ bytes, maxBytes, quota }: StoreUsage): { text: string; next: string } | null {
+  if (bytes < (quota === undefined ? 0.8 : 0.9) * maxBytes) return null;
+  const text = `the store holds ${fullness(bytes, maxBytes)}; when it is full, new values and jobs are refused`;
+  const next = quota === undefined
+    ? "delete what you no longer need; to see all keys: paxos kv list"
+    : "delete what you no longer need, or raise the quota: paxos quota SIZE";
+  return { text, next };
+}
+
+/** Example: `10 of 1000 bytes (1 %)`, or `12.3 MB of 256 MB (4 %)`. */
+export function fullness(bytes: number, maxBytes: number): string {
+  const sizes = maxBytes < 1e6 ? `${bytes} of ${maxBytes} bytes` : `${formatBytes(bytes)} of ${formatBytes(maxBytes)}`;
+  return `${sizes} (${Math.floor(100 * bytes / maxBytes)} %)`;
+}
+
+/** Example: `the store from A: 12 MB of 48 MB (25 %), 1000 of 4000 keys`. */
+export function describeTransfer(
+  { from, keys, bytes, totalKeys, totalBytes, instancesBehind }: TransferReport,
+): string {
+  // The donor's store may have shrunk since.
+  if (bytes >= totalBytes) return `changes from ${from}: ${instancesBehind} instances are missing`;
+  return `the store from ${from}: ${fullness(bytes, totalBytes)}, ${keys} of ${totalKeys} keys`;
+}

@@ -1,0 +1,56 @@
+// The estimates of memory and disk space, and what the log makes of them.
+import type { StoreUsage } from "../../src/node/requests.ts";
+import { CapacityMonitor } from "../../src/server/capacity_monitor.ts";
+import { capacityOf, type HostLimits, shortagesOf } from "../../src/service/capacity.ts";
+import { assertEquals, assertMatch } from "../assert.ts";
+
+const MB = 1e6;
+const UNKNOWN: HostLimits = { heapBytes: null, memoryBytes: null, freeDiskBytes: null };
+
+function usageOf(bytes: number, keys = Math.ceil(bytes / 310)): StoreUsage {
+  return { bytes, keys, maxBytes: 256 * MB, quota: 256 * MB, leases: 0, leaseBytes: 0, maxLeaseBytes: 1 };
+}
+
+function levelOf(usage: StoreUsage, host: Partial<HostLimits>): string {
+  return capacityOf(usage, undefined, { ...UNKNOWN, ...host }).map(({ level }) => level).join();
+}
+
+Deno.test("an empty store on any small host is a notice, and a warning comes before the resource is exhausted", () => {
+  for (const limit of [64 * MB, 150 * MB, 400 * MB]) {
+    for (const resource of ["heapBytes", "memoryBytes", "freeDiskBytes"]) {
+      assertEquals(levelOf(usageOf(0), { [resource]: limit }), "notice");
+    }
+  }
+  const [report] = capacityOf(usageOf(110 * MB), undefined, { ...UNKNOWN, memoryBytes: 400 * MB });
+  assertEquals([report!.level, report!.neededBytes < report!.limitBytes], ["warning", true]);
+  assertEquals(levelOf(usageOf(100 * MB), { freeDiskBytes: 200 * MB }), "warning");
+  assertEquals(levelOf(usageOf(256 * MB), { memoryBytes: 2000 * MB, freeDiskBytes: 2000 * MB }), "ok,ok");
+  assertEquals(levelOf(usageOf(100 * MB), {}), "");
+});
+
+Deno.test("small keys need more memory than large ones of the same total size", () => {
+  assertEquals(levelOf(usageOf(10 * MB, 2000), { memoryBytes: 600 * MB }), "ok");
+  assertEquals(levelOf(usageOf(10 * MB, 200_000), { memoryBytes: 600 * MB }), "notice");
+});
+
+Deno.test("an empty node is warned of the store that it receives", () => {
+  const { quota: _, ...empty } = usageOf(0);
+  const transfer = { from: "B", keys: 0, bytes: 0, totalKeys: 1e6, totalBytes: 310 * MB, instancesBehind: 0 };
+  const shortages = shortagesOf(
+    "A",
+    capacityOf(empty, transfer, { ...UNKNOWN, heapBytes: 500 * MB, memoryBytes: 600 * MB }),
+  );
+  assertEquals(shortages.map(({ resource, isNear }) => [resource, isNear]), [["heap", true]]);
+  assertMatch(shortages[0]!.next, /--max-old-space-size=768/);
+});
+
+Deno.test("the log names each shortage once, even if the store hovers at its threshold", () => {
+  const kinds: string[] = [];
+  const probe = () => ({ ...UNKNOWN, memoryBytes: 400 * MB });
+  const monitor = new CapacityMonitor("A", probe, ({ kind }) => kinds.push(kind), () => 0);
+  const check = (...sizes: number[]) => sizes.forEach((size) => monitor.check({ usage: usageOf(size * MB) }));
+  check(0, 1, 110, 1, 110, 225);
+  assertEquals(kinds, ["notice", "trouble"]);
+  check(235, 225, 235);
+  assertEquals(kinds, ["notice", "trouble", "trouble"]);
+});
