@@ -248,9 +248,8 @@ export class LivenessPhase implements Scheduler {
   #healUnlessQuorumConnected(): void {
     const { world } = this;
     const names = [...world.hosts.keys()];
-    const lost = names.flatMap((from) => names.map((to) => ({ from, to }))).filter(({ from, to }) =>
-      world.isCut(from, to)
-    );
+    const lost: { from: string; to: string }[] = [];
+    for (const from of names) for (const to of names) if (world.isCut(from, to)) lost.push({ from, to });
     // Protocol version 1 requires full connectivity.
     const mayStay = lost.length > 0 && this.subject.losesForGood !== false &&
       [...world.hosts.values()].every(({ program }) => program === "newest");

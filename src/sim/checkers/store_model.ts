@@ -18,11 +18,35 @@ export function modelOf({ machine, store }: Pick<SessionsState, "machine" | "sto
 
 /** Describes how two states differ, as `X instead of Y`; `null` if they are equal. */
 export function difference(actual: Model, expected: Model): string | null {
+  const isSame = haveSameItems(actual.keys, expected.keys, ({ key }) => key) &&
+    haveSameItems(actual.leases, expected.leases, ({ id }) => id);
+  if (isSame) return null;
   const [has, wants] = [actual, expected].map(({ keys, leases }) =>
     new Set([...keys, ...leases].map((item) => JSON.stringify(item, Object.keys(item).sort())))
   );
   const sides = [has!.difference(wants!), wants!.difference(has!)].map((items) => [...items].join(" ") || "nothing");
   return sides[0] === sides[1] ? null : sides.join(" instead of ");
+}
+
+/** Ignores the order of items and fields. */
+function haveSameItems<Item extends object>(
+  a: readonly Item[],
+  b: readonly Item[],
+  nameOf: (item: Item) => string,
+): boolean {
+  const unmatched = new Map<string, Item>();
+  for (const item of b) unmatched.set(nameOf(item), item);
+  return a.length === b.length && a.every((item) => {
+    const other = unmatched.get(nameOf(item));
+    return unmatched.delete(nameOf(item)) && (item === other || (isPartOf(item, other!) && isPartOf(other!, item)));
+  });
+}
+
+function isPartOf<Item extends object>(part: Item, whole: Item): boolean {
+  for (const field in part) {
+    if (part[field] !== whole[field] && JSON.stringify(part[field]) !== JSON.stringify(whole[field])) return false;
+  }
+  return true;
 }
 
 /** Returns the state after an update; `null` if it fails. */

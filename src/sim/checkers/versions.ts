@@ -6,17 +6,18 @@ import type { TrueChain } from "./true_chain.ts";
 
 /** The protocol version may rise only when every member supports it. */
 export class VersionChecker implements Checker {
-  /** The (name, storage ID, version) triples advertised in heartbeats. */
-  #advertised = new Set<string>();
+  /** The highest version that each node has advertised in heartbeats, by storage ID. `null` stands for any. */
+  #advertised = new Map<string, Map<string | null, number>>();
 
   constructor(readonly chain: TrueChain) {}
 
   sent(name: string, message: PeerMessage): null {
     if (message.type !== "sync" || message.hello === undefined) return null;
     const { memory, version } = message.hello;
-    for (let known = version; known > 1; known--) {
-      this.#advertised.add(`${name} ${memory} ${known}`).add(`${name} ${null} ${known}`);
-    }
+    let versions = this.#advertised.get(name);
+    if (versions === undefined) this.#advertised.set(name, versions = new Map());
+    if (version <= (versions.get(memory) ?? 1)) return null;
+    versions.set(memory, version).set(null, Math.max(version, versions.get(null) ?? 1));
     return null;
   }
 
@@ -24,7 +25,9 @@ export class VersionChecker implements Checker {
     if (effect.kind !== "chosen" || effect.entry.version === undefined) return null;
     const { instanceNumber, entry: { version } } = effect;
     const members = this.chain.before(instanceNumber)?.members.members ?? [];
-    const lacking = members.find(({ name, memory }) => !this.#advertised.has(`${name} ${memory} ${version}`));
+    const lacking = members.find(({ name, memory }) =>
+      version < 2 || (this.#advertised.get(name)?.get(memory) ?? 1) < version
+    );
     // The only member of a cluster sends no heartbeats.
     if (lacking === undefined || members.length === 1) return null;
     const message =

@@ -43,10 +43,19 @@ export function newestMembers(world: World): readonly Member[] {
  * and a crash can lose a decision that depended on an unsaved vote.
  */
 function activeMemberLists(world: World): readonly MemberList[] {
-  const [{ hosts }, chain] = [world, chainOf(world)];
-  const states = [...hosts.values()].map(currentState).filter((state) => state !== null);
-  const known = [...states, ...(chain ? [chain.latest] : [])].sort((a, b) => a.instanceNumber - b.instanceNumber);
-  return known.length === 0 ? [[]] : known.map(({ snapshot }) => snapshot.members.members);
+  const known: (readonly [instanceNumber: number, members: MemberList])[] = [];
+  const add = (state: Pick<NodeState, "instanceNumber" | "snapshot"> | null | undefined) =>
+    state && known.push([state.instanceNumber, state.snapshot.members.members]);
+  for (const host of world.hosts.values()) {
+    // This runs after every event of a partition, where saving each node would cost too much.
+    const { node } = host;
+    if (node === null) add(currentState(host));
+    else if (node.state.clusterId !== EARLIER_CLUSTER) {
+      known.push([node.instanceNumber, node.state.members.save().members]);
+    }
+  }
+  add(chainOf(world)?.latest);
+  return known.length === 0 ? [[]] : known.sort((a, b) => a[0] - b[0]).map(([, members]) => members);
 }
 
 /** Whether the disk records every member's storage ID, including its own at its address. A rolled-back or cloned disk counts as lost. */
@@ -60,13 +69,14 @@ function isSettled(host: Host): boolean {
 
 /** Whether a majority has working disks, not counting the hosts that `isLost` selects. */
 export function hasHealthyQuorum(world: World, isLost: (host: Host) => boolean = () => false): boolean {
-  return activeMemberLists(world).every((members) => {
-    // A configuration file may name a host that does not exist.
-    const missing = members.map(({ name }) => world.hosts.get(name)).filter((host) =>
-      host === undefined || host.disk.hung || !isSettled(host) || isLost(host)
-    );
-    return 2 * missing.length < members.length;
-  });
+  const healthy = new Set<string>();
+  for (const host of world.hosts.values()) {
+    if (!host.disk.hung && !isLost(host) && isSettled(host)) healthy.add(host.name);
+  }
+  // A configuration file may name a host that does not exist.
+  return activeMemberLists(world).every((members) =>
+    2 * members.reduce((missing, { name }) => missing + Number(!healthy.has(name)), 0) < members.length
+  );
 }
 
 /** Returns whether messages pass in both directions. */

@@ -53,7 +53,7 @@ export class LeaseTargeting {
   #spectator: string | null;
   /** Receives only promises and late votes for a while, so the others complete its election and learn its lease first. */
   readonly #laggard: { readonly name: string; readonly votesAtMs: number } | null;
-  #known = new Map<string, string>();
+  #known = new Map<string, { readonly holder: string; readonly untilMs: number } | null>();
 
   constructor(random: Random, names: readonly string[], private readonly lateVotes?: "at random" | "for one node") {
     this.#rate = random.pick([0.3, 0.7, 1]);
@@ -96,9 +96,9 @@ export class LeaseTargeting {
     const faults: Fault[] = [];
     for (const { name, node } of hosts.values()) {
       const lease = leaseOf(node)?.save().known ?? null;
-      const known = lease === null ? "" : `${lease.holder.node} ${lease.untilMs}`;
-      if (known === (this.#known.get(name) ?? "")) continue;
-      this.#known.set(name, known);
+      const known = this.#known.get(name);
+      if (lease?.holder.node === known?.holder && lease?.untilMs === known?.untilMs) continue;
+      this.#known.set(name, lease && { holder: lease.holder.node, untilMs: lease.untilMs });
       if (lease !== null && random.chance(this.#rate)) {
         faults.push(...drawFaults(random, lease.holder.node, name, [...hosts.keys()]));
       }

@@ -10,10 +10,25 @@ export interface Writing {
   readonly done: (error: Error | null) => void;
 }
 
+/** A text, or a function that returns it. Most saved states are never read, and so need no encoding. */
+type Text = string | (() => string);
+
+class Save implements Writing {
+  #text: Text;
+
+  constructor(text: Text, readonly done: Writing["done"] = () => {}) {
+    this.#text = text;
+  }
+
+  get text(): string {
+    return typeof this.#text === "string" ? this.#text : this.#text = this.#text();
+  }
+}
+
 /** A readable copy of a state. */
 interface Copy {
   readonly save: number;
-  readonly text: string;
+  readonly content: Writing;
 }
 
 /** A state file with several copies. */
@@ -32,7 +47,7 @@ export class SimDisk {
   forgetfulMemory: string | null = null;
   #copies: (Copy | null)[] = [];
   #lastSave = 0;
-  #durable: string | null = null;
+  #durable: Writing | null = null;
   #isSpoiled = false;
 
   /** `placesOf` says which copies a save overwrites. */
@@ -40,20 +55,20 @@ export class SimDisk {
 
   /** The durable content. Assigning it creates a new file. */
   get durable(): string | null {
-    return this.#durable;
+    return this.#durable?.text ?? null;
   }
 
   set durable(text: string | null) {
-    this.#durable = text;
+    this.#durable = text === null ? null : new Save(text);
     this.#isSpoiled = false;
     this.#lastSave = 0;
-    const copy = text === null ? null : { save: 0, text };
+    const copy = this.#durable && { save: 0, content: this.#durable };
     for (const save of [0, 1]) this.#write(save, copy);
   }
 
   /** Makes a new file with the same content, as the first save after each start does. */
   renew(): void {
-    this.durable = this.#durable;
+    this.durable = this.#durable?.text ?? null;
   }
 
   /** Replaces the file with its backup. */
@@ -63,8 +78,8 @@ export class SimDisk {
   }
 
   /** Begins a save. */
-  save(text: string, done: (error: Error | null) => void): void {
-    this.writing = { text, done };
+  save(text: string | (() => string), done: (error: Error | null) => void): void {
+    this.writing = new Save(text, done);
   }
 
   /** Finishes the current save. */
@@ -72,7 +87,7 @@ export class SimDisk {
     const { writing } = this;
     if (writing === null || this.hung) return;
     this.writing = null;
-    this.#replace(writing.text);
+    this.#replace(writing);
     writing.done(null);
   }
 
@@ -83,15 +98,15 @@ export class SimDisk {
     this.torn = null;
     if (writing === null) return;
     const whole = random.chance(1 / 3);
-    if (saved ?? whole) return this.#replace(writing.text);
+    if (saved ?? whole) return this.#replace(writing);
     this.torn = writing.text.slice(0, random.below(writing.text.length + 1));
     if (this.torn !== "") this.#write(this.#lastSave + 1, null);
   }
 
-  #replace(text: string): void {
-    this.#durable = text;
+  #replace(content: Writing): void {
+    this.#durable = content;
     this.beforeRot = null;
-    this.#write(++this.#lastSave, { save: this.#lastSave, text });
+    this.#write(++this.#lastSave, { save: this.#lastSave, content });
   }
 
   #write(save: number, copy: Copy | null): void {
@@ -105,11 +120,12 @@ export class SimDisk {
 
   /** Flips a bit in all copies. */
   rot(random: Random): void {
-    if (this.#durable === null) return;
-    this.beforeRot ??= this.#durable;
-    const at = random.below(this.#durable.length);
-    const flipped = String.fromCharCode(this.#durable.charCodeAt(at) ^ (1 << random.below(7)));
-    this.#durable = this.#durable.slice(0, at) + flipped + this.#durable.slice(at + 1);
+    const text = this.durable;
+    if (text === null) return;
+    this.beforeRot ??= text;
+    const at = random.below(text.length);
+    const flipped = String.fromCharCode(text.charCodeAt(at) ^ (1 << random.below(7)));
+    this.#durable = new Save(text.slice(0, at) + flipped + text.slice(at + 1));
   }
 
   /** Damages one copy of the newest state, unless one is damaged already. The next start makes a new file. */
@@ -122,8 +138,8 @@ export class SimDisk {
     const left = this.#copies.filter((copy) => copy !== null);
     const newest = newestSave(left.map(({ save }) => save));
     const found = left.find(({ save }) => save === newest);
-    if (found === undefined) this.beforeRot = this.#durable;
-    else this.#durable = found.text;
+    if (found === undefined) this.beforeRot = this.durable;
+    else this.#durable = found.content;
     return true;
   }
 }

@@ -3,6 +3,7 @@ import { type Clocks, envOf } from "../../node/clock.ts";
 import { EffectLoop } from "../../node/effect_loop.ts";
 import { ChangeLog } from "../../node/log/change_log.ts";
 import {
+  checkInvariants,
   decodeState,
   encodeState,
   type NodeState,
@@ -332,7 +333,10 @@ export class Host {
   protected store(): Store {
     return {
       save: (state, done) => {
-        this.disk.save(encodeState(state, this.owner), (error) => {
+        checkInvariants(state);
+        const encode = () => encodeState(state, this.owner);
+        // Saved states are immutable, so encoding can wait. A user's state machine may break that rule.
+        this.disk.save(this.options.createMachine === undefined ? encode : encode(), (error) => {
           this.options.saved?.(state);
           done(error);
         });

@@ -11,19 +11,32 @@ type Check = (checker: Checker) => Violation | null | void;
 
 /** Shows the checkers what the hosts of the live cluster do. */
 export class Observer {
+  /** The checkers that have the two most frequent hooks. */
+  readonly #ofMoments: readonly Checker[];
+  readonly #ofMessages: readonly Checker[];
+
   constructor(
     private readonly checkers: readonly Checker[],
     private readonly hosts: ReadonlyMap<string, Host>,
     private readonly blame: (violation: Violation | null) => void,
-  ) {}
+  ) {
+    this.#ofMoments = checkers.filter(({ moment }) => moment !== undefined);
+    this.#ofMessages = checkers.filter(({ sent }) => sent !== undefined);
+  }
 
   check(check: Check): void {
     for (const checker of this.checkers) this.blame(check(checker) ?? null);
   }
 
+  moment(hosts: readonly Host[]): void {
+    for (const checker of this.#ofMoments) this.blame(checker.moment!(hosts));
+  }
+
   sent(name: string, message: PeerMessage): void {
     if (message.type === "sync" && isCorrupt(this.hosts.get(name)!.node?.state.members.save())) return;
-    if (message.clusterId !== EARLIER_CLUSTER) this.#checkNode(name, (checker) => checker.sent?.(name, message));
+    if (message.clusterId === EARLIER_CLUSTER) return;
+    this.#forgetIfCloned(name);
+    for (const checker of this.#ofMessages) this.blame(checker.sent!(name, message));
   }
 
   /** Checks a state whose save completed in a crash. */
@@ -39,7 +52,8 @@ export class Observer {
     // A new node may follow the earlier cluster for a while. A member of the live one must not.
     if (state.clusterId === EARLIER_CLUSTER && (!voter.wasMember || host !== this.hosts.get(name))) return;
     const witness = { name, instanceNumber, snapshot: repaired(state.save()) };
-    this.#checkNode(name, (checker) => checker.announced?.(witness, effect, nowMs));
+    this.#forgetIfCloned(name);
+    this.check((checker) => checker.announced?.(witness, effect, nowMs));
     if (effect.kind !== "retired") return;
     if (effect.isReplaced && !this.hosts.get(name)!.isCloned) {
       this.blame({ kind: "liveness", message: `node ${name} ends, though no other machine has its name` });
@@ -49,8 +63,7 @@ export class Observer {
   }
 
   /** The checkers know one disk per name. The two of a cloned node differ in their promises and instances, so these are forgotten. */
-  #checkNode(name: string, check: Check): void {
+  #forgetIfCloned(name: string): void {
     if (this.hosts.get(name)!.isCloned) this.check((checker) => checker.lost?.(name));
-    this.check(check);
   }
 }

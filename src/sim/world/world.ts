@@ -50,7 +50,9 @@ export class World {
   shortcuts: WorldOptions["shortcuts"];
   readonly #timers: Timers;
   readonly #observer: Observer;
-  #cuts = new Set<string>();
+  readonly #hostList: readonly Host[];
+  /** The recipients that each sender cannot reach. */
+  #cuts = new Map<string, Set<string>>();
   #immediate: Datagram[] = [];
   #nextId = 0;
 
@@ -69,6 +71,7 @@ export class World {
         new hostClass({ ...host, trueNow: () => this.nowMs, saving, saved }, this.#outside(name, true)),
       );
     }
+    this.#hostList = [...this.hosts.values()];
     this.clients = Array.from({ length: options.clients }, (_, number) => new SimClient(number));
   }
 
@@ -99,7 +102,7 @@ export class World {
 
   /** Returns whether this connection is cut. */
   isCut(from: string, to: string): boolean {
-    return this.#cuts.size > 0 && this.#cuts.has(`${from}>${to}`);
+    return this.#cuts.get(from)?.has(to) ?? false;
   }
 
   /** Applies an event at this time. Returns `false` if it is not possible now. */
@@ -111,9 +114,7 @@ export class World {
       happened = this.#apply(event);
       this.#deliverImmediate();
       const copies = this.twins.size === 0 ? null : [...this.twins.values()].map(({ host }) => host);
-      this.#observer.check((checker) =>
-        checker.moment?.(copies ? [...this.hosts.values(), ...copies] : this.hosts.values())
-      );
+      this.#observer.moment(copies ? [...this.#hostList, ...copies] : this.#hostList);
     });
     if (happened) this.events++;
     return happened;
@@ -142,10 +143,10 @@ export class World {
       case "timer":
         return !this.hosts.get(event.node)!.paused && this.#timers.fire(event.node, event.name);
       case "cut":
-        this.#cuts.add(`${event.from}>${event.to}`);
+        this.#cuts.set(event.from, (this.#cuts.get(event.from) ?? new Set<string>()).add(event.to));
         return true;
       case "mend":
-        return this.#cuts.delete(`${event.from}>${event.to}`);
+        return this.#cuts.get(event.from)?.delete(event.to) ?? false;
       case "call":
       case "retry":
       case "give_up":
@@ -318,14 +319,13 @@ export class World {
   }
 
   #outside(node: string, isOriginal = false): Outside {
-    const sender = { cluster: CLUSTER, from: node, leaseWindowMs: 0 };
     let last: { readonly message: PeerMessage; readonly content: Content } | null = null;
     return {
       send: (to, message) => {
         // A message to all nodes is one object, so it is checked only once.
         if (last?.message !== message) {
           this.#observer.sent(node, message);
-          const content: Content = { kind: "peer", ...sender, message };
+          const content: Content = { kind: "peer", cluster: CLUSTER, from: node, leaseWindowMs: 0, message };
           // A user-defined state machine may later mutate the state that it returned, so copy it.
           const isCustom = this.hosts.get(node)!.options.createMachine !== undefined;
           last = { message, content: isCustom ? JSON.parse(JSON.stringify(content)) : content };
