@@ -1,4 +1,4 @@
-// Runs 1,000 storms against the real node in each configuration.
+// Runs 1,000 storms against the real node in each configuration that `paxos sim` lacks. `deno task ok` and CI run the others.
 import { MasterNode } from "../../src/mod.ts";
 import { REPLACING, WITH_CHURN, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
 import { WITH_ZOMBIE } from "../../src/sim/bugs/zombie.ts";
@@ -9,8 +9,6 @@ import Counter from "../support/counter.ts";
 import { assertStormsPass } from "../sim/storms.ts";
 
 const SUBJECTS: Readonly<Record<string, Subject>> = {
-  "plain nodes": {},
-  "nodes with a master": { nodeClass: MasterNode, stormMs: MASTER_STORM_MS },
   "nodes with a master, aimed at leases": WITH_MASTER,
   "membership changes": WITH_CHURN,
   "membership changes with a master": { ...WITH_CHURN, nodeClass: MasterNode },

@@ -1,4 +1,4 @@
-// A small sample of each kind of storm. tests/long runs more.
+// Small samples of storms. tests/long runs further kinds.
 import { FollowingNode, MasterNode, PlainNode } from "../../src/mod.ts";
 import type { Entry } from "../../src/state/entry.ts";
 import { PLAIN, type Slip, WITH_CHURN, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
@@ -18,19 +18,13 @@ longTest("nodes with a master are safe and live in storms", () => {
   assertStormsPass({ nodeClass: MasterNode, stormMs: MASTER_STORM_MS }, 100);
 });
 
-longTest("nodes with a master are safe and live in storms that target leases", () => {
-  assertStormsPass(WITH_MASTER, 100);
-});
-
 longTest("a mix of master candidates and followers is safe and live in storms", () => {
   assertStormsPass({ ...WITH_MASTER, nodeClass: mixed(FollowingNode) }, 100);
   assertStormsPass({ nodeClass: mixed(FollowingNode), stormMs: MASTER_STORM_MS }, 40);
 });
 
-longTest("clusters are safe and live in storms with membership changes and disk losses", () => {
-  assertStormsPass(WITH_CHURN, 60);
+longTest("four nodes are safe and live in storms with membership changes and disk losses during bootstrap", () => {
   assertStormsPass({ ...WITH_CHURN, founded: false, nodes: 4 }, 40);
-  assertStormsPass({ ...WITH_CHURN, nodeClass: MasterNode }, 60);
 });
 
 longTest("clusters survive an operator's skips, lease settings, missing volumes and wrong removals", () => {
