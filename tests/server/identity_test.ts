@@ -1,4 +1,5 @@
 // Two hosts under one name, on real sockets.
+import { cpSync } from "node:fs";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
@@ -37,8 +38,7 @@ longTest("a clone of the master has no vote, and status names it", async () => {
   const client = await servers.client();
   const name = (await client.propose("x")).node!;
   await using clones = new Servers();
-  Deno.mkdirSync(`${clones.directory}/${clones.cluster}`);
-  Deno.copyFileSync(servers.stateFile(name), clones.stateFile(name));
+  cpSync(servers.directory, clones.directory, { recursive: true });
   const nodes = { ...servers.nodes, [name]: clones.nodes[name] };
   const { node: clone } = await clones.start(name, { master: true, config: { nodes } });
   const peer = servers.running.get(name === "A" ? "B" : "A")!.node;

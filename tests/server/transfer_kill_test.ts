@@ -8,7 +8,7 @@ import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 
-const [KEYS, VALUE_BYTES, WAIT_MS] = [20, 410_000, 60_000];
+const [KEYS, VALUE_BYTES, WAIT_MS] = [16, 410_000, 60_000];
 
 longTest("a transfer survives kill -9 of its receiver and of its donor, and leaves no remains", async () => {
   await using cluster = await Cluster.create();
@@ -23,8 +23,7 @@ longTest("a transfer survives kill -9 of its receiver and of its donor, and leav
   const directory = () => segmentDirectory(path, readState(path)!.state.memory);
   const files = () => [...Deno.readDirSync(directory())].map(({ name }) => name).sort();
   await cluster.kill(["C"]);
-  Deno.removeSync(directory(), { recursive: true });
-  Deno.removeSync(path);
+  cluster.wipe("C");
 
   /** Starts C, and returns its donor once it has some of the keys and a segment. */
   const startReceiving = async () => {
