@@ -26,6 +26,9 @@ const UDP_WATCH_MS = 2000;
 /** How long to assume that a node only signs (protocol version 1) before checking for an upgrade. */
 const SIGNED_MS = 10_000;
 
+/** The limit from which a request for a page starts over TCP, if the last large response came that way. */
+const LONG_PAGE = 500;
+
 export interface ExchangeOptions {
   /** The socket. `close` closes it. */
   readonly socket: DatagramSocket;
@@ -49,6 +52,8 @@ export interface Pending {
   sent: number;
   /** Whether it waits for a connection that is being opened. */
   isConnecting?: boolean;
+  /** Whether the node has said that the response does not fit into a datagram. */
+  needsTcp?: boolean;
   /** The last connection that carried it. */
   connection: Connection | null;
 }
@@ -66,6 +71,14 @@ function asDatagram({ request }: Pending): ClientRequest {
 /** Guards against queueing a large request repeatedly on a slow connection. */
 function isInFlightOverTcp({ isConnecting = false, connection }: Pending): boolean {
   return isConnecting || (connection !== null && !connection.isClosed);
+}
+
+/** A node builds a large response for each datagram too, only to refuse it. A long page is probably large. */
+function skipsDatagram(pending: Pending, prefersTcp: boolean): boolean {
+  const { request, needsTcp, sent } = pending;
+  if (!isRead(request) || isLongPoll(request)) return false;
+  if (needsTcp) return isInFlightOverTcp(pending);
+  return prefersTcp && sent === 1 && "limit" in request && request.limit >= LONG_PAGE;
 }
 
 interface Listener {
@@ -100,6 +113,7 @@ export class Transmitter {
   /** Repeats a request whose response does not fit into a datagram. Calls `fallback` if no connection can be established. */
   switchToTcp(pending: Pending, fallback: () => void): void {
     if (!isRead(pending.request)) pending.connection = null;
+    pending.needsTcp = true;
     this.connections.clearReconnectDelay(pending.node);
     if (!isInFlightOverTcp(pending)) this.#sendOverTcp(pending.node, [pending], fallback);
   }
@@ -122,14 +136,15 @@ export class Transmitter {
       const maxUnits = addresses.every(({ hostname }) => isLoopback(hostname)) ? MAX_PACKED_UNITS : MAX_REMOTE_UNITS;
       const large: Uint8Array[] = [];
       if (batch.some(({ sent }) => sent > MAX_UNANSWERED)) this.negotiation?.doubt(node);
-      for (const { bytes, question } of this.#encode(node, batch.map(asDatagram), maxUnits)) {
+      const prefersTcp = this.#prefersTcp.has(node) && this.connections.to(node) !== null;
+      const datagrams = batch.filter((pending) => !skipsDatagram(pending, prefersTcp)).map(asDatagram);
+      for (const { bytes, question } of this.#encode(node, datagrams, maxUnits)) {
         const datagram = question ?? bytes;
         const isSmall = addresses.every((address) => datagram.length <= maxDatagramBytes(address));
         if (!isSmall) large.push(bytes);
         if (isSmall) this.#send(addresses, datagram, batch);
         else if (question !== null) this.#send(addresses, this.negotiation!.ask(node), batch);
       }
-      const prefersTcp = this.#prefersTcp.has(node) && this.connections.to(node) !== null;
       for (const pending of large.length === 0 ? batch : []) {
         if (pending.sent % TCP_RESEND_EVERY === 0 && !isRead(pending.request)) pending.connection = null;
       }

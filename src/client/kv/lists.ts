@@ -81,6 +81,9 @@ export class Lists {
     const entries: Kv.KvEntry[] = [];
     let all: Extract<Page, { outcome: "value" }> | undefined;
     for await (const page of this.pages(prefix, timed)) {
+      if (page.outcome === "unknown" && all !== undefined && timed.timeoutMs === 0) {
+        return { ...page, reason: `the time ran out after ${entries.length} keys: raise timeoutMs, or use kv.pages` };
+      }
       if (page.outcome !== "value") return page;
       for (const entry of page.entries) entries.push(entry);
       all = { ...page, ...spanOf(all, page), entries };
