@@ -50,8 +50,13 @@ export async function read(
   if (wait?.signal.aborted) throw new RequestError("the client disconnected", 500);
   // Reading again keeps a node that was cut off meanwhile from confirming an old value.
   if (found === "timeout") found = await readKeys(options, query);
+  if (found.outcome === "refused" && found.cause === "too_large") throw resultsTooLarge();
   if (found.outcome !== "value") throw failureOf(found);
   return found.view === null ? await stream!() : respond(found.view, found.revision);
+}
+
+export function resultsTooLarge(): RequestError {
+  return new RequestError("the results are too large: read fewer keys at once, or use /v1/kv with ?recurse", 413);
 }
 
 export function respond({ status, body }: View, index: number): Response {

@@ -4,14 +4,16 @@ import { bodyOf, RequestError, validate } from "../http/requests.ts";
 import { json, notAllowed } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
 import type { Route } from "../http/store_routes.ts";
+import { MAX_KEY_UNITS } from "../state/limits.ts";
 import { anything, listOf, oneOf, record, text } from "../wire/shapes.ts";
 import { revision } from "../wire/store_shapes.ts";
 import { execute, type Operation } from "./operations.ts";
-import { flagsToJson, pairOf, parseBody, requireQuorum, respond, type View } from "./protocol.ts";
-import { readTogether, resultsTooLarge } from "./snapshot_reads.ts";
+import { flagsToJson, pairOf, parseBody, read, resultsTooLarge, type View } from "./protocol.ts";
 
 const MAX_OPERATIONS = 128;
-/** In base64, this is more than the bytes that may be read. */
+/** Bounds the search for a common prefix. A shorter one only reads more of a store without a quota. */
+const MAX_PREFIX_LENGTH = 100;
+/** Operations may repeat a key, so the limit on one read does not bound the results. */
 const MAX_RESULTS_LENGTH = 4_000_000;
 const READS = ["get", "get-tree", "check-index", "check-session", "check-not-exists"];
 const SETS = ["set", "cas", "lock", "unlock"];
@@ -63,27 +65,31 @@ function operationsOf(body: unknown): Operation[] {
   });
 }
 
-async function readAll(options: StoreOptions, operations: readonly Operation[]): Promise<Response> {
-  await requireQuorum(options);
-  const id = JSON.stringify(["txn", operations.map(({ verb, key, index, session }) => [verb, key, index, session])]);
-  const ranges = operations.map(({ verb, key }) => ({
-    key,
-    prefix: verb === "get-tree",
-    keysOnly: verb.startsWith("check"),
-  }));
-  const { view, revision } = await options.polls.read(id, async () => {
-    const { entries, revision } = await readTogether(options.client, ranges);
-    return { view: evaluate(operations, entries), revision };
+/** One read of these parts of their common prefix sees all keys at the same point in time. */
+function readAll(options: StoreOptions, operations: readonly Operation[]): Promise<Response> {
+  const common = [...operations[0]?.key ?? ""].slice(0, MAX_PREFIX_LENGTH);
+  while (!operations.every(({ key }) => key.startsWith(common.join("")))) common.pop();
+  const viewId = JSON.stringify(operations.map(({ verb, key, index, session }) => [verb, key, index, session]));
+  const within = operations.filter(({ key }) => key.length <= MAX_KEY_UNITS)
+    .map(({ verb, key }) => [key, verb === "get-tree"] as const);
+  return read(options, {
+    key: common.join(""),
+    prefix: true,
+    keysOnly: operations.every(({ verb }) => verb.startsWith("check")),
+    page: { within },
+    viewId,
+    render: ({ entries }) => evaluate(operations, entries),
   });
-  return respond(view, revision);
 }
 
-function evaluate(operations: readonly Operation[], entries: readonly (readonly KvEntry[])[]): View {
+function evaluate(operations: readonly Operation[], entries: readonly KvEntry[]): View {
   const results: string[] = [];
   let length = 0;
   for (const [OpIndex, operation] of operations.entries()) {
     const { verb, key } = operation;
-    const found = entries[OpIndex]!.filter((entry) => entry.key !== "");
+    const found = entries.filter((entry) =>
+      verb === "get-tree" ? entry.key !== "" && entry.key.startsWith(key) : entry.key === key
+    );
     const problem = problemOf(operation, found[0]);
     if (problem !== null) {
       const Errors = [{ OpIndex, What: `key ${JSON.stringify(key)} ${problem}` }];

@@ -41,7 +41,7 @@ export interface KeyQuery<View> {
   readonly prefix: boolean;
   readonly keysOnly?: boolean;
   readonly local?: boolean;
-  readonly page?: Pick<KvListOptions, "limit" | "after" | "separator">;
+  readonly page?: Pick<KvListOptions, "limit" | "after" | "separator" | "within">;
   /** Identifies `render`. Concurrent requests with the same ID share one read and one body, which bounds their memory. */
   readonly viewId: string;
   readonly render: (listing: Omit<KvPage, "more"> & { readonly more?: boolean }) => View;

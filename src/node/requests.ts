@@ -54,13 +54,15 @@ export interface ListRequest extends Request<"list"> {
   readonly keysOnly?: boolean;
   /**
    * Asks for a page of at most this many keys. It also ends at about 500 kB, but has at least one key. Without it, a list above 2 MB is
-   * refused as `too_large`. Older nodes refuse this key and the next two; no member of a store with a quota does.
+   * refused as `too_large`. Older nodes refuse this key and the next three; no member of a store with a quota does.
    */
   readonly limit?: number;
   /** Lists only the keys after this one. */
   readonly after?: string;
   /** Lists only the first key of each folder. A folder ends at the first separator after the prefix. That of `after` is skipped. */
   readonly separator?: string;
+  /** Lists only these parts of the prefix, at most 128, and ignores `separator`. It reads scattered keys at one point in time. */
+  readonly within?: readonly (readonly [key: string, prefix: boolean])[];
   /** Whether the node may answer at once with its own state, which may be out of date. */
   readonly local: boolean;
   /** How long the node may try, in milliseconds. */

@@ -16,6 +16,7 @@ export interface Selection {
   readonly keysOnly?: boolean;
   readonly after?: string;
   readonly separator?: string;
+  readonly within?: readonly (readonly [key: string, prefix: boolean])[];
   readonly limit?: number;
 }
 
@@ -59,7 +60,24 @@ type Seek = (key: string) => Iterable<Row>;
 
 /** Takes a page in time proportional to its size, however many keys precede it or lie in its folders. */
 export function takeRows(seek: Seek, selection: Selection, maxBytes: number): Taken<Row> {
-  return take(selected(seek, selection), selection.limit ?? Infinity, maxBytes);
+  const rows = selection.within && selection.prefix ? selectedParts(seek, selection) : selected(seek, selection);
+  return take(rows, selection.limit ?? Infinity, maxBytes);
+}
+
+function* selectedParts(
+  seek: Seek,
+  { key: common, keysOnly = false, within = [], after }: Selection,
+): Generator<Row, void> {
+  const parts = within.some(([key, prefix]) => prefix && common.startsWith(key))
+    ? [[common, true] as const]
+    : within.filter(([key]) => key.startsWith(common)).sort(([a], [b]) => compareKeys(a, b));
+  for (const [key, prefix] of parts) {
+    // Parts may overlap, so each continues after the last row.
+    for (const row of selected(seek, { key, prefix, keysOnly, ...(after !== undefined && { after }) })) {
+      after = row[0];
+      yield row;
+    }
+  }
 }
 
 function* selected(seek: Seek, { key, prefix, keysOnly, after, separator }: Selection): Generator<Row, void> {

@@ -35,6 +35,7 @@ export const clientRequest: Shape = variant("operation", {
     limit: whole(1),
     after: text(),
     separator: text(MAX_KEY_UNITS, 1),
+    within: listOf(tuple([text(MAX_KEY_UNITS), flag]), 128),
   }),
   leases: request({ timeoutMs }, { lease: leaseId, limit: whole(1), after: leaseId }),
   watch: request({ from: orNull(whole()), timeoutMs }, { key: text(MAX_KEY_UNITS), prefix: flag }),

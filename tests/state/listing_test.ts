@@ -34,7 +34,11 @@ class Writes {
 function randomSelection(random: Random): Selection {
   return {
     ...{ key: randomKey(random, 1), prefix: true, limit: 1 + random.below(8) },
-    ...(random.chance(0.5) && { separator: random.pick(["/", "a/", "\udfff"]) }),
+    ...random.pick([
+      {},
+      { separator: random.pick(["/", "a/", "\udfff"]) },
+      { within: Array.from({ length: random.below(12) }, () => [randomKey(random, 2), random.chance(0.5)] as const) },
+    ]),
     ...(random.chance(0.5) && { after: randomKey(random) }),
   };
 }
@@ -47,10 +51,11 @@ for (const isSorted of [true, false]) {
     const writes = new Writes(random, isSorted);
     for (let round = 0; round < 300; round++, writes.write()) {
       const selection = randomSelection(random);
-      const { key: prefix, after, separator } = selection;
+      const { key: prefix, after, separator, within } = selection;
       const nameOf = (key: string) => folderOf(key, prefix, separator) ?? key;
       const expected = writes.store.rows.list.map(([key]) => key).sort(compareKeys)
         .filter((key) => key.startsWith(prefix))
+        .filter((key) => within?.some(([part, isPrefix]) => isPrefix ? key.startsWith(part) : key === part) ?? true)
         .filter((key) => after === undefined || (compareKeys(key, after) > 0 && nameOf(key) !== nameOf(after)))
         .filter((key, index, keys) => index === 0 || nameOf(key) !== nameOf(keys[index - 1]!));
       const keys: string[] = [];

@@ -208,7 +208,7 @@ export interface Span {
   readonly nodeInstanceNumber: number;
 }
 
-function selectionOf(key: string, { limit, after, separator }: Kv.KvListOptions): Selection {
+function selectionOf(key: string, { limit, after, separator, within }: Kv.KvListOptions): Selection {
   if (limit !== undefined && !(limit >= 1 && (Number.isInteger(limit) || limit === Infinity))) {
     throw new RangeError(`limit is ${limit}: use a whole number from 1, or omit it`);
   }
@@ -218,6 +218,7 @@ function selectionOf(key: string, { limit, after, separator }: Kv.KvListOptions)
   const page = {
     ...(limit && { limit: Math.min(limit, MAX_LIMIT) }),
     ...(after !== undefined && { after }),
+    ...(within && { within }),
     // No key contains a longer one.
     ...(separator && separator.length <= MAX_KEY_UNITS && { separator }),
   };

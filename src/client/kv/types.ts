@@ -82,6 +82,12 @@ export interface KvListOptions extends KvReadOptions {
   readonly after?: string;
   /** Return only the first key of each folder, which ends at the first separator after the prefix. The folder of `after` is skipped. */
   readonly separator?: string;
+  /**
+   * Return only these keys and prefixes, for Consul's read transactions.
+   *
+   * @internal
+   */
+  readonly within?: readonly (readonly [key: string, prefix: boolean])[];
   /** Make `list` one linearizable read. It then returns one page if it has a `limit`, and is otherwise refused as `too_large` above 2 MB. */
   readonly atomic?: boolean;
 }
