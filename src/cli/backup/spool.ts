@@ -6,6 +6,8 @@ import { writeAll } from "../../storage/atomic_file.ts";
 
 type Keyed = readonly [key: string, ...fields: unknown[]];
 type Block = readonly [offset: number, bytes: number];
+/** Stands for a record that is larger than a block, so that a merge does not hold one for each run. */
+type Reference = { readonly 0: string; readonly block: Block };
 
 /** Roughly the size of the records that are sorted in memory. Smaller inputs need no file. */
 const BUFFER_WEIGHT = 4_000_000;
@@ -32,7 +34,8 @@ export class Spool<Record extends Keyed> implements Iterable<Record>, Disposable
   }
 
   [Symbol.iterator](): Iterator<Record> {
-    return merge([...this.#runs.map((run) => this.#read(run)), this.#sorted().values()]);
+    const merged = merge([...this.#runs.map((run) => this.#readRun(run)), this.#sorted().values()]);
+    return Iterator.from(merged).map((found) => "block" in found ? this.#read<Record>(found.block) : found);
   }
 
   /** Yields only the record that was added last for each key. */
@@ -55,35 +58,45 @@ export class Spool<Record extends Keyed> implements Iterable<Record>, Disposable
   }
 
   #spill(): void {
-    const file = this.#file ??= openUnnamedFile();
     const records = this.#sorted();
+    const blockWeight = this.bufferWeight / BLOCKS_PER_BUFFER;
     if (this.#runs.length === 0 || compareKeys(records[0]![0], this.#lastKey) < 0) this.#runs.push([]);
-    file.seekSync(this.#fileBytes, Deno.SeekMode.Start);
-    for (let start = 0, end = 0; start < records.length; start = end) {
-      for (let room = this.bufferWeight / BLOCKS_PER_BUFFER; room > 0 && end < records.length;) {
-        room -= weightOf(records[end++]!);
+    for (let index = 0; index < records.length;) {
+      const block: (Record | Reference)[] = [];
+      for (let room = blockWeight; room > 0 && index < records.length; index++) {
+        const [record, weight] = [records[index]!, weightOf(records[index]!)];
+        block.push(weight > blockWeight ? { 0: record[0], block: this.#append(record) } : record);
+        room -= weight;
       }
-      const bytes = Buffer.from(JSON.stringify(records.slice(start, end)));
-      writeAll(file, bytes);
-      this.#runs.at(-1)!.push([this.#fileBytes, bytes.length]);
-      this.#fileBytes += bytes.length;
+      this.#runs.at(-1)!.push(this.#append(block));
     }
     [this.#lastKey, this.#buffer, this.#weight] = [records.at(-1)![0], [], 0];
   }
 
-  *#read(run: readonly Block[]): Generator<Record, void> {
-    for (const block of run) yield* withAdvice(() => this.#readBlock(block));
+  #append(json: unknown): Block {
+    const file = this.#file ??= openUnnamedFile();
+    const [offset, bytes] = [this.#fileBytes, Buffer.from(JSON.stringify(json))];
+    file.seekSync(offset, Deno.SeekMode.Start);
+    writeAll(file, bytes);
+    this.#fileBytes += bytes.length;
+    return [offset, bytes.length];
   }
 
-  #readBlock([offset, length]: Block): Record[] {
+  *#readRun(run: readonly Block[]): Generator<Record | Reference, void> {
+    for (const block of run) yield* this.#read<(Record | Reference)[]>(block);
+  }
+
+  #read<Json>([offset, length]: Block): Json {
     const bytes = Buffer.allocUnsafe(length);
-    this.#file!.seekSync(offset, Deno.SeekMode.Start);
-    for (let filled = 0; filled < length;) {
-      const count = this.#file!.readSync(bytes.subarray(filled));
-      if (count === null) throw new Error("it was truncated");
-      filled += count;
-    }
-    return JSON.parse(bytes.toString());
+    return withAdvice(() => {
+      this.#file!.seekSync(offset, Deno.SeekMode.Start);
+      for (let filled = 0; filled < length;) {
+        const count = this.#file!.readSync(bytes.subarray(filled));
+        if (count === null) throw new Error("it was truncated");
+        filled += count;
+      }
+      return JSON.parse(bytes.toString());
+    });
   }
 }
 
@@ -114,13 +127,16 @@ function withAdvice<T>(run: () => T): T {
 }
 
 /** Merges sorted sequences. For equal keys, earlier sequences come first. */
-function merge<Record extends Keyed>(sequences: readonly Iterator<Record>[]): Iterator<Record> {
+function merge<Record extends Keyed | Reference>(sequences: readonly Iterator<Record>[]): Iterator<Record> {
   if (sequences.length === 1) return sequences[0]!;
   const middle = sequences.length >> 1;
   return mergeTwo(merge(sequences.slice(0, middle)), merge(sequences.slice(middle)));
 }
 
-function* mergeTwo<Record extends Keyed>(left: Iterator<Record>, right: Iterator<Record>): Generator<Record, void> {
+function* mergeTwo<Record extends Keyed | Reference>(
+  left: Iterator<Record>,
+  right: Iterator<Record>,
+): Generator<Record, void> {
   for (let [a, b] = [left.next(), right.next()]; !a.done || !b.done;) {
     if (b.done || (!a.done && compareKeys(a.value[0], b.value[0]) <= 0)) {
       yield a.value;
