@@ -185,7 +185,7 @@ longTest("recover loads a large backup, and continues from its state file wherev
   const file = `${first.directory}/values.json`;
   const content = { values: bulk(450), binary: { b: "/w==" }, flags: { b: "7" } };
   Deno.writeTextFileSync(file, JSON.stringify({ instance: 9, quota: 1_000_000, ...content }));
-  await succeed(first, `recover A --from ${file}`);
+  assertStringIncludes((await succeed(first, `recover A --from ${file}`)).noted.join(), "a quota of 6 MB");
   await first.start("A", { join: true });
   const written = await (await first.client()).kv.put("tail", "t", { node: "A" });
   assert(written.outcome === "chosen");

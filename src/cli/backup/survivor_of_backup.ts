@@ -4,17 +4,24 @@ import { ConfigurationError } from "../../platform/errors.ts";
 import { ChainState } from "../../state/chain_state.ts";
 import { type Cursor, OVERHEAD_BYTES } from "../../state/changes.ts";
 import { rowHash } from "../../state/digest.ts";
-import { MAX_KEYS, MAX_QUOTA_BYTES, MAX_SHORT_KEY_UNITS, MAX_STATE_BYTES, stateTooLarge } from "../../state/limits.ts";
+import {
+  DEFAULT_QUOTA_BYTES,
+  MAX_KEYS,
+  MAX_QUOTA_BYTES,
+  MAX_SHORT_KEY_UNITS,
+  MAX_STATE_BYTES,
+  stateTooLarge,
+} from "../../state/limits.ts";
 import { Members } from "../../state/members.ts";
 import { NEWEST_VERSION } from "../../state/rules.ts";
 import { storedBytes } from "../../state/sizes.ts";
 import { revisionAt, type Row } from "../../state/steps.ts";
 import type { Survivor } from "../../storage/recovery.ts";
-import { type Item, type OnProgress, quotaFor, sizeError } from "./item.ts";
-import type { Backup } from "./reader.ts";
+import { type Item, quotaFor, sizeError } from "./item.ts";
+import type { Backup, ReadOptions } from "./reader.ts";
 
 /** Turns a backup into a state. For the ETags, its keys are written at `writtenAt`, an instance that the old cluster never reached. */
-export function survivorOfBackup(backup: Backup, writtenAt: number, onProgress?: OnProgress): Survivor {
+export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onProgress }: ReadOptions): Survivor {
   const { instance: instanceNumber = 0, quota: oldQuota } = backup.origin;
   const refuse = (problem: string | null | undefined) => {
     if (problem) throw new ConfigurationError(`Cannot load ${backup.source}: ${problem}.`);
@@ -43,7 +50,13 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, onProgress?:
     if (!result!.applied) refuse(result!.result);
     return { instanceNumber, snapshot: state.save() };
   }
-  state.apply({ version: NEWEST_VERSION, quota: quotaFor(bytes, oldQuota) }, 0);
+  const quota = quotaFor(bytes, oldQuota);
+  if (quota !== (oldQuota ?? DEFAULT_QUOTA_BYTES)) {
+    warn(
+      `warning: the values take ${bytes} bytes, so the new cluster has a quota of ${quota / 1e6} MB: see paxos quota`,
+    );
+  }
+  state.apply({ version: NEWEST_VERSION, quota }, 0);
   const snapshot = { ...state.head(), digest: { sum, keys, bytes } };
   return { instanceNumber, snapshot, log: { generation: 1, first: 0, next, tail: [] }, segments };
 }

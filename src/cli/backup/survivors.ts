@@ -86,7 +86,7 @@ export function readSurvivor(
     using owned = new DisposableStack();
     try {
       const backup = owned.use(readBackup(fileInput(path, "the backup", "Name a state file or a backup"), search));
-      const survivor = survivorOfBackup(backup, writtenAt(backup.origin.instance ?? 0), search.onProgress);
+      const survivor = survivorOfBackup(backup, writtenAt(backup.origin.instance ?? 0), search);
       const kept = owned.move();
       return { path, ...survivor, [Symbol.dispose]: () => kept.dispose() };
     } catch (error) {
