@@ -16,6 +16,8 @@ export interface Sizes {
   readonly keptSegments: number;
   /** A limit on the history, below the store's own. */
   readonly history: number;
+  /** The changes in one answer to a watcher, as JSON. It ends with the revision that reaches this size. */
+  readonly answer: number;
 }
 
 export const DEFAULT_SIZES: Sizes = {
@@ -25,4 +27,5 @@ export const DEFAULT_SIZES: Sizes = {
   tail: 3_000_000,
   keptSegments: 8,
   history: Infinity,
+  answer: 250_000,
 };

@@ -1,7 +1,7 @@
 import { Random } from "../machine/random.ts";
 import type { Update } from "../state/entry.ts";
 import type { ClientRequest } from "../node/requests.ts";
-import { type KeyConditions, revisionOf, type Step } from "../state/steps.ts";
+import { type KeyConditions, revisionAt, revisionOf, type Step } from "../state/steps.ts";
 import type { Store } from "../state/store.ts";
 import type { Span } from "./faults/fault_profile.ts";
 import { NODE_TIMEOUT_MS } from "./world/client.ts";
@@ -18,29 +18,38 @@ export interface StoreCall {
   readonly kind: "store_call";
   /** The lease to renew. By default, the request is random. */
   readonly renews?: { readonly lease: string; readonly ttlMs: number };
+  /** Whether it is the request of a watcher. */
+  readonly watches?: true;
 }
 
-/** Sends transactions, prefix reads and lease operations without waiting for answers. `StoreChecker` judges them. */
+/** Sends transactions, prefix reads, watches and lease operations without waiting for answers. The checkers judge them. */
 export class StoreWorkload {
   #random = new Random(0);
+  #watchRandom = new Random(0);
   #requests = 0;
+  #watches = 0;
 
   constructor(readonly world: World, readonly schedule: (atMs: number, item: StoreCall | WorldEvent) => void) {}
 
   /** Schedules bursts of requests, so that entries hold several. */
   plan(seed: number, { fromMs, stormMs }: Span): void {
     const random = this.#random = new Random(seed, 90);
+    const watchRandom = this.#watchRandom = new Random(seed, 97);
     for (let burst = 0; burst < 10; burst++) {
       const atMs = random.between(fromMs, stormMs);
       for (let call = 0; call < 4; call++) this.schedule(atMs + random.wait(5), { kind: "store_call" });
+      for (const delayMs of [0, 100, 500]) {
+        this.schedule(atMs + watchRandom.wait(delayMs), { kind: "store_call", watches: true });
+      }
     }
   }
 
   /** Sends a request to a random node, and retries it at others. */
-  call({ renews }: StoreCall, atMs: number): void {
+  call({ renews, watches }: StoreCall, atMs: number): void {
     const random = this.#random;
     const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);
     if (nodes.length === 0) return;
+    if (watches) return this.#watch(nodes, atMs);
     const { name, instanceNumber, state: { store } } = nodes.find(({ isMaster }) => isMaster) ??
       random.pick(nodes);
     const requestId = `+${++this.#requests}`;
@@ -55,10 +64,30 @@ export class StoreWorkload {
     }
   }
 
+  /** Resumes at one node near the position of another, which may be ahead of it or behind. */
+  #watch(nodes: readonly { readonly name: string; readonly instanceNumber: number }[], atMs: number): void {
+    const random = this.#watchRandom;
+    const from = Math.max(random.pick(nodes).instanceNumber - random.pick([0, 0, 1, 2, 4, 8]), 0);
+    const request: ClientRequest = {
+      operation: "changes",
+      requestId: `+watch ${++this.#watches}`,
+      ...(random.chance(0.7)
+        ? { key: random.pick(["", ...PREFIXES]), prefix: true }
+        : { key: random.pick(KEYS), prefix: false }),
+      after: revisionAt(from) + random.pick([-1, -1, 0, 1]),
+      timeoutMs: random.pick([0, NODE_TIMEOUT_MS]),
+    };
+    this.schedule(atMs, { kind: "request", node: random.pick(nodes).name, request });
+  }
+
   #command(store: Store | null, atMs: number): Omit<Update, "session"> | null {
     const random = this.#random;
     if (random.chance(0.25)) return null;
     if (random.chance(0.15)) return { key: random.pick(KEYS), value: random.chance(0.8) ? `w${this.#requests}` : null };
+    // Random steps rarely succeed in changing two keys.
+    if (random.chance(0.15)) {
+      return { value: null, steps: KEYS.map((key) => ({ op: "set", key, value: `m${this.#requests}` })) };
+    }
     if (random.chance(0.6)) {
       return {
         value: null,

@@ -1,13 +1,11 @@
 // Answers `changes` from the store's history.
 import type { ChangesResult, GapResult } from "../../node/requests.ts";
+import { DEFAULT_SIZES } from "../../node/sizes.ts";
 import { changeBytes, type InstanceChanges, isKeyChange, isSkip, type KeyChange } from "../../state/changes.ts";
 import { instanceOf, revisionAt, revisionOf } from "../../state/steps.ts";
 import { budgetOf } from "../answer_budget.ts";
 import type { ChainView } from "../chain_view.ts";
 import { matches, type Target } from "./subscriptions.ts";
-
-/** An answer ends with the revision that takes it beyond this size as JSON. */
-export const MAX_CHANGES_BYTES = 250_000;
 
 /** An answer ends with the revision that takes it beyond this number of examined changes, so that no request pauses the node. */
 export const MAX_SCANNED = 10_000;
@@ -61,9 +59,8 @@ export class ChangeReader {
     return earlier < later;
   }
 
-  /** Returns whether an answer has reached its size. */
-  protected isFull(bytes: number, scanned: number): boolean {
-    return bytes >= MAX_CHANGES_BYTES || scanned >= MAX_SCANNED;
+  #isFull(bytes: number, scanned: number): boolean {
+    return bytes >= (this.node.options.sizes ?? DEFAULT_SIZES).answer || scanned >= MAX_SCANNED;
   }
 
   /** `records` are complete up to the revision `last`. */
@@ -88,7 +85,7 @@ export class ChangeReader {
         scanned++;
         const revision = isKeyChange(change) ? revisionOf(change) : previous;
         const mayEnd = previous > after && this.mayEndBetween(previous, revision);
-        if (mayEnd && this.isFull(bytes, scanned)) return answer(previous);
+        if (mayEnd && this.#isFull(bytes, scanned)) return answer(previous);
         if (revision <= after || !isKeyChange(change)) continue;
         previous = revision;
         if (matches(target, change[0])) {
@@ -100,7 +97,7 @@ export class ChangeReader {
         changes.length = changes.findLastIndex((change) => revisionOf(change) < revision) + 1;
         return answer(revision - 1);
       }
-      if (this.isFull(bytes, scanned)) return answer(revisionAt(record[0] + 1) - 1);
+      if (this.#isFull(bytes, scanned)) return answer(revisionAt(record[0] + 1) - 1);
     }
     return answer(last);
   }

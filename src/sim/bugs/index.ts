@@ -17,6 +17,7 @@ import { SESSION_BUGS } from "./sessions.ts";
 import { STORE_BUGS } from "./store.ts";
 import { TRANSFER_BUGS } from "./transfers.ts";
 import { VERSION_BUGS } from "./versions.ts";
+import { WATCH_BUGS } from "./watches.ts";
 
 /** All planted bugs, sorted by name. */
 export const BUGS: readonly Bug[] = [
@@ -38,6 +39,7 @@ export const BUGS: readonly Bug[] = [
   ...ORDINARY_EVENT_BUGS,
   ...STORE_BUGS,
   ...VERSION_BUGS,
+  ...WATCH_BUGS,
 ].sort((a, b) => a.name < b.name ? -1 : 1);
 
 /** Looks up a planted bug by its `--bug` name. */

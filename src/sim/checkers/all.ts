@@ -12,6 +12,7 @@ import { StoreChecker } from "./store.ts";
 import type { TrueChain } from "./true_chain.ts";
 import { ValidityChecker } from "./validity.ts";
 import { VersionChecker } from "./versions.ts";
+import { WatchChecker } from "./watches.ts";
 
 /** Returns the checkers that run on every step. `repeats` is for custom state machines, whose clients may send equal values. */
 export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
@@ -27,6 +28,6 @@ export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
     new MastershipChecker(),
     new VersionChecker(chain),
     new ExplanationChecker(),
-    ...(repeats ? [] : [new StoreChecker(chain)]),
+    ...(repeats ? [] : [new StoreChecker(chain), new WatchChecker(chain)]),
   ];
 }

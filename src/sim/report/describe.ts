@@ -224,6 +224,8 @@ export function describeRequest(request: ClientRequest): string {
       return `request to set ${describeWrite(request.update)}`;
     case "list":
       return `request to list ${request.key}`;
+    case "changes":
+      return `request for the changes of ${request.key} above revision ${request.after}`;
     case "remove":
       return `request to remove ${request.member}`;
     case "advance":

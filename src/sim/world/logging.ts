@@ -33,6 +33,7 @@ export function drawLogging(random: Random, nodes: readonly string[]): Logging {
       tail: segment * random.pick([1, 3, 20]),
       keptSegments: random.pick([0, 0, 2]),
       history: random.pick([400, 1500, 1_000_000]),
+      answer: segment > 400 ? 100 : 1,
     },
     hasQuota,
     ...(hasQuota && random.chance(0.15) && { except: random.pick(nodes) }),

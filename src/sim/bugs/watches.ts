@@ -1,0 +1,60 @@
+// Planted bugs in watches from a revision.
+import { PlainNode } from "../../mod.ts";
+import { ChangeReader } from "../../service/watch/change_reader.ts";
+import { Watchers } from "../../service/watchers.ts";
+import { type InstanceChanges, isKeyChange } from "../../state/changes.ts";
+import { type Bug, SOURCES, withChange } from "./bug.ts";
+import { WITH_LOG } from "./change_log.ts";
+
+/** Treats the deletions of the oldest instance as compacted already. */
+class SkipsOldestDeletion extends ChangeReader {
+  protected override *recordsSince(start: number): Iterable<readonly [InstanceChanges]> {
+    const oldest = this.node.state.store!.history.since(0).next().value?.[0];
+    for (const [record] of super.recordsSince(start)) {
+      const kept = record[1].map((change) => isKeyChange(change) && change[1] === null ? "forgotten" : change);
+      yield [record === oldest ? [record[0], kept] : record];
+    }
+  }
+}
+
+/** Ends a full answer after any change. */
+class SplitsTransaction extends ChangeReader {
+  protected override mayEndBetween(): boolean {
+    return true;
+  }
+}
+
+/** Answers with whatever its history still has. */
+class SilentGap extends ChangeReader {
+  protected override reaches(): boolean {
+    return true;
+  }
+}
+
+function withReader(Reader: typeof ChangeReader): Omit<Bug, "name" | "rule" | "source"> {
+  const nodeClass = class extends PlainNode {
+    override readonly watchers: Watchers = Object.assign(new Watchers(this), { reader: new Reader(this) });
+  };
+  return { ruleRef: "section 6", kinds: ["linearizability"], ...withChange({ nodeClass }, WITH_LOG) };
+}
+
+export const WATCH_BUGS: readonly Bug[] = [
+  {
+    name: "watch-skips-oldest-deletion",
+    rule: "the oldest instance in the history is delivered with its deletions",
+    source: "https://github.com/etcd-io/etcd/issues/18089",
+    ...withReader(SkipsOldestDeletion),
+  },
+  {
+    name: "watch-splits-transaction",
+    rule: "an answer to a watcher ends between two revisions",
+    source: SOURCES.safety,
+    ...withReader(SplitsTransaction),
+  },
+  {
+    name: "silent-gap",
+    rule: "a node whose history does not reach back to a watcher's revision says so",
+    source: SOURCES.safety,
+    ...withReader(SilentGap),
+  },
+];
