@@ -1,7 +1,12 @@
 // Deletes more keys than one update may change.
 import type { CallOptions } from "../options.ts";
-import type { KvClient } from "./kv.ts";
-import type { KvWriteOutcome } from "./types.ts";
+import type { KvDeleteOptions, KvListOptions, KvPage, KvReadOutcome, KvStep, KvWriteOutcome } from "./types.ts";
+
+interface Keys {
+  delete(key: string, options: KvDeleteOptions): Promise<KvWriteOutcome>;
+  list(prefix: string, options: KvListOptions): Promise<KvReadOutcome<KvPage>>;
+  txn(steps: readonly KvStep[], options: CallOptions): Promise<KvWriteOutcome>;
+}
 
 /** Keeps the nodes' pause short. The size of a page bounds a batch of long keys. */
 const BATCH_KEYS = 1000;
@@ -13,7 +18,7 @@ const MAX_PASSES = 3;
  * returned revision. `onBatch` receives the number of keys deleted so far.
  */
 export async function deleteInBatches(
-  kv: Pick<KvClient, "delete" | "list" | "txn">,
+  kv: Keys,
   prefix: string,
   options: CallOptions,
   onBatch: (deleted: number) => void = () => {},
