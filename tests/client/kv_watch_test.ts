@@ -3,12 +3,12 @@ import { type KvEntry, type KvUpdate, type PaxosClient, WatchGapError } from "..
 import { entryOf } from "../../src/client/kv/encoding.ts";
 import { Mirror } from "../../src/client/kv/mirror.ts";
 import { Random } from "../../src/machine/random.ts";
-import type { ClientRequest } from "../../src/node/requests.ts";
+import type { ChangesRequest, ClientRequest } from "../../src/node/requests.ts";
 import { compareKeys } from "../../src/state/key_order.ts";
 import { revisionAt, type Row } from "../../src/state/steps.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { Site } from "../operator/site.ts";
-import { REQUESTS, RESPONSES } from "../wire/samples.ts";
+import { RESPONSES } from "../wire/samples.ts";
 import { VirtualNetwork } from "./virtual.ts";
 
 const prefix = true;
@@ -101,7 +101,7 @@ function scripted(version: number, pages: Row[][], other: (request: ClientReques
 Deno.test("a watch lists once, and shows no half of a transaction that falls between two pages", async () => {
   const changes: Row[][] = [[["a", "new", 2], ["z", "new", 2]], [["m", "later", 3]]];
   using network = scripted(4, [[["a", "old", 1]], [["z", "new", 2]]], (request) => {
-    const { after } = request as typeof REQUESTS.changes;
+    const { after } = request as ChangesRequest;
     const at = [revisionAt(2) - 1, revisionAt(3) - 1].indexOf(after);
     return { result: "changes", changes: changes[at], through: revisionAt(3 + at) - 1 };
   });
