@@ -34,6 +34,13 @@ export interface FailoverOptions {
   readonly redirected: (master: RedirectedResult) => void;
 }
 
+/** Returns the length of the values that a request writes. */
+function sizeOf(request: Question): number {
+  if (request.operation !== "propose") return 0;
+  const { value, steps = [] } = request.update;
+  return steps.reduce((sum, step) => sum + (step.op === "set" ? step.value.length : 0), value?.length ?? 0);
+}
+
 /** Prefers a final response to an inconclusive one, and that to a refusal. Returns `null` if no node responds in time. */
 export function askWithFailover<T>(
   exchange: Exchange,
@@ -122,7 +129,7 @@ export function askWithFailover<T>(
       stopNextTimer();
       isScheduled = true;
       const work = inFlight.has(lastAsked) ? workOf(request) : "nothing";
-      const delayMs = exchange.timing.failoverDelayMs(lastAsked, work, deadlineMs - performance.now());
+      const delayMs = exchange.timing.failoverDelayMs(lastAsked, work, deadlineMs - performance.now(), sizeOf(request));
       stopNextTimer = platform.startTimer(delayMs, askNext);
     };
     // Node.js 20.0 has no `AbortSignal.any`.

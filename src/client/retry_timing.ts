@@ -9,6 +9,9 @@ const LATE_ANSWERS = 4;
 /** Cap on a first sample that needed retransmission, since it may include the node's startup time. */
 const MAX_GUESS_MS = 1000;
 
+/** The slowest rate at which a healthy cluster is expected to replicate a value: 1 MB a second. */
+const SIZE_PER_MS = 1000;
+
 /** The quorum operation that a node performs before it responds. */
 export type Work = "nothing" | "read" | "write";
 
@@ -108,10 +111,12 @@ export class RetryTiming {
 
   /**
    * Returns the delay before the next node is tried. Two nodes proposing the same update would duel, so this node gets
-   * time for two transmissions, but at most half of the remaining time.
+   * time for two transmissions, but at most half of the remaining time. Latency is measured mostly on small requests, so a
+   * write of `size` characters gets time to replicate them too.
    */
-  failoverDelayMs(node: string, work: Work, leftMs: number): number {
-    const failoverDelayMs = this.#timedOut.has(node) ? 0 : Math.min(2 * this.retryDelayMs(node, work), leftMs / 2);
+  failoverDelayMs(node: string, work: Work, leftMs: number, size = 0): number {
+    const usualMs = 2 * this.retryDelayMs(node, work) + (work === "write" ? Math.floor(size / SIZE_PER_MS) : 0);
+    const failoverDelayMs = this.#timedOut.has(node) ? 0 : Math.min(usualMs, leftMs / 2);
     return Math.min(Math.max(failoverDelayMs, 2 * MIN_RETRY_MS), Math.max(leftMs, 0));
   }
 }

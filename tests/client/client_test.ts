@@ -274,3 +274,15 @@ Deno.test("a client follows several redirections in a row", async () => {
   assertEquals(await network.run(client.propose("x", { node: "A" })), chosenBy("C"));
   assertEquals(network.nowMs, 0);
 });
+
+Deno.test("a large write gets more time before a second node receives it too", async () => {
+  for (const [value, nodes] of [["x", ["A", "B"]], ["x".repeat(1_000_000), ["A"]]] as const) {
+    using network: VirtualNetwork = new VirtualNetwork({
+      A: withSessions(() => network.nowMs < 600 ? null : CHOSEN),
+      B: withSessions(() => null),
+    });
+    using client = await network.client();
+    assertEquals((await network.run(client.propose(value))).outcome, "chosen");
+    assertEquals([...new Set(network.asked.map(({ node }) => node))], [...nodes]);
+  }
+});
