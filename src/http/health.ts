@@ -38,9 +38,7 @@ export class Health {
     if (isStopping) return text(503, "the node is stopping");
     const status = await this.#quorumStatus();
     if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
-    // A node with an empty disk reaches its peers before it learns that there is a store to fetch.
-    const isEmpty = !status.votes && status.nodeInstanceNumber === 0 && hasQuorum(status);
-    if (status.outvoted || status.transfer !== undefined || isEmpty) {
+    if (status.outvoted || status.transfer !== undefined) {
       return text(503, status.troubles.map(({ text }) => text).join("\n"), TRY_AGAIN);
     }
     return hasQuorum(status) ? text(200, "ok") : text(503, noQuorum(status), TRY_AGAIN);

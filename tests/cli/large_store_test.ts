@@ -42,6 +42,12 @@ Deno.test("a member that receives the store shows its progress, is not ready, an
   const status = { ...node.health.status(null), voters: ["A", "B", "C"] };
   assertMatch(findingsOf([{ name: "C", status }], {})[0]!.text, /^node C is receiving changes from [AB]: \d+ instance/);
   assertEquals((statusToJson("C", status, null).transfer as { total_keys: number }).total_keys, 4);
+  const peers = status.peers.map((peer) => ({ ...peer, answers: false, heardMs: null }));
+  const reports = [{ name: "A", status: cluster.node("A").health.status(null) }, {
+    name: "C",
+    status: { ...status, peers },
+  }];
+  assertEquals(findingsOf(reports, {}).map(({ kind }) => kind), ["waiting"]);
   const health = new Health({ status: () => Promise.resolve(status) } as unknown as PaxosClient, "C");
   assertEquals([(await health.readyz(false)).status, (await health.healthz()).status], [503, 503]);
 

@@ -76,7 +76,7 @@ systemTest("json.md lists the fields of every command's JSON output", async () =
       await ask("kv", "watch", "k"),
     ],
     explain: explained,
-    quota: [await ask("quota"), await ask("quota", "1MB")],
+    quota: [await ask("quota"), await ask("quota", "256MB")],
     doctor: [healthy, { notices: [], findings: [{ kind: "other", node: "A", text: "", next: "" }] }],
     sim: await json("sim", "--bug", "own-value-wins", "--seed", "0"),
     check: await json("check", "--bug", "proposes-before-admission"),

@@ -92,7 +92,8 @@ export function findingsOf(
     )
       // Waiting is a symptom, so list the causes first.
       .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
-    ...linkFindings(reports.filter(({ name }) => !incompatible.has(name))),
+    // Peers ignore the probes of an empty node until it has the store, and with it the cluster ID.
+    ...linkFindings(reports.filter(({ name, status }) => !incompatible.has(name) && status?.transfer === undefined)),
     ...lowCapacity(reports, true),
     ...nearLimits(answersOf(reports)).map((problem): Finding => ({ kind: "full_store", node: null, ...problem })),
   ];
