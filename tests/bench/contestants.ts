@@ -190,11 +190,15 @@ export async function paxosContestant(
     transactionBytes: 150_000,
     async setQuota(quota) {
       await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined, 30_000);
-      if (!await (await writer(0))({ value: null, steps: [], quota })) throw new Error("the quota could not be set");
+      const result = await cluster.client.setQuota(quota, { timeoutMs: 30_000 });
+      if (result.outcome !== "chosen") throw new Error(`the quota could not be set: ${result.reason}`);
     },
     pids: () => [...cluster.running.values()].map(({ pid }) => pid),
     files: (node) => cluster.filesOf(names[node]!),
-    leader: async () => names.indexOf((await cluster.client.status("A"))?.master ?? "A"),
+    async leader() {
+      const first = names.find((name) => cluster.running.has(name))!;
+      return names.indexOf((await cluster.client.status(first))?.master ?? first);
+    },
     async client(node) {
       const write = await writer(node);
       // A reader stays with its node, even if its writes are redirected.
