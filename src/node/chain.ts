@@ -5,6 +5,7 @@ import type { UpdateResult } from "../state/sessions.ts";
 import { Components } from "./deprecated.ts";
 import { reasonToDrop, route, screen, serve } from "./inbound.ts";
 import { instanceAfter } from "./instance_numbers.ts";
+import { largeUpdateBytes, SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS } from "./large_updates.ts";
 import * as lifecycle from "./lifecycle.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "./messages.ts";
 import type { NodeState } from "./node_state.ts";
@@ -58,19 +59,19 @@ export class Chain extends Components {
     return this.quorumCheck.hasQuorum;
   }
 
-  /** The measured round trip to the nearest majority. */
+  /** The measured round trip to the nearest majority, plus the time that a large update usually takes. */
   override get roundTripMs(): number {
-    return this.heartbeats.roundTrips.quorumMs;
+    return this.heartbeats.roundTrips.quorumMs + largeUpdateBytes(this) / USUAL_BYTES_PER_MS;
   }
 
-  /** The retransmission timeout, which grows with the round trip. */
+  /** The retransmission timeout, which grows with the round trip and with a large update. */
   override get resendMs(): number {
-    return this.heartbeats.roundTrips.resendMs;
+    return this.heartbeats.roundTrips.resendMs + largeUpdateBytes(this) / SLOWEST_BYTES_PER_MS;
   }
 
   /** Backs off, but never to less than `resendMs`. */
   override nextResendMs(previousMs: number): number {
-    return this.heartbeats.roundTrips.nextPauseMs(previousMs);
+    return Math.max(this.heartbeats.roundTrips.nextPauseMs(previousMs), this.resendMs);
   }
 
   /** Counts a request to each of these peers. */

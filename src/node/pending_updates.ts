@@ -80,6 +80,15 @@ export class PendingUpdates {
     return this.#updates.size;
   }
 
+  /**
+   * The size of the update that is proposed next; 0 if there is none.
+   *
+   * @internal
+   */
+  get nextBytes(): number {
+    return this.#bytes === 0 ? 0 : this.#updates.values().next().value!.bytes;
+  }
+
   get #maxSize(): number {
     return this.#timeouts < OVERLOAD_TIMEOUTS ? MAX_PROPOSALS : SHORT_QUEUE;
   }

@@ -124,9 +124,9 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     #wait(): void {
       if (this.#waitsSinceMs !== null) return;
-      const { env, out, settings: { backoffMinMs }, heartbeats: { roundTrips: { quorumMs, resendMs } } } = this;
+      const { env, out, roundTripMs, resendMs, settings: { backoffMinMs } } = this;
       this.#waitsSinceMs = env.now();
-      out.setTimer("forward", Math.min(2 * backoffMinMs + 4 * quorumMs + 3 * this.#usualWaitMs, 5 * resendMs));
+      out.setTimer("forward", Math.min(2 * backoffMinMs + 4 * roundTripMs + 3 * this.#usualWaitMs, 5 * resendMs));
     }
 
     #stopWaiting(): void {
