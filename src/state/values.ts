@@ -1,11 +1,11 @@
 import { type Applied, type Command, PLACE, type StateMachine, VERSIONS } from "./state_machine.ts";
-import type { Row } from "./steps.ts";
+import { revisionOf, type Row } from "./steps.ts";
 import { Store } from "./store.ts";
 
 /** A value with its key and the instance that set it. */
 export type NamedValue = readonly [key: string, value: string, instanceNumber: number];
 
-/** A reserved key. Reading it returns all non-empty keys and their values as a JSON object. */
+/** A reserved key. Reading it returns all non-empty keys and their values as a JSON object, oldest first. */
 export const ALL_VALUES = "*";
 
 /** Maximum characters of a value quoted in a refusal, which must fit in a datagram. */
@@ -52,9 +52,12 @@ export class Values implements StateMachine {
 
   /** The value under the key. Throws if it is binary. */
   read(key: string): string | null {
-    const { rows } = this.#store;
+    const { rows, contents } = this.#store;
     if (key === ALL_VALUES) {
-      return JSON.stringify(Object.fromEntries(rows.list.filter((row) => row[0] !== "" && !row[5]?.binary)));
+      const shown = rows.list.filter((row) => row[0] !== "" && !row[5]?.binary);
+      // Without a quota, the table has this order anyway.
+      if (contents.isSorted) shown.sort((a, b) => (a[4] ?? revisionOf(a)) - (b[4] ?? revisionOf(b)));
+      return JSON.stringify(Object.fromEntries(shown));
     }
     const row = rows.get(key);
     if (row?.[5]?.binary) throw new Error("the value is binary: read it with paxos kv get");

@@ -101,7 +101,7 @@ Deno.test("a transfer continues at another peer when its donor crashes, and mean
   assert(count.paged < 1.1 * KEYS, `${count.paged}`);
 });
 
-Deno.test("two wiped members do not bootstrap a new cluster while they wait for the third one's store", () => {
+Deno.test("two wiped members do not bootstrap a new cluster while they wait for the third one's store (S12)", () => {
   const cluster = filled();
   for (const name of ["B", "C"]) cluster.wipe(name);
   cluster.isLost = (_from, _to, { type }) => type === "slice";
@@ -136,7 +136,7 @@ Deno.test("a receiver that is slower than the writes says so, and finishes once 
   assertInStep(cluster, "C");
 });
 
-Deno.test("a node whose keys are wrong after the missed changes fetches all keys again", () => {
+Deno.test("a node whose keys are wrong after the missed changes fetches all keys again (S12)", () => {
   const cluster = filled();
   cluster.node("C").state.contents!.replay([["k7", "wrong", 1]]);
   cluster.isolate("C");

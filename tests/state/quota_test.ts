@@ -44,9 +44,11 @@ Deno.test("the first quota sorts the keys, and a later entry's first quota does 
   assertEquals([replica.state.read("*"), replica.state.head().digest], ['{"b":"1","a":"2"}', undefined]);
   replica.apply([], { quota: 5000 });
   replica.apply([], { quota: 9000 });
-  assertEquals([replica.state.read("*"), replica.state.quota], ['{"a":"2","b":"1"}', 5000]);
+  assertEquals([replica.contents.rows.list.map(([key]) => key), replica.state.quota], [["a", "b"], 5000]);
   assertEquals([replica.state.head().machine, replica.state.head().digest?.keys], [[], 2]);
   assertThrows(() => new Replica().state.restore(replica.state.head()), Error, "only a digest");
+  for (const key of ["d", "c", "a"]) replica.txn([set(key, "3")]);
+  assertEquals(Object.keys(JSON.parse(replica.state.read("*")!)), ["a", "b", "d", "c"]);
 });
 
 Deno.test("protocol version 3 ignores a quota", () => {

@@ -154,7 +154,7 @@ async function searchFullDisks(seed: number, run: Scenario, every: number): Prom
   }
 }
 
-Deno.test("a power cut at any call, plus a damaged copy in each file, loses no save of the change log", async () => {
+Deno.test("a power cut at any call, plus a damaged copy in each file, loses no save of the change log (S11)", async () => {
   const calls = new Set<string>();
   for (const run of [upgrade, growth]) await searchCrashes(new CrashDisk(randomFrom(1)), run, 60, calls);
   const expected = ["remove state/A.a0.log/N.json", "rename state/A.a0.log/N.json.tmp", "rename state/A.json.next"];

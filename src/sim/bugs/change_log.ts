@@ -13,8 +13,8 @@ import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
 export const WITH_LOG: Subject = { ...PLAIN, faults: ["log", "store"] };
 
 /** The node finds a wrong digest or a missing segment when it restarts, and cannot start. */
-function planted(name: string, rule: string, hostClass: typeof Host, source: string = SOURCES.safety): Bug {
-  return { name, rule, ruleRef: "S11", source, ...withChange({ hostClass }, WITH_LOG), kinds: ["error"] };
+function planted(hostClass: typeof Host): Omit<Bug, "name" | "rule"> {
+  return { ruleRef: "S11", source: SOURCES.safety, ...withChange({ hostClass }, WITH_LOG), kinds: ["error"] };
 }
 
 function hostWith(Log: typeof ChangeLog): typeof Host {
@@ -102,32 +102,39 @@ class SingleSegmentCopyHost extends Host {
 }
 
 export const CHANGE_LOG_BUGS: readonly Bug[] = [
-  planted(
-    "tail-cut-early",
-    "changes leave the state file only when their segment is durable",
-    hostWithSweep(CutsTailEarly),
-  ),
-  planted(
-    "tail-cleared",
-    "changes that arrive while a segment is written stay in the state file",
-    hostWithSweep(ClearsTail),
-  ),
-  planted("no-tombstones", "the change log records deletions", hostWithSweep(OmitsTombstones)),
-  planted(
-    "segment-dropped-early",
-    "a segment is dropped only when later pages have covered every key",
-    hostWithSweep(DropsSegmentsEarly),
-  ),
-  planted(
-    "delete-before-save",
-    "a segment is deleted only after a durable save has dropped it",
-    hostWith(DeletesBeforeSave),
-  ),
-  planted("segment-unsynced", "a saved state names only durable segments", SkipsSegmentSyncHost),
-  planted(
-    "one-copy-per-segment",
-    "a segment has two copies, so one damaged copy loses nothing",
-    SingleSegmentCopyHost,
-    "Alagappan and others, Protocol-Aware Recovery for Consensus-Based Storage, FAST 2018",
-  ),
+  {
+    name: "tail-cut-early",
+    rule: "changes leave the state file only when their segment is durable",
+    ...planted(hostWithSweep(CutsTailEarly)),
+  },
+  {
+    name: "tail-cleared",
+    rule: "changes that arrive while a segment is written stay in the state file",
+    ...planted(hostWithSweep(ClearsTail)),
+  },
+  {
+    name: "no-tombstones",
+    rule: "the change log records deletions",
+    ...planted(hostWithSweep(OmitsTombstones)),
+  },
+  {
+    name: "segment-dropped-early",
+    rule: "a segment is dropped only when later pages have covered every key",
+    ...planted(hostWithSweep(DropsSegmentsEarly)),
+  },
+  {
+    name: "delete-before-save",
+    rule: "a segment is deleted only after a durable save has dropped it",
+    ...planted(hostWith(DeletesBeforeSave)),
+  },
+  {
+    name: "segment-unsynced",
+    rule: "a saved state names only durable segments",
+    ...planted(SkipsSegmentSyncHost),
+  },
+  {
+    name: "one-copy-per-segment",
+    rule: "a segment has two copies, so one damaged copy loses nothing",
+    ...planted(SingleSegmentCopyHost),
+  },
 ];
