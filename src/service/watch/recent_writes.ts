@@ -85,12 +85,12 @@ export class RecentWrites {
   /** Returns the first updates from instance `wanted` on. They start later if there is a gap, and end before the next gap. */
   since(target: Target, wanted: number): Omit<UpdatesResult, "result"> {
     const updates: [number, string | null][] = [];
-    const span = this.#spans.find((span) => span.next > Math.max(wanted, firstOf(span)));
+    const run = this.#runFrom(wanted);
     const current = Math.max(wanted, this.node.instanceNumber);
-    let from = span === undefined ? current : Math.max(wanted, firstOf(span));
+    let from = run[0]?.from ?? current;
     if (this.#isOlder(target, wanted)) return { from: wanted, next: current, updates };
     let [units, scanned] = [0, 0];
-    for (const record of span === undefined ? [] : recordsOf(span, from)) {
+    for (const record of run.values().flatMap(({ span, from }) => recordsOf(span, from))) {
       if (isSkip(record)) {
         if (updates.length > 0) return { from, next: record[0], updates };
         from = record[0] + 1;
@@ -104,7 +104,20 @@ export class RecentWrites {
       updates.push(...found);
       scanned += record[1].length;
     }
-    return { from, next: span?.next ?? current, updates };
+    return { from, next: run.at(-1)?.span.next ?? current, updates };
+  }
+
+  /** Returns the first spans from an instance on that follow each other without a gap, as those before and after an upgrade do. */
+  #runFrom(wanted: number): { readonly span: Span; readonly from: number }[] {
+    const run = [];
+    for (const span of this.#spans) {
+      const from = Math.max(wanted, firstOf(span));
+      if (from >= span.next) continue;
+      if (run.length > 0 && from > wanted) break;
+      run.push({ span, from });
+      wanted = span.next;
+    }
+    return run;
   }
 
   /** Returns whether the key's value was set before the instance, which proves it idle even where the history does not reach. */
