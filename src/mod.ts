@@ -198,7 +198,6 @@ export type {
 export type {
   Applicant,
   ChainMessage,
-  FetchMessage,
   Hello,
   JoinMessage,
   LeaseView,
@@ -209,7 +208,6 @@ export type {
   PositionMessage,
   PositionRequestMessage,
   Progress,
-  SliceMessage,
   SnapshotMessage,
   StateChecksum,
   SyncMessage,

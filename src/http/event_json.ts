@@ -1,4 +1,5 @@
 // Events of a node as JSON, for `serve --log json` and `/events`.
+import type { Slice } from "../node/messages.ts";
 import { describeEntry } from "../state/entry.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { NodeState } from "../node/node_state.ts";
@@ -44,11 +45,16 @@ export function transferToJson(report: TransferReport): Record<string, unknown> 
 
 /** Returns a message for a log, without what only a large store sends: the content of a slice, and very long values. */
 export function loggedMessage(message: Message): Record<string, unknown> {
-  if (!("slice" in message) || message.slice === undefined) return shortened({ ...message });
-  const { since, upTo, changes, page } = message.slice;
+  if ("piece" in message && message.piece !== undefined) {
+    return shortened({ ...message, piece: { ...message.piece, slice: summaryOf(message.piece.slice) } });
+  }
+  const slice = "slice" in message ? message.slice : undefined;
+  return shortened({ ...message, ...(slice && { slice: summaryOf(slice) }) });
+}
+
+function summaryOf({ since, upTo, changes, page }: Slice): Record<string, number> {
   const count = changes.reduce((sum, [, { length }]) => sum + length, 0);
-  const slice = { since, upTo, changes: count, keys: page?.rows.length ?? 0, leases: page?.leases.length ?? 0 };
-  return shortened({ ...message, slice });
+  return { since, upTo, changes: count, keys: page?.rows.length ?? 0, leases: page?.leases.length ?? 0 };
 }
 
 /** Cuts the texts that a store without a quota could not hold. Programs may rely on shorter ones being whole. */

@@ -1,6 +1,6 @@
 // Filters incoming peer messages, and routes those that are not part of Paxos.
 import type { Parts } from "./parts.ts";
-import type { ChainMessage, PeerMessage } from "./messages.ts";
+import { type ChainMessage, isTransfer, type PeerMessage } from "./messages.ts";
 import type { ClientAddress } from "./ports.ts";
 import type { ClientRequest } from "./requests.ts";
 
@@ -12,13 +12,13 @@ export function serve(node: Parts, from: ClientAddress, request: ClientRequest):
 /** Handles the messages of a transfer. Returns the message for the other parts, if there is one. */
 export function screen(node: Parts, from: string, message: PeerMessage): PeerMessage | null {
   if (!node.stateChecksums.allows(message)) return null;
-  if (message.type === "fetch") node.donor.receiveFetch(from, message);
-  else if (message.type === "slice") node.transfer.receiveSlice(from, message);
-  else {
-    node.donor.heard(from, message);
-    return message.type === "snapshot" ? node.transfer.complete(from, message) : message;
+  if (message.type === "sync" && isTransfer(message)) {
+    if (message.fetch !== undefined) node.donor.receiveFetch(from, message.fetch);
+    else node.transfer.receiveSlice(from, message);
+    return null;
   }
-  return null;
+  node.donor.heard(from, message);
+  return message.type === "snapshot" ? node.transfer.complete(from, message) : message;
 }
 
 /** Returns why the message must be dropped, or `null` if its versions and its sender's cluster match this node's. */

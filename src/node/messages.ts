@@ -26,6 +26,18 @@ export interface SyncMessage extends Typed<"sync">, Place {
   readonly removal?: { readonly name: string; readonly instead: string; readonly force: boolean };
   /** With `updates`: a skip that the sender asks the receiver to propose. Since protocol version 4. */
   readonly skipTo?: number;
+  /**
+   * Asks for a piece of a store that has a quota.
+   *
+   * @internal
+   */
+  readonly fetch?: Fetch;
+  /**
+   * Answers `fetch` with a slice that is not the last, and the size of the whole store.
+   *
+   * @internal
+   */
+  readonly piece?: { readonly slice: Slice; readonly size: Digest };
 }
 
 /** A heartbeat: the sender's versions and configuration. Receivers ignore unknown keys. */
@@ -145,38 +157,38 @@ export interface Slice {
   readonly page?: Page;
 }
 
-/** Asks for the next piece of the store. The last one comes with a snapshot. Since protocol version 4. */
-export interface FetchMessage extends Typed<"fetch"> {
+/**
+ * Asks for the next slice. The last one comes with a snapshot.
+ *
+ * @internal
+ */
+export interface Fetch {
   /** The ID of the cluster, to which the sender may not belong yet. */
   readonly of: string;
   /** The first instance whose changes the sender lacks; `null` if it has nothing yet. */
   readonly since: number | null;
-  /**
-   * Where the next page begins; `null` if the sender needs only changes.
-   *
-   * @internal
-   */
+  /** Where the next page begins; `null` if the sender needs only changes. */
   readonly cursor: Cursor | null;
   /** The `answers` of the snapshot. */
   readonly answers: string | null;
 }
 
-/** Answers `fetch` with a piece that is not the last. */
-export interface SliceMessage extends Typed<"slice"> {
-  /** The current instance of the sender. */
-  readonly instanceNumber: number;
-  /**
-   * The piece.
-   *
-   * @internal
-   */
-  readonly slice: Slice;
-  /**
-   * The size of the whole store.
-   *
-   * @internal
-   */
-  readonly size: Digest;
+/**
+ * Returns whether a message asks for a slice. Its sender has then begun a transfer, made progress, or waited in vain.
+ *
+ * @internal
+ */
+export function isFetch(message: PeerMessage): boolean {
+  return message.type === "sync" && message.fetch !== undefined;
+}
+
+/**
+ * Returns whether a message asks for a slice, or has one that is not the last.
+ *
+ * @internal
+ */
+export function isTransfer(message: PeerMessage): boolean {
+  return message.type === "sync" && (message.fetch ?? message.piece) !== undefined;
 }
 
 /**
@@ -244,8 +256,6 @@ export type PeerMessage =
     | ChainMessage
     | SyncMessage
     | SnapshotMessage
-    | FetchMessage
-    | SliceMessage
     | JoinMessage
     | PositionRequestMessage
     | PositionMessage

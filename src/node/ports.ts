@@ -4,7 +4,6 @@ import type { PeerMessage } from "./messages.ts";
 import type { NodeState } from "./node_state.ts";
 import type { ClientRequest, ClientResponse } from "./requests.ts";
 import type { Sizes } from "./sizes.ts";
-import type { TransferReport } from "./status_reports.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import type { StateMachine } from "../state/state_machine.ts";
 import type { BaseEnv, BaseOutside, BaseSettings, BaseStore } from "../chain/ports.ts";
@@ -119,8 +118,6 @@ export type Effect =
   }
   /** The node has caught up from the snapshot of a peer. */
   | { readonly kind: "caught_up"; readonly instanceNumber: number; readonly from: string }
-  /** The node has begun to receive the store from a peer, or has got another piece of it. */
-  | ({ readonly kind: "receiving" } & TransferReport)
   /** The lease has changed, as far as this node knows. */
   | LeaseEvent
   /** A warning for the log. */
@@ -155,7 +152,7 @@ export interface LeaseEvent {
 /** An effect that is only reported, or that ends the node. */
 export type Announcement = Extract<
   Effect,
-  { kind: "chosen" | "caught_up" | "receiving" | "lease" | "trouble" | "dropped" | "retired" }
+  { kind: "chosen" | "caught_up" | "lease" | "trouble" | "dropped" | "retired" }
 >;
 
 /** The stable storage of a node. */

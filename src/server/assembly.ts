@@ -1,5 +1,5 @@
 // Builds a server's parts from its configuration.
-import type { PeerMessage } from "../node/messages.ts";
+import { isTransfer, type PeerMessage } from "../node/messages.ts";
 import type { Owner } from "../node/node_state.ts";
 import type { NodeOptions } from "../node/ports.ts";
 import { rulesOf } from "../state/rules.ts";
@@ -140,7 +140,8 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const allowsMixedMode = (peer: string, message: PeerMessage) =>
     node.heartbeats.mixesWith(peer) ||
     // A node must get the cluster ID from a snapshot before its heartbeats count.
-    (message.clusterId !== node.state.clusterId && ["join", "snapshot", "fetch", "slice"].includes(message.type)) ||
+    (message.clusterId !== node.state.clusterId &&
+      (message.type === "join" || message.type === "snapshot" || isTransfer(message))) ||
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible.
     (message.type === "sync" && message.hello?.follows !== undefined);
   const allEncrypt = () => rulesOf(node.state.version).sealsMessages;

@@ -1,7 +1,7 @@
 import type { PeerMessage } from "../node/messages.ts";
 import type { NodeState } from "../node/node_state.ts";
 import type { Announcement } from "../node/ports.ts";
-import type { ClientRequest, ClientResponse } from "../node/requests.ts";
+import type { ClientRequest, ClientResponse, TransferReport } from "../node/requests.ts";
 
 /** An event in a node's log. */
 export type NodeEvent =
@@ -14,6 +14,8 @@ export type NodeEvent =
     readonly instanceNumber: number;
   }
   | Exclude<Announcement, { kind: "dropped" }>
+  /** The node is receiving the store from a peer, and asks for the next piece. */
+  | ({ readonly kind: "receiving" } & TransferReport)
   /** Something that the operator should know, and that is no problem yet. */
   | { readonly kind: "notice"; readonly text: string }
   /** Recently discarded messages, by reason. */

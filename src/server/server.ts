@@ -1,5 +1,6 @@
 // Runs one node: drives its effect loop with a real socket, state file and clock, and shuts it down.
 import { EffectLoop } from "../node/effect_loop.ts";
+import { isFetch } from "../node/messages.ts";
 import type { NodeState } from "../node/node_state.ts";
 import type { Announcement, Outside, Store } from "../node/ports.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
@@ -125,7 +126,10 @@ export class Server {
   #outside(): Outside {
     const { messenger, timers } = this.#parts;
     return {
-      send: (to, message) => messenger.send(to, message),
+      send: (to, message) => {
+        messenger.send(to, message);
+        if (isFetch(message)) this.#transferProgressed();
+      },
       respond: (to, response) =>
         messenger.respond(to, response.result === "status" ? withHostStatus(this.#parts, response) : response),
       setTimer: (name, delayMs, fire) => timers.set(name, delayMs, () => this.#step(fire)),
@@ -135,10 +139,15 @@ export class Server {
     };
   }
 
+  #transferProgressed(): void {
+    const { node: { transfer: { report } }, saver, log } = this.#parts;
+    if (report !== null) log.event({ kind: "receiving", ...report });
+    saver.changeLog.advance();
+  }
+
   #announce(event: Announcement): void {
     const { drops, log } = this.#parts;
     if (event.kind === "dropped") return drops.count(event.reason);
-    if (event.kind === "receiving") this.#parts.saver.changeLog.advance();
     log.event(event);
     if (event.kind !== "retired") return;
     const advice = event.isOldCopy ? ` ${adviceFor(this.#parts.store.path)}` : "";

@@ -95,6 +95,13 @@ export class DeprecatedSessionMembers {
     return this.state.store;
   }
 
+  /** @deprecated The keys and texts that the last entry wrote, alternating. Use a watch. */
+  get changes(): readonly (string | null)[] | null {
+    return this.state.store?.entryChanges.flatMap((
+      row,
+    ) => [row[0], row[1] !== null && row[5]?.binary ? null : row[1]]) ?? null;
+  }
+
   /** @deprecated Use `state.hasCustomValues`. */
   get hasCustomValues(): boolean {
     return this.state.hasCustomValues;

@@ -75,6 +75,11 @@ export class Store {
     return this.#committedWeight;
   }
 
+  /** The keys that the current entry has written. */
+  get entryChanges(): KeyChange[] {
+    return [...this.#committed.filter(isKeyChange), ...this.#announced];
+  }
+
   /** Starts an entry. Returns the list in which `announce` will collect its writes. */
   beginEntry(): readonly KeyChange[] {
     [this.#committed, this.#committedWeight] = [[], 0];

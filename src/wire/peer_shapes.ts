@@ -141,15 +141,14 @@ export const peerMessage: Shape = variant("type", {
       removal: openRecord({ name, instead: text(100), force: typed("boolean") }),
       skipTo: whole(0, MAX_SKIP_TO),
       hello,
+      fetch: openRecord({ of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }),
+      piece: openRecord({ slice, size: digest }),
     }),
   snapshot: (type) =>
     message({ ...type, ...instance, snapshot: wholeOrHead, lease: leaseView, answers: orNull(name) }, {
       memory: name,
       slice,
     }),
-  fetch: (type) =>
-    message({ ...type, of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }),
-  slice: (type) => message({ ...type, ...instance, slice, size: digest }),
   join: (type) =>
     message(
       { ...type, memory: name, address: text(300), instead: orNull(text(100)) },

@@ -30,8 +30,8 @@ Deno.test("a member that receives the store shows its progress, is not ready, an
   const messages = new Map<string, PeerMessage>();
   let isHeld = true;
   cluster.isLost = (_from, _to, message) => {
-    messages.set(`${message.type} ${"slice" in message}`, message);
-    return isHeld && message.type === "fetch";
+    messages.set(`${message.type} ${"slice" in message || "piece" in message}`, message);
+    return isHeld && "fetch" in message;
   };
   const node = cluster.node("C");
   assert(cluster.runUntil(() => node.transfer.report !== null && node.health.isInTouch));

@@ -33,7 +33,11 @@ function countKeys(cluster: VirtualCluster, name: string, isLost = (_from: strin
   const count = { paged: 0, changed: 0 };
   cluster.isLost = (from, to, message) => {
     if (to !== name) return false;
-    const slice = "slice" in message ? message.slice : undefined;
+    const slice = message.type === "snapshot"
+      ? message.slice
+      : message.type === "sync"
+      ? message.piece?.slice
+      : undefined;
     count.paged += (slice?.page?.rows.length ?? 0) +
       (message.type === "snapshot" ? Object(message.snapshot.machine).length : 0);
     for (const [, changes] of slice?.changes ?? []) count.changed += changes.length;
@@ -104,7 +108,7 @@ Deno.test("a transfer continues at another peer when its donor crashes, and mean
 Deno.test("two wiped members do not bootstrap a new cluster while they wait for the third one's store (S12)", () => {
   const cluster = filled();
   for (const name of ["B", "C"]) cluster.wipe(name);
-  cluster.isLost = (_from, _to, { type }) => type === "slice";
+  cluster.isLost = (_from, _to, message) => "piece" in message;
   for (const name of ["B", "C"]) cluster.start(name);
   cluster.run(20_000);
   assertEquals(["B", "C"].map((name) => [cluster.node(name).instanceNumber, cluster.node(name).hasVote]), [[0, false], [
@@ -120,7 +124,7 @@ Deno.test("a receiver that is slower than the writes says so, and finishes once 
   const cluster = filled();
   cluster.wipe("C");
   let isOpen = false;
-  countKeys(cluster, "C", (_from, { type }) => type === "slice" && !isOpen);
+  countKeys(cluster, "C", (_from, message) => "piece" in message && !isOpen);
   cluster.start("C");
   for (let round = 0; round < 2; round++) {
     isOpen = true;
@@ -211,7 +215,8 @@ for (
     const troubles = cluster.nodes.flatMap((node) => node.health.status(null).troubles);
     assertEquals(troubles.map(({ text }) => text.includes("node C saves all keys at every commit")), [true]);
     cluster.wipe("B");
-    cluster.isLost = (from, to, { type }) => from === "A" && to === "B" && (type === "snapshot" || type === "slice");
+    cluster.isLost = (from, to, message) =>
+      from === "A" && to === "B" && (message.type === "snapshot" || "piece" in message);
     cluster.start("B");
     assertInStep(cluster, "B");
   });

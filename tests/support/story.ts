@@ -51,8 +51,6 @@ export function formatAnnouncement(event: Announcement): string {
       return `learns that instance ${event.instanceNumber} chose ${describeEntry(event.entry)}`;
     case "caught_up":
       return `catches up with ${event.from} to instance ${event.instanceNumber}`;
-    case "receiving":
-      return `has ${event.keys} of ${event.totalKeys} keys from ${event.from}`;
     case "dropped":
       return `ignores ${event.reason}`;
     case "lease":

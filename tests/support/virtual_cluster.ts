@@ -3,7 +3,7 @@
 import { EffectLoop } from "../../src/node/effect_loop.ts";
 import type { Entry, Update } from "../../src/state/entry.ts";
 import { ChangeLog } from "../../src/node/log/change_log.ts";
-import type { PeerMessage } from "../../src/node/messages.ts";
+import { isFetch, type PeerMessage } from "../../src/node/messages.ts";
 import { decodeState, encodeState } from "../../src/node/node_state.ts";
 import {
   type Announcement,
@@ -136,7 +136,10 @@ export class VirtualCluster {
     if (saved !== null) node.restore(changeLog?.load(saved) ?? saved);
     else this.disks.set(name, encodeState(node.save(), owner));
     const loop: EffectLoop = new EffectLoop(node, changeLog ?? stateFile, {
-      send: (to, message) => this.#transmit(name, to, message),
+      send: (to, message) => {
+        this.#transmit(name, to, message);
+        if (isFetch(message)) changeLog?.advance();
+      },
       respond: (_to, response) => this.#respond(response),
       setTimer: (timer, delayMs, fire) => {
         const ticket = {};
@@ -148,10 +151,7 @@ export class VirtualCluster {
         });
       },
       cancelTimer: (timer) => timers.delete(timer),
-      announce: (event) => {
-        if (event.kind === "receiving") changeLog?.advance();
-        this.#announce(name, event);
-      },
+      announce: (event) => this.#announce(name, event),
       stopped: (error) => {
         this.#hosts.delete(name);
         this.#record(`${name} stops: ${error.message}`);

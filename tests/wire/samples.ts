@@ -31,6 +31,16 @@ export const MESSAGES: { readonly [Type in PeerMessage["type"]]: PeerMessage & {
   sync: {
     type: "sync",
     instanceNumber: 0,
+    fetch: { of: "first", since: 7, cursor: "kb", answers: null },
+    piece: {
+      slice: {
+        since: 7,
+        upTo: 9,
+        changes: [[7, [["a", "x", 7], ["b", null, 7, 1], { id: "l", createRevision: 2048, revision: 4096 }, "m"]]],
+        page: { cursor: "kb", next: "ll", rows: [["c", "y", 1, 0, 2048, { lease: "l" }]], leases: [] },
+      },
+      size: { sum: 1, keys: 2, bytes: 100 },
+    },
     hello: {
       version: 1,
       memory: "a0",

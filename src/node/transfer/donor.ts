@@ -2,7 +2,7 @@ import type { Cursor, InstanceChanges } from "../../state/changes.ts";
 import type { Contents } from "../../state/contents.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
-import type { FetchMessage, PeerMessage, Slice } from "../messages.ts";
+import type { Fetch, PeerMessage, Slice } from "../messages.ts";
 
 /** Maximum number of tracked peers. Without a secret, senders can invent names. */
 const MAX_KNOWN = 256;
@@ -36,7 +36,7 @@ export class Donor {
   }
 
   /** Answers a request for the next slice. The last one comes with a snapshot. */
-  receiveFetch(from: string, { of, since, cursor, answers }: FetchMessage): void {
+  receiveFetch(from: string, { of, since, cursor, answers }: Fetch): void {
     const { node, node: { instanceNumber, state: { clusterId, contents } } } = this;
     // The receiver would ignore a slice of an earlier instance than it has.
     if (of !== clusterId || (since ?? 0) > instanceNumber) return;
@@ -44,7 +44,7 @@ export class Donor {
     const [slice, weight] = this.cut(contents, since ?? -1, cursor);
     // A full session table and a full slice do not fit in one message.
     if (weight <= node.sizes.slice && this.#isLast(slice, cursor)) node.sendHead(from, answers, slice);
-    else node.out.send(from, { type: "slice", instanceNumber, slice, size: contents.digest });
+    else node.out.send(from, { type: "sync", instanceNumber, piece: { slice, size: contents.digest } });
   }
 
   #isLast({ upTo, page }: Slice, cursor: Cursor | null): boolean {

@@ -1,10 +1,11 @@
+import type { Digest } from "../../state/changes.ts";
 import type { MemberList } from "../../state/members.ts";
 import { type Head, MISSING } from "../../state/snapshot.ts";
 import type { Context } from "../context.ts";
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
 import type { Bootstrap } from "../membership/bootstrap.ts";
 import type { Identity } from "../membership/identity.ts";
-import type { PeerMessage, SliceMessage, SnapshotMessage } from "../messages.ts";
+import { isTransfer, type PeerMessage, type SnapshotMessage, type SyncMessage } from "../messages.ts";
 import type { TransferReport } from "../status_reports.ts";
 import type { MachineVersions } from "../versions/machine_versions.ts";
 import { isPrematureSnapshot } from "../versions/protocol_v1.ts";
@@ -25,7 +26,7 @@ interface Receiving {
   wantedAtMs: number;
   donor: string;
   /** The donor's instance and size in its latest message. */
-  target: Pick<SliceMessage, "instanceNumber" | "size">;
+  target: { readonly instanceNumber: number; readonly size: Digest };
   /** What the last slice is to answer: the head may have been the reply to a request for a seat, or to a probe. */
   answers: string | null;
   progressedAtMs: number;
@@ -65,8 +66,8 @@ export class Transfer {
 
   /** Returns whether the message may be sent. While slices arrive, a request for a snapshot would only fetch another head. */
   allows(message: PeerMessage): boolean {
-    const isRequest = message.type === "sync" && (message.hello ?? message.updates ?? message.decidedId) === undefined;
-    return !isRequest || this.#receiving?.timeouts !== 0;
+    if (this.#receiving?.timeouts !== 0 || message.type !== "sync") return true;
+    return isTransfer(message) || (message.hello ?? message.updates ?? message.decidedId) !== undefined;
   }
 
   /** Returns the snapshot to pass on, with all that is needed to install it; `null` if something is missing. */
@@ -107,11 +108,11 @@ export class Transfer {
   }
 
   /** Takes a slice that is not the last. */
-  receiveSlice(from: string, message: SliceMessage & PeerMessage): void {
+  receiveSlice(from: string, { instanceNumber, clusterId, piece }: SyncMessage & PeerMessage): void {
     const receiving = this.#receiving;
-    if (receiving === null || message.clusterId !== receiving.stage.clusterId) return;
-    if (!receiving.stage.add(message.slice, this.node.state.contents)) return;
-    receiving.target = { instanceNumber: message.instanceNumber, size: message.size };
+    if (receiving === null || clusterId !== receiving.stage.clusterId) return;
+    if (!receiving.stage.add(piece!.slice, this.node.state.contents)) return;
+    receiving.target = { instanceNumber, size: piece!.size };
     this.#progressed(receiving, from);
   }
 
@@ -171,21 +172,20 @@ export class Transfer {
   }
 
   #progressed(receiving: Receiving, from: string): void {
-    const { env, out, resendMs } = this.node;
+    const { env, resendMs } = this.node;
     const tookMs = env.now() - receiving.progressedAtMs;
     // A long wait may have been an outage, so it raises the next one only step by step.
     receiving.waitMs = Math.max(FIRST_WAIT_RESENDS * resendMs, Math.min(3 * tookMs, 2 * receiving.waitMs));
     receiving.progressedAtMs = env.now();
     receiving.timeouts = 0;
     this.#fetch(receiving, from);
-    out.put({ kind: "receiving", ...this.report! });
   }
 
   #fetch(receiving: Receiving, donor: string): void {
-    const { out } = this.node;
+    const { instanceNumber, out } = this.node;
     const { stage: { clusterId: of, upTo: since, cursor }, answers, waitMs } = receiving;
     receiving.donor = donor;
-    out.send(donor, { type: "fetch", of, since, cursor, answers });
+    out.send(donor, { type: "sync", instanceNumber, fetch: { of, since, cursor, answers } });
     out.setTimer("fetch", waitMs);
   }
 

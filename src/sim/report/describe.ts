@@ -1,6 +1,6 @@
 // Describes events, messages and nodes in words.
 import { describeSteps, type Entry } from "../../state/entry.ts";
-import type { LeaseView, PeerMessage, Place, Slice, SnapshotMessage } from "../../node/messages.ts";
+import type { Fetch, LeaseView, PeerMessage, Place, Slice, SnapshotMessage } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { ClientRequest, ClientResult } from "../../node/requests.ts";
 import { formatCommand } from "../../machine/calls.ts";
@@ -188,14 +188,11 @@ export function describeMessage(message: PeerMessage): string {
       return `accept ${formatProposalId(message.proposalId)} @${message.instanceNumber} ${
         describeEntry(message.value)
       }${describeDecided(message)}`;
-    case "fetch":
-      return `fetch ${message.since === null ? "the store" : `changes from @${message.since}`}` +
-        (message.cursor ? ` and the page at ${describeValue(message.cursor.slice(1))}` : "");
-    case "slice":
-      return describeSlice(message.slice);
     case "snapshot":
       return `snapshot of @${message.instanceNumber}, ${describeSnapshot(message)}${describeLease(message.lease)}`;
     case "sync":
+      if (message.fetch !== undefined) return describeFetch(message.fetch);
+      if (message.piece !== undefined) return describeSlice(message.piece.slice);
       if (message.hello !== undefined) return `hello, knows version ${message.hello.version}`;
       if (message.updates !== undefined) return `forwards ${describeEntry({ updates: message.updates })}`;
       return `sync, is at @${message.instanceNumber}${describeDecided(message)}`;
@@ -289,6 +286,11 @@ export function describeValue(value: string | null): string {
 function describeSnapshot({ snapshot: { digest, machine }, slice }: SnapshotMessage): string {
   if (digest === undefined) return describeMachine(machine);
   return `digest of ${digest.keys} keys${slice === undefined ? "" : `, ${describeSlice(slice)}`}`;
+}
+
+function describeFetch({ since, cursor }: Fetch): string {
+  return `fetch ${since === null ? "the store" : `changes from @${since}`}` +
+    (cursor ? ` and the page at ${describeValue(cursor.slice(1))}` : "");
 }
 
 function describeSlice({ since, upTo, changes, page }: Slice): string {

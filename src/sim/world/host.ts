@@ -1,6 +1,7 @@
 import { FollowingNode } from "../../mod.ts";
 import { type Clocks, envOf } from "../../node/clock.ts";
 import { EffectLoop } from "../../node/effect_loop.ts";
+import { isFetch } from "../../node/messages.ts";
 import { ChangeLog } from "../../node/log/change_log.ts";
 import {
   checkInvariants,
@@ -105,12 +106,9 @@ export class Host {
     const send: Outside["send"] = (to, message) => {
       const written = writtenBy(this.program, message);
       if (understands(this.program, written)) outside.send(to, written);
+      if (isFetch(message)) this.#changeLog?.advance();
     };
-    const announce: Outside["announce"] = (event) => {
-      if (event.kind === "receiving") this.#changeLog?.advance();
-      outside.announce(event);
-    };
-    this.outside = { ...outside, send, announce };
+    this.outside = { ...outside, send };
     this.random = new Random(options.seed, 7);
     this.#clock = { ...options.clock, sinceMs: 0 };
     this.joins = options.join ?? false;

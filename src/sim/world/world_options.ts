@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../../node/messages.ts";
+import { isFetch, isTransfer, type PeerMessage } from "../../node/messages.ts";
 import type { ApartChecker } from "../checkers/apart.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
@@ -33,9 +33,10 @@ export interface WorldOptions {
   readonly shortcuts?: ReadonlySet<Shortcut>;
 }
 
-/** Returns a message's type in schedules: `welcome` for the reply to a `join`, `hello` for a heartbeat. */
+/** Returns a message's type in schedules: `welcome` for the reply to a `join`, `hello` for a heartbeat, `fetch` and `slice` in a transfer. */
 export function typeOf(message: PeerMessage): string {
   if (message.type === "sync" && message.hello !== undefined) return "hello";
+  if (isTransfer(message)) return isFetch(message) ? "fetch" : "slice";
   return message.type === "snapshot" && message.answers !== null ? "welcome" : message.type;
 }
 

@@ -242,7 +242,7 @@ Deno.test("elect exits with code 2 on a missing command, an invalid duration or 
       [["elect", "x"], "COMMAND is missing: write it after --"],
       [["elect", "x", "--ttl", "0.9", "--", "true"], '--ttl is "0.9": use a time from 1 s'],
       [["elect", "x", "--once", "soon", "--", "true"], '--once is "soon"'],
-      [["elect", "\u0001".repeat(60_000), "--", "true"], "is the limit"],
+      [["elect", "\u0001".repeat(400_000), "--", "true"], "is the limit"],
     ] as const
   ) {
     const { code, noted } = await paxos(args);
