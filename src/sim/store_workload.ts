@@ -10,6 +10,7 @@ import type { World } from "./world/world.ts";
 
 /** These keys are disjoint from those of the register clients. */
 const KEYS = ["x/1", "x/2", "y/1"];
+const STREAM_KEYS = [...KEYS, "z/1", "z/2", "z/3"];
 const PREFIXES = ["x/", "y/", "x/1"];
 const TTLS_MS = [30, 300, 2000];
 
@@ -20,6 +21,8 @@ export interface StoreCall {
   readonly renews?: { readonly lease: string; readonly ttlMs: number };
   /** Whether it is the request of a watcher. */
   readonly watches?: true;
+  /** Whether it is a plain write, so that it surely changes something. */
+  readonly writes?: true;
 }
 
 /** Sends transactions, prefix reads, watches and lease operations without waiting for answers. The checkers judge them. */
@@ -45,7 +48,7 @@ export class StoreWorkload {
   }
 
   /** Sends a request to a random node, and retries it at others. */
-  call({ renews, watches }: StoreCall, atMs: number): void {
+  call({ renews, watches, writes }: StoreCall, atMs: number): void {
     const random = this.#random;
     const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);
     if (nodes.length === 0) return;
@@ -54,7 +57,7 @@ export class StoreWorkload {
       random.pick(nodes);
     const requestId = `+${++this.#requests}`;
     const common = { requestId, timeoutMs: NODE_TIMEOUT_MS };
-    const command = renews ? { value: null, steps: [this.#renewal(renews, atMs)] } : this.#command(store, atMs);
+    const command = renews ? { value: null, steps: [this.#renewal(renews, atMs)] } : this.#command(store, atMs, writes);
     const request: ClientRequest = command === null
       ? { operation: "list", ...common, key: random.pick(PREFIXES), prefix: true, local: false }
       : { operation: "propose", ...common, update: { ...command, session: [instanceNumber, requestId, 1] } };
@@ -80,8 +83,9 @@ export class StoreWorkload {
     this.schedule(atMs, { kind: "request", node: random.pick(nodes).name, request });
   }
 
-  #command(store: Store | null, atMs: number): Omit<Update, "session"> | null {
+  #command(store: Store | null, atMs: number, writes = false): Omit<Update, "session"> | null {
     const random = this.#random;
+    if (writes) return { key: random.pick(STREAM_KEYS), value: random.chance(0.8) ? `w${this.#requests}` : null };
     if (random.chance(0.25)) return null;
     if (random.chance(0.15)) return { key: random.pick(KEYS), value: random.chance(0.8) ? `w${this.#requests}` : null };
     // Random steps rarely succeed in changing two keys.

@@ -10,6 +10,7 @@ import { drawLinkFailures } from "./faults/connections.ts";
 import { drawConfigurations, drawExtraFaults, drawReleases } from "./faults/extra_faults.ts";
 import { CustomCommands } from "./custom_commands.ts";
 import { drawHostFaults, HOST_FAULT_RATE } from "./faults/hosts.ts";
+import { drawRefills } from "./faults/refills.ts";
 import { FaultInjector, type FollowUp } from "./faults/injector.ts";
 import { Random } from "../machine/random.ts";
 import {
@@ -21,6 +22,8 @@ import {
   drawShutdowns,
   type Fault,
   type FaultProfile,
+  type Plan,
+  type Span,
   STORM_MS,
 } from "./faults/fault_profile.ts";
 import type { Scheduler } from "./world/scheduler.ts";
@@ -198,13 +201,20 @@ export class Storm implements Scheduler {
     const random = new Random(seed, 92);
     const hitsHosts = this.subject.faults?.includes("hosts") || (!this.subject.bare && random.chance(HOST_FAULT_RATE));
     const hosts = hitsHosts ? drawHostFaults(random, this.nodes, span) : [];
-    for (const { atMs, fault } of [...faults, ...changes, ...powerCuts, ...stops, ...lost, ...extra, ...hosts]) {
+    const refills = this.subject.faults?.includes("log") ? this.#planRefills(seed, span) : [];
+    for (const { atMs, fault } of [faults, changes, powerCuts, stops, lost, extra, hosts, refills].flat()) {
       this.#queue.add(atMs, { kind: "fault", fault, generation });
     }
     if (this.subject.faults?.includes("store")) this.#workload.plan(seed, span);
     for (const { atMs, node, operation } of calls) {
       this.#queue.add(atMs, { kind: "plan", call: { kind: "call", client: 0, operation, node }, generation });
     }
+  }
+
+  #planRefills(seed: number, span: Span): Plan["faults"] {
+    const { writesAtMs, faults } = drawRefills(new Random(seed, 98), this.nodes, span, this.#profile.delayMs("A", "B"));
+    for (const atMs of writesAtMs) this.#queue.add(atMs, { kind: "store_call", writes: true });
+    return faults;
   }
 
   #runFaultPhase(): void {

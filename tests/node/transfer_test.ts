@@ -1,7 +1,10 @@
 // Catching up under a quota, in virtual time.
 import { FollowingNode, MasterNode, Values } from "../../src/mod.ts";
-import type { PeerMessage } from "../../src/node/messages.ts";
+import type { PeerMessage, Slice } from "../../src/node/messages.ts";
 import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
+import { Stage } from "../../src/node/transfer/stage.ts";
+import type { Cursor } from "../../src/state/changes.ts";
+import type { Row } from "../../src/state/steps.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
@@ -148,6 +151,17 @@ Deno.test("a node whose keys are wrong after the missed changes fetches all keys
   cluster.heal();
   assertInStep(cluster, "C");
   assert(cluster.trace.some((line) => line.includes("fetches all of them again")));
+});
+
+Deno.test("a delayed page does not undo the changes that have overtaken it (S12)", () => {
+  const stage = new Stage("first", null);
+  const page = (cursor: Cursor, next: Cursor, ...rows: Row[]) => ({ cursor, next, rows, leases: [] });
+  const added = [
+    { since: 5, upTo: 5, changes: [], page: page("", "kb", ["a", "1", 1]) },
+    { since: 5, upTo: 7, changes: [[6, [["b", "new", 6]]]] },
+    { since: 5, upTo: 6, changes: [], page: page("kb", "", ["b", "old", 1]) },
+  ].map((slice) => stage.add(slice as Slice, null));
+  assertEquals([added, stage.contents!.rows.get("b")![1], stage.cursor], [[true, true, false], "new", "kb"]);
 });
 
 Deno.test("a node that waits for admission is not sent the store again", () => {

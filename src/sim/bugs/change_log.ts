@@ -10,7 +10,7 @@ import { Host } from "../world/host.ts";
 import { SimSegments } from "../world/segments.ts";
 import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
 
-export const WITH_LOG: Subject = { ...PLAIN, faults: ["log", "store"] };
+export const WITH_LOG: Subject = { ...PLAIN, faults: ["log"] };
 
 /** The node finds a wrong digest or a missing segment when it restarts, and cannot start. */
 function planted(hostClass: typeof Host): Omit<Bug, "name" | "rule"> {

@@ -37,12 +37,6 @@ class SendsOnlyPages extends Donor {
   }
 }
 
-class TakesStalePages extends Stage {
-  override add(slice: Slice, own: Contents | null): boolean {
-    return super.add({ ...slice, upTo: Math.max(slice.upTo, this.upTo ?? 0) }, own);
-  }
-}
-
 class IgnoresGap extends Stage {
   protected override continues(): boolean {
     return this.upTo !== null;
@@ -74,13 +68,6 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     kinds: ["chain"],
   },
   {
-    // C has the changes up to instance 9 when a delayed page of instance 7 arrives.
-    name: "takes-stale-slice",
-    rule: "a page that is older than the changes received so far is ignored",
-    ...planted(withStage(TakesStalePages)),
-    kinds: ["chain"],
-  },
-  {
     // The donor no longer has the changes that C lacks, and starts over. C keeps what it has.
     name: "ignores-gap",
     rule: "a transfer starts over if changes are missing between two slices",
@@ -94,6 +81,6 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     ruleRef: "S12",
     source: SOURCES.safety,
     ...withChange({ nodeClass: CountsHeadAsAnswerNode }, REFILLING),
-    kinds: ["promises", "agreement", "proposals", "chain"],
+    kinds: ["promises"],
   },
 ];

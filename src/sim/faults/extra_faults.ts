@@ -13,7 +13,7 @@ import type { Plan, Span } from "./fault_profile.ts";
  * - `corruption`: after the cluster has recovered, the state of one replica changes.
  * - `files`: configurations temporarily disagree about the initial members.
  * - `hosts`: disks are cloned, nodes move, a node of an earlier cluster returns, or a majority is lost. Some storms have this anyway.
- * - `log`: hosts keep change logs with tiny segments, and catch up by tiny slices. Some storms have this anyway.
+ * - `log`: hosts keep change logs with tiny segments, as in some storms anyway, and crash or lose their disks in a stream of writes.
  * - `operator`: instances are skipped, lease windows differ, volumes are left out, and the wrong member is removed.
  * - `store`: further clients use transactions, prefix reads and key leases.
  * - `versions`: nodes start at protocol version 1, are upgraded, and are sometimes downgraded.

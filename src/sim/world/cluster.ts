@@ -6,6 +6,7 @@ import { NEWEST_VERSION } from "../../state/rules.ts";
 import { ApartChecker } from "../checkers/apart.ts";
 import { stepCheckers } from "../checkers/all.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";
+import { RebootstrapChecker } from "../checkers/rebootstrap.ts";
 import { RollbackChecker } from "../checkers/rollback.ts";
 import { TrueChain } from "../checkers/true_chain.ts";
 import type { Logging } from "./logging.ts";
@@ -113,6 +114,7 @@ export function worldOf(
     checkers: [
       ...(apart === null ? stepCheckers(chain, createMachine !== undefined) : [apart]),
       ...(subject.faults?.includes("copies") ? [new RollbackChecker()] : []),
+      ...(founded && logging?.hasQuota && !isMixed ? [new RebootstrapChecker()] : []),
       ...(subject.check ? [new InvariantChecker(subject.check)] : []),
     ],
     ...(apart && { apart }),

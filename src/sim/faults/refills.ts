@@ -1,0 +1,27 @@
+// The fault `log`: nodes crash or lose their disks in a stream of writes, which segments and transfers must keep up with.
+import type { Random } from "../../machine/random.ts";
+import type { Plan, Span } from "./fault_profile.ts";
+
+const STREAMS = 2;
+const WRITES = 20;
+
+/** Returns the times of the writes, and the faults among them. `delayMs` is a typical latency. */
+export function drawRefills(
+  random: Random,
+  nodes: readonly string[],
+  { fromMs, stormMs }: Span,
+  delayMs: number,
+): { readonly writesAtMs: readonly number[]; readonly faults: Plan["faults"] } {
+  const writesAtMs: number[] = [];
+  const faults: Plan["faults"][number][] = [];
+  for (let stream = 0; stream < STREAMS; stream++) {
+    const [beginMs, lastsMs] = [random.between(fromMs, stormMs), WRITES * delayMs * random.pick([2, 6])];
+    const during = (share: number) => beginMs + random.between(0, share * lastsMs);
+    for (let write = 0; write < WRITES; write++) writesAtMs.push(during(1));
+    for (const kind of ["wipe", "crash", "crash"] as const) {
+      const fault = { kind, names: [random.pick(nodes)], forMs: delayMs * random.pick([1, 20]) };
+      faults.push({ atMs: during(kind === "wipe" ? 0.5 : 1), fault });
+    }
+  }
+  return { writesAtMs, faults };
+}
