@@ -12,8 +12,8 @@ export interface Sizes {
   readonly segment: number;
   /** The changes that a state file holds. Beyond this, a save waits for segments. */
   readonly tail: number;
-  /** How many segments stay although later pages cover them, so that the history of a small store survives a restart. */
-  readonly keptSegments: number;
+  /** This much of the segments stays even if later pages cover it, so that the history of a small store survives a restart. */
+  readonly kept: number;
   /** A limit on the history, below the store's own. */
   readonly history: number;
   /** The changes in one answer to a watcher, as JSON. It ends with the revision that reaches this size. */
@@ -25,7 +25,7 @@ export const DEFAULT_SIZES: Sizes = {
   unasked: 30_000,
   segment: 400_000,
   tail: 3_000_000,
-  keptSegments: 8,
+  kept: 6_000_000,
   history: Infinity,
   answer: 250_000,
 };

@@ -34,6 +34,7 @@ export class StateSaver implements Store {
     this.changeLog = new ChangeLog(node, stateFile, {
       read: (...given) => segments.read(...given),
       remove: (...given) => segments.remove(...given),
+      list: (directory) => segments.list(directory),
       keepOnly: (...given) => segments.keepOnly(...given),
       write: (directory, name, segment, done) =>
         segments.write(directory, name, segment, (error) => this.resume(() => done(error))),

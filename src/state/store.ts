@@ -47,6 +47,8 @@ export class Store {
   /** What the current entry has changed so far, and its weight. */
   #committed: Change[] = [];
   #committedWeight = 0;
+  /** The weight of what the current entry has scanned or changed in vain. */
+  wastedWeight = 0;
   /** `null` while the machine runs without revisions, as before protocol version 3. */
   pending: PendingWrite | null = null;
 
@@ -82,7 +84,7 @@ export class Store {
 
   /** Starts an entry. Returns the list in which `announce` will collect its writes. */
   beginEntry(): readonly KeyChange[] {
-    [this.#committed, this.#committedWeight] = [[], 0];
+    [this.#committed, this.#committedWeight, this.wastedWeight] = [[], 0, 0];
     return this.#announced = [];
   }
 

@@ -1,5 +1,5 @@
 // Applies updates and expiry to the built-in store, from protocol version 3 on.
-import { changeBytes, jsonBytesOf } from "./changes.ts";
+import { changeBytes, jsonBytesOf, OVERHEAD_BYTES } from "./changes.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry, Update } from "./entry.ts";
 import {
@@ -54,6 +54,9 @@ const RESERVED_KEYS = 200;
 /** More changed keys always exceed `MAX_CHANGE_BYTES`. */
 const MAX_CHANGED_KEYS = MAX_CHANGE_BYTES / 12;
 
+/** Undoing more keys than this counts towards a full instance. A subclass of `Values` may apply plain writes twice, so they must not. */
+const FREE_ROLLBACK_KEYS = 16;
+
 /** A tombstone takes about this much besides its key. */
 const TOMBSTONE_BYTES = 30;
 
@@ -82,6 +85,8 @@ export function applyUpdate(writer: Writer, update: Update): Applied | string {
 }
 
 function rollBack(store: Store, reason: string): string {
+  const count = store.rows.replaced.size + store.leases.replaced.size;
+  if (count > FREE_ROLLBACK_KEYS) store.wastedWeight += count * OVERHEAD_BYTES;
   store.rollBack();
   return reason;
 }
@@ -108,10 +113,7 @@ function excess(
   if (rows.size > Math.max(before.keys, MAX_KEYS + (hasLease ? RESERVED_KEYS : 0))) {
     return `the store would have ${rows.size} keys, and ${MAX_KEYS} is the limit`;
   }
-  // A single write is within the limit on updates.
-  if (rows.replaced.size + leases.replaced.size > 1 && jsonBytesOf(changes, weight) > MAX_CHANGE_BYTES) {
-    return TOO_MANY_CHANGES;
-  }
+  if (jsonBytesOf(changes, weight) > MAX_CHANGE_BYTES) return TOO_MANY_CHANGES;
   // The end of a lease cannot be refused.
   for (const key of leases.size === 0 ? [] : rows.replaced.keys()) {
     const id = rows.get(key)?.[5]?.lease;
@@ -121,9 +123,9 @@ function excess(
   return null;
 }
 
-/** Whether the instance can take no more changes. */
-export function isInstanceFull({ contents, entryWeight }: Store): boolean {
-  return contents.isSorted && entryWeight >= FULL_INSTANCE_WEIGHT;
+/** Whether the instance can take no more updates. Those that fail count too, or a batch of them could block every node for seconds. */
+export function isInstanceFull({ contents, entryWeight, wastedWeight }: Store): boolean {
+  return contents.isSorted && entryWeight + wastedWeight >= FULL_INSTANCE_WEIGHT;
 }
 
 /** Ends the leases and lock delays that have not been renewed since a node found them overdue. */
@@ -212,8 +214,10 @@ function deletePrefix(writer: Writer, prefix: string): string | null {
   const keys: string[] = [];
   let bytes = 0;
   for (const key of writer.keys(prefix)) {
-    if ((bytes += key.length + TOMBSTONE_BYTES) > MAX_CHANGE_BYTES) return TOO_MANY_CHANGES;
     keys.push(key);
+    if ((bytes += key.length + TOMBSTONE_BYTES) <= MAX_CHANGE_BYTES) continue;
+    writer.store.wastedWeight += bytes;
+    return TOO_MANY_CHANGES;
   }
   for (const key of keys) {
     const reason = write(writer, { key, value: null });

@@ -91,6 +91,13 @@ export class SegmentStore implements SegmentFiles {
     this.#chores = this.#chores.then(() => files.remove ? files.remove(path) : files.removeSync(path)).catch(() => {});
   }
 
+  list(directory: string): string[] {
+    return this.#list(segmentDirectory(this.statePath, directory))
+      .filter((name) => SEGMENT_FILE.test(name) && name.endsWith(".json")).map((name) =>
+        name.slice(0, -".json".length)
+      );
+  }
+
   keepOnly(directory: string, names: readonly string[]): void {
     const path = segmentDirectory(this.statePath, directory);
     for (const name of names) this.#paths.add(this.pathOf(directory, name));

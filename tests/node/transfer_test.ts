@@ -6,12 +6,20 @@ import { Stage } from "../../src/node/transfer/stage.ts";
 import type { Cursor } from "../../src/state/changes.ts";
 import type { Row } from "../../src/state/steps.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
-import { assert, assertEquals } from "../assert.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
 
 const KEYS = 300;
 const VALUE = "x".repeat(400);
-const sizes = { ...DEFAULT_SIZES, slice: 5000, unasked: 2000, segment: 2500, tail: 10_000, history: 20_000 };
+const sizes = {
+  ...DEFAULT_SIZES,
+  slice: 5000,
+  unasked: 2000,
+  segment: 2500,
+  tail: 10_000,
+  kept: 20_000,
+  history: 20_000,
+};
 
 /** A cluster whose store takes 30 slices. */
 function filled(options: ClusterOptions = {}): VirtualCluster {
@@ -131,7 +139,7 @@ Deno.test("a receiver that is slower than the writes says so, and finishes once 
   cluster.start("C");
   for (let round = 0; round < 2; round++) {
     isOpen = true;
-    cluster.runUntil(() => keysOf(cluster, "C") > 0 && cluster.node("C").transfer.stage!.restarts === round);
+    cluster.runUntil(() => keysOf(cluster, "C") > 30 && cluster.node("C").transfer.stage!.restarts === round);
     isOpen = false;
     for (let index = 0; index < 5; index++) write(cluster, "y".repeat(9000));
   }
@@ -185,6 +193,75 @@ Deno.test("the state file stays small, and the segments stay in proportion to th
     const [{ length }, { size }] = [cluster.disks.get("A")!, cluster.segments.get("A")!];
     assert(length < 25_000 && size <= 45, `${length} bytes, ${size} segments`);
   }
+});
+
+Deno.test("deleting large values frees their segments", () => {
+  const cluster = filled({ sizes: { ...sizes, kept: 0 } });
+  write(cluster, null, { steps: [{ op: "delete", key: "k", prefix: true }] });
+  for (let index = 0; index < 30; index++) write(cluster, "x".repeat(5000), { key: `large${index}` });
+  write(cluster, null, {
+    steps: [{ op: "delete", key: "large1", prefix: true }, { op: "delete", key: "large2", prefix: true }],
+  });
+  const before = cluster.segments.get("A")!.size;
+  write(cluster, null, { steps: [{ op: "delete", key: "", prefix: true }] });
+  for (const value of ["x", "y"]) write(cluster, value);
+  assert(before > 3 && cluster.segments.get("A")!.size <= 2, `${before}, ${cluster.segments.get("A")!.size}`);
+});
+
+Deno.test("an old copy of a state file leaves the segments of the newest one alone (S11)", () => {
+  const cluster = new VirtualCluster({ nodes: ["A"], sizes: { ...sizes, kept: 1e6 } });
+  const copies = [0, 5, 10].map((count) => {
+    for (let index = 0; index < count; index++) write(cluster, "x".repeat(3000), { key: `k${index}` });
+    return cluster.disks.get("A")!;
+  });
+  const startFrom = (disk: string) => {
+    cluster.crash("A");
+    cluster.chain.clear();
+    cluster.disks.set("A", disk);
+    cluster.start("A");
+  };
+  startFrom(copies[0]!);
+  for (let index = 0; index < 5; index++) write(cluster, "y".repeat(3000));
+  assertThrows(() => startFrom(copies[1]!), Error, "it is an old copy");
+  startFrom(copies[2]!);
+  assertEquals(cluster.node("A").state.store!.rows.size, 10);
+});
+
+Deno.test("late answers to repeated requests do not multiply a transfer", () => {
+  const cluster = filled();
+  cluster.wipe("C");
+  const held: PeerMessage[] = [];
+  let holds = false;
+  const count = countKeys(cluster, "C", (_from, message) => holds && "piece" in message && held.push(message) > 0);
+  cluster.start("C");
+  cluster.runUntil(() => keysOf(cluster, "C") > 0);
+  holds = true;
+  for (let round = 0; round < 4; round++) {
+    write(cluster, `${round}`);
+    cluster.run(400);
+  }
+  holds = false;
+  for (const message of held) cluster.send("A", "C", message);
+  count.paged = 0;
+  while (cluster.node("C").instanceNumber === 0) write(cluster, "more");
+  assert(held.length >= 3 && count.paged < 1.1 * KEYS, `${held.length} answers, ${count.paged} keys`);
+});
+
+Deno.test("a node that keeps trailing stops collecting changes, and starts a copy", () => {
+  const stage = new Stage("first", 1);
+  const value = "x".repeat(1_000_000);
+  for (let at = 1; stage.upTo !== null; at++) {
+    assert(at <= 16 && stage.add({ since: at, upTo: at + 1, changes: [[at, [["k", value, at]]]] }, null));
+  }
+  assertEquals(stage.cursor, "");
+});
+
+Deno.test("a snapshot that names two clusters is ignored", () => {
+  const cluster = filled();
+  const snapshot = { ...cluster.node("A").state.head(), clusterId: "other" };
+  cluster.send("A", "C", { type: "snapshot", instanceNumber: 999, snapshot, lease: "none", answers: null });
+  cluster.run(100);
+  assertInStep(cluster, "C");
 });
 
 class OwnState extends Values {

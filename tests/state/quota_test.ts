@@ -72,6 +72,10 @@ Deno.test("the changes of one instance fit in a message, and what does not fit i
   const clear = (key: string): Step => ({ op: "delete", key, prefix: true });
   assertEquals([replica.txn([clear("")]), replica.txn([clear("0/"), clear("1/")])], ["too_large", "too_large"]);
   assertEquals(replica.contents.digest, digest);
+  // Work that is undone fills an instance too.
+  assertEquals(replica.apply([1, 2].map(() => ({ value: null, steps: [clear("")] }))).length, 1);
+  const failing = { value: null, steps: [clear("0/"), { op: "renew", lease: "ended" }] } as const;
+  assertEquals(replica.apply(Array(9).fill(failing)).length, 4);
 
   const results = replica.apply([clear("0/"), clear("1/")].map((step) => ({ value: null, steps: [step] })));
   assertEquals([results.length, replica.contents.rows.size], [1, 1500]);

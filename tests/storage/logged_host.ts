@@ -22,7 +22,7 @@ const KEYS = ["a", "b", "c", "d", "e", "f", "g", "h", "é", "\ud800", "\uffff", 
 
 export class LoggedHost {
   readonly state = new ChainState(new Members([["A", "A"]]));
-  readonly sizes = { ...DEFAULT_SIZES, segment: 350, tail: 1400, keptSegments: 1 };
+  readonly sizes = { ...DEFAULT_SIZES, segment: 350, tail: 1400, kept: 1000 };
   readonly transfer: { stage: Stage | null } = { stage: null };
   readonly voter = { storageId: BASE.memory };
   readonly saver: StateSaver;

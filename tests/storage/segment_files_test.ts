@@ -14,6 +14,8 @@ import { LoggedHost, OWNER, PATH } from "./logged_host.ts";
 const SEGMENT: Segment = {
   changes: [[7, [["é\ud800", '\n{"bytes":1,"checksum":"00000000"}\n'.repeat(150), 7]]]],
   weights: [1],
+  pageWeight: 1,
+  savedAt: 0,
   page: { cursor: "", next: "", rows: [], leases: [] },
   sweeps: 1,
 };
@@ -21,7 +23,7 @@ const SEGMENT: Segment = {
 /** Returns a running host with a few segments. */
 async function running(os?: "windows"): Promise<LoggedHost> {
   const host = new LoggedHost(new CrashDisk(randomFrom(1)), [null], os);
-  host.sizes.keptSegments = 3;
+  host.sizes.kept = 4000;
   host.apply({ version: 4, quota: 1e6 });
   for (let count = 0; count < 8; count++) {
     host.change();

@@ -206,7 +206,9 @@ Deno.test("load survives a bit flip in one slot, and rejects corruption of all s
   const all = whole.slice();
   for (let slotIndex = 0; slotIndex < COPIES; slotIndex++) all[30 + slotIndex * slotBytes]! ^= 1;
   assertStringIncludes(load(all)!, "The state file state/A.json is damaged: none of its copies has the right checksum");
-  assertStringIncludes(load(all)!, "the other members readmit it. Never put an older copy in its place.");
+  for (const advice of ["the other members readmit it.", "Never put an older copy in its place."]) {
+    assertStringIncludes(load(all)!, advice);
+  }
   for (const length of [0, 1, 4096, whole.length - 1, whole.length + 1]) {
     const cut = new Uint8Array(length);
     cut.set(whole.subarray(0, length));

@@ -67,9 +67,9 @@ function* segmentsOf(items: Iterable<Item>, instanceNumber: number): Generator<S
   let rows: Row[] = [];
   let weight = 0;
   const cut = (next: Cursor): Segment => {
-    const page = { cursor, next, rows, leases: [] };
+    const [page, pageWeight] = [{ cursor, next, rows, leases: [] }, weight];
     [cursor, rows, weight] = [next, [], 0];
-    return { changes: [], weights: [], page, sweeps: Number(next === "") };
+    return { changes: [], weights: [], page, pageWeight, savedAt: 0, sweeps: Number(next === "") };
   };
   for (const item of items) {
     if (weight >= 2 * DEFAULT_SIZES.segment) yield cut(`k${item.key}`);

@@ -4,7 +4,7 @@ import { type NodeState, StateDamage } from "../node_state.ts";
 import type { Parts } from "../parts.ts";
 import type { Store } from "../ports.ts";
 import { DEFAULT_SIZES } from "../sizes.ts";
-import { type LogState, type SegmentFiles, segmentNames } from "./segment.ts";
+import { type LogState, type SegmentFiles, segmentName, segmentNames } from "./segment.ts";
 import { Sweep } from "./sweep.ts";
 
 /** What the log needs from a node that has the option `logsChanges`. */
@@ -40,11 +40,34 @@ export class ChangeLog implements Store {
   /** Returns a saved state with its keys, for `restore`, and deletes the segments that it does not name. Throws `StateDamage`. */
   load(saved: NodeState): NodeState {
     const log = logOf(saved);
+    const names = log === undefined ? [] : segmentNames(log);
+    let directory = log?.directory ?? saved.memory;
+    for (const named = new Set(names); this.#isOfNewerState(directory, saved, named); directory += "x") {
+      if (names.length > 0) throw new StateDamage("damaged", "it is an old copy: its segments belong to a newer one");
+    }
     this.#current = log === undefined ? null : this.createSweep(new Contents(), this.#generation = log.generation);
     const state = this.#current === null ? saved : readInto(this.#current, saved, this.files);
-    if (log !== undefined) this.#directory = log.directory;
-    this.files.keepOnly(log?.directory ?? saved.memory, log === undefined ? [] : segmentNames(log));
+    if (log !== undefined || directory !== saved.memory) this.#directory = directory;
+    this.files.keepOnly(directory, names);
     return state;
+  }
+
+  /** Returns whether a newer state file than this one has written to the directory. Its segments must then not be deleted. */
+  #isOfNewerState(directory: string, { instanceNumber, log }: NodeState, named: ReadonlySet<string>): boolean {
+    const last = this.files.list(directory).filter((name) => !named.has(name))
+      .map((name) => name.split("-").map(Number) as [number, number]).sort((a, b) => a[0] - b[0] || a[1] - b[1]);
+    // The last segment of each generation, because that of a transfer knows nothing of saves.
+    return last.filter(([generation], at) => generation >= (log?.generation ?? 0) && last[at + 1]?.[0] !== generation)
+      .some(([generation, number]) => this.#savedAtOf(directory, segmentName(generation, number)) > instanceNumber);
+  }
+
+  #savedAtOf(directory: string, name: string): number {
+    try {
+      return this.files.read(directory, name).savedAt;
+    } catch (error) {
+      if (error instanceof StateDamage) return 0;
+      throw error;
+    }
   }
 
   /** Deletes the segments of a saved state that the node will never use again. The next save overwrites it. */
@@ -113,7 +136,11 @@ export class ChangeLog implements Store {
     const [log, swept = []] = this.#current?.save(this.#directoryId, state.instanceNumber) ?? [];
     const dropped = [...this.#dropped, ...swept];
     [this.#waiting, this.#dropped] = [null, []];
-    this.saveAndDelete(log === undefined ? state : { ...state, log }, () => this.#remove(dropped), done);
+    const current = this.#current;
+    this.saveAndDelete(log === undefined ? state : { ...state, log }, () => this.#remove(dropped), (error) => {
+      if (error === null) current?.saved(state.instanceNumber);
+      done(error);
+    });
   }
 
   protected saveAndDelete(state: NodeState, remove: () => void, done: (error: Error | null) => void): void {

@@ -7,6 +7,9 @@ export interface Segment {
   /** The weight of each, which saves measuring them at startup. */
   readonly weights: readonly number[];
   readonly page: Page;
+  readonly pageWeight: number;
+  /** The instance in the state file at that time. It exposes an older copy of that file. */
+  readonly savedAt: number;
   /** How often the pages have covered all keys, including this one. */
   readonly sweeps: number;
 }
@@ -34,6 +37,8 @@ export interface SegmentFiles {
   write(directory: string, name: string, segment: Segment, done: (error: Error | null) => void): void;
   /** Deletes a segment, which may return after a crash. A failure is ignored. */
   remove(directory: string, name: string): void;
+  /** Returns the names of all segments in the directory. */
+  list(directory: string): string[];
   /** Deletes all files of the directory except these segments. It is called only at startup. */
   keepOnly(directory: string, names: readonly string[]): void;
 }

@@ -14,6 +14,7 @@ interface Position {
 interface Written extends Position {
   /** The instance after its last change; 0 if it has none. */
   readonly upTo: number;
+  readonly weight: number;
 }
 
 /**
@@ -27,6 +28,10 @@ export class Sweep {
   isNamed = false;
   #written: Written[] = [];
   #first = 0;
+  /** How many of the segments later pages have covered, the weight of those, and that of the others. */
+  #covered = { count: 0, weight: 0 };
+  #neededWeight = 0;
+  #savedAt = 0;
   #position: Position = { sweeps: 0, cursor: "" };
   #tail: InstanceChanges[] = [];
   #weights: number[] = [];
@@ -98,7 +103,10 @@ export class Sweep {
     const { sizes, contents } = this;
     const { sweeps, cursor } = this.#position;
     const isFirstSweep = sweeps === 0;
-    if (!isFirstSweep && this.#tailWeight < sizes.segment && this.#owed < 2 * sizes.segment) return null;
+    // Tombstones weigh little, so deleting large values would not move the pages on.
+    const isBloated = this.#neededWeight + this.#tailWeight > 2 * contents.weight + 6 * sizes.segment;
+    const isDue = isFirstSweep || isBloated || this.#tailWeight >= sizes.segment || this.#owed >= 2 * sizes.segment;
+    if (!isDue) return null;
     const changes: InstanceChanges[] = [];
     let weight = 0;
     // Larger segments shorten the wait.
@@ -111,14 +119,15 @@ export class Sweep {
       changes.push(this.#tail[changes.length]!);
     }
     const weights = this.#weights.slice(0, changes.length);
+    const common = { changes, weights, savedAt: this.#savedAt };
     if (isSaveWaiting && !isFirstSweep && !isOverdue) {
       this.#owed += 2 * weight;
-      return { changes, weights, page: { cursor, next: cursor, rows: [], leases: [] }, sweeps };
+      return { ...common, page: { cursor, next: cursor, rows: [], leases: [] }, pageWeight: 0, sweeps };
     }
     const [page, pageWeight] = contents.page(cursor, this.pageWeight(weight));
     if (filled !== null && (page.next === "" || compareKeys(page.next, filled) > 0)) return null;
     this.#owed = page.next === "" ? 0 : Math.max(this.#owed + 2 * weight - pageWeight, 0);
-    return { changes, weights, page, sweeps: sweeps + Number(page.next === "") };
+    return { ...common, page, pageWeight, sweeps: sweeps + Number(page.next === "") };
   }
 
   /** Pages must outrun new keys, or a sweep would never end. */
@@ -137,9 +146,17 @@ export class Sweep {
     for (const weight of this.#weights.splice(0, count)) this.#tailWeight -= weight;
   }
 
-  #note({ changes, page, sweeps }: Segment): void {
+  #note({ changes, weights, page, pageWeight, sweeps }: Segment): void {
     this.#position = { sweeps, cursor: page.next };
-    this.#written.push({ ...this.#position, upTo: (changes.at(-1)?.[0] ?? -1) + 1 });
+    const weight = weights.reduce((sum, weight) => sum + weight, pageWeight);
+    this.#written.push({ ...this.#position, upTo: (changes.at(-1)?.[0] ?? -1) + 1, weight });
+    this.#neededWeight += weight;
+    const covered = this.#covered;
+    while (this.isCovered(this.#written[covered.count]!, this.#position)) {
+      const { weight } = this.#written[covered.count++]!;
+      covered.weight += weight;
+      this.#neededWeight -= weight;
+    }
   }
 
   /** Returns the log for the state file, and the segments to delete once that is durable. */
@@ -148,12 +165,21 @@ export class Sweep {
     this.isNamed = true;
     this.#historyFrom ??= instanceNumber;
     const dropped: string[] = [];
-    while (this.#written.length > this.sizes.keptSegments && this.isCovered(this.#written[0]!, this.#position)) {
-      this.#historyFrom = Math.max(this.#historyFrom, this.#written.shift()!.upTo);
+    const covered = this.#covered;
+    while (covered.count > 0 && covered.weight + this.#neededWeight > this.sizes.kept) {
+      const { upTo, weight } = this.#written.shift()!;
+      covered.count--;
+      covered.weight -= weight;
+      this.#historyFrom = Math.max(this.#historyFrom, upTo);
       dropped.push(segmentName(this.generation, this.#first++));
     }
     const range = { generation: this.generation, first: this.#first, next: this.#first + this.#written.length };
     return [{ directory, ...range, historyFrom: this.#historyFrom, tail: this.#tail.slice() }, dropped];
+  }
+
+  /** Call this when the state of an instance is durable. */
+  saved(instanceNumber: number): void {
+    this.#savedAt = instanceNumber;
   }
 
   /** Returns whether the pages after a segment have covered every key. */

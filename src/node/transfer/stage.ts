@@ -1,5 +1,6 @@
-import type { Cursor, Digest, InstanceChanges } from "../../state/changes.ts";
+import { type Cursor, type Digest, type InstanceChanges, weightOf } from "../../state/changes.ts";
 import { Contents } from "../../state/contents.ts";
+import { MIN_HISTORY_BYTES } from "../../state/limits.ts";
 import { revisionOf, type Row } from "../../state/steps.ts";
 import type { Slice } from "../messages.ts";
 
@@ -16,7 +17,9 @@ export class Stage {
   cursor: Cursor | null = null;
   /** How often a new copy was begun because the donor no longer had the changes. */
   restarts = 0;
+  #pages = 0;
   #changes: InstanceChanges[] = [];
+  #changesWeight = 0;
 
   /** `upTo` is the first instance whose changes are missing; `null` if the node's own store is of no use. */
   constructor(readonly clusterId: string, public upTo: number | null) {
@@ -27,7 +30,9 @@ export class Stage {
   add({ since, upTo, changes, page }: Slice, own: Contents | null): boolean {
     if (!this.continues(since)) {
       if (page?.cursor !== "") return false;
-      if (this.contents !== null) this.restarts++;
+      // The first request may have been answered twice.
+      if (this.#pages > 1) this.restarts++;
+      this.#pages = 0;
       [this.contents, this.cursor, this.upTo, this.#changes] = [new Contents(), "", upTo, []];
       this.contents.history.covers(upTo);
     }
@@ -35,16 +40,31 @@ export class Stage {
     // The page of an older slice would undo changes.
     if (upTo < from) return false;
     for (const record of changes.filter(([instanceNumber]) => instanceNumber >= from)) {
-      if (contents === null) this.#changes.push(record);
+      const weight = weightOf(record[1]);
+      if (contents === null) {
+        this.#changes.push(record);
+        this.#changesWeight += weight;
+      }
       contents?.replay(record[1]);
-      contents?.record(record);
+      contents?.record(record, weight);
     }
     this.upTo = upTo;
+    // A copy applies changes as they come, so its memory is bounded however long the node trails its peers.
+    if (contents === null && this.#changesWeight > 2 * Math.max((own?.bytes ?? 0) / 4, MIN_HISTORY_BYTES)) {
+      [this.upTo, this.cursor, this.#changes, this.#changesWeight] = [null, "", [], 0];
+    }
     if (contents === null || page?.cursor !== this.cursor) return upTo > from;
     contents.replay(own === null ? page.rows : page.rows.map((row) => shared(row, own.rows.get(row[0]))));
     contents.replay(page.leases);
+    this.#pages++;
     this.cursor = page.next === "" ? null : page.next;
     return true;
+  }
+
+  /** Returns whether a slice answers the request for what the stage lacks now. Following up on others would multiply the requests. */
+  expects({ since, page }: Slice): boolean {
+    return this.upTo === null || since > this.upTo ||
+      (since === this.upTo && (page?.cursor ?? this.cursor) === this.cursor);
   }
 
   /** Returns whether no change lies between the stage and a slice that begins with this instance. */

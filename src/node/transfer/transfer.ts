@@ -15,6 +15,10 @@ import { Stage } from "./stage.ts";
 /** The first wait for a slice, in units of `resendMs`, and the limit of its backoff, in units of `syncIntervalMs`. */
 const [FIRST_WAIT_RESENDS, MAX_WAIT_INTERVALS] = [4, 2];
 
+/** After this many slices without gaining on the donor, the node counts as too slow. */
+const MAX_TRAILING_SLICES = 20;
+const NOT_TRAILING = { least: Infinity, slices: 0 };
+
 /** Part of the warning that a completed transfer has the wrong digest. */
 export const OTHER_KEYS = "has, after the same changes, other keys than";
 
@@ -33,6 +37,8 @@ interface Receiving {
   waitMs: number;
   /** How many requests in a row were not answered. */
   timeouts: number;
+  /** The fewest instances that a slice has left to fetch since one left none, and how many slices ago that was. */
+  trailing: { readonly least: number; readonly slices: number };
 }
 
 /**
@@ -64,6 +70,11 @@ export class Transfer {
     return this.#receiving !== null && this.#receiving.target.instanceNumber > 1;
   }
 
+  /** Returns a member's address according to the head. A node that joins may know only one member otherwise. */
+  addressOf(name: string): string | undefined {
+    return this.#receiving?.members.members.find((member) => member.name === name)?.address;
+  }
+
   /** Returns whether the message may be sent. While slices arrive, a request for a snapshot would only fetch another head. */
   allows(message: PeerMessage): boolean {
     if (this.#receiving?.timeouts !== 0 || message.type !== "sync") return true;
@@ -74,6 +85,8 @@ export class Transfer {
   complete(from: string, message: SnapshotMessage): SnapshotMessage | null {
     const { instanceNumber, slice, snapshot, snapshot: { digest, clusterId } } = message;
     if (digest === undefined) return message;
+    // Other parts go by the outer ID, and would install the head without its keys.
+    if ((message as PeerMessage).clusterId !== clusterId) return null;
     if (!this.#wouldInstall(from, message)) {
       // A searching node wants only the answers to its probes.
       if (slice !== undefined && clusterId === this.stage?.clusterId) this.stage!.add(slice, null);
@@ -96,9 +109,16 @@ export class Transfer {
     if (!isSame && current?.timeouts === 0) return null;
     const nowMs = node.env.now();
     const known = { members: snapshot.members, wantedAtMs: nowMs, target: { instanceNumber, size: digest } };
-    const receiving = this.#receiving = isSame
-      ? Object.assign(current!, known)
-      : { stage, ...known, donor: from, answers: null, progressedAtMs: nowMs, waitMs: 0, timeouts: 0 };
+    const receiving = this.#receiving = isSame ? Object.assign(current!, known) : {
+      stage,
+      ...known,
+      donor: from,
+      answers: null,
+      progressedAtMs: nowMs,
+      waitMs: 0,
+      timeouts: 0,
+      trailing: NOT_TRAILING,
+    };
     receiving.answers = message.answers ?? receiving.answers;
     if (isComplete) this.#startOver(receiving, from);
     const isNewDonor = receiving.timeouts > 0 && from !== receiving.donor && instanceNumber >= (stage.upTo ?? 0);
@@ -111,7 +131,15 @@ export class Transfer {
   receiveSlice(from: string, { instanceNumber, clusterId, piece }: SyncMessage & PeerMessage): void {
     const receiving = this.#receiving;
     if (receiving === null || clusterId !== receiving.stage.clusterId) return;
-    if (!receiving.stage.add(piece!.slice, this.node.state.contents)) return;
+    const { stage } = receiving;
+    if (!stage.expects(piece!.slice) || !stage.add(piece!.slice, this.node.state.contents)) return;
+    const backlog = instanceNumber - piece!.slice.upTo;
+    const { least, slices } = receiving.trailing;
+    receiving.trailing = backlog === 0
+      ? NOT_TRAILING
+      : backlog < least
+      ? { least: backlog, slices: 0 }
+      : { least, slices: slices + 1 };
     receiving.target = { instanceNumber, size: piece!.size };
     this.#progressed(receiving, from);
   }
@@ -207,11 +235,11 @@ export class Transfer {
   get troubles(): Diagnostic[] {
     const { node: { name } } = this;
     if (this.#receiving === null) return [];
-    const { timeouts, stage: { restarts } } = this.#receiving;
+    const { timeouts, trailing, stage: { restarts } } = this.#receiving;
     const text = timeouts > 2
       ? `node ${name} is receiving the store, but no member sends the rest: start the members, and open their TCP ports`
-      : restarts > 0
-      ? `node ${name} receives the store more slowly than it changes, and has started over ${restarts} times: ` +
+      : restarts > 0 || trailing.slices >= MAX_TRAILING_SLICES
+      ? `node ${name} receives the store more slowly than it changes: ` +
         "reduce the writes, or give the node a faster link"
       : null;
     return text === null ? [] : [{ kind: "waiting", about: name, text }];

@@ -31,7 +31,7 @@ export function drawLogging(random: Random, nodes: readonly string[]): Logging {
       unasked: random.pick([0, 400, 2000]),
       segment,
       tail: segment * random.pick([1, 3, 20]),
-      keptSegments: random.pick([0, 0, 2]),
+      kept: random.pick([0, 0, 2000]),
       history: random.pick([400, 1500, 1_000_000]),
       answer: segment > 400 ? 100 : 1,
     },

@@ -49,6 +49,11 @@ export class SimSegments implements SegmentFiles {
     this.#files.delete(path);
   }
 
+  list(directory: string): string[] {
+    const prefix = `${directory}/`;
+    return [...this.#files.keys()].filter((path) => path.startsWith(prefix)).map((path) => path.slice(prefix.length));
+  }
+
   /** Also repairs the damaged copies, as a real start does. */
   keepOnly(directory: string, names: readonly string[]): void {
     for (const [path, file] of this.#files) {
