@@ -126,10 +126,8 @@ export class Server {
   #outside(): Outside {
     const { messenger, timers } = this.#parts;
     return {
-      send: (to, message) => {
-        messenger.send(to, message);
-        if (isFetch(message)) this.#transferProgressed();
-      },
+      send: (to, message) =>
+        isFetch(message) ? this.#transferProgressed(() => messenger.send(to, message)) : messenger.send(to, message),
       respond: (to, response) =>
         messenger.respond(to, response.result === "status" ? withHostStatus(this.#parts, response) : response),
       setTimer: (name, delayMs, fire) => timers.set(name, delayMs, () => this.#step(fire)),
@@ -139,10 +137,10 @@ export class Server {
     };
   }
 
-  #transferProgressed(): void {
+  #transferProgressed(fetch: () => void): void {
     const { node: { transfer: { report } }, saver, log } = this.#parts;
     if (report !== null) log.event({ kind: "receiving", ...report });
-    saver.changeLog.advance();
+    saver.changeLog.pace(fetch);
   }
 
   #announce(event: Announcement): void {

@@ -27,6 +27,8 @@ export class ChangeLog implements Store {
   #waiting: { readonly state: NodeState; readonly done: (error: Error | null) => void } | null = null;
   /** The segments to delete after the next save. */
   #dropped: string[] = [];
+  /** Sends the request for the next slice, which waits for segments. */
+  #heldFetch: (() => void) | null = null;
   #isStopped = false;
 
   /** `failed` is called if a segment cannot be written while no save waits. The node must then stop. */
@@ -107,6 +109,24 @@ export class ChangeLog implements Store {
     }
   }
 
+  /**
+   * Sends a transfer's next request once the segments have caught up. Slices arrive faster than segments are written, and the save that
+   * ends the transfer would wait for the whole backlog while the node answers nobody. A request that is repeated meanwhile goes out at once.
+   */
+  pace(fetch: () => void): void {
+    const isBehind = this.#writing !== null && this.#writing === this.#staged;
+    this.#heldFetch = isBehind && this.#heldFetch === null ? fetch : null;
+    if (this.#heldFetch === null) fetch();
+    this.advance();
+  }
+
+  #releaseFetch(): void {
+    if (this.#isStopped || (this.#writing !== null && this.#writing === this.#staged)) return;
+    const fetch = this.#heldFetch;
+    this.#heldFetch = null;
+    fetch?.();
+  }
+
   /** Starts no more writes and saves. */
   stop(): void {
     this.#isStopped = true;
@@ -171,6 +191,7 @@ export class ChangeLog implements Store {
       if (log === this.#current || log === this.#staged) log.written(segment);
       else this.#remove([name]);
       this.advance();
+      this.#releaseFetch();
     });
     return true;
   }
