@@ -50,6 +50,7 @@ export function resumeWaitingWork(node: Parts): void {
 /** Called when a snapshot has brought a cluster ID. The peers have ignored all earlier heartbeats. */
 export function enterCluster(node: Parts): void {
   node.heartbeats.renew();
+  if (node.state.quota !== undefined) node.voter.resetBackoff();
 }
 
 /** Checksums the state machine and logs its errors after it has applied an instance. */

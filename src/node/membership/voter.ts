@@ -172,6 +172,11 @@ export class Voter {
     this.heartbeats.renew();
   }
 
+  /** Ends the backoff of `join`. Admission takes a repeated request, and the pause has grown during a transfer. */
+  resetBackoff(): void {
+    this.#pauseMs = this.node.settings.joinIntervalMs;
+  }
+
   /** Confirms membership, retires or requests a seat, depending on the member list. Also called by the `join` timer. */
   review(): void {
     this.copies.review();
