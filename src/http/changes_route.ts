@@ -24,7 +24,9 @@ export const changesRoute: Route = async (options, { method, signal }, { searchP
   if (after === null || after >= revisionAt(node.instanceNumber) || node.state.version < CHANGES_VERSION) {
     const found = await polls.read("revision", () => client.kv.get("", { keysOnly: true, timeoutMs: TIMEOUT_MS }));
     if (found.outcome !== "value") return readFailureResponse(found);
-    if (node.state.version < CHANGES_VERSION) {
+    // A transfer shows that the peers have the version, and they answer meanwhile.
+    if (node.state.version < CHANGES_VERSION && node.transfer.stage === null) {
+      if (!node.voter.hasVote) return notJoined(node.name);
       const reason = `/changes needs protocol version ${CHANGES_VERSION} on node ${node.name}: see paxos status`;
       return readFailureResponse({ outcome: "refused", reason, cause: "refused", unsupported: true });
     }
@@ -53,8 +55,15 @@ export const changesRoute: Route = async (options, { method, signal }, { searchP
   const found = polled === "timeout" ? await polls.read(readId, read) : polled;
   if (found.outcome === "gap") return gapResponse(after, NO_HISTORY);
   if (found.outcome !== "value") return readFailureResponse(found);
+  // Without a store this node cannot wait, and an empty answer would make the client ask again at once.
+  if (found.isEmpty && node.state.store === null) return notJoined(node.name);
   return text(200, found.body, { "content-type": "application/json" });
 };
+
+function notJoined(name: string): Response {
+  const reason = `node ${name} does not have the store yet: try again later, or ask another node`;
+  return readFailureResponse({ outcome: "refused", reason, cause: "busy" });
+}
 
 function gapResponse(after: number, why: string): Response {
   return json(410, { outcome: "gap", reason: gapText(after, why, "Ask without ?after, and list the keys again") });

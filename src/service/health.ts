@@ -22,6 +22,8 @@ interface PendingStatus {
   readonly asker: Asker;
   readonly poll: Poll;
   readonly deadlineMs: number;
+  /** The node's cluster ID when the poll began. */
+  readonly clusterId: string | undefined;
 }
 
 /** Serves status requests, optionally polling the peers for reachability first. */
@@ -58,19 +60,27 @@ export class Health {
   ask(asker: Asker, reach: boolean): void {
     if (this.#pending.has(asker.requestId)) return;
     if (!reach || this.#pending.size >= MAX_PENDING) return respond(this.node, asker, this.status(null));
-    const poll = this.node.polls.begin(() => this.review());
-    this.#pending.set(asker.requestId, { asker, poll, deadlineMs: this.node.env.now() + REACH_MS });
+    this.#beginPoll(asker);
     this.review();
+  }
+
+  #beginPoll(asker: Asker): void {
+    const { polls, env, state: { clusterId } } = this.node;
+    const poll = polls.begin(() => this.review());
+    this.#pending.set(asker.requestId, { asker, poll, deadlineMs: env.now() + REACH_MS, clusterId });
   }
 
   /** Answers the requests whose poll has completed or timed out. */
   review(): void {
     const { node, node: { env, peers } } = this;
-    for (const [requestId, { asker, poll, deadlineMs }] of this.#pending) {
-      if (peers.some((name) => !poll.answers.has(name)) && env.now() < deadlineMs) continue;
+    for (const [requestId, { asker, poll, deadlineMs, clusterId }] of this.#pending) {
+      const isIncomplete = peers.some((name) => !poll.answers.has(name));
+      if (isIncomplete && env.now() < deadlineMs) continue;
       this.#pending.delete(requestId);
       node.polls.end(poll);
-      respond(node, asker, this.status(poll));
+      // The peers ignored this node until it had their cluster ID, so their silence says nothing about the network.
+      if (isIncomplete && clusterId !== node.state.clusterId) this.#beginPoll(asker);
+      else respond(node, asker, this.status(poll));
     }
     // Poll retries to distant peers are too infrequent to enforce the deadline, so it has its own timer.
     const [oldest] = this.#pending.values();

@@ -1,5 +1,6 @@
 // Answers that need the built-in store and protocol version 3.
 import { OVER_BUDGET } from "../node/responses.ts";
+import { holdsQuota } from "../node/peers/heartbeats.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { LeasesRequest, LeasesResult, ListedResult, ListRequest } from "../node/requests.ts";
 import { type Listing, MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../state/listing.ts";
@@ -32,8 +33,12 @@ export function refuseWithoutStore(node: ChainView, asker: Asker): void {
 
 /** Sends the client to another node if this one still has the rules and limits of an empty disk. Returns whether it did. */
 export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
-  if (node.transfer.stage === null || node.state.quota !== undefined) return false;
-  refuse(node, asker, "busy", `node ${node.name} is receiving the store: try again later, or ask another node`);
+  const { name, transfer, state } = node;
+  // Until a peer has answered, an empty node cannot know that a transfer is coming.
+  const isEmpty = transfer.stage !== null || (state.members.isFounding && holdsQuota(node));
+  if (!isEmpty || state.quota !== undefined) return false;
+  const what = transfer.stage === null ? "has not joined its cluster yet" : "is receiving the store";
+  refuse(node, asker, "busy", `node ${name} ${what}: try again later, or ask another node`);
   return true;
 }
 

@@ -96,7 +96,7 @@ export function createKvClient(transport: Transport): KvClient {
         },
       );
       if (failure === null) isSupported = true;
-      else if (failure.outcome === "unknown" || failure.cause !== "busy") return failure;
+      else if (failure.outcome === "unknown" || failure.cause !== "busy" || options.local) return failure;
       else if (untilMs - performance.now() < 2 * RETRY_MS) return failure;
       else await pause(RETRY_MS);
       leftMs = Math.max(Math.ceil(untilMs - performance.now()), 1);
@@ -188,11 +188,13 @@ function judgeSupport(response: ClientResponse, isLocal: boolean): Verdict<Failu
   // Only programs that support the version report their usage.
   const isOld = usage === undefined;
   const behind = isOld ? [node] : lacking;
-  const reason = !votes && !isOld
+  const reason = response.transfer !== undefined
+    ? `node ${node} is still receiving the store: try again later, or ask another node`
+    : !votes && !isOld
     ? `no quorum has admitted node ${node} yet: start the other nodes, or see paxos status`
     : `this needs protocol version ${MIN_VERSION}, and node ${node} uses version ${version}: ` +
       (behind.length === 0 ? "try again" : `start ${behind.join(" and ")} with this release, or use propose and get`);
-  const cause = isOld || isLocal || (votes && behind.length > 0)
+  const cause = isOld || (votes && (isLocal || behind.length > 0))
     ? { cause: "refused", unsupported: true } as const
     : { cause: "busy" } as const;
   // A node without a vote may not have the cluster's state yet.
