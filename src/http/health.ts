@@ -21,6 +21,8 @@ export class Health {
     const status = await this.#quorumStatus();
     if (status === null) return text(503, "the node does not answer");
     const reasons = status.troubles.map(({ text }) => text);
+    // Peers ignore the probes of an empty node until it has the store.
+    if (status.transfer !== undefined) return text(503, reasons.join("\n"));
     if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
     const isHealthy = status.troubles.every(({ about }) => about !== null && about !== this.name);
@@ -33,15 +35,15 @@ export class Health {
     return status === null ? text(503, "the node does not answer: restart it") : text(200, "ok");
   }
 
-  /** Readiness: whether a load balancer should route requests to this node. */
+  /** Readiness, for load balancers and rolling restarts. Those stop the next node once it passes, so this one must vote. */
   async readyz(isStopping: boolean): Promise<Response> {
     if (isStopping) return text(503, "the node is stopping");
     const status = await this.#quorumStatus();
     if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
-    if (status.outvoted || status.transfer !== undefined) {
-      return text(503, status.troubles.map(({ text }) => text).join("\n"), TRY_AGAIN);
-    }
-    return hasQuorum(status) ? text(200, "ok") : text(503, noQuorum(status), TRY_AGAIN);
+    const reasons = status.troubles.map(({ text }) => text).join("\n");
+    if (status.outvoted || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
+    if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
+    return status.votes ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
   }
 
   /** Like `status`, but does not wait for unresponsive peers once a quorum has replied. */

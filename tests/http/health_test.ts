@@ -17,6 +17,7 @@ function healthOf(
   peers: Readonly<Record<"B" | "C", Peer>>,
   troubles: readonly Pick<Diagnostic, "about" | "text">[] = [],
   probeTimeoutMs = Infinity,
+  votes = true,
 ): Health {
   const all = Object.entries(peers);
   const status = async ({ reach = false }: StatusOptions = {}) => {
@@ -26,7 +27,8 @@ function healthOf(
     return {
       members: ["A", "B", "C"].map((name) => ({ name })),
       peers: all.map(([name, is]) => ({ name, answers: reach ? is !== "is down" : null })),
-      voters: ["A", ...all.filter(([, is]) => is === "votes").map(([name]) => name)],
+      votes,
+      voters: [...votes ? ["A"] : [], ...all.filter(([, is]) => is === "votes").map(([name]) => name)],
       troubles,
     } as unknown as StatusResult;
   };
@@ -52,6 +54,12 @@ Deno.test("non-voting peers do not count towards the health check's quorum", asy
   const [healthz, readyz] = await Promise.all([health.healthz(), health.readyz(false)]);
   assertEquals(statuses([healthz, readyz]), [503, 503]);
   assertEquals(await healthz.text(), "this node reaches no quorum: no answer from C, and no vote of B\n");
+});
+
+Deno.test("a node that reaches a quorum is not ready until it votes", async () => {
+  const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", text: "node A has no vote yet" }], 0, false);
+  const answer = await health.readyz(false);
+  assertEquals([answer.status, await answer.text()], [503, "node A has no vote yet\n"]);
 });
 
 Deno.test("a local diagnostic fails /healthz but not /livez or /readyz", async () => {
