@@ -69,9 +69,20 @@ export const recover: Command = command(
         print(`${local[0].path} is newer, at instance ${local[0].instanceNumber}: to use it, leave out --from`);
       }
       warnIfAheadOfClock(state.instanceNumber, nowMs, "pass the highest token with --above", terminal);
-      if (isDryRun) return EXIT.done;
 
       const running = answersOf(await askNodes(client, { timeoutMs: STATUS_MS, reach: false }));
+      const others = [...nodes.keys()].filter((other) => other !== name);
+      const lacksJoin = others.length > 0 && !configuration.join;
+      if (isDryRun) {
+        note(
+          `node ${name} would become the only member of a new cluster with this data, and old state files would be kept`,
+        );
+        if (others.length > 0) note(`${others.join(" and ")} would then join with empty disks`);
+        if (running.length > 0) note(`first stop the running nodes: ${running.map((node) => node.name).join(", ")}`);
+        if (lacksJoin) note('first set "join": true in the configuration of every host');
+        note("nothing was changed");
+        return EXIT.done;
+      }
       if (running.length > 0) {
         const list = running.map((node) => `${node.name} (instance ${node.nodeInstanceNumber})`).join(", ");
         terminal.note(
@@ -79,8 +90,7 @@ export const recover: Command = command(
         );
         return EXIT.no;
       }
-      const others = [...nodes.keys()].filter((other) => other !== name);
-      if (others.length > 0 && !configuration.join) {
+      if (lacksJoin) {
         throw new ConfigurationError(
           `Nothing was changed, because ${others.join(" and ")} could start an empty cluster: ` +
             'set "join": true in the configuration of every host (`paxos init` writes one), and repeat this command.',

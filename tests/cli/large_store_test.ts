@@ -93,6 +93,40 @@ Deno.test("bytes that are valid UTF-8 stay text, unless only base64 fits into an
   assertEquals(encodeValue(new Uint8Array(2 ** 20)).binary, true);
 });
 
+Deno.test("kv put refuses text that would fit only as bytes", async () => {
+  const quotes = new FakeTerminal(new TextEncoder().encode('"'.repeat(1_000_000)));
+  const { code, noted } = await paxos(["kv", "put", "k", "-"], quotes);
+  assertEquals(code, 2);
+  assertMatch(noted.join(), /too large as text.*--binary/);
+});
+
+Deno.test("an empty node sends clients elsewhere, blames no peer as its transfer ends, and votes soon after", () => {
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of ["A", "B", "C"]) cluster.start(name, { logsChanges: true });
+  cluster.run(5000);
+  for (const key of ["a", "b"]) cluster.propose("A", "x".repeat(700_000), { key });
+  cluster.run(500);
+  cluster.wipe("C");
+  cluster.isLost = (from) => from === "C";
+  cluster.start("C", { logsChanges: true });
+  const write = cluster.propose("C", null, { steps: [{ op: "delete", key: "a" }] });
+  cluster.run(100);
+  assertMatch(JSON.stringify(write), /has not joined its cluster yet/);
+
+  cluster.isLost = (_from, _to, message) => "fetch" in message;
+  cluster.run(5000);
+  const node = cluster.node("C");
+  cluster.isLost = (from, _to, { type }) => from === "C" && type === "position_request";
+  const answers = cluster.request("C", { operation: "status", reach: true, requestId: "status" });
+  cluster.fire("C", "fetch");
+  assert(cluster.runUntil(() => node.state.quota !== undefined, 300));
+  assert(cluster.runUntil(() => node.voter.hasVote, 500));
+  cluster.run(400);
+  cluster.heal();
+  assert(cluster.runUntil(() => answers.length > 0));
+  assertEquals(answers[0]?.result === "status" && answers[0].peers.map((peer) => peer.answers), [true, true]);
+});
+
 longTest("large values pass through the commands, and doctor understands their segments", async () => {
   await using servers = await startStore();
   await servers.until(

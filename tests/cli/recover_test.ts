@@ -47,7 +47,9 @@ longTest("recover continues from a state file, keeps the old files, and refuses 
   assertEquals(withoutJoin.code, 2);
   assertStringIncludes(withoutJoin.noted.join(), 'set "join": true');
   const config = configure(servers, { join: true });
-  assertStringIncludes((await recover("--dry-run", ...config)).printed[0]!, "A.json ends at instance");
+  const dryRun = await recover("--dry-run", ...config);
+  assertStringIncludes(dryRun.printed[0]!, "A.json ends at instance");
+  assertStringIncludes(dryRun.noted.join("\n"), "would become the only member of a new cluster");
   assertEquals(Deno.readFileSync(servers.stateFile("A")), old);
 
   assertEquals((await recover(...config)).code, 0);

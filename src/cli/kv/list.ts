@@ -21,7 +21,7 @@ export const list: Command = command({
   summary: "print all keys, or those with a prefix, sorted",
   parameters: ["PREFIX?"],
   options: {
-    keys: "print no values",
+    keys: "print no values; not with --json",
     "limit N": "print at most this many keys",
     "after KEY": "print only the keys after this one",
     ...LOCAL,

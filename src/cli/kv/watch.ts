@@ -28,7 +28,7 @@ export const watch: Command = command({
   },
   help: [
     "Prints `put KEY VALUE` or `del KEY`, first for the existing keys and then for each change. It may skip a value, but never the latest.",
-    "With --from it skips nothing, and ends each transaction with a line `rev REVISION`, from which you can resume. It exits with code 4 if the history no longer reaches back that far.",
+    "With --from it skips nothing, and ends each transaction with a line `rev REVISION`, from which you can resume. It exits with code 4 if the history no longer reaches back that far, as after `paxos recover`.",
     "COMMAND runs now and whenever the values differ, as with `paxos watch`. With --prefix, its input is the output of `paxos kv list --json`.",
   ],
   examples: {

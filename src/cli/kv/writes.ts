@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KeyConditions, KvClient, KvWriteOutcome, PaxosClient, Step } from "../../client/client.ts";
+import { encodeValue, textOf } from "../../client/kv/encoding.ts";
 import { deleteInBatches } from "../../client/kv/prefix_deletion.ts";
 import { parseJson } from "../../config/json_document.ts";
 import { MAX_LEASE_MS, MAX_UPDATE_BYTES } from "../../state/limits.ts";
@@ -32,6 +33,7 @@ export const put: Command = command({
   options: {
     "ttl TIME": "delete the key after this time, such as 30s",
     "keep-alive": "with --ttl: renew the key until stopped, then delete it; exit with 1 if it is lost",
+    binary: "store standard input as bytes if it is too large as text",
     ...CONDITIONS,
     "expect-none": "only if the key does not exist",
     ...COMMON,
@@ -45,6 +47,12 @@ export const put: Command = command({
   if (given["keep-alive"] && ttlMs === undefined) throw new UsageError("--keep-alive needs --ttl");
   const options = { ...conditionsOf(given), ...(ttlMs && { ttlMs }), ...(given["expect-none"] && { ifExists: false }) };
   const value = given.VALUE === "-" ? await readInput(terminal, "a value", MAX_UPDATE_BYTES) : given.VALUE;
+  if (!given.binary && typeof value !== "string" && textOf(value) !== null && encodeValue(value).binary) {
+    throw new UsageError(
+      `standard input is too large as text: with JSON's escapes, a write takes at most ${MAX_UPDATE_BYTES} bytes. ` +
+        "Shorten it, or store it as bytes with --binary",
+    );
+  }
   const send: Send = (client, timeoutMs) => client.kv.put(key, value, { ...options, timeoutMs });
   if (!given["keep-alive"]) return await write(given, terminal, send);
   // Listening from the start leaves no moment in which a signal would skip the deletion.
@@ -107,12 +115,15 @@ async function deletePrefix(
     return { outcome: "not_chosen", reason, node: found.node };
   }
   using progress = new Progress();
-  let isAnnounced = false;
-  return await deleteInBatches(kv, prefix, { timeoutMs }, (deleted) => {
-    if (!isAnnounced) terminal.note("too many keys for one update: deleting them in batches, which is not atomic");
-    isAnnounced = true;
+  let count = 0;
+  const outcome = await deleteInBatches(kv, prefix, { timeoutMs }, (deleted) => {
+    if (count === 0) terminal.note("too many keys for one update: deleting them in batches, which is not atomic");
+    count = deleted;
     progress.show(`deleted ${counted(deleted, "key")}`);
   });
+  progress.clear();
+  if (count > 0 && outcome.outcome === "chosen") terminal.note(`deleted ${counted(count, "key")}`);
+  return outcome;
 }
 
 export const txn: Command = command({

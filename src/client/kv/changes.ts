@@ -51,7 +51,7 @@ export function updatesOf(changes: readonly KeyChange[]): KvUpdate[] {
   });
 }
 
-export const NO_HISTORY = "the history no longer reaches back that far";
+export const NO_HISTORY = "the history no longer reaches back that far, or the cluster has been recovered since";
 
 export function notReached(last: number): string {
   return `this cluster has only reached revision ${last}, so it may have been re-created`;
