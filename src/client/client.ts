@@ -74,7 +74,7 @@ const KEY_HINT = " To use a key, pass { key }.";
  * This example turns on a feature flag, unless somebody has changed it in the meantime, and then watches it:
  *
  * ```ts
- * import { ConfigurationError, PaxosClient, WatchRefusedError } from "@paxos/paxos/client";
+ * import { ConfigurationError, PaxosClient, WatchGapError, WatchRefusedError } from "@paxos/paxos/client";
  *
  * const at = (port: number) => ({ host: "127.0.0.1", port });
  * const client = await PaxosClient.open({ cluster: "local", nodes: { A: at(1234), B: at(1235), C: at(1236) } });
@@ -88,7 +88,8 @@ const KEY_HINT = " To use a key, pass { key }.";
  *     else console.log("may have missed a change, and reads:", await client.get({ key: "dark-mode" }));
  *   }
  * } catch (error) {
- *   if (!(error instanceof WatchRefusedError)) throw error;
+ *   // Only `kv.watch` with `from` throws a WatchGapError.
+ *   if (error instanceof WatchGapError || !(error instanceof WatchRefusedError)) throw error;
  * }
  * const failure = await client.get({ node: "nobody" }).catch((error) => error);
  * console.log(failure instanceof ConfigurationError); // true: there is no such node

@@ -115,8 +115,11 @@ Deno.test("a command that is too large is refused, with its size in bytes and th
   for (const character of CHARACTERS) {
     const each = new TextEncoder().encode(JSON.stringify(character)).length - 2;
     const most = Math.floor((MAX_COMMAND_BYTES - 2) / each);
-    assertEquals(tooLarge(jsonBytes(character.repeat(most))), null);
-    assertStringIncludes(tooLarge(jsonBytes(character.repeat(most + 1)))!, `${(most + 1) * each + 2} bytes`);
+    assertEquals(tooLarge(jsonBytes(character.repeat(most)), MAX_COMMAND_BYTES), null);
+    assertStringIncludes(
+      tooLarge(jsonBytes(character.repeat(most + 1)), MAX_COMMAND_BYTES)!,
+      `${(most + 1) * each + 2} bytes`,
+    );
   }
 });
 

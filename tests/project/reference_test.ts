@@ -132,12 +132,16 @@ systemTest("http.md lists every HTTP route and status code", () => {
   );
   const code = sources.join("\n");
   const all = (pattern: RegExp) => [...new Set([...code.matchAll(pattern)].map(([, found]) => found!))].sort();
-  const [, paths] = /const PATHS = "(.*)";/.exec(code)!;
+  const [, paths] = /const PATHS =\s+"(.*)";/.exec(code)!;
   assertEquals([...all(/(?:case|pathname ===) "(\/\w+)"/g), "/values/NAME"].sort(), paths!.split(", ").sort());
   const page = read("src/docs/reference/http.md").text;
   const named = (pattern: RegExp) => [...new Set([...page.matchAll(pattern)].map(([, found]) => found!))].sort();
   assertEquals(named(/`([A-Z]+) \//g), all(/method [!=]== "(\w+)"/g));
-  assertEquals(named(/(?:NAME|values)\?(\w+)/g), all(/query\.(?:get|has)\("(\w+)"/g));
+  // The page names the three exceptions as examples of refused parameters.
+  assertEquals(
+    named(/(?:(?:NAME|values|changes|`)\?|=&)(?!expect|expires|recurse)(\w+)/g),
+    all(/query\.(?:get|has)\("(\w+)"/g),
+  );
   assertEquals(paths!.split(", ").filter((path) => !page.includes(`${path}\``)), []);
   const statuses = sources.flatMap((text) => [...text.matchAll(/(?:\(|: |status === )([2-5]\d\d)\b/g)]);
   const missing = new Set(statuses.map(([, status]) => status!).filter((status) => !page.includes(`\n| ${status} `)));

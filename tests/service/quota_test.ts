@@ -82,6 +82,6 @@ Deno.test("a node that receives the store sends clients elsewhere, instead of ap
     const answers = cluster.propose("C", null, update);
     cluster.run(1);
     const [answer] = answers;
-    assertMatch(answer?.result === "refused" ? answer.reason : "", /^node C is receiving the store/);
+    assertEquals(answer?.result, "redirected");
   }
 });
