@@ -44,7 +44,7 @@ export interface KeyQuery<View> {
   readonly page?: Pick<KvListOptions, "limit" | "after" | "separator" | "within">;
   /** Identifies `render`. Concurrent requests with the same ID share one read and one body, which bounds their memory. */
   readonly viewId: string;
-  readonly render: (listing: Omit<KvPage, "more"> & { readonly more?: boolean }) => View;
+  readonly render: (listing: Omit<KvPage, "more" | "resumeRevision"> & { readonly more?: boolean }) => View;
   /** Stands for a list that is too large for one read, which the caller will send in pages. Without it, that is refused. */
   readonly whenTooLarge?: View;
 }

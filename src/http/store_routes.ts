@@ -1,4 +1,5 @@
 // The routes for several keys at once: prefixes, transactions and leases.
+import { revisionAt } from "../state/steps.ts";
 import type { Step } from "../state/steps.ts";
 import { leaseId, steps } from "../wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
@@ -59,7 +60,9 @@ export const prefixRoute: Route = async (options, { method, headers, signal }, {
   if (found === "timeout") return notModified(tagOf(after!));
   if (found.outcome !== "value") return readFailureResponse(found, USE_PAGES);
   const { body, last } = found.view;
-  return withNextPage(readResponse(headers, tagOf(found.revision), body, "application/json"), "/values", query, last);
+  const response = readResponse(headers, tagOf(found.revision), body, "application/json");
+  response.headers.set("resume-revision", String(revisionAt(found.nodeInstanceNumber) - 1));
+  return withNextPage(response, "/values", query, last);
 };
 
 async function deletePrefix(options: StoreOptions, headers: Headers, key: string, atomic: string): Promise<Response> {

@@ -109,6 +109,8 @@ export interface ChangesResult extends Result<"changes"> {
   readonly changes: readonly (Row | Tombstone)[];
   /** The last revision covered, and the `after` of the next request. */
   readonly through: number;
+  /** Set if the answer ends before the last change that the node has. */
+  readonly more?: boolean;
 }
 
 /** Answers `changes` if the node's history does not reach back far enough. That of another node may. */

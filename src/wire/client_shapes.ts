@@ -122,7 +122,7 @@ export const clientResponse: Shape = variant("result", {
   }, { more: flag }),
   leases: response({ leases: listOf(keyLease("remove")), revision }, { more: flag }),
   updates: response({ from: whole(), next: whole(), updates: listOf(tuple([whole(), maybeText])) }),
-  changes: response({ changes: listOf(keyChange), through: revision }),
+  changes: response({ changes: listOf(keyChange), through: revision }, { more: flag }),
   gap: response({ oldest: revision }),
   status: response({
     nodeInstanceNumber: whole(),

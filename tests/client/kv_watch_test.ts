@@ -4,8 +4,9 @@ import { entryOf } from "../../src/client/kv/encoding.ts";
 import { Mirror } from "../../src/client/kv/mirror.ts";
 import { Random } from "../../src/machine/random.ts";
 import type { ChangesRequest, ClientRequest } from "../../src/node/requests.ts";
+import { platform } from "../../src/platform/platform.ts";
 import { compareKeys } from "../../src/state/key_order.ts";
-import { revisionAt, type Row } from "../../src/state/steps.ts";
+import { instanceOf, revisionAt, type Row } from "../../src/state/steps.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { Site } from "../operator/site.ts";
 import { RESPONSES } from "../wire/samples.ts";
@@ -136,4 +137,43 @@ Deno.test("each view of a mirror shows the keys of its time, in whatever order t
     const [view, expected] = random.pick(views.slice(-10));
     assertEquals(view(), expected);
   }
+});
+
+Deno.test("a slow loop skips to the latest state although each answer holds one change", async () => {
+  let next = 1;
+  using network = new VirtualNetwork({
+    A(request) {
+      if (request.operation === "status") {
+        return { ...RESPONSES.status, rules: { version: 4, next: null, lacking: [] } };
+      }
+      if (request.operation !== "changes") {
+        return { result: "listed", rows: [], revision: 1, nodeInstanceNumber: next, read: "linearizable" };
+      }
+      const at = instanceOf(request.after + 1);
+      return { result: "changes", changes: [["k", `${at}`, at]], through: revisionAt(at + 1) - 1, more: at < 8 };
+    },
+  });
+  using client = await network.client();
+  const states = client.kv.watch("k");
+  await network.run(states.next());
+  next = 9;
+  let seen = "";
+  while (!seen.endsWith("8")) {
+    seen += (await network.run(states.next())).value!.entries[0]!.text;
+    await network.run(new Promise<void>((resolve) => platform.startTimer(400, resolve)));
+  }
+  assertEquals(seen, "1238");
+});
+
+Deno.test("a watch reads the changes after each page, before they leave the history", async () => {
+  const pages: Row[][] = ["a", "b", "c", "d"].map((key) => [[key, "old", 1]]);
+  using network: VirtualNetwork = scripted(4, pages, (request) => {
+    const instance = 1 + network.asked.filter(({ request }) => request.operation === "list").length;
+    const oldest = revisionAt(instance - 1) - 1;
+    if ((request as ChangesRequest).after < oldest) return { result: "gap", oldest };
+    const changes = [["a", `${instance}`, instance - 1]];
+    return { result: "changes", changes, through: revisionAt(instance) - 1 };
+  });
+  using client = await network.client();
+  assertEquals(summary(await network.run(client.kv.watch("", { prefix }).next())), "a=5,b=old,c=old,d=old");
 });

@@ -2,7 +2,6 @@ import type { KvEntry, KvListOptions, PaxosClient } from "../../client/client.ts
 import { entryToJson } from "../../http/store_json.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
-import { revisionAt } from "../../state/steps.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { timeoutMs, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
@@ -24,6 +23,7 @@ export const list: Command = command({
     keys: "print no values; not with --json",
     "limit N": "print at most this many keys",
     "after KEY": "print only the keys after this one",
+    "after-json KEY": "the same, with the key as a JSON string",
     ...LOCAL,
     ...COMMON,
   },
@@ -33,7 +33,8 @@ export const list: Command = command({
   examples: { "paxos kv list flags/": "one line per key: KEY VALUE; exit code 1 if there are none" },
 }, (given, terminal) => {
   // The unnamed value, whose key is empty, is not a key of the `kv` commands.
-  const { PREFIX: prefix = "", after = "", json } = given;
+  const { PREFIX: prefix = "", json } = given;
+  const after = afterOf(given.after, given["after-json"]);
   if (given.keys && json) throw new UsageError("use only one of --keys and --json");
   const limit = given.limit === undefined ? Infinity : integerInRange("--limit", given.limit, 1, 2 ** 52);
   const options = { local: given.local, keysOnly: given.keys, limit, after, timeoutMs: timeoutMs(given.timeout) };
@@ -46,13 +47,15 @@ export const list: Command = command({
     if (page.outcome !== "value") return reportFailedRead(page, terminal);
     const isOnePage = !page.more || page.entries.length === limit;
     const total = progress.isShown && !isOnePage ? await totalOf(client, page.node, prefix, options) : undefined;
+    const { resumeRevision } = page;
     // Whatever changes behind the cursor gets a higher revision than this.
-    const revision = isOnePage ? page.revision : revisionAt(page.nodeInstanceNumber) - 1;
+    const revision = isOnePage ? page.revision : resumeRevision;
+    const start = `{"revision":${revision},"resume_revision":${resumeRevision},"entries":[`;
     let count = 0;
     while (true) {
       const { entries, more } = page;
       const text = json
-        ? (count === 0 ? `{"revision":${revision},"entries":[` : entries.length > 0 ? "," : "") +
+        ? (count === 0 ? start : entries.length > 0 ? "," : "") +
           JSON.stringify(entries.map(entryToJson)).slice(1, -1)
         : entries.map(lineOf).join("");
       count += entries.length;
@@ -66,7 +69,7 @@ export const list: Command = command({
         return EXIT.no;
       }
       if (!more) return EXIT.done;
-      const advice = escapeForTerminal(`continue with --after=${quoted(entries.at(-1)!.key)}`);
+      const advice = `continue with ${afterOption(entries.at(-1)!.key)}`;
       if (isLast) {
         if (!json) terminal.note(`there are more keys: ${advice}`);
         return EXIT.done;
@@ -84,6 +87,24 @@ export const list: Command = command({
     }
   });
 });
+
+/** A key that cannot be printed as it is cannot be pasted either, and no argument can contain NUL or a lone surrogate. */
+function afterOption(key: string): string {
+  if (escapeForTerminal(key) === key) return `--after=${quoted(key)}`;
+  return `--after-json=${quoted(escapeForTerminal(JSON.stringify(key)))}`;
+}
+
+function afterOf(key: string | undefined, json: string | undefined): string {
+  if (json === undefined) return key ?? "";
+  if (key !== undefined) throw new UsageError("use only one of --after and --after-json");
+  try {
+    const parsed: unknown = JSON.parse(json);
+    if (typeof parsed === "string") return parsed;
+  } catch {
+    // Reported below.
+  }
+  throw new UsageError(`--after-json takes a JSON string, such as '"a\\tb"'`);
+}
 
 /** Returns at most how many keys will be listed, if that is known. Nodes do not count the keys of a prefix. */
 async function totalOf(

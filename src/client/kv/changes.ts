@@ -34,7 +34,8 @@ export type ChangesOutcome =
 export function judgeChanges(response: ClientResponse): Verdict<ChangesOutcome> {
   if (response.result === "gap") return { kind: "inconclusive", value: { outcome: "gap", oldest: response.oldest } };
   if (response.result !== "changes") return refusedRead(response);
-  return { kind: "final", value: { outcome: "value", changes: response.changes, through: response.through } };
+  const { changes, through, more } = response;
+  return { kind: "final", value: { outcome: "value", changes, through, ...(more && { more }) } };
 }
 
 /** Groups changes by their revision. */

@@ -86,7 +86,7 @@ export class Lists {
       }
       if (page.outcome !== "value") return page;
       for (const entry of page.entries) entries.push(entry);
-      all = { ...page, ...spanOf(all, page), entries };
+      all = { ...page, ...spanOf(all, page), resumeRevision: (all ?? page).resumeRevision, entries };
     }
     return all!;
   }
@@ -251,7 +251,8 @@ function isReplaced(
 function pageOf(found: Answer<ListedResult> | Failure): Page {
   if (found.outcome !== "value") return found;
   const { outcome, rows, revision, nodeInstanceNumber, node, more = false } = found;
-  return { outcome, entries: rows.map(entryOf), revision, nodeInstanceNumber, node, more };
+  const resumeRevision = revisionAt(nodeInstanceNumber) - 1;
+  return { outcome, entries: rows.map(entryOf), revision, resumeRevision, nodeInstanceNumber, node, more };
 }
 
 function leasesOf(found: Answer<LeasesResult> | Failure): Kv.KvReadOutcome<Kv.KvLeases> {

@@ -34,6 +34,8 @@ export interface KvListing {
 
 /** The result of `list`, or a page of `pages`. */
 export interface KvPage extends KvListing {
+  /** Pass this to `watch` as `from` to get every later change; of several pages, use the first. `revision` may have left the history. */
+  readonly resumeRevision: number;
   /** Whether keys remain. To continue, pass the last key as `after`. */
   readonly more: boolean;
 }

@@ -36,6 +36,8 @@ export class KvWatch {
   #epoch: number;
   /** The revision of the last listing, or of a later change. */
   #revision = 0;
+  /** Whether the last answer left out changes for lack of room. */
+  #hasMore = false;
 
   constructor(
     private readonly transport: Transport,
@@ -101,28 +103,34 @@ export class KvWatch {
   }
 
   async *#follow(mirror: Mirror): AsyncGenerator<Kv.KvChange, never, void> {
-    let lastYieldMs = 0;
+    // How long the next update may have waited for the caller.
+    let lagMs = 0;
     while (true) {
+      const askedMs = performance.now();
+      const hadMore = this.#hasMore;
       const updates = await this.#receive(true);
-      let lagMs = lastYieldMs;
+      if (!hadMore) lagMs = Math.max(lagMs - (performance.now() - askedMs), 0);
       for (const [at, update] of updates.entries()) {
         this.#checkOpen();
-        const isLate = lagMs > MAX_LAG_MS && at < updates.length - 1;
+        const hasNext = at < updates.length - 1 || this.#hasMore;
+        const isLate = lagMs > MAX_LAG_MS && hasNext;
         const next = updates[at + 1]?.revision ?? this.#position + 1;
         const change = isLate ? await this.#skip(mirror, updates.slice(at)) : changeOf(mirror, update, next);
         const beganMs = performance.now();
         if (change !== null) yield change;
-        lagMs += lastYieldMs = performance.now() - beganMs;
+        lagMs = (hasNext && !isLate ? lagMs : 0) + performance.now() - beganMs;
         if (isLate) break;
       }
     }
   }
 
   /** Merges these updates and all that have been chosen since. */
-  async #skip(mirror: Mirror, updates: Kv.KvUpdate[]): Promise<Kv.KvChange | null> {
+  async #skip(mirror: Mirror, received: Kv.KvUpdate[]): Promise<Kv.KvChange | null> {
     const before = mirror.view()();
     // If a gap interrupts this, the mirror must still be what the caller has seen.
-    for (const update of updates.concat(await this.#receiveUpTo(await this.#lastRevision()))) mirror.apply(update);
+    const updates = received.concat(await this.#receiveUpTo(await this.#lastRevision()));
+    if (updates.length === 1) return changeOf(mirror, updates[0]!, this.#position + 1);
+    for (const update of updates) mirror.apply(update);
     const change = this.#changeSince(before, mirror);
     return change && { ...change, gap: true };
   }
@@ -139,17 +147,10 @@ export class KvWatch {
   /** Returns the keys at one revision, which becomes the position. */
   async #list(): Promise<Mirror> {
     while (true) {
-      this.#epoch = this.transport.tracker.epoch;
-      const pages = await this.#retry(() => this.#pages());
-      const instances = pages.map(({ nodeInstanceNumber }) => nodeInstanceNumber);
-      const mirror = new Mirror(pages.flatMap(({ entries }) => entries));
-      this.#position = revisionAt(Math.min(...instances)) - 1;
-      this.#revision = Math.max(...pages.map(({ revision }) => revision));
-      // The first node to answer may be left over from an earlier cluster.
-      if (!this.transport.tracker.hasSurveyed) this.transport.tracker.doubt();
       try {
-        // The changes between the first page and the last make the pages consistent.
-        for (const update of await this.#receiveUpTo(revisionAt(Math.max(...instances)) - 1)) mirror.apply(update);
+        const mirror = await this.#retry(() => this.#readPages());
+        // The first node to answer may be left over from an earlier cluster.
+        if (!this.transport.tracker.hasSurveyed) this.transport.tracker.doubt();
         return mirror;
       } catch (error) {
         if (!(error instanceof WatchGapError)) throw error;
@@ -157,23 +158,34 @@ export class KvWatch {
     }
   }
 
-  async #pages(): Promise<(Kv.KvListing & { readonly revision: number })[] | Failure> {
+  /** The changes since the first page make the pages consistent. They are read after each page, before they leave the history. */
+  async #readPages(): Promise<Mirror | Failure> {
     const { key, lists } = this;
-    const pages = [];
+    this.#epoch = this.transport.tracker.epoch;
+    const pages: (readonly Kv.KvEntry[])[] = [];
+    const latest = new Map<string, Kv.KvEntry | null>();
     for await (
       const page of this.#prefix ? lists.pages(key, this.#call) : [lists.read({ key, prefix: false }, this.#call)]
     ) {
       if (page.outcome !== "value") return page;
-      pages.push(page);
+      if (pages.push(page.entries) === 1) [this.#position, this.#revision] = [page.resumeRevision, 0];
+      this.#revision = Math.max(this.#revision, page.revision);
+      for (const { written, deleted } of await this.#receiveUpTo(page.resumeRevision)) {
+        for (const entry of written) latest.set(entry.key, entry);
+        for (const key of deleted) latest.set(key, null);
+      }
     }
-    return pages;
+    const mirror = new Mirror(pages.flat());
+    const deleted = [...latest.keys()].filter((key) => latest.get(key) === null);
+    mirror.apply({ written: [...latest.values()].filter((entry) => entry !== null), deleted });
+    return mirror;
   }
 
   /** Returns a revision that includes every acknowledged write. */
   #lastRevision(): Promise<number> {
     return this.#retry(async () => {
       const found = await this.lists.read({ key: "", prefix: false }, { ...this.#call, keysOnly: true });
-      return found.outcome === "value" ? revisionAt(found.nodeInstanceNumber) - 1 : found;
+      return found.outcome === "value" ? found.resumeRevision : found;
     });
   }
 
@@ -219,6 +231,7 @@ export class KvWatch {
     }
     const updates = updatesOf(changes);
     this.#position = through;
+    if (found.outcome === "value") this.#hasMore = found.more ?? false;
     this.#revision = Math.max(this.#revision, updates.at(-1)?.revision ?? 0);
     return updates;
   }

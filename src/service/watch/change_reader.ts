@@ -75,7 +75,7 @@ export class ChangeReader {
     let [bytes, scanned, previous] = [0, 0, after];
     const answer = (through: number): ChangesResult => {
       budget.spend(bytes + SCAN_UNITS * scanned);
-      return { result: "changes", changes, through: Math.max(through, after) };
+      return { result: "changes", changes, through: Math.max(through, after), ...(through < last && { more: true }) };
     };
     for (const [record] of records) {
       if (isSkip(record)) {
