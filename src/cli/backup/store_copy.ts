@@ -5,6 +5,7 @@ import type { PaxosClient } from "../../client/client.ts";
 import { entryOf } from "../../client/kv/encoding.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../client/options.ts";
 import type { KeyChange } from "../../state/changes.ts";
+import { compareKeys } from "../../state/key_order.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../state/limits.ts";
 import { revisionAt, revisionOf } from "../../state/steps.ts";
 import type { Item, OnProgress, Origin } from "./item.ts";
@@ -42,6 +43,8 @@ export class InconsistentCopy extends Error {}
 type Record = readonly [key: string, value: string | null, rest?: Omit<StoredItem, "key" | "value">];
 
 const MAX_ATTEMPTS = 3;
+/** Changes wait in memory up to this size, so that a key that is written all the time is spooled rarely. */
+const PENDING_BYTES = 8_000_000;
 /** The pause before asking a node that lags, or has used up its budget for large answers. */
 const BUSY_MS = 25;
 
@@ -59,8 +62,17 @@ export async function copyStore(client: PaxosClient, options: ReadOptions, liste
   }
 }
 
+/** At most what the key counts towards the quota. */
+function bytesOf(key: string, item: StoredItem | null): number {
+  return key.length + (item?.value.length ?? 0);
+}
+
 class Copier {
   readonly records = new Spool<Record>();
+  /** The latest change of each key that is not in `records` yet; `null` for a deletion. */
+  readonly #pending = new Map<string, StoredItem | null>();
+  #pendingBytes = 0;
+  #spooledBytes = 0;
   #size = 0;
   #hasLeases = false;
   #clusterId: string | undefined;
@@ -72,17 +84,22 @@ class Copier {
     let page = await readPage(client, options);
     const clusterId = this.#clusterId = client.clusterId;
     const usage = await usageOf(client, page, options);
-    for (let keys = 0, previous = page.instance;; page = await readPage(client, options, page.items.at(-1)!.key)) {
-      for (const item of page.items) this.#add(item);
+    const { quota = DEFAULT_QUOTA_BYTES, bytes = 0 } = usage ?? {};
+    const maxBytes = 2 * (Math.max(quota, bytes) + PENDING_BYTES);
+    for (let keys = 0, previous = page;; page = await readPage(client, options, previous.items.at(-1)!.key)) {
+      for (const item of page.items) this.#add(item.key, item);
       await this.#follow(previous, page);
+      if (this.#spooledBytes > maxBytes) {
+        throw new InconsistentCopy("the store is written faster than it can be copied");
+      }
       onProgress("reading", keys += page.items.length, usage?.keys ?? null);
       if (!page.more) break;
-      previous = page.instance;
+      previous = page;
     }
+    this.#spoolPending();
     // Without a quorum, every leased key is assumed to expire.
     const outlives = this.#hasLeases && !options.local ? await this.#findLasting() : () => false;
     this.#checkCluster();
-    const { quota = DEFAULT_QUOTA_BYTES } = usage ?? {};
     return {
       origin: {
         ...(clusterId && { cluster_id: clusterId }),
@@ -100,14 +117,30 @@ class Copier {
     };
   }
 
-  #add({ key, value, ...rest }: StoredItem): void {
+  #add(key: string, item: StoredItem | null): void {
+    this.#spooledBytes += bytesOf(key, item);
+    if (item === null) return this.records.add([key, null]);
+    const { key: _, value, ...rest } = item;
     this.#size++;
     this.#hasLeases ||= rest.lease !== undefined;
     this.records.add(Object.keys(rest).length > 0 ? [key, value, rest] : [key, value]);
   }
 
-  /** Adds the changes from an instance up to that of a page. */
-  async #follow(from: number, { instance, node }: StorePage): Promise<void> {
+  #change(key: string, item: StoredItem | null): void {
+    const replaced = this.#pending.get(key);
+    this.#pending.set(key, item);
+    this.#pendingBytes += bytesOf(key, item) - (replaced === undefined ? 0 : bytesOf(key, replaced));
+    if (this.#pendingBytes > PENDING_BYTES) this.#spoolPending();
+  }
+
+  #spoolPending(): void {
+    for (const [key, item] of this.#pending) this.#add(key, item);
+    this.#pending.clear();
+    this.#pendingBytes = 0;
+  }
+
+  /** Adds what has changed between two pages in the keys up to the end of the first. The others are read later. */
+  async #follow({ instance: from, items }: StorePage, { instance, node }: StorePage): Promise<void> {
     this.#checkCluster();
     if (instance < from) throw new InconsistentCopy(`node ${node} went back from instance ${from} to ${instance}`);
     const last = revisionAt(instance) - 1;
@@ -116,8 +149,8 @@ class Copier {
       for (const change of changes) {
         // An answer may end within a later instance.
         if (revisionOf(change) > last) break;
-        if (change[1] === null) this.records.add([change[0], null]);
-        else this.#add(itemOf(entryOf(change)));
+        if (compareKeys(change[0], items.at(-1)!.key) > 0) continue;
+        this.#change(change[0], change[1] === null ? null : itemOf(entryOf(change)));
       }
       after = through;
     }
