@@ -9,6 +9,7 @@ import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
+import { checkSmallStore } from "./shared/small_store.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
 const MEMBERS_TIMEOUT_MS = 500;
@@ -50,7 +51,8 @@ export const propose: Command = command({
   const [node, typed] = isValueAlone ? [undefined, given.NODE] : [given.NODE, given.VALUE];
   if (!given.delete) refuseGarbled({ value: typed, key });
   const value = await valueOf(typed, given.delete, terminal);
-  const problem = tooLarge(jsonBytes({ value, ...(key !== undefined && { key }), ...condition }));
+  const bytes = jsonBytes({ value, ...(key !== undefined && { key }), ...condition });
+  const problem = tooLarge(bytes);
   if (problem !== null) throw new UsageError(problem);
   const others = [key, given.timeout, ...Object.values(condition)].some((option) => option !== undefined);
   if (given["no-wait"] && (value === null || given.json || others)) {
@@ -67,6 +69,7 @@ export const propose: Command = command({
       await client.proposeWithoutAnswer(node!, value!);
       return EXIT.done;
     }
+    await checkSmallStore(client, { bytes }, waitMs);
     const options = {
       ...(node !== undefined && { node }),
       timeoutMs: waitMs,

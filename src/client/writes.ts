@@ -1,7 +1,13 @@
 // The requests that change the cluster: updates, removals of members, and moves of the instance number.
 import type { Update } from "../state/entry.ts";
 import type { ClientResponse, StatusResult } from "../node/requests.ts";
-import { jsonBytes, tooLarge } from "../state/limits.ts";
+import {
+  jsonBytes,
+  MAX_COMMAND_BYTES,
+  MAX_QUOTA_TRANSACTION_BYTES,
+  MAX_UPDATE_BYTES,
+  tooLarge,
+} from "../state/limits.ts";
 import { isRenewal, type Step } from "../state/steps.ts";
 import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "./answers.ts";
 import type { Verdict } from "./failover.ts";
@@ -34,7 +40,8 @@ export async function proposeUpdate(
     ...(steps && { steps }),
     ...(quota !== undefined && { quota }),
   };
-  const sizeError = tooLarge(jsonBytes(command), undefined, steps !== undefined);
+  const bytes = jsonBytes(command);
+  const sizeError = tooLarge(bytes, steps ? MAX_QUOTA_TRANSACTION_BYTES : MAX_UPDATE_BYTES, steps !== undefined);
   if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
   if (!await router.sessions.acquire(timeoutMs)) {
     const reason = `${MAX_OUTSTANDING} proposals from this client are in flight: retry when some have finished`;
@@ -57,6 +64,10 @@ export async function proposeUpdate(
       if ("outcome" in tag) return allRefused ? tag : { ...tag, cause: "busy" };
       session = [...tag, 1];
     }
+    // The first release cannot receive so large a request, so it could not refuse it either.
+    if (bytes > MAX_COMMAND_BYTES && router.tracker.id === undefined && await isFirstRelease(router, nodes, untilMs)) {
+      return { outcome: "not_chosen", reason: tooLarge(bytes, MAX_COMMAND_BYTES)!, cause: "too_large", node: null };
+    }
     if (expectInstance !== undefined && epoch !== router.tracker.epoch) return OTHER_CLUSTER;
     const update: Update = { ...command, session };
     const request = { operation: "propose", update, timeoutMs: nodeTimeoutMs(untilMs - performance.now()) } as const;
@@ -68,6 +79,15 @@ export async function proposeUpdate(
   } finally {
     router.sessions.release(isReusable ? session : null, performance.now() - enteredMs);
   }
+}
+
+/** Later releases report their protocol version. */
+async function isFirstRelease(router: Router, nodes: readonly string[], untilMs: number): Promise<boolean> {
+  const found = await router.ask(nodes, { operation: "status", reach: false }, untilMs, (response) => ({
+    kind: "final",
+    value: response.result === "status" && response.rules === undefined,
+  }));
+  return found?.value ?? false;
 }
 
 export async function removeMember(

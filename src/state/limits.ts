@@ -38,8 +38,11 @@ export const MAX_QUOTA_BYTES = 1_000_000_000;
 /** Maximum number of keys under any quota. Each takes memory besides its text. */
 export const MAX_KEYS = 2_000_000;
 
-/** The largest command or transaction as JSON, under a quota. It holds a value of 1 MB, as text or in base64. */
+/** The largest command as JSON under a quota, and the largest key with its value. It holds a value of 1 MB, as text or in base64. */
 export const MAX_UPDATE_BYTES = 2_000_000;
+
+/** The largest transaction under a quota. It can write any stored key again, with flags and a condition, as `restore` does. */
+export const MAX_QUOTA_TRANSACTION_BYTES: number = MAX_UPDATE_BYTES + ENVELOPE_BYTES;
 
 /** Maximum size of all key leases under a quota: 100,000 with 400 bytes each. */
 export const MAX_QUOTA_LEASE_BYTES = 40_000_000;
@@ -113,6 +116,15 @@ export function tooLarge(bytes: number, maxBytes: number = MAX_UPDATE_BYTES, isT
   return isTransaction
     ? `the transaction ${limit}: split it${hint}`
     : `the value ${limit}: propose a shorter one, or a pointer to it${hint}`;
+}
+
+/** Explains why no store can hold this key with this value; `null` if one with a quota can. */
+export function itemTooLarge({ key, value }: { readonly key: string; readonly value: string }): string | null {
+  // JSON takes at most six bytes for a character.
+  if (value.length < MAX_UPDATE_BYTES / 8) return null;
+  const bytes = jsonBytes(key) + jsonBytes(value);
+  if (bytes <= MAX_UPDATE_BYTES) return null;
+  return `writing the key ${key} takes ${bytes} bytes as JSON, and ${MAX_UPDATE_BYTES} is the limit`;
 }
 
 /** Explains why an update does not fit. Sessions replicate this text, so it must not change. */

@@ -2,6 +2,7 @@ import { ConfigurationError } from "../../src/client/client.ts";
 import type { ProposeOutcome, StatusResult } from "../../src/client/client.ts";
 import type { ClientResult } from "../../src/node/requests.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
+import { RESPONSES } from "../wire/samples.ts";
 import { CHOSEN, REFUSED, silent, toMaster, UNKNOWN, value, VirtualNetwork, withSessions } from "./virtual.ts";
 
 const chosenBy = (node: string): ProposeOutcome => ({ outcome: "chosen", instanceNumber: 7, result: null, node });
@@ -278,7 +279,9 @@ Deno.test("a client follows several redirections in a row", async () => {
 Deno.test("a large write gets more time before a second node receives it too", async () => {
   for (const [value, nodes] of [["x", ["A", "B"]], ["x".repeat(1_000_000), ["A"]]] as const) {
     using network: VirtualNetwork = new VirtualNetwork({
-      A: withSessions(() => network.nowMs < 600 ? null : CHOSEN),
+      A: withSessions(({ operation }) =>
+        operation === "status" ? RESPONSES.status : network.nowMs < 600 ? null : CHOSEN
+      ),
       B: withSessions(() => null),
     });
     using client = await network.client();

@@ -1,5 +1,5 @@
 // What backups consist of. All streams of items are in key order, and have each key once.
-import { DEFAULT_QUOTA_BYTES, jsonBytes, MAX_QUOTA_BYTES, MAX_UPDATE_BYTES } from "../../state/limits.ts";
+import { DEFAULT_QUOTA_BYTES, MAX_QUOTA_BYTES } from "../../state/limits.ts";
 import { valueBytes } from "../../state/sizes.ts";
 import type { SetStep } from "../../state/steps.ts";
 
@@ -27,15 +27,6 @@ export function stepBytes({ key, value, binary, flags }: Item): number {
 
 /** More than the names in a step. It also covers the revisions in a row, which count towards `MAX_CHANGE_BYTES`. */
 const STEP_BYTES = 50;
-
-/** Explains why no transaction can write this item; `null` if one can. */
-export function sizeError(item: Item): string | null {
-  // JSON takes at most six bytes for a character.
-  if (item.value.length < MAX_UPDATE_BYTES / 8) return null;
-  const bytes = jsonBytes({ value: null, steps: [{ op: "set", ...item, ifExists: false }] });
-  if (bytes <= MAX_UPDATE_BYTES) return null;
-  return `writing the key ${item.key} takes ${bytes} bytes as JSON, and ${MAX_UPDATE_BYTES} is the limit`;
-}
 
 /** Returns the preferred quota if the data fits, and otherwise whole megabytes with a quarter to spare. */
 export function quotaFor(bytes: number, preferred: number = DEFAULT_QUOTA_BYTES): number {

@@ -1,8 +1,15 @@
 // Compares items with the store, before anything is written.
 import type { CallOptions, PaxosClient } from "../../client/client.ts";
-import { keyError, MAX_KEYS, MAX_QUOTA_BYTES, MAX_SHORT_KEY_UNITS, MAX_STATE_BYTES } from "../../state/limits.ts";
+import {
+  itemTooLarge,
+  keyError,
+  MAX_KEYS,
+  MAX_QUOTA_BYTES,
+  MAX_SHORT_KEY_UNITS,
+  MAX_STATE_BYTES,
+} from "../../state/limits.ts";
 import { storedBytes } from "../../state/sizes.ts";
-import { type Item, type OnProgress, quotaFor, sizeError, stepBytes } from "./item.ts";
+import { type Item, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { KeyLookup, ReadError, readPage, type StorePage, usageOf } from "./store_contents.ts";
 
 /** What to do with an item. A write `shrinks` if it makes room in the store. */
@@ -90,7 +97,7 @@ function problemWith(item: Item, hasTransactions: boolean, hasQuota: boolean): s
     return "it has binary values or flags, which need protocol version 3: see paxos status";
   }
   const tooLong = hasQuota ? null : keyError(item.key, MAX_SHORT_KEY_UNITS);
-  return tooLong === null ? sizeError(item) : `${item.key}: ${tooLong}`;
+  return tooLong === null ? itemTooLarge(item) : `${item.key}: ${tooLong}`;
 }
 
 function sizeOf(item: Item): number {

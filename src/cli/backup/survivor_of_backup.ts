@@ -6,6 +6,7 @@ import { type Cursor, OVERHEAD_BYTES } from "../../state/changes.ts";
 import { rowHash } from "../../state/digest.ts";
 import {
   DEFAULT_QUOTA_BYTES,
+  itemTooLarge,
   MAX_KEYS,
   MAX_QUOTA_BYTES,
   MAX_SHORT_KEY_UNITS,
@@ -17,7 +18,7 @@ import { NEWEST_VERSION } from "../../state/rules.ts";
 import { storedBytes } from "../../state/sizes.ts";
 import { revisionAt, type Row } from "../../state/steps.ts";
 import type { Survivor } from "../../storage/recovery.ts";
-import { type Item, quotaFor, sizeError } from "./item.ts";
+import { type Item, quotaFor } from "./item.ts";
 import type { Backup, ReadOptions } from "./reader.ts";
 
 /** Turns a backup into a state. For the ETags, its keys are written at `writtenAt`, an instance that the old cluster never reached. */
@@ -32,7 +33,7 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
     for (const row of page.rows) {
       const [key, value, , , , attributes] = row;
       const size = storedBytes(key, value, attributes);
-      if (size > MAX_STATE_BYTES) refuse(sizeError({ key, value, ...attributes }));
+      if (size > MAX_STATE_BYTES) refuse(itemTooLarge({ key, value }));
       [sum, bytes, longestKey] = [sum + rowHash(row) >>> 0, bytes + size, Math.max(longestKey, key.length)];
     }
     next++;

@@ -17,6 +17,7 @@ import { Job } from "./job.ts";
 import { parseRecord } from "./record.ts";
 import { Service } from "./service.ts";
 import { warnIfInit } from "../shared/child.ts";
+import { checkSmallStore } from "../shared/small_store.ts";
 
 const MAX_SECONDS = 86_400;
 /** The longest interval of a crontab is a year. */
@@ -75,7 +76,8 @@ export const elect: Command = command({
   if (Deno.build.os === "windows") throw new UsageError("elect needs process groups, which Windows does not have");
   const name = given.NAME ?? await hostName();
   const value = given.value ?? name;
-  const problem = keyError(key ?? "") ?? tooLarge(jsonBytes({ value: `${"x".repeat(60)} ${value}`, key }));
+  const bytes = jsonBytes({ value: `${"x".repeat(60)} ${value}`, key });
+  const problem = keyError(key ?? "") ?? tooLarge(bytes);
   if (problem !== null) throw new UsageError(problem);
   warnIfInit(terminal);
 
@@ -87,6 +89,7 @@ export const elect: Command = command({
     last = text;
   };
   return await withClient(terminal, config, async (client, configuration) => {
+    await checkSmallStore(client, { key, bytes });
     const configHint = missingConfiguration([], configuration) ?? `asked the nodes of ${configuration.source}`;
     const options = { ttlMs, waitMs, log, configHint };
     const contender: Contender = isJob

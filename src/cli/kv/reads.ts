@@ -6,6 +6,7 @@ import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { reportFailedRead } from "../shared/requests.ts";
+import { checkSmallStore } from "../shared/small_store.ts";
 import { checkKey, COMMON, LOCAL } from "./shared.ts";
 
 export const get: Command = command({
@@ -18,6 +19,7 @@ export const get: Command = command({
   const key = checkKey(given.KEY);
   const options = { local: given.local, timeoutMs: timeoutMs(given.timeout) };
   return withClient(terminal, given.config, async (client, configuration) => {
+    await checkSmallStore(client, { key }, options.timeoutMs);
     const found = await explainWait(client, configuration, terminal, client.kv.get(key, options));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const { entry } = found;

@@ -9,6 +9,7 @@ import { explainWait } from "../shared/explain_wait.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { onStopSignal } from "../shared/signals.ts";
+import { checkSmallStore } from "../shared/small_store.ts";
 import { onStdoutClosed } from "../watch/reader.ts";
 import { checkKey, entryLine, isNamed } from "./shared.ts";
 
@@ -72,6 +73,7 @@ export const watch: Command = command({
   cleanUp.defer(onStopSignal(() => end.abort()));
   if (program.length === 0) cleanUp.defer(onStdoutClosed(() => end.abort()));
   return await withClient(terminal, config, async (client, configuration) => {
+    await checkSmallStore(client, { key });
     using _ = noteOutages(client, terminal);
     if (after !== null) {
       try {

@@ -14,6 +14,7 @@ import { hintPrefix } from "../shared/hints.ts";
 import { Progress } from "../shared/progress.ts";
 import { awaitWrite, failureText, readFileOrInput, readInput, WRITE_EXIT } from "../shared/requests.ts";
 import { onStopSignal } from "../shared/signals.ts";
+import { checkSmallStore } from "../shared/small_store.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { checkKey, COMMON } from "./shared.ts";
 
@@ -53,7 +54,10 @@ export const put: Command = command({
         "Shorten it, or store it as bytes with --binary",
     );
   }
-  const send: Send = (client, timeoutMs) => client.kv.put(key, value, { ...options, timeoutMs });
+  const send: Send = async (client, timeoutMs) => {
+    await checkSmallStore(client, { key, bytes: value.length }, timeoutMs);
+    return await client.kv.put(key, value, { ...options, timeoutMs });
+  };
   if (!given["keep-alive"]) return await write(given, terminal, send);
   // Listening from the start leaves no moment in which a signal would skip the deletion.
   const stopped = new AbortController();
@@ -91,7 +95,9 @@ export const del: Command = command({
   if (isPrefix && Object.keys(conditions).length > 0) {
     throw new UsageError(`${given.all ? "--all" : "--prefix"} allows no condition`);
   }
-  return write(given, terminal, async ({ kv }, timeoutMs) => {
+  return write(given, terminal, async (client, timeoutMs) => {
+    const { kv } = client;
+    await checkSmallStore(client, { key }, timeoutMs);
     if (isPrefix) return await deletePrefix(kv, key, timeoutMs, terminal);
     const outcome = await kv.delete(key, { ...conditions, ifExists: true, timeoutMs });
     if (outcome.outcome !== "not_chosen" || outcome.failure !== "missing") return outcome;

@@ -1,0 +1,107 @@
+// Commands at the edges of a store: the largest value, unprintable keys, and clusters without a quota.
+import { copyStore, InconsistentCopy } from "../../src/cli/backup/store_copy.ts";
+import { checkSmallStore } from "../../src/cli/shared/small_store.ts";
+import type { PaxosClient } from "../../src/client/client.ts";
+import { entryOf } from "../../src/client/kv/encoding.ts";
+import { UsageError } from "../../src/platform/errors.ts";
+import { MAX_UPDATE_BYTES } from "../../src/state/limits.ts";
+import { revisionAt } from "../../src/state/steps.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
+import { VirtualNetwork, withSessions } from "../client/virtual.ts";
+import { systemTest } from "../permissions.ts";
+import { startStore } from "../support/store.ts";
+import { RESPONSES } from "../wire/samples.ts";
+import { FakeTerminal, paxos } from "./fake_terminal.ts";
+
+systemTest("the commands continue, resume and restore whatever a store holds", async (t) => {
+  await using servers = await startStore();
+  const { cluster, nodes, directory } = servers;
+  const PAXOS_CONFIG = `${directory}/paxos.json`;
+  Deno.writeTextFileSync(PAXOS_CONFIG, JSON.stringify({ cluster, nodes }));
+  const run = (...args: string[]) => paxos(args, new FakeTerminal(new Uint8Array(), { PAXOS_CONFIG }));
+  const client = await servers.client();
+  const { kv } = client;
+  await kv.txn(["\0", "\t", "1", "\ud800", "\ud801"].map((key) => ({ op: "set", key: `o/${key}`, value: "" })));
+
+  await t.step("the printed continuation of a list skips no key", async () => {
+    const keys = [];
+    for (let after: string | undefined = "--after="; after !== undefined;) {
+      const { printed, noted } = await run("kv", "list", "o/", "--keys", "--limit=1", after);
+      keys.push(printed.join("").trim());
+      after = noted.join().match(/--after.*/)?.[0].replaceAll("'", "");
+    }
+    assertEquals(keys, ["o/\\u0000", "o/\\t", "o/1", "o/\\ud800", "o/\\ud801"]);
+    assertEquals((await run("kv", "list", "--after-json=7")).code, 2);
+  });
+
+  await t.step("a list resumes after the writes to other keys", async () => {
+    const other = await kv.put("other", "");
+    const listed = await kv.list("o/");
+    assert(other.outcome === "chosen" && listed.outcome === "value");
+    assert(listed.revision < other.revision && other.revision <= listed.resumeRevision);
+    const { resume_revision: from } = JSON.parse((await run("kv", "list", "o/", "--json")).printed.join(""));
+    assert(from >= other.revision);
+    await kv.put("o/new", "");
+    assertEquals((await kv.watch("o/", { prefix: true, from }).next()).value!.written[0]!.key, "o/new");
+  });
+
+  await t.step("the largest value is restored", async () => {
+    const value = "x".repeat(MAX_UPDATE_BYTES - '"k"""'.length);
+    const options = { timeoutMs: 20_000 };
+    assertEquals((await kv.put("k", `${value}x`, options)).outcome, "not_chosen");
+    const written = await kv.put("k", value, options);
+    assert(written.outcome === "chosen");
+    assertEquals((await run("backup", `${directory}/backup.json`)).code, 0);
+    await kv.delete("k");
+    assertEquals((await run("restore", `${directory}/backup.json`, "--timeout=20")).code, 0);
+    const found = await client.changes({ key: "k", prefix: false, after: written.revision - 1 });
+    assert(found.outcome === "value" && found.more, "a full answer says that changes remain");
+  });
+});
+
+Deno.test("a long key or a large value is a usage error only if the cluster is known to have no quota", async () => {
+  const answering = (found: object) => ({ quota: () => Promise.resolve(found) }) as unknown as PaxosClient;
+  for (const given of [{ key: "k".repeat(201) }, { bytes: 300_001 }]) {
+    for (const found of [{ outcome: "value", quota: null }, { outcome: "refused", unsupported: true }]) {
+      assertMatch((await assertRejects(() => checkSmallStore(answering(found), given), UsageError)).message, /quota/);
+    }
+    await checkSmallStore(answering({ outcome: "value", quota: 1000 }), given);
+    await checkSmallStore(answering({ outcome: "unknown" }), given);
+  }
+});
+
+Deno.test("a value that the first release cannot receive is not chosen, instead of unknown", async () => {
+  const { rules: _, ...status } = RESPONSES.status;
+  using network = new VirtualNetwork({ A: withSessions(({ operation }) => operation === "status" ? status : null) });
+  using client = await network.client();
+  assertEquals((await network.run(client.propose("x".repeat(400_000)))).outcome, "not_chosen");
+});
+
+/** A store with a small quota, in which 1 MB is written to one key between every two of its 30 pages. */
+function busyStore(keyAt: (instance: number) => string): PaxosClient {
+  const value = "x".repeat(1_000_000);
+  let instance = 0;
+  return {
+    status: () => Promise.resolve({ usage: { quota: 2_000_000, bytes: 0, keys: 30 } }),
+    changes: () =>
+      Promise.resolve({
+        outcome: "value",
+        changes: [[keyAt(instance), value, instance - 1]],
+        through: revisionAt(instance) - 1,
+      }),
+    kv: {
+      async *pages(_: string, { after }: { after?: string }) {
+        instance = after === undefined ? 1 : instance + 1;
+        const entries = [entryOf([`m${100 + instance}`, "", 0])];
+        yield { outcome: "value", entries, more: instance < 30, nodeInstanceNumber: instance, node: "A" };
+      },
+    },
+  } as unknown as PaxosClient;
+}
+
+systemTest("a copy keeps one change of a busy key, and fails before its file outgrows the quota by far", async () => {
+  const listener = { onProgress() {}, retrying() {} };
+  using copy = await copyStore(busyStore(() => "a"), {}, listener);
+  assertEquals(copy.size, 31);
+  await assertRejects(() => copyStore(busyStore((instance) => `a${instance}`), {}, listener), InconsistentCopy);
+});
