@@ -8,6 +8,10 @@ import type { BestResponse, Verdict } from "./failover.ts";
 /** Maximum margin by which a node times out before its client, so that the node's reason still arrives. */
 const MAX_ANSWER_MARGIN_MS = 100;
 
+/** Released nodes refuse a long key as a malformed request. */
+const LONG_KEY = /^the datagram\S*\.key must be a text of 0 to 200 /;
+const USE_SHORTER_KEY = "the key has more than 200 UTF-16 code units: use a shorter one, or upgrade all nodes";
+
 export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome> {
   const { node } = response;
   if (response.result !== "proposed") {
@@ -94,7 +98,7 @@ export function judgeExplained(response: ClientResponse): Verdict<ExplainedResul
 }
 
 function reasonOf(response: ClientResponse): string {
-  if (response.result === "refused") return response.reason;
+  if (response.result === "refused") return LONG_KEY.test(response.reason) ? USE_SHORTER_KEY : response.reason;
   if (response.result !== "redirected") return `node ${response.node} sent an unexpected type of response`;
   return `node ${response.node} redirected to master ${response.master}, which refused the request`;
 }

@@ -71,7 +71,7 @@ Deno.test("a long key or a large value is a usage error only if the cluster is k
 });
 
 Deno.test("a value that the first release cannot receive is not chosen, instead of unknown", async () => {
-  const { rules: _, ...status } = RESPONSES.status;
+  const { status } = RESPONSES;
   using network = new VirtualNetwork({ A: withSessions(({ operation }) => operation === "status" ? status : null) });
   using client = await network.client();
   assertEquals((await network.run(client.propose("x".repeat(400_000)))).outcome, "not_chosen");
@@ -104,4 +104,11 @@ systemTest("a copy keeps one change of a busy key, and fails before its file out
   using copy = await copyStore(busyStore(() => "a"), {}, listener);
   assertEquals(copy.size, 31);
   await assertRejects(() => copyStore(busyStore((instance) => `a${instance}`), {}, listener), InconsistentCopy);
+});
+
+Deno.test("a released node's refusal of a long key is explained", async () => {
+  const reason = "the datagram.requests[0].key must be a text of 0 to 200 characters";
+  using network = new VirtualNetwork({ A: () => ({ result: "refused", reason }) });
+  using client = await network.client();
+  assertMatch(JSON.stringify(await network.run(client.get({ key: "k".repeat(300) }))), /use a shorter one/);
 });

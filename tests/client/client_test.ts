@@ -277,11 +277,10 @@ Deno.test("a client follows several redirections in a row", async () => {
 });
 
 Deno.test("a large write gets more time before a second node receives it too", async () => {
+  const status = { ...RESPONSES.status, rules: { version: 4, next: null, lacking: [] } };
   for (const [value, nodes] of [["x", ["A", "B"]], ["x".repeat(1_000_000), ["A"]]] as const) {
     using network: VirtualNetwork = new VirtualNetwork({
-      A: withSessions(({ operation }) =>
-        operation === "status" ? RESPONSES.status : network.nowMs < 600 ? null : CHOSEN
-      ),
+      A: withSessions(({ operation }) => operation === "status" ? status : network.nowMs < 600 ? null : CHOSEN),
       B: withSessions(() => null),
     });
     using client = await network.client();

@@ -122,6 +122,8 @@ systemTest("?after= with an ETag of an earlier cluster returns the current state
   await client.get({ node: "A" });
   assertEquals(await http.ask("GET", "/values/x?after=5000"), [200, tag, "1"], "it was recovered with an older value");
   assertEquals((await http.ask("GET", "/values?prefix=x&after=20000000"))[0], 200);
+  const { headers } = await fetch(http.url("/values?prefix=x"), { method: "HEAD" });
+  assertEquals(Number(headers.get("resume-revision")) > 20_000_000, true, "a quiet list resumes at the present");
   const waiting = http.ask("GET", `/values/x?after=${JSON.parse(tag!)}`);
   await http.ask("GET", "/values/x");
   const [, next] = await http.ask("PUT", "/values/x", { body: "2" });
