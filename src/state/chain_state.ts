@@ -9,13 +9,7 @@ import type { Members } from "./members.ts";
 import { type Rules, rulesOf } from "./rules.ts";
 import { type Head, MISSING, type Snapshot } from "./snapshot.ts";
 import { Sessions, type SessionsState, type UpdateResult } from "./sessions.ts";
-import {
-  type Applied,
-  type CommandPlace,
-  type RunningMachine,
-  type StateMachine,
-  USUAL_MACHINE,
-} from "./state_machine.ts";
+import { type Applied, type CommandPlace, type StateMachine, USUAL_MACHINE } from "./state_machine.ts";
 import { POSITIONS, revisionAt, type Row } from "./steps.ts";
 import type { Store } from "./store.ts";
 import { StoreRunner } from "./store_runner.ts";
