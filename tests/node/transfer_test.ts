@@ -116,6 +116,24 @@ Deno.test("a transfer continues at another peer when its donor crashes, and mean
   assert(count.paged < 1.1 * KEYS, `${count.paged}`);
 });
 
+Deno.test("a transfer starts over if only its lost donor knew the last decision", () => {
+  const cluster = filled();
+  cluster.crash("B");
+  for (let index = 0; index < 5; index++) write(cluster, "y".repeat(9000));
+  cluster.run(100);
+  // C accepts the last write, and never hears that it was chosen.
+  cluster.isLost = (from, to, { type }) => from === "A" && to === "C" && type !== "prepare" && type !== "accept";
+  write(cluster, "last");
+  cluster.cut("A", "C");
+  cluster.cut("B", "C");
+  cluster.start("B");
+  cluster.runUntil(() => keysOf(cluster, "B") > 30 && cluster.node("B").transfer.stage!.contents !== null);
+  assert(cluster.node("B").transfer.stage!.upTo! > cluster.node("C").instanceNumber);
+  cluster.crash("A");
+  cluster.heal();
+  assert(cluster.runUntil(() => cluster.node("B").state.read("") === "last", 20_000));
+});
+
 Deno.test("two wiped members do not bootstrap a new cluster while they wait for the third one's store (S12)", () => {
   const cluster = filled();
   for (const name of ["B", "C"]) cluster.wipe(name);

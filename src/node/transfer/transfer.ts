@@ -15,6 +15,9 @@ import { Stage } from "./stage.ts";
 /** The first wait for a slice, in units of `resendMs`, and the limit of its backoff, in units of `syncIntervalMs`. */
 const [FIRST_WAIT_RESENDS, MAX_WAIT_INTERVALS] = [4, 2];
 
+/** After this many unanswered requests, no peer seems able to continue. */
+const STALLED_TIMEOUTS = 3;
+
 /** After this many slices without gaining on the donor, the node counts as too slow. */
 const MAX_TRAILING_SLICES = 20;
 const NOT_TRAILING = { least: Infinity, slices: 0 };
@@ -96,7 +99,9 @@ export class Transfer {
     const { node, node: { state: { contents: own } } } = this;
     this.review();
     const current = this.#receiving;
-    const isSame = current?.stage.clusterId === clusterId;
+    // The donor may have been the only node that knew the last decision, and the others may need this node to find it again.
+    const isStranded = (current?.timeouts ?? 0) >= STALLED_TIMEOUTS && instanceNumber < (current!.stage.upTo ?? 0);
+    const isSame = current?.stage.clusterId === clusterId && !isStranded;
     const stage = isSame ? current!.stage : this.#newStage(clusterId!);
     const hasGrown = slice !== undefined && stage.add(slice, own);
     const isComplete = stage.upTo === instanceNumber && stage.cursor === null;
@@ -236,7 +241,7 @@ export class Transfer {
     const { node: { name } } = this;
     if (this.#receiving === null) return [];
     const { timeouts, trailing, stage: { restarts } } = this.#receiving;
-    const text = timeouts > 2
+    const text = timeouts >= STALLED_TIMEOUTS
       ? `node ${name} is receiving the store, but no member sends the rest: start the members, and open their TCP ports`
       : restarts > 0 || trailing.slices >= MAX_TRAILING_SLICES
       ? `node ${name} receives the store more slowly than it changes: ` +
