@@ -3,8 +3,7 @@ import { PlainNode } from "../../mod.ts";
 import { ChangeReader } from "../../service/watch/change_reader.ts";
 import { Watchers } from "../../service/watchers.ts";
 import { type InstanceChanges, isKeyChange } from "../../state/changes.ts";
-import { type Bug, SOURCES, withChange } from "./bug.ts";
-import { WITH_LOG } from "./change_log.ts";
+import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
 
 /** Treats the deletions of the oldest instance as compacted already. */
 class SkipsOldestDeletion extends ChangeReader {
@@ -35,7 +34,11 @@ function withReader(Reader: typeof ChangeReader): Omit<Bug, "name" | "rule" | "s
   const nodeClass = class extends PlainNode {
     override readonly watchers: Watchers = Object.assign(new Watchers(this), { reader: new Reader(this) });
   };
-  return { ruleRef: "section 6", kinds: ["linearizability"], ...withChange({ nodeClass }, WITH_LOG) };
+  return {
+    ruleRef: "section 6",
+    kinds: ["linearizability"],
+    ...withChange({ nodeClass }, { ...PLAIN, faults: ["log", "store"] }),
+  };
 }
 
 export const WATCH_BUGS: readonly Bug[] = [
