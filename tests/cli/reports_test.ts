@@ -20,7 +20,8 @@ function ask(cluster: VirtualCluster, { reach = true, pauseMs = 0 } = {}): NodeR
     cluster.run(pauseMs);
     return { name, answers };
   });
-  cluster.run(2 * REACH_MS);
+  // A node that gets its cluster ID meanwhile polls a second time.
+  cluster.run(3 * REACH_MS);
   return asked.map(({ name, answers }) => {
     const [answer] = answers ?? [];
     assert(answers === null || answer?.result === "status", `node ${name} did not answer`);
