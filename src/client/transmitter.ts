@@ -78,7 +78,7 @@ function skipsDatagram(pending: Pending, prefersTcp: boolean): boolean {
   const { request, needsTcp, sent } = pending;
   if (!isRead(request) || isLongPoll(request)) return false;
   if (needsTcp) return isInFlightOverTcp(pending);
-  return prefersTcp && sent === 1 && "limit" in request && request.limit >= LONG_PAGE;
+  return prefersTcp && sent === 1 && "limit" in request && (request.limit ?? 0) >= LONG_PAGE;
 }
 
 interface Listener {

@@ -45,7 +45,7 @@ const BOOTSTRAPPED_RATE = 0.7;
 /** Fraction of storms with the fault `store` whose session table is soon full. */
 const CROWDED_RATE = 0.2;
 
-/** Fraction of storms whose hosts keep change logs without the fault `log`. */
+/** Fraction of storms whose hosts keep change logs without the fault `log`. A custom class of hosts may expect whole states. */
 const LOG_RATE = 0.4;
 
 const CLIENTS = 4;
@@ -110,7 +110,7 @@ export class Storm implements Scheduler {
       (subject.crowded ?? (!subject.bare && new Random(genes.seed, 95).chance(CROWDED_RATE)));
     const logRandom = new Random(genes.seed, 96);
     const logs = subject.createMachine === undefined &&
-      (subject.faults?.includes("log") || (!subject.bare && logRandom.chance(LOG_RATE)));
+      (subject.faults?.includes("log") || (!subject.bare && !subject.hostClass && logRandom.chance(LOG_RATE)));
     this.cluster = {
       ...(logs && { logging: drawLogging(logRandom, this.nodes) }),
       founded: isBootstrapped && !files,

@@ -3,6 +3,8 @@ import { PaxosClient } from "../../src/client/client.ts";
 import { instanceAfterRecovery } from "../../src/node/instance_numbers.ts";
 import { decodeState } from "../../src/node/node_state.ts";
 import { installState, recoveredState } from "../../src/storage/recovery.ts";
+import { segmentNames } from "../../src/node/log/segment.ts";
+import { SegmentStore } from "../../src/storage/segment_files.ts";
 import { statePath, StateStore } from "../../src/storage/state_store.ts";
 import type { Load } from "./load.ts";
 import { type Addresses, CLUSTER, type Node, type Site, STATE_DIR, Violation } from "./site.ts";
@@ -177,7 +179,9 @@ export class Operator {
       store.close();
       const { host, port } = site.config.nodes[name]!;
       const state = recoveredState(survivor, { name, address: `${host}:${port}`, nowMs: Date.now() });
-      installState(state, { stateDir: STATE_DIR, cluster: CLUSTER, name, machine });
+      const [{ log }, files] = [survivor, new SegmentStore(store.path, machine)];
+      const segments = log && segmentNames(log).map((segment) => files.read(log.directory, segment));
+      installState(state, { stateDir: STATE_DIR, cluster: CLUSTER, name, machine }, segments);
       for (const other of random.shuffled(site.names)) {
         await site.start(other, other === name ? machine.files : new Volume());
       }
