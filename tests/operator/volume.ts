@@ -30,6 +30,9 @@ export class Volume implements FileSystem {
   renameSync(from: string, to: string): void {
     this.#files.set(to, this.#file(from));
     this.#files.delete(from);
+    for (const path of [...this.#files.keys()].filter((path) => path.startsWith(`${from}/`))) {
+      this.renameSync(path, to + path.slice(from.length));
+    }
   }
 
   openSync(path: string, mode?: OpenMode): OpenedFile {
