@@ -23,7 +23,7 @@ export class GuardedCommand {
   constructor(command: readonly string[], ttlMs: number, lease: Lease, environment: CommandEnvironment) {
     const { port } = this.#listener.addr as Deno.NetAddr;
     const args = ["elect-guard", String(ttlMs), String(port), this.#token, "--", ...command];
-    const self = selfCommand(args, ["--allow-run", "--allow-sys=osUptime"]);
+    const self = selfCommand(args, ["--allow-run"]);
     // Detached: the guard leads a process group, so a signal reaches the command and its children.
     try {
       this.#guard = new Deno.Command(self.command, {

@@ -49,7 +49,8 @@ export function selfCommand(args: readonly string[], more: readonly string[] = [
       "--unstable-net",
       HEAP_FLAG,
       ...permissions,
-      `--allow-sys=${HOST_LIMITS}`,
+      // Deno 2.9.0 takes this flag only once.
+      `--allow-sys=osUptime,${HOST_LIMITS}`,
       ...importMap(),
       main,
       ...args,
