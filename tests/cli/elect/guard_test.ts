@@ -23,7 +23,7 @@ class GuardProcess implements AsyncDisposable {
   constructor(command: readonly string[]) {
     const port = String((this.#listener.addr as Deno.NetAddr).port);
     const guard = ["elect-guard", String(TTL_MS), port, "secret", "--", ...command];
-    const { command: self, args } = selfCommand(guard, ["--allow-run", "--allow-sys=osUptime"]);
+    const { command: self, args } = selfCommand(guard, ["--allow-run"]);
     const pipes = { stdin: "null", stdout: "piped", stderr: "null" } as const;
     this.#child = new Deno.Command(self, { args: [...args], ...pipes, detached: true }).spawn();
     this.#output = linesOf(this.#child.stdout)[Symbol.asyncIterator]();
@@ -89,7 +89,7 @@ systemTest("the guard kills itself silently if it cannot connect to its parent",
   const port = String((listener.addr as Deno.NetAddr).port);
   listener.close();
   const guard = ["elect-guard", String(TTL_MS), port, "secret", "--", "echo", "runs"];
-  const { command, args } = selfCommand(guard, ["--allow-run", "--allow-sys=osUptime"]);
+  const { command, args } = selfCommand(guard, ["--allow-run"]);
   const pipes = { stdin: "null", stdout: "piped", stderr: "piped" } as const;
   const child = new Deno.Command(command, { args: [...args], ...pipes, detached: true }).spawn();
   const { stdout, stderr, signal } = await child.output();
