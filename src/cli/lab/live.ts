@@ -33,7 +33,8 @@ async function follow(
   stream: ReadableStreamDefaultController<Uint8Array>,
   signal: AbortSignal,
 ): Promise<void> {
-  const gone = new TextEncoder().encode('data: {"event":"gone"}\n\n');
+  // The empty line ends any event that the disconnect cut short.
+  const gone = '\n\ndata: {"event":"gone"}\n\n';
   while (!signal.aborted) {
     try {
       const response = await fetch(`${origin}/events`, { signal, headers: { accept: "text/event-stream" } });
@@ -44,9 +45,12 @@ async function follow(
       // Whatever the error is, the node cannot be reached.
     }
     if (signal.aborted) return;
-    // Terminate any event that the disconnect cut short.
-    stream.enqueue(new TextEncoder().encode("\n\n"));
-    stream.enqueue(gone);
+    try {
+      stream.enqueue(new TextEncoder().encode(gone));
+    } catch {
+      // The page has closed the stream, and `cancel` has not been called yet.
+      return;
+    }
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
 }
