@@ -12,25 +12,56 @@ type Fields = Record<string, unknown>;
 /** Deeper values are replaced whole, so that no state can overflow the stack. */
 const MAX_DEPTH = 32;
 
-/** Returns the patch from `before` to `after`; `null` if they are equal. */
-export function diff(before: unknown, after: unknown, depth = 0): Patch | null {
+/**
+ * Returns the patch from `before` to `after` as JSON; `null` if they are equal. It builds the text itself, because `JSON.stringify` takes
+ * twice as long for everything inside an object with integer keys.
+ */
+export function diff(before: unknown, after: unknown, depth = 0): string | null {
   if (before === after) return null;
   if (Array.isArray(before) && Array.isArray(after)) return diffArrays(before, after);
-  if (!isObject(before) || !isObject(after) || depth > MAX_DEPTH) return [after];
+  if (!isObject(before) || !isObject(after) || depth > MAX_DEPTH) return replacement(after);
   const keys = keysOf(after);
-  const changes: [string, Patch | null][] = [];
+  const changes: string[] = [];
   let kept = 0;
   for (const key of keysOf(before)) {
-    if (!Object.hasOwn(after, key) || after[key] === undefined) changes.push([key, null]);
+    if (!Object.hasOwn(after, key) || after[key] === undefined) changes.push(field(key, "null"));
     // A patch can only add keys at the end.
-    else if (key !== keys[kept++]) return [after];
+    else if (key !== keys[kept++]) return replacement(after);
     else {
       const patch = diff(before[key], after[key], depth + 1);
-      if (patch !== null) changes.push([key, patch]);
+      if (patch !== null) changes.push(field(key, patch));
     }
   }
-  for (const key of keys.slice(kept)) changes.push([key, [after[key]]]);
-  return changes.length === 0 ? null : Object.fromEntries(changes);
+  for (const key of keys.slice(kept)) changes.push(field(key, replacement(after[key])));
+  return patchOf(changes);
+}
+
+/** The same for a queue, which loses items at the front and gains others at the back. Those in between must be shared, and are not read. */
+export function diffQueues(before: readonly unknown[], after: readonly unknown[]): string | null {
+  const dropped = before.indexOf(after[0]);
+  const kept = before.length - dropped;
+  if (dropped < 0 || after[kept - 1] !== before.at(-1)) return before.length + after.length ? replacement(after) : null;
+  const changes = dropped === 0 ? [] : [splice(0, dropped, [])];
+  if (kept < after.length) changes.push(splice(before.length, 0, after.slice(kept)));
+  return patchOf(changes);
+}
+
+/** Returns a part of the patch of an object. */
+export function field(key: string, patch: string): string {
+  return `${JSON.stringify(key)}:${patch}`;
+}
+
+function splice(index: number, deleteCount: number, inserted: readonly unknown[]): string {
+  return `"${index}":${JSON.stringify([deleteCount, ...inserted])}`;
+}
+
+function replacement(value: unknown): string {
+  return JSON.stringify([value]);
+}
+
+/** Joins such parts; `null` if there are none. */
+export function patchOf(changes: readonly string[]): string | null {
+  return changes.length === 0 ? null : `{${changes.join(",")}}`;
 }
 
 /** Returns the patched value. It may modify `value`. */
@@ -54,20 +85,21 @@ export function applyPatch(value: unknown, patch: Patch): unknown {
   return fields;
 }
 
-function diffArrays(before: readonly unknown[], after: readonly unknown[]): Patch | null {
-  let patch: Record<number, unknown[]> | null = null;
-  let splice = [0] as [number, ...unknown[]];
-  for (let from = 0, to = 0, spliceEnd = -1;;) {
+function diffArrays(before: readonly unknown[], after: readonly unknown[]): string | null {
+  const changes: string[] = [];
+  // Adjacent changes share a splice, which begins at these indexes.
+  for (let from = 0, to = 0, firstFrom = 0, firstTo = 0;;) {
     const common = commonLength(before, from, after, to);
-    from += common;
-    to += common;
-    if (from === before.length && to === after.length) return patch;
+    const isAtEnd = from + common === before.length && to + common === after.length;
+    if (common > 0 || isAtEnd) {
+      if (from > firstFrom || to > firstTo) changes.push(splice(firstFrom, from - firstFrom, after.slice(firstTo, to)));
+      if (isAtEnd) return patchOf(changes);
+      firstFrom = from += common;
+      firstTo = to += common;
+    }
     const [deleted, inserted] = realign(before, from, after, to);
-    // Adjacent changes share a splice.
-    if (from !== spliceEnd) (patch ??= {} as Record<number, unknown[]>)[from] = splice = [0];
-    splice[0] += deleted;
-    spliceEnd = from += deleted;
-    for (const end = to + inserted; to < end; to++) splice.push(after[to]);
+    from += deleted;
+    to += inserted;
   }
 }
 
@@ -103,10 +135,10 @@ function realign(before: readonly unknown[], from: number, after: readonly unkno
   return [oldCount, newCount];
 }
 
-/** A row has its key or session ID as its first string, and changes begin with their instance. A wrong guess only makes the patch longer. */
+/** The first string of a row is its key or session ID. A wrong guess only makes the patch longer. */
 function identify(item: unknown): string {
-  if (!Array.isArray(item)) return JSON.stringify(item);
-  return item.find((field) => typeof field === "string") ?? JSON.stringify(item[0] ?? null);
+  if (Array.isArray(item)) { for (const field of item) if (typeof field === "string") return field; }
+  return JSON.stringify(item);
 }
 
 function equal(a: unknown, b: unknown, depth = 0): boolean {

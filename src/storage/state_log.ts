@@ -4,8 +4,10 @@
 // another result once its code has been edited.
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
+import type { LogState } from "../node/log/segment.ts";
 import { checkInvariants, encodeState, formatOf, type NodeState, type Owner } from "../node/node_state.ts";
-import { diff } from "./json_patch.ts";
+import { encodeText } from "../platform/bytes.ts";
+import { diff, diffQueues, field, patchOf } from "./json_patch.ts";
 import { logPreamble, logTrailer, MAX_HEADER_BYTES } from "./state_slots.ts";
 
 const SMALLEST_LOG_SLOT_BYTES = 32_768;
@@ -41,9 +43,9 @@ export class StateLog {
   /** The slot size that the last checkpoint calls for. If it is larger than this file's, there is time to prepare another. */
   wantedSlotBytes = 0;
   #snapshot: unknown;
-  #log: unknown;
+  #log: LogState | undefined;
   #fields = new Map<string, string>();
-  #lastPatch = "";
+  #lastPatch: Uint8Array = new Uint8Array();
 
   private constructor(readonly owner: Owner, readonly slotBytes: number, private readonly format: number) {}
 
@@ -52,8 +54,8 @@ export class StateLog {
    * that is enough.
    */
   static create(state: NodeState, owner: Owner, spareSlotBytes = 0): { log: StateLog; start: Uint8Array } {
-    const checkpoint = `${encodeState(state, owner)}\n`;
-    const bytes = Buffer.byteLength(checkpoint);
+    const checkpoint = encodeText(`${encodeState(state, owner)}\n`);
+    const bytes = checkpoint.length;
     const slotBytes = bytes + 2 * RESERVED_BYTES <= spareSlotBytes ? spareSlotBytes : slotBytesFor(bytes);
     const log = new StateLog(owner, slotBytes, formatOf(state));
     const start = log.#restart(0, checkpoint)[0]!.bytes;
@@ -71,13 +73,12 @@ export class StateLog {
     const pair = this.pairs[save % 2]!;
     // The pairs alternate, so this one also lacks the previous patch.
     const missed = this.#lastPatch;
-    this.#lastPatch = this.#patchTo(state);
-    const lines = missed + this.#lastPatch;
+    const patch = this.#lastPatch = this.#patchTo(state);
     const freeBytes = this.slotBytes - RESERVED_BYTES - MAX_HEADER_BYTES - pair.offset;
-    if (Buffer.byteLength(lines) <= freeBytes) return this.#append(save, pair, lines);
+    if (missed.length + patch.length <= freeBytes) return this.#append(save, pair, missed, patch);
 
-    const checkpoint = `${encodeState(state, this.owner)}\n`;
-    const bytes = Buffer.byteLength(checkpoint);
+    const checkpoint = encodeText(`${encodeState(state, this.owner)}\n`);
+    const bytes = checkpoint.length;
     if (state.log === undefined) {
       const needed = slotBytesFor(bytes);
       if (needed > this.slotBytes || 4 * needed < this.slotBytes) return null;
@@ -89,22 +90,23 @@ export class StateLog {
     return this.#restart(save, checkpoint);
   }
 
-  #restart(save: number, checkpoint: string): SlotWrite[] {
+  #restart(save: number, checkpoint: Uint8Array): SlotWrite[] {
     const old = this.pairs[save % 2];
     const staleEnd = old === undefined ? 0 : Math.max(old.offset + MAX_HEADER_BYTES, old.staleEnd);
     const empty = { offset: 0, sum: 0, trailer: "", since: save, staleEnd };
-    return this.#append(save, empty, logPreamble(this.slotBytes) + checkpoint);
+    return this.#append(save, empty, encodeText(logPreamble(this.slotBytes)), checkpoint);
   }
 
-  /** Encodes lines and a new trailer over the old trailer, and blanks a part of an older log. */
-  #append(save: number, pair: Pair, lines: string): SlotWrite[] {
-    const length = Buffer.byteLength(lines);
+  /** Writes lines and a new trailer over the old trailer, and blanks a part of an older log. */
+  #append(save: number, pair: Pair, first: Uint8Array, second: Uint8Array): SlotWrite[] {
+    const length = first.length + second.length;
     const offset = pair.offset + length;
     const end = offset + MAX_HEADER_BYTES;
     const staleEnd = Math.max(pair.staleEnd - BLANKS.length, end);
     const isLastPart = staleEnd === end;
     const bytes = Buffer.allocUnsafe(Math.max(end, isLastPart ? pair.staleEnd : 0) - pair.offset);
-    bytes.write(lines);
+    bytes.set(first);
+    bytes.set(second, first.length);
     const sum = crc32(bytes.subarray(0, length), pair.sum);
     const trailer = logTrailer(save, offset, sum);
     this.pairs[save % 2] = { offset, sum, trailer, since: pair.since, staleEnd };
@@ -116,25 +118,36 @@ export class StateLog {
   }
 
   /** Fields outside the snapshot and the change log are compared as text, because a strategy may add its own and mutate them. */
-  #patchTo({ snapshot, log, ...rest }: NodeState): string {
+  #patchTo(state: NodeState): Uint8Array {
+    const { snapshot, log } = state;
     const fields = new Map<string, string>();
     const changes: string[] = [];
-    for (const [key, value] of Object.entries(rest)) {
-      const text: string | undefined = JSON.stringify(value);
+    for (const key of Object.keys(state) as (keyof NodeState)[]) {
+      const text: string | undefined = key === "snapshot" || key === "log" ? undefined : JSON.stringify(state[key]);
       if (text === undefined) continue;
       fields.set(key, text);
-      if (text !== this.#fields.get(key)) changes.push(`${JSON.stringify(key)}:[${text}]`);
+      if (text !== this.#fields.get(key)) changes.push(field(key, `[${text}]`));
     }
-    for (const key of this.#fields.keys()) if (!fields.has(key)) changes.push(`${JSON.stringify(key)}:null`);
-    const patch = diff(this.#snapshot, snapshot);
-    if (patch !== null) changes.push(`"snapshot":${JSON.stringify(patch)}`);
-    const logPatch = diff(this.#log, log);
-    if (logPatch !== null) changes.push(`"log":${log === undefined ? null : JSON.stringify(logPatch)}`);
+    for (const key of this.#fields.keys()) if (!fields.has(key)) changes.push(field(key, "null"));
+    const [patch, logPatch] = [diff(this.#snapshot, snapshot), diffLogs(this.#log, log)];
+    if (patch !== null) changes.push(`"snapshot":${patch}`);
+    if (logPatch !== null) changes.push(`"log":${logPatch}`);
     this.#log = log;
     this.#fields = fields;
     this.#snapshot = snapshot;
-    return `{"patch":{${changes.join(",")}}}\n`;
+    return encodeText(`{"patch":{${changes.join(",")}}}\n`);
   }
+}
+
+function diffLogs(before: LogState | undefined, after: LogState | undefined): string | null {
+  if (after === undefined) return before === undefined ? null : "null";
+  if (!Array.isArray(before?.tail) || !Array.isArray(after?.tail)) return diff(before, after);
+  const changes: string[] = [];
+  for (const key of Object.keys(after) as (keyof LogState)[]) {
+    const patch = key === "tail" ? diffQueues(before.tail, after.tail) : diff(before[key], after[key]);
+    if (patch !== null) changes.push(field(key, patch));
+  }
+  return patchOf(changes);
 }
 
 /** The log gets at least half the checkpoint's size, so checkpoints add only a constant factor to the bytes written. */

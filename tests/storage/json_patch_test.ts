@@ -1,4 +1,4 @@
-import { applyPatch, diff } from "../../src/storage/json_patch.ts";
+import { applyPatch, diff, diffQueues } from "../../src/storage/json_patch.ts";
 import { assertEquals } from "../assert.ts";
 import { randomFrom } from "../sim/checkers/histories.ts";
 
@@ -22,7 +22,7 @@ Deno.test("a patch reproduces any edit of JSON data, including key order", () =>
     const after = edit(before);
     const patch = diff(before, after);
     assertEquals(
-      JSON.stringify(patch === null ? before : applyPatch(copy(before), copy(patch))),
+      JSON.stringify(patch === null ? before : applyPatch(copy(before), JSON.parse(patch))),
       JSON.stringify(after),
     );
     before = after;
@@ -32,6 +32,19 @@ Deno.test("a patch reproduces any edit of JSON data, including key order", () =>
 Deno.test("a patch holds only the changed rows, whether or not the others are shared", () => {
   const rows = Array.from({ length: 1000 }, (_, index) => [`key${index}`, "old"]);
   const after = rows.with(900, ["key900", "new"]).toSpliced(500, 2, ["other", "new"]).slice(1);
-  const expected = { 0: [1], 500: [2, ["other", "new"]], 900: [1, ["key900", "new"]] };
+  const expected = JSON.stringify({ 0: [1], 500: [2, ["other", "new"]], 900: [1, ["key900", "new"]] });
   assertEquals([diff(rows, after), diff(structuredClone(rows), after)], [expected, expected]);
+});
+
+Deno.test("the patch of a queue reproduces it, and holds no item that stays", () => {
+  const items = Array.from({ length: 4 }, (_, index) => [`item${index}`]);
+  const queues = [0, 1, 2, 3, 4].flatMap((from) => [0, 1, 2, 3, 4].map((to) => items.slice(from, to)));
+  for (const before of queues) {
+    for (const after of queues) {
+      const patch = diffQueues(before, after);
+      assertEquals(patch === null ? before : applyPatch([...before], JSON.parse(patch)), after);
+      assertEquals(patch === null, before.join() === after.join());
+    }
+  }
+  assertEquals(diffQueues(items.slice(0, 3), items.slice(1)), '{"0":[1],"3":[0,["item3"]]}');
 });

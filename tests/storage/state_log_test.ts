@@ -7,6 +7,7 @@ import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { readFormat1 } from "../../src/storage/format_1.ts";
 import { readState } from "../../src/storage/saved_state.ts";
 import { newestText } from "../../src/storage/state_slots.ts";
+import type { InstanceChanges } from "../../src/state/changes.ts";
 import { StateStore } from "../../src/storage/state_store.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
@@ -124,10 +125,15 @@ Deno.test("corruption anywhere in one log is tolerated and repaired, and a repla
 });
 
 /** A state of format 5 whose tail has the changes of these instances. */
+/** As in a node, consecutive tails share their records. */
+const records = new Map<string, InstanceChanges>();
+
 function withTail(from: number, upTo: number, valueBytes = 300): NodeState {
   const tail = Array.from({ length: upTo - from }, (_, index) => {
     const at = from + index;
-    return [at, [[`key${at}`, "v".repeat(valueBytes), at]]] as const;
+    const id = `${at} ${valueBytes}`;
+    if (!records.has(id)) records.set(id, [at, [[`key${at}`, "v".repeat(valueBytes), at]]]);
+    return records.get(id)!;
   });
   const log = { directory: "d", generation: 1, first: 0, next: 0, historyFrom: 0, tail };
   return { ...BASE, snapshot: { ...BASE.snapshot, version: 4 }, log };
