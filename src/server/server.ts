@@ -1,7 +1,6 @@
 // Runs one node: drives its effect loop with a real socket, state file and clock, and shuts it down.
 import { EffectLoop } from "../node/effect_loop.ts";
 import { isFetch } from "../node/messages.ts";
-import type { NodeState } from "../node/node_state.ts";
 import type { Announcement, Outside, Store } from "../node/ports.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { formatAddress } from "../net/addresses.ts";
@@ -11,9 +10,8 @@ import { adviceFor } from "../storage/state_store.ts";
 import { LEAVE } from "../strategies/lease/leadership_transfer.ts";
 import { assemble, type ServerOptions, type ServerParts } from "./assembly.ts";
 import { CHECK_INTERVAL_MS } from "./health_monitor.ts";
-import type { NodeEvent } from "./log.ts";
 import type { Traffic } from "./messenger.ts";
-import { shownState } from "./shown_state.ts";
+import { savedEvent } from "./shown_state.ts";
 import { reloadSecrets, withHostStatus } from "./status.ts";
 import { ANNOUNCE } from "../strategies/distinguished_learner.ts";
 
@@ -163,7 +161,7 @@ export class Server {
           if (error !== null) return done(error);
           const saveMs = performance.now() - startMs;
           monitor.saved(saveMs);
-          log.event(savedEvent(node, state, saveMs));
+          log.event(savedEvent(node.state, state, saveMs));
           done(null);
           // Only releases limited to protocol version 1 need the extra copy. It is written after sending, off the critical path.
           if (!this.#isStopped && state.snapshot.version === undefined) this.#step(() => store.copy());
@@ -201,18 +199,6 @@ export class Server {
     // The port is free only once the receive loop has exited.
     Promise.all([this.#receiving, released]).then(() => this.#finish(error));
   }
-}
-
-/** The keys are collected on demand, which must be before the node's next step. */
-function savedEvent({ state: chain }: ReplicatedValue, state: NodeState, saveMs: number): NodeEvent {
-  if (state.snapshot.digest === undefined) return { kind: "saved", state, saveMs };
-  return {
-    kind: "saved",
-    get state() {
-      return shownState(chain, state);
-    },
-    saveMs,
-  };
 }
 
 function asError(error: unknown): Error {
