@@ -44,6 +44,9 @@ export interface Digest {
 /** Roughly what a change or an instance takes in memory besides its text. */
 export const OVERHEAD_BYTES = 100;
 
+/** Roughly what the revisions and the punctuation of a row take as JSON. */
+const NUMBERS_BYTES = 25;
+
 export function isKeyChange(change: Change): change is KeyChange {
   return Array.isArray(change);
 }
@@ -58,6 +61,11 @@ export function changeBytes(change: Change): number {
   return isKeyChange(change) ? valueBytes(change) : jsonBytes(change);
 }
 
+/** Estimates that size without reading the text. It is too low by escapes, and by characters that take several bytes. */
+export function roughChangeBytes(change: Change): number {
+  return isKeyChange(change) ? change[0].length + (change[1]?.length ?? 0) + NUMBERS_BYTES : jsonBytes(change);
+}
+
 /** Returns what changes count towards a history, a segment or a message. It exceeds their size as JSON. */
 export function weightOf(changes: readonly Change[]): number {
   let weight = OVERHEAD_BYTES;
@@ -66,6 +74,6 @@ export function weightOf(changes: readonly Change[]): number {
 }
 
 /** Returns the size of changes as JSON, with a comma after each, from their weight. */
-export function jsonBytesOf({ length }: readonly Change[], weight: number): number {
-  return weight - OVERHEAD_BYTES * (length + 1) + length;
+export function jsonBytesOf(changes: readonly Change[], weight: number): number {
+  return weight - OVERHEAD_BYTES * (changes.length + 1) + changes.length;
 }

@@ -34,13 +34,12 @@ export class Contents {
   readonly #bytesByLease = new Map<string, number>();
   #delayedBytes = 0;
   #endedLeases = 0;
-  #sum = 0;
 
   /** Only sorted contents have a digest. */
   constructor(readonly isSorted: boolean = true, readonly history: History = new History()) {
     const Kind = isSorted ? SortedTable : InsertionOrderTable;
-    this.rows = new Kind<Row>((row) => row[0], (row, sign) => this.#accountRow(row, sign));
-    this.leases = new Kind<StoredLease>(({ id }) => id, (lease, sign) => this.#accountLease(lease, sign));
+    this.rows = new Kind<Row>((row) => row[0], (row, sign) => this.#accountRow(row, sign), rowHash);
+    this.leases = new Kind<StoredLease>(({ id }) => id, (lease, sign) => this.#accountLease(lease, sign), leaseHash);
   }
 
   /** The size that counts towards the limit. */
@@ -59,7 +58,7 @@ export class Contents {
   }
 
   get digest(): Digest {
-    return { sum: this.#sum >>> 0, keys: this.rows.size, bytes: this.bytes };
+    return { sum: (this.rows.sum + this.leases.sum) >>> 0, keys: this.rows.size, bytes: this.bytes };
   }
 
   /** Returns the size of the keys that are attached to a lease. */
@@ -68,9 +67,8 @@ export class Contents {
   }
 
   #accountRow(row: Row, sign: 1 | -1): number {
-    const [key, value, , , , attributes] = row;
+    const { 0: key, 1: value, 5: attributes } = row;
     const bytes = storedBytes(key, value, attributes);
-    if (this.isSorted) this.#sum = this.#sum + sign * rowHash(row) | 0;
     const id = attributes?.lease;
     if (id === undefined) return bytes;
     this.keysByLease[sign > 0 ? "add" : "remove"](id, key);
@@ -82,7 +80,6 @@ export class Contents {
 
   #accountLease(stored: StoredLease, sign: 1 | -1): number {
     const { id, delayedKeys } = stored;
-    if (this.isSorted) this.#sum = this.#sum + sign * leaseHash(stored) | 0;
     if (delayedKeys !== undefined) this.#endedLeases += sign;
     for (const key of delayedKeys ?? []) {
       this.delays[sign > 0 ? "add" : "remove"](key, id);
@@ -107,8 +104,8 @@ export class Contents {
   }
 
   /**
-   * Fills an empty store with the changes that `read` passes on. It is faster than `replay`: only the rows that remain are hashed, and
-   * none is measured. `bytes` is the size that was saved with the digest, so it is right if the sum is.
+   * Fills an empty store with the changes that `read` passes on. It is faster than `replay`, because it measures only
+   * the rows with a lease. `bytes` is the size that was saved with the digest, so it is right if the sum is.
    */
   load(bytes: number, read: (replay: (changes: readonly Change[]) => void) => void): void {
     const { rows } = this;
@@ -120,10 +117,7 @@ export class Contents {
         else this.replay([change]);
       }
     });
-    for (const row of rows.from("")) {
-      if (row[5]?.lease === undefined) this.#sum = this.#sum + rowHash(row) | 0;
-      else this.#accountRow(row, 1);
-    }
+    for (const row of rows.from("")) if (row[5]?.lease !== undefined) this.#accountRow(row, 1);
     rows.wrote(bytes - this.#delayedBytes);
   }
 
@@ -137,15 +131,19 @@ export class Contents {
         else leases.set(change.id, change);
       }
     }
-    return (this.#sum + difference(this.rows, rows, rowHash) + difference(this.leases, leases, leaseHash)) >>> 0;
+    return (this.digest.sum + difference(this.rows, rows, rowHash) + difference(this.leases, leases, leaseHash)) >>> 0;
   }
 
   /** Returns the page at a cursor, and its weight. That exceeds `maxWeight` only if the page has a single item. */
-  page(cursor: Cursor, maxWeight: number): readonly [page: Page, weight: number] {
+  page(
+    cursor: Cursor,
+    maxWeight: number,
+    bytesOf: (item: Change) => number = changeBytes,
+  ): readonly [page: Page, weight: number] {
     const [rows, leases]: [Row[], StoredLease[]] = [[], []];
     let weight = 0;
     const fits = (item: Change) => {
-      const more = changeBytes(item) + OVERHEAD_BYTES;
+      const more = bytesOf(item) + OVERHEAD_BYTES;
       if (weight > 0 && weight + more > maxWeight) return false;
       weight += more;
       return true;

@@ -15,8 +15,23 @@ export function valueBytes(value: unknown): number {
   return bytes;
 }
 
+/** Texts up to this length are measured faster than they are remembered. */
+const SHORT_TEXT = 64;
+
+/** A write measures its value for the quota and then for the history. */
+const lastMeasured = { text: "", bytes: 2 };
+
+function textBytes(text: string): number {
+  const isLong = text.length > SHORT_TEXT;
+  if (isLong && text === lastMeasured.text) return lastMeasured.bytes;
+  const bytes = SPECIAL.test(text) ? jsonBytes(text) : text.length + 2;
+  if (!isLong) return bytes;
+  lastMeasured.text = text;
+  return lastMeasured.bytes = bytes;
+}
+
 function scalarBytes(value: unknown): number {
-  if (typeof value === "string" && !SPECIAL.test(value)) return value.length + 2;
+  if (typeof value === "string") return textBytes(value);
   if (typeof value === "boolean") return value ? 4 : 5;
   if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) return jsonBytes([value]) - 2;
   let digits = 1;

@@ -6,21 +6,34 @@ const LEAF_SIZE = 256;
 interface Leaf<Item> {
   keys: string[];
   items: Item[];
+  hashes: number[];
 }
 
-/** A map in key order: a B-tree of two levels. Unlike `Map`, it never pauses to rehash a million keys. */
+/**
+ * A map in key order: a B-tree of two levels. Unlike `Map`, it never pauses to rehash a million keys.
+ *
+ * It adds up a hash of each item, and keeps those hashes, so that an item need not be read again when it is replaced.
+ */
 export class SortedMap<Item> {
-  readonly #leaves: Leaf<Item>[] = [{ keys: [], items: [] }];
+  readonly #leaves: Leaf<Item>[] = [{ keys: [], items: [], hashes: [] }];
   /** A lower bound on the keys of each leaf. */
   readonly #bounds: string[] = [""];
   #size = 0;
+  #sum = 0;
   /** The key of the last search, its leaf, and how many keys of the leaf are at or before it. A write looks its key up several times. */
   #found: string | null = null;
   #leaf = 0;
   #count = 0;
 
+  constructor(private readonly hashOf: (item: Item) => number) {}
+
   get size(): number {
     return this.#size;
+  }
+
+  /** The sum of the hashes, as a 32-bit integer. */
+  get sum(): number {
+    return this.#sum;
   }
 
   get(key: string): Item | undefined {
@@ -30,19 +43,25 @@ export class SortedMap<Item> {
 
   set(key: string, item: Item): void {
     const leaf = this.#find(key);
-    const { keys, items } = leaf;
+    const { keys, items, hashes } = leaf;
+    const hash = this.hashOf(item);
+    this.#sum = this.#sum + hash | 0;
     if (this.#count > 0 && keys[this.#count - 1] === key) {
       // The old item's copy of the key would otherwise stay in memory.
       keys[this.#count - 1] = key;
       items[this.#count - 1] = item;
+      this.#sum = this.#sum - hashes[this.#count - 1]! | 0;
+      hashes[this.#count - 1] = hash;
       return;
     }
     if (this.#count === keys.length) {
       keys.push(key);
       items.push(item);
+      hashes.push(hash);
     } else {
       keys.splice(this.#count, 0, key);
       items.splice(this.#count, 0, item);
+      hashes.splice(this.#count, 0, hash);
     }
     this.#count++;
     this.#size++;
@@ -50,10 +69,11 @@ export class SortedMap<Item> {
   }
 
   delete(key: string): void {
-    const { keys, items } = this.#find(key);
+    const { keys, items, hashes } = this.#find(key);
     if (this.#count === 0 || keys[this.#count - 1] !== key) return;
     keys.splice(--this.#count, 1);
     items.splice(this.#count, 1);
+    this.#sum = this.#sum - hashes.splice(this.#count, 1)[0]! | 0;
     this.#size--;
     if (keys.length > 0 || this.#leaf === 0) return;
     this.#leaves.splice(this.#leaf, 1);
@@ -95,12 +115,14 @@ export class SortedMap<Item> {
 
   /** Both halves are copies, which have no spare capacity. */
   #split(leaf: Leaf<Item>): void {
-    const { keys, items } = leaf;
+    const { keys, items, hashes } = leaf;
     const half = keys.length >> 1;
-    this.#leaves.splice(this.#leaf + 1, 0, { keys: keys.slice(half), items: items.slice(half) });
+    const upper = { keys: keys.slice(half), items: items.slice(half), hashes: hashes.slice(half) };
+    this.#leaves.splice(this.#leaf + 1, 0, upper);
     this.#bounds.splice(this.#leaf + 1, 0, keys[half]!);
     leaf.keys = keys.slice(0, half);
     leaf.items = items.slice(0, half);
+    leaf.hashes = hashes.slice(0, half);
     this.#found = null;
   }
 }

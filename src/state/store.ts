@@ -151,13 +151,15 @@ export class Store {
     this.rows[this.pending === null ? "load" : "replaceAll"](rows);
   }
 
-  #put(key: string, value: string, revision: number, attributes?: KeyAttributes): void {
-    const old = this.rows.get(key);
+  #put(name: string, value: string, revision: number, attributes?: KeyAttributes): void {
+    const old = this.rows.get(name);
+    // Sharing the old row's key would leave holes around it in the heap.
+    const key = this.contents.isSorted ? unhashedCopy(name) : name;
     const created = old === undefined ? revision : old[4] ?? revisionOf(old);
     const [instanceNumber, position] = [instanceOf(revision), revision % POSITIONS];
-    if (attributes !== undefined) this.rows.set(key, [key, value, instanceNumber, position, created, attributes]);
-    else if (created !== revision) this.rows.set(key, [key, value, instanceNumber, position, created]);
-    else this.rows.set(key, position > 0 ? [key, value, instanceNumber, position] : [key, value, instanceNumber]);
+    if (attributes !== undefined) this.rows.set(name, [key, value, instanceNumber, position, created, attributes]);
+    else if (created !== revision) this.rows.set(name, [key, value, instanceNumber, position, created]);
+    else this.rows.set(name, position > 0 ? [key, value, instanceNumber, position] : [key, value, instanceNumber]);
   }
 
   /** Ends a lease, and starts its lock delay. Its keys are released, unless `remove` deletes them. */
@@ -271,4 +273,12 @@ export class Store {
     if (!isHead) this.leases.load(state.leases);
     this.#revisions = state;
   }
+}
+
+/**
+ * V8 interns a long-lived string that a `Map` has hashed, and scans all of those in the pause of each major garbage collection. For a million
+ * keys, that takes about 100 ms.
+ */
+function unhashedCopy(key: string): string {
+  return JSON.parse(JSON.stringify(key));
 }

@@ -12,6 +12,11 @@ export abstract class Table<Item> {
 
   constructor(protected readonly keyOf: (item: Item) => string, private readonly account: Account<Item>) {}
 
+  /** The sum of the hashes of all items. Only a sorted table has one. */
+  get sum(): number {
+    return 0;
+  }
+
   get bytes(): number {
     return this.#bytes;
   }
@@ -98,7 +103,16 @@ export abstract class Table<Item> {
 
 /** A table in key order. */
 export class SortedTable<Item> extends Table<Item> {
-  #items = new SortedMap<Item>();
+  #items: SortedMap<Item>;
+
+  constructor(keyOf: (item: Item) => string, account: Account<Item>, private readonly hashOf: (item: Item) => number) {
+    super(keyOf, account);
+    this.#items = new SortedMap(hashOf);
+  }
+
+  override get sum(): number {
+    return this.#items.sum;
+  }
 
   get size(): number {
     return this.#items.size;
@@ -125,11 +139,11 @@ export class SortedTable<Item> extends Table<Item> {
 
   write(key: string, item: Item | undefined): void {
     if (item === undefined) this.#items.delete(key);
-    else this.#items.set(key, item);
+    else this.#items.set(this.keyOf(item), item);
   }
 
   protected reset(items: readonly Item[]): void {
-    this.#items = new SortedMap();
+    this.#items = new SortedMap(this.hashOf);
     for (const item of items) this.#items.set(this.keyOf(item), item);
   }
 }

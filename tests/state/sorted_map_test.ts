@@ -20,7 +20,8 @@ Deno.test("keys are ordered like their UTF-8 bytes, and totally even with lone s
 
 Deno.test("a sorted map agrees with a Map while it grows over many leaves and shrinks again", () => {
   const random = new Random(2);
-  const [map, model] = [new SortedMap<string>(), new Map<string, string>()];
+  const hashOf = (item: string) => Math.imul(Number(item.split("=")[1]), 0x9e3779b1);
+  const [map, model] = [new SortedMap(hashOf), new Map<string, string>()];
   for (const setRate of [0.9, 0.5, 0, 0.9]) {
     for (let step = 0; step < 6000; step++) {
       const key = setRate === 0 ? model.keys().next().value ?? "" : drawKey(random);
@@ -31,6 +32,7 @@ Deno.test("a sorted map agrees with a Map while it grows over many leaves and sh
     }
     const keys = [...model.keys()].sort(compareKeys);
     assertEquals([map.size, map.toArray()], [model.size, keys.map((key) => model.get(key))]);
+    assertEquals(map.sum, model.values().reduce((sum, item) => sum + hashOf(item) | 0, 0));
     const from = drawKey(random);
     assertEquals([...map.from(from)], keys.filter((key) => compareKeys(key, from) >= 0).map((key) => model.get(key)));
     assert(setRate === 0 ? model.size === 0 : model.size > 2000);

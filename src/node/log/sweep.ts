@@ -1,4 +1,11 @@
-import { type Change, type Cursor, type InstanceChanges, isKeyChange, weightOf } from "../../state/changes.ts";
+import {
+  type Change,
+  type Cursor,
+  type InstanceChanges,
+  isKeyChange,
+  roughChangeBytes,
+  weightOf,
+} from "../../state/changes.ts";
 import type { Contents } from "../../state/contents.ts";
 import { compareKeys, isBefore } from "../../state/key_order.ts";
 import type { Sizes } from "../sizes.ts";
@@ -124,7 +131,7 @@ export class Sweep {
       this.#owed += 2 * weight;
       return { ...common, page: { cursor, next: cursor, rows: [], leases: [] }, pageWeight: 0, sweeps };
     }
-    const [page, pageWeight] = contents.page(cursor, this.pageWeight(weight));
+    const [page, pageWeight] = contents.page(cursor, this.pageWeight(weight), roughChangeBytes);
     if (filled !== null && (page.next === "" || compareKeys(page.next, filled) > 0)) return null;
     this.#owed = page.next === "" ? 0 : Math.max(this.#owed + 2 * weight - pageWeight, 0);
     return { ...common, page, pageWeight, sweeps: sweeps + Number(page.next === "") };
@@ -173,8 +180,9 @@ export class Sweep {
       this.#historyFrom = Math.max(this.#historyFrom, upTo);
       dropped.push(segmentName(this.generation, this.#first++));
     }
-    const range = { generation: this.generation, first: this.#first, next: this.#first + this.#written.length };
-    return [{ directory, ...range, historyFrom: this.#historyFrom, tail: this.#tail.slice() }, dropped];
+    const [generation, first, historyFrom] = [this.generation, this.#first, this.#historyFrom];
+    const next = first + this.#written.length;
+    return [{ directory, generation, first, next, historyFrom, tail: this.#tail.slice() }, dropped];
   }
 
   /** Call this when the state of an instance is durable. */
