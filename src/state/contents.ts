@@ -111,13 +111,18 @@ export class Contents {
     const { rows } = this;
     // The size also limits the history.
     rows.wrote(bytes);
+    const everLeased = new Set<string>();
     read((changes) => {
       for (const change of changes) {
-        if (isKeyChange(change)) rows.write(change[0], change[1] === null ? undefined : change);
-        else this.replay([change]);
+        if (!isKeyChange(change)) this.replay([change]);
+        else if (change[1] === null) rows.write(change[0], undefined);
+        else {
+          rows.write(change[0], change);
+          if (change[5]?.lease !== undefined) everLeased.add(change[0]);
+        }
       }
     });
-    for (const row of rows.from("")) if (row[5]?.lease !== undefined) this.#accountRow(row, 1);
+    for (const row of everLeased.values().map((key) => rows.get(key))) if (row !== undefined) this.#accountRow(row, 1);
     rows.wrote(bytes - this.#delayedBytes);
   }
 
