@@ -176,13 +176,16 @@ async function measurePauses(): Promise<void> {
   const nodes = [...paxos.cluster.running.values()];
   await Promise.all(nodes.map((node) => node.tell("start")));
   await full.run("put", CLIENTS, PAUSES_MS);
-  const gapsMs = await Promise.all(nodes.map(async (node) => {
+  const pauses = await Promise.all(nodes.map(async (node) => {
     const [line] = await Promise.all([node.line(/^pauses /), node.tell("stop")]);
-    return Float64Array.from(JSON.parse(line.slice("pauses ".length))).sort();
+    return JSON.parse(line.slice("pauses ".length)) as [totalMs: number, syncMs: number][];
   }));
-  for (const [title, share] of [["99.9th percentile", 0.999], ["maximum", 1]] as const) {
-    const ofNodes = gapsMs.map((sorted) => sorted[Math.ceil(share * sorted.length) - 1]!);
-    printRow(`event loop pauses, ${title}, ms`, Math.max(...ofNodes));
+  for (const [subject, syncShare] of [["event loop pauses", 0], ["the same without syncs", 1]] as const) {
+    const lengths = pauses.map((all) => Float64Array.from(all, ([ms, syncMs]) => ms - syncShare * syncMs).sort());
+    for (const [title, share] of [["99.9th percentile", 0.999], ["maximum", 1]] as const) {
+      const ofNodes = lengths.map((sorted) => sorted[Math.ceil(share * sorted.length) - 1]!);
+      printRow(`${subject}, ${title}, ms`, Math.max(...ofNodes));
+    }
   }
 }
 
