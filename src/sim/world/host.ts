@@ -15,6 +15,7 @@ import {
 import type { Env, Input, NodeOptions, Outside, Store } from "../../node/ports.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import { SimDisk } from "./disk.ts";
+import { type Clock, HostClocks } from "./host_clocks.ts";
 import { wholeSavedState } from "./logging.ts";
 import { SimSegments } from "./segments.ts";
 import { type Program, understands, writtenBy } from "./protocol_v1.ts";
@@ -23,13 +24,7 @@ import { Random } from "../../machine/random.ts";
 /** A class of nodes. */
 export type NodeClass = new (options: NodeOptions) => ReplicatedValue;
 
-/** How a clock differs from true time. */
-export interface Clock {
-  /** The speed relative to true time. */
-  readonly rate: number;
-  /** The reading at time 0, in milliseconds. */
-  readonly offsetMs: number;
-}
+export type { Clock };
 
 /** The options of a host. */
 export interface HostOptions extends Omit<NodeOptions, "env" | "pid"> {
@@ -92,11 +87,7 @@ export class Host {
   #loop: EffectLoop | null = null;
   #changeLog: ChangeLog | null = null;
   #starts = 0;
-  /** The reading and the time when the clock last changed its speed. */
-  #clock: Clock & { readonly sinceMs: number };
-  #wallAheadMs = 0;
-  /** When the host was suspended; `null` if it is awake. */
-  #asleepFromMs: number | null = null;
+  readonly #clocks: HostClocks;
 
   /** `outside` performs the effects of the node. */
   constructor(readonly options: HostOptions, outside: Outside) {
@@ -110,7 +101,7 @@ export class Host {
     };
     this.outside = { ...outside, send };
     this.random = new Random(options.seed, 7);
-    this.#clock = { ...options.clock, sinceMs: 0 };
+    this.#clocks = new HostClocks(options.clock, () => this.options.trueNow());
     this.joins = options.join ?? false;
     if (options.initial !== undefined) this.disk.durable = encodeState(options.initial, this.owner);
   }
@@ -127,38 +118,32 @@ export class Host {
 
   /** The speed of the host's clock. */
   get clockRate(): number {
-    return this.#clock.rate;
+    return this.#clocks.rate;
   }
 
   /** The reading of the host's monotonic clock, in milliseconds. */
   get clockMs(): number {
-    const { offsetMs, rate, sinceMs } = this.#clock;
-    return offsetMs + rate * (this.options.trueNow() - this.#asleepMs - sinceMs);
+    return this.#clocks.monotonicMs;
   }
 
   /** The reading of the host's wall clock, in milliseconds. */
   get wallMs(): number {
-    return this.clockMs + this.clockRate * this.#asleepMs + this.#wallAheadMs;
+    return this.#clocks.wallMs;
   }
 
   /** Whether the host is suspended, which stops its monotonic clock. */
   get isSuspended(): boolean {
-    return this.#asleepFromMs !== null;
-  }
-
-  /** For how long the host has been suspended, in milliseconds; 0 if it is awake. */
-  get #asleepMs(): number {
-    return this.#asleepFromMs === null ? 0 : this.options.trueNow() - this.#asleepFromMs;
+    return this.#clocks.isSuspended;
   }
 
   /** Changes the speed of the clock. Timers that are already set are not affected. */
   skew(rate: number): void {
-    this.#clock = { rate, offsetMs: this.clockMs, sinceMs: this.options.trueNow() };
+    this.#clocks.skew(rate);
   }
 
   /** Sets the wall clock forward, or back if `byMs` is negative. The other clock is not affected. */
   setWallClock(byMs: number): void {
-    this.#wallAheadMs += byMs;
+    this.#clocks.setWallClock(byMs);
   }
 
   /** Whether the node is running. It may be paused. */
@@ -217,16 +202,12 @@ export class Host {
   /** Pauses the node and its monotonic clock. */
   suspend(): void {
     this.paused = true;
-    this.#asleepFromMs = this.options.trueNow();
+    this.#clocks.suspend();
   }
 
   /** Ends a suspension and returns its duration in milliseconds. Only the wall clock has advanced. */
   wake(): number {
-    const sleptMs = this.#asleepMs;
-    this.#clock = { ...this.#clock, sinceMs: this.#clock.sinceMs + sleptMs };
-    this.#wallAheadMs += this.clockRate * sleptMs;
-    this.#asleepFromMs = null;
-    return sleptMs;
+    return this.#clocks.wake();
   }
 
   /** Resumes the node and delivers its queued inputs in one batch. */
