@@ -1,3 +1,4 @@
+import { Batch } from "./batch.ts";
 import type { KeyChange } from "./changes.ts";
 import { Contents } from "./contents.ts";
 import type { Draft } from "./draft.ts";
@@ -9,11 +10,10 @@ import type { Members } from "./members.ts";
 import { type Rules, rulesOf } from "./rules.ts";
 import { type Head, MISSING, type Snapshot } from "./snapshot.ts";
 import { Sessions, type SessionsState, type UpdateResult } from "./sessions.ts";
-import { type Applied, type CommandPlace, type StateMachine, USUAL_MACHINE } from "./state_machine.ts";
+import { type StateMachine, USUAL_MACHINE } from "./state_machine.ts";
 import { POSITIONS, revisionAt, type Row } from "./steps.ts";
 import type { Store } from "./store.ts";
 import { StoreRunner } from "./store_runner.ts";
-import { isInstanceFull } from "./transactions.ts";
 import { isCustomized, storeOf, Values } from "./values.ts";
 
 export type { Snapshot };
@@ -156,57 +156,14 @@ export class ChainState {
   /**
    * Applies the updates of an entry, unless they were applied before. `before` is the state before them, if it is at hand.
    *
-   * A machine that saves its own state gets one checkpoint per batch. If that fails, the batch is rolled back and replayed with a
-   * checkpoint per update.
-   *
    * @internal
    */
   applyUpdates(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[] {
-    const { store, sessions, runner, rules } = this;
+    const { store } = this;
     this.#announced = store?.beginEntry() ?? null;
     if (updates.length === 0) return [];
-    const storeRunner = store && this.#storeRunner;
-    // Further updates would have no revision of their own. Like those beyond a full instance, they stay pending for a later entry.
-    const batch = store === null ? updates : updates.slice(0, POSITIONS - 1);
-    const applyOne = (update: Update, position: number, keepsEach: boolean) => {
-      const place = { instanceNumber, position, now: this.now };
-      if (storeRunner === null) {
-        return sessions.record(update, instanceNumber, this.#runCommand(update, place, keepsEach));
-      }
-      const revision = this.revisionAt(instanceNumber, position);
-      const outcome = storeRunner[keepsEach ? "applyAndKeep" : "apply"](update, place, revision);
-      return sessions.record(update, instanceNumber, outcome, revision);
-    };
-    const applyAll = (keepsEach: boolean) => {
-      const results: UpdateResult[] = [];
-      for (const update of batch) {
-        if (store !== null && isInstanceFull(store)) break;
-        results.push(sessions.screen(update, instanceNumber) ?? applyOne(update, results.length, keepsEach));
-      }
-      return results;
-    };
-    if (store !== null && !runner.hasOwnState) return applyAll(false);
-    runner.begin(rules);
-    // Transactions often fail, and `keep` checks what each has written.
-    if (store !== null && batch.some(({ steps }) => steps !== undefined)) return applyAll(true);
-    before ??= this.saveContent();
-    const undo = store?.mark();
-    storeRunner?.begin();
-    const results = applyAll(false);
-    if (!storeRunner?.hasRolledBack && (storeRunner === null ? runner.keep(rules) : storeRunner.keep()) === null) {
-      return results;
-    }
-    runner.drop();
-    undo?.();
-    sessions.restoreTable(before);
-    return applyAll(true);
-  }
-
-  #runCommand(command: Update, place: CommandPlace, keeps: boolean): Applied {
-    // No correct member proposes it. As a command, it would delete the default key.
-    if (command.steps !== undefined) return { applied: false, result: "this state machine has no transactions" };
-    const { runner, rules } = this;
-    return keeps ? runner.applyAndKeep(command, place, rules) : runner.apply(command, place, rules);
+    const revisionAt = (position: number) => this.revisionAt(instanceNumber, position);
+    return new Batch(this, store && this.#storeRunner, updates, instanceNumber, revisionAt).apply(before);
   }
 
   /** Returns the revision of the update at this position of an instance. */

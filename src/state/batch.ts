@@ -1,0 +1,85 @@
+import type { Update } from "./entry.ts";
+import type { MachineRunner } from "./machine_runner.ts";
+import type { Rules } from "./rules.ts";
+import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
+import type { Applied, CommandPlace } from "./state_machine.ts";
+import { POSITIONS } from "./steps.ts";
+import type { StoreRunner } from "./store_runner.ts";
+import { isInstanceFull } from "./transactions.ts";
+
+/** What a batch needs from the replicated state. */
+interface State {
+  readonly sessions: Sessions;
+  readonly runner: MachineRunner;
+  readonly rules: Rules;
+  readonly now: number;
+  saveContent(): SessionsState;
+}
+
+/**
+ * Applies the updates of one entry.
+ *
+ * A machine that saves its own state gets one checkpoint per batch. If that fails, the batch is rolled back and replayed with a
+ * checkpoint per update.
+ */
+export class Batch {
+  readonly #updates: readonly Update[];
+
+  /** `storeRunner` is `null` without the built-in store. `revisionAt` returns the revision of the update at a position. */
+  constructor(
+    private readonly state: State,
+    private readonly storeRunner: StoreRunner | null,
+    updates: readonly Update[],
+    private readonly instanceNumber: number,
+    private readonly revisionAt: (position: number) => number,
+  ) {
+    // Further updates would have no revision of their own. Like those beyond a full instance, they stay pending for a later entry.
+    this.#updates = storeRunner === null ? updates : updates.slice(0, POSITIONS - 1);
+  }
+
+  /** `before` is the state before the updates, if it is at hand. */
+  apply(before?: SessionsState): UpdateResult[] {
+    const { state, state: { sessions, runner, rules }, storeRunner } = this;
+    if (storeRunner !== null && !runner.hasOwnState) return this.#applyAll(false);
+    runner.begin(rules);
+    // Transactions often fail, and `keep` checks what each has written.
+    if (storeRunner !== null && this.#updates.some(({ steps }) => steps !== undefined)) return this.#applyAll(true);
+    before ??= state.saveContent();
+    const undo = storeRunner?.store.mark();
+    storeRunner?.begin();
+    const results = this.#applyAll(false);
+    if (!storeRunner?.hasRolledBack && (storeRunner === null ? runner.keep(rules) : storeRunner.keep()) === null) {
+      return results;
+    }
+    runner.drop();
+    undo?.();
+    sessions.restoreTable(before);
+    return this.#applyAll(true);
+  }
+
+  #applyAll(keepsEach: boolean): UpdateResult[] {
+    const { state: { sessions }, storeRunner, instanceNumber } = this;
+    const results: UpdateResult[] = [];
+    for (const update of this.#updates) {
+      if (storeRunner !== null && isInstanceFull(storeRunner.store)) break;
+      results.push(sessions.screen(update, instanceNumber) ?? this.#applyOne(update, results.length, keepsEach));
+    }
+    return results;
+  }
+
+  #applyOne(update: Update, position: number, keeps: boolean): UpdateResult {
+    const { state: { sessions, now }, storeRunner, instanceNumber } = this;
+    const place = { instanceNumber, position, now };
+    if (storeRunner === null) return sessions.record(update, instanceNumber, this.#runCommand(update, place, keeps));
+    const revision = this.revisionAt(position);
+    const outcome = storeRunner[keeps ? "applyAndKeep" : "apply"](update, place, revision);
+    return sessions.record(update, instanceNumber, outcome, revision);
+  }
+
+  #runCommand(command: Update, place: CommandPlace, keeps: boolean): Applied {
+    // No correct member proposes it. As a command, it would delete the default key.
+    if (command.steps !== undefined) return { applied: false, result: "this state machine has no transactions" };
+    const { runner, rules } = this.state;
+    return keeps ? runner.applyAndKeep(command, place, rules) : runner.apply(command, place, rules);
+  }
+}
