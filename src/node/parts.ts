@@ -18,6 +18,7 @@ import { RollbackDetector } from "./membership/rollback_detector.ts";
 import { Voter } from "./membership/voter.ts";
 import type { ChainMessage, LeaseView, PeerMessage, Slice } from "./messages.ts";
 import { Outbox } from "./outbox.ts";
+import type { PartClasses } from "./part_classes.ts";
 import { Heartbeats } from "./peers/heartbeats.ts";
 import { Polls } from "./peers/polls.ts";
 import { QuorumCheck } from "./peers/quorum_check.ts";
@@ -37,28 +38,7 @@ import { Upgrade } from "./versions/upgrade.ts";
 import { PaxosInstance } from "../paxos/instance.ts";
 import type { PaxosMessage } from "../paxos/messages.ts";
 
-/**
- * Replacements for the classes of parts, as in planted bugs and the model checker.
- *
- * @internal
- */
-export interface PartClasses {
-  readonly Heartbeats?: typeof Heartbeats;
-  readonly QuorumCheck?: typeof QuorumCheck;
-  readonly Polls?: typeof Polls;
-  readonly StateChecksums?: typeof StateChecksums;
-  readonly ClusterTime?: typeof ClusterTime;
-  readonly Upgrade?: typeof Upgrade;
-  readonly MachineVersions?: typeof MachineVersions;
-  readonly Bootstrap?: typeof Bootstrap;
-  readonly Identity?: typeof Identity;
-  readonly Donor?: typeof Donor;
-  readonly Transfer?: typeof Transfer;
-  readonly CopyDetector?: typeof CopyDetector;
-  readonly RollbackDetector?: typeof RollbackDetector;
-  readonly MemberChanges?: typeof MemberChanges;
-  readonly Voter?: typeof Voter;
-}
+export type { PartClasses };
 
 /** Gives inherited methods the types of a server's messages and effects. */
 export interface Parts {
