@@ -2,6 +2,7 @@
 import { Buffer } from "node:buffer";
 import type { LogState, Segment } from "../../src/node/log/segment.ts";
 import { decodeState, type NodeState } from "../../src/node/node_state.ts";
+import { Stage } from "../../src/node/transfer/stage.ts";
 import { StateError } from "../../src/platform/errors.ts";
 import { segmentDirectory, SegmentStore } from "../../src/storage/segment_files.ts";
 import { decodeSegment, encodeSegment, repairedSegment } from "../../src/storage/segment_format.ts";
@@ -171,6 +172,23 @@ Deno.test("on Windows no directory is opened, and the keys survive a restart", a
   const next = new LoggedHost(host.disk, [], "windows");
   assertEquals(next.load(), host.text);
   await next.receive(false);
+});
+
+Deno.test("a transfer asks for more only once its segments are written, unless the request is repeated", async () => {
+  const { state, instanceNumber } = await running();
+  const [page] = state.contents!.page("", Infinity);
+  for (const requests of [["first"], ["first", "repeated"]]) {
+    const { transfer, saver: { changeLog, segments }, disk } = await running();
+    transfer.stage = new Stage("first", null);
+    transfer.stage.add({ since: instanceNumber, upTo: instanceNumber, changes: [], page }, null);
+    changeLog.advance();
+    const sent: string[] = [];
+    for (const request of requests) changeLog.pace(() => sent.push(request));
+    assertEquals(sent, requests.slice(1));
+    await segments.idle();
+    assertEquals(sent, requests.slice(-1));
+    assert(segmentsOf(disk).some((path) => path.includes(".log/2-")));
+  }
 });
 
 Deno.test("the lock is released only after the last write has finished", async () => {
