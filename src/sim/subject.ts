@@ -26,6 +26,12 @@ export interface Subject {
    * @internal
    */
   readonly crowded?: boolean;
+  /**
+   * With the fault `log`: whether a node must finally catch up during writes that do not end.
+   *
+   * @internal
+   */
+  readonly steadyWrites?: boolean;
   /** Opt-in fault kinds. */
   readonly faults?: readonly ExtraFault[];
   /**

@@ -47,6 +47,15 @@ export class Donor {
     else node.out.send(from, { type: "sync", instanceNumber, piece: { slice, size: contents.digest } });
   }
 
+  /**
+   * A page is as large as the changes can be, or new keys could outrun the pages.
+   *
+   * @internal
+   */
+  protected get pageWeight(): number {
+    return this.node.sizes.slice;
+  }
+
   #isLast({ upTo, page }: Slice, cursor: Cursor | null): boolean {
     return upTo === this.node.instanceNumber && (page === undefined ? cursor === null : page.next === "");
   }
@@ -64,7 +73,7 @@ export class Donor {
     }
     const slice = { since, upTo: instanceNumber, changes };
     if (cursor === null || total > sizes.slice) return [slice, total];
-    const [page, weight] = contents.page(cursor, sizes.slice);
+    const [page, weight] = contents.page(cursor, this.pageWeight);
     return [{ ...slice, page }, total + weight];
   }
 }

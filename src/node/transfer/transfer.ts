@@ -188,10 +188,16 @@ export class Transfer {
 
   #newStage(clusterId: string): Stage {
     const { instanceNumber, state } = this.node;
-    return this.createStage(
-      clusterId,
-      clusterId === state.clusterId && state.contents !== null ? instanceNumber : null,
-    );
+    return this.createStage(clusterId, this.isOwnCluster(clusterId) && state.contents !== null ? instanceNumber : null);
+  }
+
+  /**
+   * Only then can a stage build on the node's store.
+   *
+   * @internal
+   */
+  protected isOwnCluster(clusterId: string): boolean {
+    return clusterId === this.node.state.clusterId;
   }
 
   protected createStage(clusterId: string, upTo: number | null): Stage {

@@ -1,6 +1,7 @@
 // Planted bugs in catching up by slices.
 import { FollowingNode } from "../../mod.ts";
 import type { Slice } from "../../node/messages.ts";
+import type { NodeState } from "../../node/node_state.ts";
 import type { PartClasses } from "../../node/parts.ts";
 import type { Input } from "../../node/ports.ts";
 import { Donor } from "../../node/transfer/donor.ts";
@@ -8,15 +9,29 @@ import { Stage } from "../../node/transfer/stage.ts";
 import { Transfer } from "../../node/transfer/transfer.ts";
 import type { Cursor } from "../../state/changes.ts";
 import type { Contents } from "../../state/contents.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../state/limits.ts";
 import type { Subject } from "../subject.ts";
 import { withParts } from "../with_parts.ts";
+import { EARLIER_CLUSTER } from "../world/twin.ts";
 import { type Bug, SOURCES, withChange } from "./bug.ts";
 import { WITH_LOG } from "./change_log.ts";
 
 const REFILLING: Subject = { ...WITH_LOG, restless: true };
+const UNDER_LOAD: Subject = { ...WITH_LOG, steadyWrites: true };
+
+/** Gives the earlier cluster of the fault `hosts` a quota, so that a node which follows it has a store that takes slices. */
+class EarlierQuotaNode extends FollowingNode {
+  override restore(state: NodeState): void {
+    const { snapshot } = state;
+    const isEarlier = snapshot.clusterId === EARLIER_CLUSTER;
+    super.restore(isEarlier ? { ...state, snapshot: { ...snapshot, quota: DEFAULT_QUOTA_BYTES } } : state);
+  }
+}
+
+const WITH_STRAYS: Subject = { ...REFILLING, nodeClass: EarlierQuotaNode, faults: ["log", "hosts"] };
 
 function planted(classes: PartClasses, control = REFILLING): Pick<Bug, "subject" | "control" | "source" | "ruleRef"> {
-  const nodeClass = withParts(FollowingNode, classes);
+  const nodeClass = withParts(control.nodeClass ?? FollowingNode, classes);
   return { ruleRef: "S12", source: SOURCES.safety, ...withChange({ nodeClass }, control) };
 }
 
@@ -40,6 +55,28 @@ class SendsOnlyPages extends Donor {
 class IgnoresGap extends Stage {
   protected override continues(): boolean {
     return this.upTo !== null;
+  }
+}
+
+/** Fetches only changes whenever the node has a store, whichever cluster that is from. */
+class BuildsOnOtherCluster extends Transfer {
+  protected override isOwnCluster(): boolean {
+    return true;
+  }
+}
+
+/** Sends all pages first, and then the changes since the first one. The copy is exact if the history still has those. */
+class SendsChangesLast extends Donor {
+  protected override cut(contents: Contents, since: number, cursor: Cursor | null): readonly [Slice, number] {
+    if (cursor === null || since < 0) return super.cut(contents, since, cursor);
+    const [page, weight] = contents.page(cursor, this.node.sizes.slice);
+    return [{ since, upTo: since, changes: [], page }, weight];
+  }
+}
+
+class SendsHalfPages extends Donor {
+  protected override get pageWeight(): number {
+    return super.pageWeight / 2;
   }
 }
 
@@ -82,5 +119,29 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     source: SOURCES.safety,
     ...withChange({ nodeClass: CountsHeadAsAnswerNode }, REFILLING),
     kinds: ["promises"],
+  },
+  {
+    // B loses its disk, and follows a node of an earlier cluster. It turns to the live one, and asks only for changes.
+    name: "stage-of-other-cluster",
+    rule: "a transfer builds on the node's store only if that is from the same cluster",
+    ...planted({ Transfer: BuildsOnOtherCluster }, WITH_STRAYS),
+    kinds: ["chain", "liveness"],
+  },
+  {
+    // When C has the last page, the donor's history no longer reaches back to the first. C starts over, again and again.
+    name: "changes-only-at-the-end",
+    rule: "every slice carries changes, so the history need not span a whole transfer",
+    ...planted({ Donor: SendsChangesLast }, UNDER_LOAD),
+    ruleRef: "section 4",
+    source: "https://github.com/hashicorp/consul/issues/9609",
+    kinds: ["liveness"],
+  },
+  {
+    // Each slice brings C two new keys after its cursor, and moves the cursor on by one.
+    name: "page-smaller-than-changes",
+    rule: "a page is as large as the changes of a slice, so the pages outrun new keys",
+    ...planted({ Donor: SendsHalfPages }, UNDER_LOAD),
+    ruleRef: "section 4",
+    kinds: ["liveness"],
   },
 ];

@@ -1,6 +1,11 @@
 // Planted bugs in protocol upgrades.
 import { Upgrade } from "../../node/versions/upgrade.ts";
 import { PlainNode } from "../../mod.ts";
+import { ChainState } from "../../state/chain_state.ts";
+import type { Entry } from "../../state/entry.ts";
+import { Members } from "../../state/members.ts";
+import type { UpdateResult } from "../../state/sessions.ts";
+import { Values } from "../../state/values.ts";
 import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
 import { withParts } from "../with_parts.ts";
 
@@ -13,6 +18,21 @@ class PrematureUpgrade extends Upgrade {
 
 const PrematureUpgradeNode = withParts(PlainNode, { Upgrade: PrematureUpgrade });
 
+class SortsEarlyState extends ChainState {
+  override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
+    if (this.store?.contents.isSorted === false) this.store.sort();
+    return super.apply(entry, instanceNumber);
+  }
+}
+
+class SortsEarlyNode extends PlainNode {
+  override readonly state: ChainState = new SortsEarlyState(
+    new Members(this.options.founders),
+    new Values(),
+    this.options.maxSessions,
+  );
+}
+
 export const VERSION_BUGS: readonly Bug[] = [
   {
     // A and B run the new release. A write at A raises the protocol version. C cannot parse that entry and stalls.
@@ -21,6 +41,15 @@ export const VERSION_BUGS: readonly Bug[] = [
     ruleRef: "M11",
     source: SOURCES.safety,
     ...withChange({ nodeClass: PrematureUpgradeNode }, { ...PLAIN, faults: ["versions"] }),
+    kinds: ["chain"],
+  },
+  {
+    // Clients write b, then a. A has the keys in another order than an older release, whose checksum hashes that order.
+    name: "sorted-before-quota",
+    rule: "the keys stay in the order of their creation until the chain has chosen a quota",
+    ruleRef: "M11",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: SortsEarlyNode }),
     kinds: ["chain"],
   },
 ];

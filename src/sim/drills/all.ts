@@ -8,6 +8,7 @@ import { type Drill, Interruption } from "./drill.ts";
 import { fillWithLockDelays, pauseMajority, restartInTurn } from "./leases.ts";
 import { abandonSkip, crashAfterAcknowledgment, operateDistantNode } from "./load.ts";
 import { reuseRenewalSession } from "./sessions.ts";
+import { catchUpUnderLoad } from "./transfers.ts";
 
 type Script = (drill: Drill) => void;
 
@@ -22,7 +23,7 @@ const DRILLS: readonly (readonly [ExtraFault, Script])[] = [
 ];
 
 /** Runs the drills that the subject's fault kinds enable. */
-export function runDrills(drill: Drill, { faults = [], createMachine }: Subject): void {
+export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrites }: Subject): void {
   const { world, driver } = drill;
   if (world.violation !== null) return;
   // Drills delay and observe datagrams, so none may bypass the scheduler.
@@ -32,6 +33,7 @@ export function runDrills(drill: Drill, { faults = [], createMachine }: Subject)
   const scripts = crowded
     ? [reuseRenewalSession]
     : DRILLS.flatMap(([fault, script]) => faults.includes(fault) ? script : []);
+  if (steadyWrites && !crowded) scripts.unshift(catchUpUnderLoad);
   if (faults.includes("corruption") && !crowded) {
     const check = new CorruptionCheck(world, driver);
     drill.inspect = (datagram) => check.observe(datagram);
