@@ -18,6 +18,7 @@ import {
   writeAtomically,
   writeInBackground,
 } from "./atomic_file.ts";
+import { Scratch } from "./scratch.ts";
 import { decodeSegment, encodeSegment, repairedSegment } from "./segment_format.ts";
 import { adviceFor, REAL_HOST } from "./state_store.ts";
 
@@ -50,7 +51,8 @@ export class SegmentStore implements SegmentFiles {
   #madeDirectory: string | null = null;
   /** A descriptor to give up when clients hold all others. */
   #reserve: OpenedFile | null = null;
-  #buffer = new Uint8Array();
+  /** `null` while a write uses it. */
+  #scratch: Scratch | null = new Scratch();
 
   constructor(readonly statePath: string, readonly machine: Machine = REAL_HOST) {}
 
@@ -63,11 +65,11 @@ export class SegmentStore implements SegmentFiles {
     const path = this.pathOf(directory, name);
     const segment = reading(this.machine, path, (file) => {
       const size = file.seekSync(0, Deno.SeekMode.End);
-      if (this.#buffer.length < size) this.#buffer = new Uint8Array(2 * size);
-      const first = decodeSegment(readAt(file, 0, this.#buffer.subarray(0, size >> 1)));
+      const buffer = (this.#scratch ?? new Scratch()).take(size);
+      const first = decodeSegment(readAt(file, 0, buffer.subarray(0, size >> 1)));
       if (first !== null) return first;
       this.#degraded.push(path);
-      return decodeSegment(readAt(file, 0, this.#buffer.subarray(0, size))) ?? "damaged";
+      return decodeSegment(readAt(file, 0, buffer)) ?? "damaged";
     });
     if (segment === "damaged") throw new StateDamage("damaged", noCopyIn(path));
     if (segment === null) throw new StateDamage("damaged", this.#missing(path));
@@ -76,7 +78,10 @@ export class SegmentStore implements SegmentFiles {
 
   write(directory: string, name: string, segment: Segment, done: (error: Error | null) => void): void {
     const path = this.pathOf(directory, name);
-    const written = this.#create(path, () => encodeSegment(segment)).then(() => {
+    const scratch = this.#scratch ?? new Scratch();
+    this.#scratch = null;
+    const written = this.#create(path, () => encodeSegment(segment, scratch)).then(() => {
+      this.#scratch = scratch;
       this.#paths.add(path);
       done(null);
     }, done);

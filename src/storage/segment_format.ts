@@ -3,6 +3,7 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import type { Segment } from "../node/log/segment.ts";
+import { Scratch } from "./scratch.ts";
 
 const HEADER = /^\{"bytes":(\d{1,9}),"checksum":"([0-9a-f]{8})"\}\n/;
 const MAX_HEADER_BYTES = 48;
@@ -11,9 +12,9 @@ const BLOCK_BYTES = 4096;
 const [SPACE, NEWLINE] = [0x20, 0x0a];
 const decoder = new TextDecoder();
 
-/** Returns the content of a segment file. */
-export function encodeSegment(segment: Segment): Uint8Array {
-  return fileOf(Buffer.from(JSON.stringify(segment)));
+/** Returns the content of a segment file, in `scratch`. */
+export function encodeSegment(segment: Segment, scratch: Scratch = new Scratch()): Uint8Array {
+  return fileOf(Buffer.from(JSON.stringify(segment)), scratch);
 }
 
 /** Returns the first intact copy in a file or in its first half; `null` if there is none. */
@@ -34,14 +35,14 @@ export function decodeSegment(file: Uint8Array): Segment | null {
 export function repairedSegment(file: Uint8Array): Uint8Array | null {
   const body = intactBody(file);
   if (body === null) return null;
-  const repaired = fileOf(body);
+  const repaired = fileOf(body, new Scratch());
   return Buffer.compare(repaired, file) === 0 ? file : repaired;
 }
 
-function fileOf(body: Uint8Array): Uint8Array {
+function fileOf(body: Uint8Array, scratch: Scratch): Uint8Array {
   const header = Buffer.from(`{"bytes":${body.length},"checksum":"${checksumOf(body)}"}\n`);
   const half = Math.ceil((header.length + body.length + 1) / BLOCK_BYTES) * BLOCK_BYTES;
-  const file = new Uint8Array(2 * half);
+  const file = scratch.take(2 * half);
   file.set(header);
   file.set(body, header.length);
   file.fill(SPACE, header.length + body.length, half)[half - 1] = NEWLINE;

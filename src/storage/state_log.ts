@@ -8,6 +8,7 @@ import type { LogState } from "../node/log/segment.ts";
 import { checkInvariants, encodeState, formatOf, type NodeState, type Owner } from "../node/node_state.ts";
 import { encodeText } from "../platform/bytes.ts";
 import { diff, diffQueues, field, patchOf } from "./json_patch.ts";
+import { Scratch } from "./scratch.ts";
 import { logPreamble, logTrailer, MAX_HEADER_BYTES } from "./state_slots.ts";
 
 const SMALLEST_LOG_SLOT_BYTES = 32_768;
@@ -46,6 +47,7 @@ export class StateLog {
   #log: LogState | undefined;
   #fields = new Map<string, string>();
   #lastPatch: Uint8Array = new Uint8Array();
+  readonly #scratch = new Scratch();
 
   private constructor(readonly owner: Owner, readonly slotBytes: number, private readonly format: number) {}
 
@@ -70,10 +72,16 @@ export class StateLog {
   next(save: number, state: NodeState): SlotWrite[] | null {
     if (formatOf(state) !== this.format) return null;
     checkInvariants(state);
-    const pair = this.pairs[save % 2]!;
+    const patch = this.#patchTo(state);
     // The pairs alternate, so this one also lacks the previous patch.
-    const missed = this.#lastPatch;
-    const patch = this.#lastPatch = this.#patchTo(state);
+    const writes = this.#writesOf(save, state, this.#lastPatch, patch);
+    this.#lastPatch = this.#scratch.take(patch.length);
+    this.#lastPatch.set(patch);
+    return writes;
+  }
+
+  #writesOf(save: number, state: NodeState, missed: Uint8Array, patch: Uint8Array): SlotWrite[] | null {
+    const pair = this.pairs[save % 2]!;
     const freeBytes = this.slotBytes - RESERVED_BYTES - MAX_HEADER_BYTES - pair.offset;
     if (missed.length + patch.length <= freeBytes) return this.#append(save, pair, missed, patch);
 
