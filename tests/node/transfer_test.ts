@@ -190,6 +190,20 @@ Deno.test("a delayed page does not undo the changes that have overtaken it (S12)
   assertEquals([added, stage.contents!.rows.get("b")![1], stage.cursor], [[true, true, false], "new", "kb"]);
 });
 
+Deno.test("a donor does not answer a receiver that is ahead of it, or that is fetching another cluster (S12)", () => {
+  const cluster = filled();
+  const { instanceNumber, state: { clusterId } } = cluster.node("A");
+  const isAnswered = (of: string, since: number) => {
+    const count = countKeys(cluster, "C");
+    cluster.send("C", "A", { type: "sync", instanceNumber: 0, fetch: { of, since, cursor: "", answers: null } });
+    cluster.run(100);
+    return count.paged > 0;
+  };
+  assert(isAnswered(clusterId!, instanceNumber));
+  assert(!isAnswered(clusterId!, instanceNumber + 1));
+  assert(!isAnswered("other", instanceNumber));
+});
+
 Deno.test("a node that waits for admission is not sent the store again", () => {
   const cluster = filled({ sizes: DEFAULT_SIZES });
   cluster.crash("B");

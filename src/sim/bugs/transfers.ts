@@ -58,6 +58,31 @@ class IgnoresGap extends Stage {
   }
 }
 
+/**
+ * Lacks both guards: `expects`, and the comparison of instances in `add`. It also keeps its own position. A stage that went back to that
+ * of the slice would fetch the undone changes again, and so repair itself.
+ */
+class TakesStaleSlice extends Stage {
+  override expects(): boolean {
+    return true;
+  }
+
+  override add(slice: Slice, own: Contents | null): boolean {
+    return super.add({ ...slice, upTo: Math.max(slice.upTo, this.upTo ?? 0) }, own);
+  }
+}
+
+/** Applies the missed changes to the node's own store as they arrive. */
+class WritesLiveStore extends Stage {
+  override add(slice: Slice, own: Contents | null): boolean {
+    const from = this.upTo ?? 0;
+    const hasGrown = super.add(slice, own);
+    if (!hasGrown || this.contents !== null) return hasGrown;
+    for (const [instanceNumber, changes] of slice.changes) if (instanceNumber >= from) own?.replay(changes);
+    return true;
+  }
+}
+
 /** Fetches only changes whenever the node has a store, whichever cluster that is from. */
 class BuildsOnOtherCluster extends Transfer {
   protected override isOwnCluster(): boolean {
@@ -119,6 +144,21 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     source: SOURCES.safety,
     ...withChange({ nodeClass: CountsHeadAsAnswerNode }, REFILLING),
     kinds: ["promises"],
+  },
+  {
+    // A page with x/1 is delayed. C asks again, and gets a change of x/1. Then the page arrives, and undoes it.
+    name: "takes-stale-slice",
+    rule: "a transfer ignores a page that is older than the changes it has",
+    // Storms have shown it only with five nodes.
+    ...planted(withStage(TakesStaleSlice), { ...WITH_LOG, nodes: 5 }),
+    kinds: ["chain"],
+  },
+  {
+    // C gets the first of the changes that it has missed. It then learns its next instance, and applies that to later keys.
+    name: "stage-writes-live-store",
+    rule: "a node's store does not change until the transfer is complete",
+    ...planted(withStage(WritesLiveStore), WITH_LOG),
+    kinds: ["chain", "linearizability", "error"],
   },
   {
     // B loses its disk, and follows a node of an earlier cluster. It turns to the live one, and asks only for changes.

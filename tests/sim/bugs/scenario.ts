@@ -3,6 +3,7 @@ import { Replay } from "../../../src/sim/shrink/replay.ts";
 import type { Act, Letter, Schedule, ScheduledEvent } from "../../../src/sim/shrink/schedule.ts";
 import type { Subject } from "../../../src/sim/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
+import type { Logging } from "../../../src/sim/world/logging.ts";
 import type { World } from "../../../src/sim/world/world.ts";
 
 export type Condition = (world: World) => boolean;
@@ -31,6 +32,8 @@ export interface Scenario {
   /** The speed of each host's clock. The default is 1. */
   readonly rates?: readonly number[];
   readonly maxSessions?: number;
+  /** By default, hosts keep no change log. */
+  readonly logging?: Logging;
   /** Whether heartbeats and join requests wait like other datagrams. By default they arrive at once. */
   readonly holdsJoins?: boolean;
 }
@@ -50,13 +53,14 @@ const LOGGED_EVENTS = 25;
 
 /** `seed` determines the nodes' random numbers. `judge` selects the final check, as in a `Schedule`. */
 export function play(scenario: Scenario, subject: Subject, judge: Violation["kind"], seed: number): Played {
-  const { steps, rates = [], maxSessions = 512, holdsJoins = false } = scenario;
+  const { steps, rates = [], maxSessions = 512, holdsJoins = false, logging } = scenario;
   const start: Schedule = {
     hosts: ["A", "B", "C", ...(subject.joining ? ["D"] : [])].map((name, index) => (
       { name, clock: { rate: rates[index] ?? 1, offsetMs: 0 }, seed: seed * 8 + index, joins: name === "D" }
     )),
     founded: subject.founded ?? true,
     maxSessions,
+    ...(logging && { logging }),
     clients: CLIENTS,
     shortcuts: holdsJoins ? ["saves", "clients"] : ["saves", "joins", "clients"],
     judge,

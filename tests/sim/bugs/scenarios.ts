@@ -1,4 +1,5 @@
 // Scenarios for the planted bugs that storms take too long to find. These bugs have no pin.
+import { DEFAULT_SIZES } from "../../../src/node/sizes.ts";
 import type { Bug } from "../../../src/sim/bugs/bug.ts";
 import { LEASE_SCENARIOS } from "./lease_scenarios.ts";
 import { play, type Scenario } from "./scenario.ts";
@@ -10,6 +11,7 @@ import {
   hasCaughtUp,
   hasPrepared,
   hasPromised,
+  hasStaged,
   hasValue,
   hasVote,
   isAhead,
@@ -17,6 +19,7 @@ import {
   losesDisk,
   reads,
   restarts,
+  sets,
   writes,
 } from "./steps.ts";
 
@@ -145,6 +148,22 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       writes(2, "A", "z"),
       "B>A promise",
       drives("A", "B", hasAccepted("B", "A")),
+    ],
+  },
+  "takes-stale-slice": {
+    // A slice has room for one key, or for the changes of one write.
+    logging: { sizes: { ...DEFAULT_SIZES, slice: 200, unasked: 0 }, hasQuota: true },
+    steps: [
+      ...["a", "b", "c"].flatMap((key) => [sets(0, "A", key, `old ${key}`), drives("A", "B", isAnswered(0))]),
+      ...losesDisk("C"),
+      drives("C", "A", hasStaged("C", "a", "old a")),
+      // The page with b is held back.
+      "C>A fetch",
+      sets(0, "A", "b", "new b"),
+      drives("A", "B", isAnswered(0)),
+      drives("C", "A", hasStaged("C", "b", "new b")),
+      "A>C slice",
+      catchesUp("C", "A"),
     ],
   },
 };

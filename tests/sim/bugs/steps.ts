@@ -11,6 +11,9 @@ export function drives(driver: string, peers: string, until: Condition, ...excep
 export const writes = (client: number, node: string, value: string): Step => (
   { kind: "call", client, node, operation: { type: "write", value } }
 );
+export const sets = (client: number, node: string, key: string, value: string): Step => (
+  { kind: "call", client, node, operation: { type: "write", key, value } }
+);
 export const reads = (client: number, node: string): Step => (
   { kind: "call", client, node, operation: { type: "read" } }
 );
@@ -39,6 +42,8 @@ export const knowsMaster = (name: string, master: string): Condition =>
   holdsAt(name, (node) => leaseOf(node)?.holder(node.env.now())?.node === master);
 export const hasValue = (name: string, value: string): Condition =>
   holdsAt(name, ({ state }) => state.machine.read("") === value);
+export const hasStaged = (name: string, key: string, value: string): Condition =>
+  holdsAt(name, ({ transfer }) => transfer.stage?.contents?.rows.get(key)?.[1] === value);
 
 /** Whether the node has learned an instance that the other has not. */
 export const isAhead = (name: string, other: string): Condition => (world) =>
