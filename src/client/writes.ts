@@ -1,13 +1,7 @@
 // The requests that change the cluster: updates, removals of members, and moves of the instance number.
 import type { Update } from "../state/entry.ts";
 import type { ClientResponse, StatusResult } from "../node/requests.ts";
-import {
-  jsonBytes,
-  MAX_COMMAND_BYTES,
-  MAX_QUOTA_TRANSACTION_BYTES,
-  MAX_UPDATE_BYTES,
-  tooLarge,
-} from "../state/limits.ts";
+import { jsonBytes, MAX_COMMAND_BYTES, stepsTooLarge, tooLarge } from "../state/limits.ts";
 import { isRenewal, type Step } from "../state/steps.ts";
 import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "./answers.ts";
 import type { Verdict } from "./failover.ts";
@@ -41,7 +35,7 @@ export async function proposeUpdate(
     ...(quota !== undefined && { quota }),
   };
   const bytes = jsonBytes(command);
-  const sizeError = tooLarge(bytes, steps ? MAX_QUOTA_TRANSACTION_BYTES : MAX_UPDATE_BYTES, steps !== undefined);
+  const sizeError = steps ? stepsTooLarge(steps, bytes) : tooLarge(bytes);
   if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
   if (!await router.sessions.acquire(timeoutMs)) {
     const reason = `${MAX_OUTSTANDING} proposals from this client are in flight: retry when some have finished`;

@@ -180,7 +180,7 @@ export class ValueService {
     const write = await writeOf(request, query);
     const value = typeof write.value === "string" ? write.value : null;
     const sizeError = tooLarge(jsonBytes({ value, key }));
-    if (sizeError !== null) return text(413, sizeError);
+    if (sizeError !== null) return text(413, `${sizeError}. If escapes make it that large, add ?binary`);
     const outcome = await this.#propose(key, write, conditions);
     return writeResponse(
       this.options,

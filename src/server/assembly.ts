@@ -122,7 +122,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   if (state !== null) node.restore(state);
   // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
   await saver.saveAtStartup();
-  saver.warnings().forEach(warn);
+  for (const text of saver.notices()) log.event({ kind: "notice", text });
   const monitor = new HealthMonitor(name, warn);
   const capacity = new CapacityMonitor(name, () => hostLimits(options.stateDir), (event) => log.event(event));
   const timers = new Timers();

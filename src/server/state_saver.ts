@@ -48,7 +48,7 @@ export class StateSaver implements Store {
   }
 
   /** Names the segments of other state files. They are never deleted, because such a file may have been moved away to keep it. */
-  warnings(): string[] {
+  notices(): string[] {
     return this.segments.otherDirectories(this.changeLog.directory).map((path) =>
       `${path} holds the keys of an earlier state file of node ${this.owner.name}, and is not in use: ` +
       "delete it unless you have kept that file"

@@ -108,7 +108,8 @@ function describe(name: string, report: CapacityReport): Shortage {
 /** Describes a store that is nearly full; `null` if it is not. A small store has less time left, and warns earlier. */
 export function nearlyFull({ bytes, maxBytes, quota }: StoreUsage): { text: string; next: string } | null {
   if (bytes < (quota === undefined ? 0.8 : 0.9) * maxBytes) return null;
-  const text = `the store holds ${fullness(bytes, maxBytes)}; when it is full, new values and jobs are refused`;
+  const when = bytes < maxBytes ? "; when it is full," : ", so";
+  const text = `the store holds ${fullness(bytes, maxBytes)}${when} new values and jobs are refused`;
   const next = quota === undefined
     ? "delete what you no longer need; to see all keys: paxos kv list"
     : "delete what you no longer need, or raise the quota: paxos quota SIZE";

@@ -1,24 +1,13 @@
 import type { Update } from "../state/entry.ts";
 import { footprintOf } from "../state/footprint.ts";
-import {
-  itemTooLarge,
-  keyError,
-  MAX_QUOTA_TRANSACTION_BYTES,
-  MAX_SHORT_KEY_UNITS,
-  MAX_TRANSACTION_BYTES,
-  MAX_UPDATE_BYTES,
-  tooLarge,
-} from "../state/limits.ts";
+import { keyError, MAX_SHORT_KEY_UNITS, MAX_TRANSACTION_BYTES, stepsTooLarge, tooLarge } from "../state/limits.ts";
 import type { ChainView } from "./chain_view.ts";
 
 /** Explains why the cluster cannot take an update of this size; `null` if it can. */
 export function sizeError({ state: { quota, rules } }: ChainView, update: Update, bytes: number): string | null {
   const isTransaction = update.steps !== undefined;
   if (quota !== undefined) {
-    if (bytes <= MAX_UPDATE_BYTES) return null;
-    if (update.steps === undefined) return tooLarge(bytes);
-    const [problem] = update.steps.flatMap((step) => step.op === "set" ? itemTooLarge(step) ?? [] : []);
-    return problem ?? tooLarge(bytes, MAX_QUOTA_TRANSACTION_BYTES, true);
+    return update.steps === undefined ? tooLarge(bytes) : stepsTooLarge(update.steps, bytes);
   }
   const { keys, prefixes } = footprintOf(update);
   const longKey = [...keys, ...prefixes].find((key) => key.length > MAX_SHORT_KEY_UNITS);

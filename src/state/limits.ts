@@ -1,4 +1,5 @@
 // Size limits. An entry must fit in one message, which in protocol version 1 is one datagram. So must a snapshot, unless the store has a quota.
+import type { Step } from "./steps.ts";
 
 /** The largest datagram that a node sends, in bytes. */
 export const MAX_DATAGRAM_BYTES = 60_000;
@@ -125,6 +126,14 @@ export function itemTooLarge({ key, value }: { readonly key: string; readonly va
   const bytes = jsonBytes(key) + jsonBytes(value);
   if (bytes <= MAX_UPDATE_BYTES) return null;
   return `writing the key ${key} takes ${bytes} bytes as JSON, and ${MAX_UPDATE_BYTES} is the limit`;
+}
+
+/** Explains why no store can take a transaction of this size; `null` if one with a quota can. Splitting does not help a single value. */
+export function stepsTooLarge(steps: readonly Step[], bytes: number): string | null {
+  if (bytes <= MAX_UPDATE_BYTES) return null;
+  const [problem] = steps.flatMap((step) => step.op === "set" ? itemTooLarge(step) ?? [] : []);
+  if (problem === undefined) return tooLarge(bytes, MAX_QUOTA_TRANSACTION_BYTES, true);
+  return `${problem}: store a smaller value; a binary one may have about 1.4 MB`;
 }
 
 /** Explains why an update does not fit. Sessions replicate this text, so it must not change. */

@@ -1,6 +1,8 @@
 import { Random } from "../../src/machine/random.ts";
 import { leaseHash } from "../../src/state/digest.ts";
+import { jsonBytes, stepsTooLarge } from "../../src/state/limits.ts";
 import { leaseBytes, measureList, updateBytes, valueBytes } from "../../src/state/sizes.ts";
+import type { Step } from "../../src/state/steps.ts";
 import { assertEquals } from "../assert.ts";
 
 const bytesOf = (data: unknown) => new TextEncoder().encode(JSON.stringify(data)).length;
@@ -47,4 +49,14 @@ Deno.test("each field of a lease counts towards its hash, and towards its size a
   assertEquals(new Set(leases.map(leaseHash)).size, leases.length);
   const widest = { createRevision: Number.MAX_SAFE_INTEGER, revision: Number.MAX_SAFE_INTEGER, delayedKeys: undefined };
   for (const lease of leases) assertEquals(leaseBytes(lease), bytesOf({ ...lease, ...widest }));
+});
+
+Deno.test("a transaction that is too large is to be split, unless one value is too large by itself", () => {
+  const set = (key: string, length: number) => ({ op: "set", key, value: "x".repeat(length) } as const);
+  const reason = (...steps: Step[]) => stepsTooLarge(steps, jsonBytes({ steps }))?.split(": ").at(-1) ?? null;
+  assertEquals([reason(set("a", 1.9e6)), reason(set("a", 1.1e6), set("b", 1.1e6)), reason(set("a", 2.1e6))], [
+    null,
+    "split it",
+    "store a smaller value; a binary one may have about 1.4 MB",
+  ]);
 });

@@ -130,7 +130,7 @@ Deno.test("a removed member that joins again deletes its segments, and those of 
   const members = { members: [], removed: [] };
   const removed = await edited((state) => ({ ...state, snapshot: { ...state.snapshot, members } }));
   removed.voter.storageId = "a1";
-  assertEquals([removed.load(true), segmentsOf(removed.disk), removed.saver.warnings()], [null, [], []]);
+  assertEquals([removed.load(true), segmentsOf(removed.disk), removed.saver.notices()], [null, [], []]);
 
   const { disk } = await running();
   const before = segmentsOf(disk);
@@ -141,7 +141,7 @@ Deno.test("a removed member that joins again deletes its segments, and those of 
   assertEquals(host.load(), null);
   await host.commit();
   assertEquals(segmentsOf(disk), before);
-  assertEquals(host.saver.warnings(), [
+  assertEquals(host.saver.notices(), [
     "state/A.a0.log holds the keys of an earlier state file of node A, and is not in use: delete it unless you have kept that file",
   ]);
 });
