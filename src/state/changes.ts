@@ -44,9 +44,6 @@ export interface Digest {
 /** Roughly what a change or an instance takes in memory besides its text. */
 export const OVERHEAD_BYTES = 100;
 
-/** Roughly what the revisions and the punctuation of a row take as JSON. */
-const NUMBERS_BYTES = 25;
-
 export function isKeyChange(change: Change): change is KeyChange {
   return Array.isArray(change);
 }
@@ -59,11 +56,6 @@ export function isSkip([, changes]: InstanceChanges): boolean {
 /** Returns the size of a change as JSON. */
 export function changeBytes(change: Change): number {
   return isKeyChange(change) ? valueBytes(change) : jsonBytes(change);
-}
-
-/** Estimates that size without reading the text. It is too low by escapes, and by characters that take several bytes. */
-export function roughChangeBytes(change: Change): number {
-  return isKeyChange(change) ? change[0].length + (change[1]?.length ?? 0) + NUMBERS_BYTES : jsonBytes(change);
 }
 
 /** Returns what changes count towards a history, a segment or a message. It exceeds their size as JSON. */

@@ -1,11 +1,4 @@
-import {
-  type Change,
-  type Cursor,
-  type InstanceChanges,
-  isKeyChange,
-  roughChangeBytes,
-  weightOf,
-} from "../../state/changes.ts";
+import { type Change, type Cursor, type InstanceChanges, isKeyChange, weightOf } from "../../state/changes.ts";
 import type { Contents } from "../../state/contents.ts";
 import { compareKeys, isBefore } from "../../state/key_order.ts";
 import type { Sizes } from "../sizes.ts";
@@ -131,7 +124,7 @@ export class Sweep {
       this.#owed += 2 * weight;
       return { ...common, page: { cursor, next: cursor, rows: [], leases: [] }, pageWeight: 0, sweeps };
     }
-    const [page, pageWeight] = contents.page(cursor, this.pageWeight(weight), roughChangeBytes);
+    const [page, pageWeight] = contents.page(cursor, this.pageWeight(weight));
     if (filled !== null && (page.next === "" || compareKeys(page.next, filled) > 0)) return null;
     this.#owed = page.next === "" ? 0 : Math.max(this.#owed + 2 * weight - pageWeight, 0);
     return { ...common, page, pageWeight, sweeps: sweeps + Number(page.next === "") };
