@@ -72,10 +72,10 @@ export function applyUpdate(writer: Writer, update: Update): Applied | string {
     outcome = refusalOf(error);
   }
   store.endEmptyLeases();
-  if (typeof outcome === "string") return rollBack(store, outcome);
+  if (typeof outcome === "string") return rollBack(store, update, outcome);
   const provisional = store.provisional(writer.revision);
   const reason = excess(writer, update, before, provisional);
-  if (reason !== null) return rollBack(store, reason);
+  if (reason !== null) return rollBack(store, update, reason);
   // Watchers hear of every plain write, even if its key did not exist or a subclass keeps it elsewhere.
   if (steps === undefined && outcome.applied && !store.rows.replaced.has(key)) {
     store.announce(key, update.value, writer.revision);
@@ -84,9 +84,11 @@ export function applyUpdate(writer: Writer, update: Update): Applied | string {
   return outcome;
 }
 
-function rollBack(store: Store, reason: string): string {
+function rollBack(store: Store, { steps }: Update, reason: string): string {
   const count = store.rows.replaced.size + store.leases.replaced.size;
   if (count > FREE_ROLLBACK_KEYS) store.wastedWeight += count * OVERHEAD_BYTES;
+  // A short transaction can delete large values, which are measured and hashed again when they return.
+  for (const old of steps === undefined ? [] : store.rows.replaced.values()) store.wastedWeight += old?.[1].length ?? 0;
   store.rollBack();
   return reason;
 }

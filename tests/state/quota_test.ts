@@ -86,6 +86,7 @@ Deno.test("the changes of one instance fit in a message, and what does not fit i
     const outcomes = [1, 2, 3].map((index) => replica.txn([set(`${lease}${index}`, value, { lease })]));
     assertEquals(outcomes, ["applied", "applied", "too_large"]);
   }
+  assertEquals(replica.apply(Array(9).fill({ ...failing, steps: failing.steps.with(0, clear("l")) })).length, 1);
   const expired = replica.contents.leases.list.map(({ id, revision }) => [id, revision] as const);
   replica.apply([], { expired });
   assertEquals(replica.contents.leases.list.map(({ id }) => id), ["m"]);
