@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KeyConditions, KvClient, KvWriteOutcome, PaxosClient, Step } from "../../client/client.ts";
-import { encodeValue, textOf } from "../../client/kv/encoding.ts";
+import { textOf } from "../../client/kv/encoding.ts";
 import { deleteInBatches } from "../../client/kv/prefix_deletion.ts";
 import { parseJson } from "../../config/json_document.ts";
-import { MAX_LEASE_MS, MAX_UPDATE_BYTES } from "../../state/limits.ts";
+import { jsonBytes, MAX_LEASE_MS, MAX_SHORT_KEY_UNITS, MAX_UPDATE_BYTES } from "../../state/limits.ts";
 import { ConfigurationError, UsageError } from "../../platform/errors.ts";
 import { steps as stepsShape } from "../../wire/store_shapes.ts";
 import { duration, type Given, integerInRange, refuseGarbled } from "../shared/arguments.ts";
@@ -47,15 +47,10 @@ export const put: Command = command({
   const ttlMs = given.ttl === undefined ? undefined : duration("--ttl", given.ttl, 0.1, MAX_LEASE_MS / 1000);
   if (given["keep-alive"] && ttlMs === undefined) throw new UsageError("--keep-alive needs --ttl");
   const options = { ...conditionsOf(given), ...(ttlMs && { ttlMs }), ...(given["expect-none"] && { ifExists: false }) };
-  const value = given.VALUE === "-" ? await readInput(terminal, "a value", MAX_UPDATE_BYTES) : given.VALUE;
-  if (!given.binary && typeof value !== "string" && textOf(value) !== null && encodeValue(value).binary) {
-    throw new UsageError(
-      `standard input is too large as text: with JSON's escapes, a write takes at most ${MAX_UPDATE_BYTES} bytes. ` +
-        "Shorten it, or store it as bytes with --binary",
-    );
-  }
+  const input = given.VALUE === "-" ? await readInput(terminal, "a value", MAX_UPDATE_BYTES) : given.VALUE;
+  const value = given.binary || typeof input === "string" ? input : textIfAny(input);
   const send: Send = async (client, timeoutMs) => {
-    await checkSmallStore(client, { key, bytes: value.length }, timeoutMs);
+    await checkSmallStore(client, { key, bytes: input.length }, timeoutMs);
     return await client.kv.put(key, value, { ...options, timeoutMs });
   };
   if (!given["keep-alive"]) return await write(given, terminal, send);
@@ -150,8 +145,23 @@ export const txn: Command = command({
   const { value: steps, repeated: [repeated] } = parseJson(text, source);
   const problem = repeated === undefined ? stepsShape(steps) : `.${repeated} appears twice`;
   if (problem !== null) throw new ConfigurationError(`${source}: steps${problem}. See: paxos help kv txn`);
-  return await write(given, terminal, (client, timeoutMs) => client.kv.txn(steps as Step[], { timeoutMs }));
+  const keys = (steps as Step[]).map((step) => "key" in step ? step.key : "");
+  return await write(given, terminal, async (client, timeoutMs) => {
+    await checkSmallStore(client, { key: keys.find(({ length }) => length > MAX_SHORT_KEY_UNITS) }, timeoutMs);
+    return await client.kv.txn(steps as Step[], { timeoutMs });
+  });
 });
+
+/** The library would store text that is too large as bytes, which most commands cannot read. */
+function textIfAny(input: Uint8Array): string | Uint8Array {
+  const text = textOf(input);
+  if (text === null || jsonBytes(text) <= MAX_UPDATE_BYTES) return text ?? input;
+  const fitsAsBase64 = 4 / 3 * input.length < MAX_UPDATE_BYTES;
+  throw new UsageError(
+    `standard input is too large as text: with JSON's escapes, a write takes at most ${MAX_UPDATE_BYTES} bytes. ` +
+      `Shorten it${fitsAsBase64 ? ", or store it as bytes with --binary" : ""}`,
+  );
+}
 
 function conditionsOf({ expect, "expect-revision": revision }: Given<{ options: typeof CONDITIONS }>): KeyConditions {
   return {
