@@ -14,6 +14,8 @@ export interface Verdict<T> {
   readonly kind: "final" | "inconclusive" | "refusal";
   /** Whether the other nodes would refuse for the same reason. */
   readonly isClusterWide?: boolean;
+  /** How much longer to wait for a better response. By default, a refusal sets no limit. */
+  readonly graceMs?: number;
 }
 
 /** The most conclusive response received. */
@@ -111,7 +113,9 @@ export function askWithFailover<T>(
       if (found.isClusterWide && refused.size === asked.size) return finish();
       // Opening a session must leave time for its update.
       const graceMs = request.operation === "open" ? Math.min(GRACE_MS, timeoutMs / 4) : GRACE_MS;
-      if (found.kind === "inconclusive") stopGraceTimer ??= platform.startTimer(graceMs, finish);
+      if (found.kind === "inconclusive" || found.graceMs !== undefined) {
+        stopGraceTimer ??= platform.startTimer(found.graceMs ?? graceMs, finish);
+      }
       askNext();
     };
     /** Tries a new node, or else retries one that redirected, because the master may have changed. */

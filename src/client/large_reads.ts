@@ -20,8 +20,10 @@ export async function askWithinBudget<T>(
   while (true) {
     let isPutOff = false;
     const found = await router.ask(nodes, request, untilMs, (response) => {
-      isPutOff ||= response.result === "refused" && response.reason === OVER_BUDGET;
-      return judge(response);
+      if (response.result !== "refused" || response.reason !== OVER_BUDGET) return judge(response);
+      isPutOff = true;
+      // Another node may be down, and this one will soon answer.
+      return { ...judge(response), graceMs: 2 * PAUSE_MS };
     }, signal);
     if (!isPutOff || found?.kind !== "refusal" || untilMs - performance.now() < 4 * PAUSE_MS) return found;
     await new Promise<void>((resolve) => platform.startTimer(PAUSE_MS * (1 + Math.random()), resolve));

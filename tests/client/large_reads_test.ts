@@ -1,0 +1,17 @@
+import { OVER_BUDGET } from "../../src/node/responses.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { VirtualNetwork } from "./virtual.ts";
+
+Deno.test("a read that a node puts off is repeated soon, although the other nodes are down", async () => {
+  using network: VirtualNetwork = new VirtualNetwork({
+    A: () =>
+      network.nowMs < 50
+        ? { result: "refused", cause: "busy", reason: OVER_BUDGET }
+        : { result: "value", value: "large", instanceNumber: 1, nodeInstanceNumber: 2, read: "linearizable" },
+    B: () => null,
+    C: () => null,
+  });
+  using client = await network.client();
+  assertEquals((await network.run(client.get({ timeoutMs: 10_000 }))).outcome, "value");
+  assert(network.nowMs < 1000, `${network.nowMs} ms`);
+});
