@@ -38,8 +38,6 @@ import { Upgrade } from "./versions/upgrade.ts";
 import { PaxosInstance } from "../paxos/instance.ts";
 import type { PaxosMessage } from "../paxos/messages.ts";
 
-export type { PartClasses };
-
 /** Gives inherited methods the types of a server's messages and effects. */
 export interface Parts {
   /** Handles a message from a peer or from this node. */

@@ -2,7 +2,7 @@
 import { FollowingNode } from "../../mod.ts";
 import type { Slice } from "../../node/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
-import type { PartClasses } from "../../node/parts.ts";
+import type { PartClasses } from "../../node/part_classes.ts";
 import type { Input } from "../../node/ports.ts";
 import { Donor } from "../../node/transfer/donor.ts";
 import { Stage } from "../../node/transfer/stage.ts";
