@@ -72,6 +72,11 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 const program = import.meta.resolve(options.profile ? "./profiled_node.ts" : "./probed_node.ts");
 const startPaxos = async () => running.use(await paxosContestant(options.master ? ["--master"] : [], { program }));
 const paxos = await startPaxos();
+for (const node of paxos.cluster.running.values()) {
+  node.exited.then((code) =>
+    code === 0 || code > 128 || console.error(`A node has exited with ${code}:\n${node.tail}`)
+  );
+}
 const full = new DataSet(paxos, options.keys, options.valueBytes);
 const etcd = options["no-etcd"]
   ? undefined
@@ -202,6 +207,7 @@ async function measureDisk(): Promise<void> {
   const last = await diskRatio(full);
   printRow(`disk / data, after overwriting ${figure(written * full.bytes / full.keys / 1e6)} MB`, last);
   printRow("disk / data, highest meanwhile", Math.max(highest, last));
+  printRow("failed writes so far", full.failed);
 }
 
 async function killFollower(system: Contestant): Promise<number> {

@@ -8,6 +8,8 @@ const KEY_BYTES = 30;
 export const KEY_OVERHEAD_BYTES: number = KEY_BYTES + 10;
 /** The size of the transactions that are in flight during a bulk write. */
 const WINDOW_BYTES = 600_000;
+/** How long a transaction of a bulk write is repeated. On a busy host, some time out. */
+const RETRY_MS = 600_000;
 /** etcd's limit on the operations of a transaction, per byte of it. */
 const MIN_ENTRY_BYTES = 100;
 
@@ -113,8 +115,9 @@ export class DataSet {
           entries.push([keyOf(index), this.#valueOf(index, this.#versions[index]!)]);
         }
         if (entries.length === 0) return;
-        for (let attempt = 1; !await client.putAll(entries); attempt++, this.failed++) {
-          if (attempt === 5) throw new Error(`a transaction of ${entries.length} keys has failed ${attempt} times`);
+        for (const endMs = performance.now() + RETRY_MS; !await client.putAll(entries); await sleep(100)) {
+          this.failed++;
+          if (performance.now() > endMs) throw new Error(`a transaction has failed for ${RETRY_MS} ms`);
         }
       }
     }));
