@@ -63,6 +63,25 @@ Deno.test("a member that receives the store shows its progress, is not ready, an
   }
 });
 
+Deno.test("a wiped member does not call its peers unreachable while it receives the store", () => {
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of ["A", "B", "C"]) cluster.start(name, { logsChanges: true });
+  cluster.run(5000);
+  for (const key of ["a", "b"]) cluster.propose("A", "x".repeat(700_000), { key });
+  cluster.run(500);
+  cluster.wipe("C");
+  cluster.isLost = (_from, _to, message) => "fetch" in message;
+  cluster.start("C", { logsChanges: true });
+  const changes: string[] = [];
+  const log = new ClusterLog(cluster.node("C"), (change) => changes.push(change));
+  assert(cluster.runUntil(() => cluster.node("C").transfer.report !== null));
+  log.check();
+  cluster.isLost = (_from, to) => to === "C";
+  cluster.run(10_000);
+  log.check();
+  assertEquals([changes, cluster.node("C").transfer.report?.totalKeys], [[], 2]);
+});
+
 Deno.test("a quiet log is silent on short transfers, and prints ever fewer lines and the end of a long one", () => {
   const lines: string[] = [];
   let nowMs = 0;

@@ -11,6 +11,8 @@ export class ClusterLog {
   #hasQuorum: boolean | null = null;
   #unreachable: readonly string[] = [];
   #copies: readonly string[] = [];
+  /** The last uptime at which the node was empty and received the store. It cannot hear heartbeats until it has the cluster ID. */
+  #refilledAtMs = -Infinity;
   /** The storage ID of each member, and the uptime at which it was first listed. */
   #members = new Map<string, { readonly memory: string | null; readonly sinceMs: number }>();
 
@@ -27,12 +29,14 @@ export class ClusterLog {
     const { peers, votes, uptimeMs, transfer } = health.status(null);
     this.#checkMembers(uptimeMs);
     this.#checkCopies();
+    if (transfer !== undefined && members.isFounding) this.#refilledAtMs = uptimeMs;
     const voters = votes ? [self] : [];
     const unreachable: string[] = [];
     for (const { name, heardMs } of peers) {
       const member = this.#members.get(name);
       if (member === undefined) continue;
-      if ((heardMs ?? uptimeMs - member.sinceMs) > SILENT_INTERVALS * settings.syncIntervalMs) {
+      const silentMs = Math.min(heardMs ?? uptimeMs - member.sinceMs, uptimeMs - this.#refilledAtMs);
+      if (silentMs > SILENT_INTERVALS * settings.syncIntervalMs) {
         unreachable.push(name);
         if (!this.#unreachable.includes(name)) this.log("peer_unreachable", `node ${name} is unreachable`);
       } else if (heardMs !== null) {
