@@ -7,8 +7,9 @@ import { MAX_KEYS } from "../state/limits.ts";
 const COST = {
   /** Memory of a node with an empty store. */
   baseBytes: 150_000_000,
-  memoryPerByte: 1.3,
-  memoryPerKey: 200,
+  /** These include garbage, and the holes that random overwrites leave in the heap. */
+  memoryPerByte: 1.8,
+  memoryPerKey: 300,
   diskPerByte: 3.5,
   /** A transfer writes a new store before it deletes the old one. */
   diskCopies: 2,
