@@ -3,8 +3,12 @@ import type { Update } from "./entry.ts";
 import { jsonBytes } from "./limits.ts";
 import type { KeyAttributes, KeyLease } from "./steps.ts";
 
-/** A character that JSON escapes, or that takes several bytes. */
-const SPECIAL = /[^ !#-[\]-~]/;
+const NOT_PRINTABLE_ASCII = /[^ -~]/;
+
+/** Returns whether JSON takes one byte for each character. One pattern for all three tests takes twice as long. */
+function isPlain(text: string): boolean {
+  return !text.includes('"') && !text.includes("\\") && !NOT_PRINTABLE_ASCII.test(text);
+}
 
 /** Returns the JSON size of a value, with fast paths for ASCII strings, integers and arrays. */
 export function valueBytes(value: unknown): number {
@@ -24,7 +28,7 @@ const lastMeasured = { text: "", bytes: 2 };
 function textBytes(text: string): number {
   const isLong = text.length > SHORT_TEXT;
   if (isLong && text === lastMeasured.text) return lastMeasured.bytes;
-  const bytes = SPECIAL.test(text) ? jsonBytes(text) : text.length + 2;
+  const bytes = isPlain(text) ? text.length + 2 : jsonBytes(text);
   if (!isLong) return bytes;
   lastMeasured.text = text;
   return lastMeasured.bytes = bytes;
