@@ -1,7 +1,5 @@
 // All commands. Each is loaded only when it is used, so `get` does not have to load the simulator.
-import type { Command, CommandRegistry } from "./shared/command.ts";
-
-type Loader = () => Promise<Command>;
+import type { CommandRegistry, Loader } from "./shared/command.ts";
 
 /** The public commands, by their heading in `paxos --help`. */
 const GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {

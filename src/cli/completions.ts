@@ -58,7 +58,7 @@ async function nextWords(
   if (name === undefined) return [...commands.names, "--help", "--version"];
   const loaded = await commands.load(name);
   if (loaded === null) return [];
-  const [command] = select(loaded, rest);
+  const [command] = await select(loaded, rest);
   if (command.subcommands !== undefined) return Object.keys(command.subcommands);
   const options = Object.keys(command.options ?? {}).map((option) => `--${option}`);
   const [, value] = options.find((option) => option.startsWith(`${rest.at(-1)} `))?.split(" ") ?? [];

@@ -1,6 +1,14 @@
 import { UsageError } from "../platform/errors.ts";
 import { editDistance } from "../platform/spelling.ts";
-import { type Command, command, type CommandRegistry, EXIT, type ListedCommand, select } from "./shared/command.ts";
+import {
+  type Command,
+  command,
+  type CommandRegistry,
+  EXIT,
+  type ListedCommand,
+  loadSubcommands,
+  select,
+} from "./shared/command.ts";
 import { kvCommandFor } from "./shared/hints.ts";
 import { asTyped, ENVIRONMENT_VARIABLES } from "./shared/self.ts";
 
@@ -15,22 +23,24 @@ export function helpFor(commands: CommandRegistry): Command {
     help: ["Without COMMAND, lists all commands."],
     examples: { "paxos help propose": "how to set a value, and what the outcomes mean" },
   }, async ({ COMMAND: name, SUBCOMMAND: word = "" }, terminal) => {
-    const text = name === undefined
-      ? generalHelp(await commands.loadAll())
-      : commandHelp(select(await commands.load(name) ?? refuseCommand(name, commands.names), [word])[0]);
-    terminal.print(text);
+    if (name === undefined) terminal.print(generalHelp(await commands.loadAll()));
+    else {
+      const [selected] = await select(await commands.load(name) ?? refuseCommand(name, commands.names), [word]);
+      terminal.print(await commandHelp(selected));
+    }
     return EXIT.done;
   });
 }
 
 /** `typed` replaces `paxos` with the command that starts this installation. */
-export function commandHelp(command: Command, typed: (text: string) => string = asTyped): string {
+export async function commandHelp(command: Command, typed: (text: string) => string = asTyped): Promise<string> {
   const { usage, summary, help = [], options = {}, tables = {}, examples = {} } = command;
   return [
     typed(`usage: paxos ${usage}`),
     `${summary[0]!.toUpperCase()}${summary.slice(1)}.`,
     ...help.map((paragraph) => wrap(typed(paragraph))),
     ...section("Options:", Object.entries(options).map(([option, text]) => [`--${option}`, typed(text)])),
+    ...section("Commands:", (await loadSubcommands(command)).map(([word, { summary }]) => [word, summary])),
     ...Object.entries(tables).flatMap(([title, rows]) => section(title, Object.entries(rows))),
     ...section("Examples:", Object.entries(examples).map(([line, text]) => [typed(line), typed(text)])),
   ].join("\n\n");

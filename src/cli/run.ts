@@ -33,10 +33,10 @@ export async function run(
       const { refuseCommand } = await import("./help.ts");
       return refuseCommand(name, COMMANDS.names);
     }
-    [command, rest] = select(command, rest);
+    [command, rest] = await select(command, rest);
     if (!asksForHelp(rest)) return await command.run(rest, terminal);
     const { commandHelp } = await import("./help.ts");
-    terminal.print(commandHelp(command));
+    terminal.print(await commandHelp(command));
     return EXIT.done;
   } catch (error) {
     return report(error, command, terminal);

@@ -46,7 +46,7 @@ systemTest("every command and every option that a document names exists", async 
       seen++;
       for (const word of rest) {
         const option = /^--[a-z][a-z-]*/.exec(word)?.[0];
-        if (option !== undefined && !hasOption(select(command, rest.slice(1))[0], option)) {
+        if (option !== undefined && !hasOption((await select(command, rest.slice(1)))[0], option)) {
           wrong.push(`${path}: paxos ${name} ${option}`);
         }
       }

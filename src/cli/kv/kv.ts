@@ -1,12 +1,15 @@
 import { UsageError } from "../../platform/errors.ts";
-import type { Command } from "../shared/command.ts";
+import type { Command, Loader } from "../shared/command.ts";
 import { kvCommandFor } from "../shared/hints.ts";
-import { list } from "./list.ts";
-import { get } from "./reads.ts";
-import { watch } from "./watch.ts";
-import { del, put, txn } from "./writes.ts";
 
-const subcommands = { put, get, del, list, watch, txn };
+const subcommands: Readonly<Record<string, Loader>> = {
+  put: () => import("./writes.ts").then(({ put }) => put),
+  get: () => import("./reads.ts").then(({ get }) => get),
+  del: () => import("./writes.ts").then(({ del }) => del),
+  list: () => import("./list.ts").then(({ list }) => list),
+  watch: () => import("./watch.ts").then(({ watch }) => watch),
+  txn: () => import("./writes.ts").then(({ txn }) => txn),
+};
 
 export const kv: Command = {
   name: "kv",
@@ -14,9 +17,6 @@ export const kv: Command = {
   usage: "kv <COMMAND> [ARGUMENTS]",
   examples: { "paxos kv put flags/dark on": "set a key" },
   help: ["Any node may answer. All members must support protocol version 3. `paxos help kv put` explains a command."],
-  tables: {
-    "Commands:": Object.fromEntries(Object.entries(subcommands).map(([name, { summary }]) => [name, summary])),
-  },
   subcommands,
   run([word]) {
     const meant = kvCommandFor(word ?? "");

@@ -28,15 +28,23 @@ export interface Command extends Description {
   run(args: readonly string[], terminal: Terminal): Promise<number> | number;
   /** The usage line after `paxos`, such as `get [NODE] [OPTIONS]`. */
   readonly usage: string;
-  /** The commands that the next word selects. `run` gets any other word. */
-  readonly subcommands?: Readonly<Record<string, Command>>;
+  /** The commands that the next word selects. The help lists them, and `run` gets any other word. */
+  readonly subcommands?: Readonly<Record<string, Loader>>;
 }
 
+/** Imports a command. Loading modules takes most of a short command's time, so each is loaded only when it is used. */
+export type Loader = () => Promise<Command>;
+
 /** Returns the subcommand that the first argument names, or else the command itself, with the remaining arguments. */
-export function select(command: Command, args: readonly string[]): [command: Command, args: readonly string[]] {
+export async function select(command: Command, args: readonly string[]): Promise<[Command, readonly string[]]> {
   const [word = "", ...rest] = args;
   const { subcommands = {} } = command;
-  return Object.hasOwn(subcommands, word) ? [subcommands[word]!, rest] : [command, args];
+  return Object.hasOwn(subcommands, word) ? [await subcommands[word]!(), rest] : [command, args];
+}
+
+/** Loads all subcommands, with the word that selects each. */
+export function loadSubcommands({ subcommands = {} }: Command): Promise<[word: string, command: Command][]> {
+  return Promise.all(Object.entries(subcommands).map(async ([word, load]) => [word, await load()]));
 }
 
 /** A public command, with its heading in `paxos --help`. */
