@@ -330,7 +330,8 @@ export type {
 } from "./state/state_machine.ts";
 export type { Diagnostic, DiagnosticKind } from "./node/diagnostic.ts";
 export type { /** @deprecated */ CHECKSUM_INSTANCES } from "./node/peers/state_checksums.ts";
-export type { /** @deprecated */ ALL_VALUES, NamedValue } from "./state/values.ts";
+export type { /** @deprecated */ ALL_VALUES } from "./state/limits.ts";
+export type { NamedValue } from "./state/values.ts";
 export type { ChainView } from "./service/chain_view.ts";
 export type { Clients, ServingNode } from "./service/clients.ts";
 export type { Health, /** @deprecated */ REACH_MS } from "./service/health.ts";

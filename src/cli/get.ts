@@ -1,5 +1,5 @@
 import type { GetOutcome } from "../client/client.ts";
-import { ALL_VALUES } from "../state/values.ts";
+import { ALL_VALUES } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";

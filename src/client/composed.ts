@@ -5,8 +5,7 @@ import { Term } from "./leases/term.ts";
 import type { CallOptions, GetOptions, UpdateOptions, WatchOptions } from "./options.ts";
 import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "./outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
-import { keyError } from "../state/limits.ts";
-import { ALL_VALUES } from "../state/values.ts";
+import { ALL_VALUES, keyError } from "../state/limits.ts";
 
 const CLOSED = "the client is closed";
 

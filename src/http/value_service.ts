@@ -1,9 +1,8 @@
 import type { GetOutcome, KvPutOptions, ProposeOutcome } from "../client/client.ts";
 import { textOf } from "../client/kv/encoding.ts";
 import { maySpanRecovery } from "../node/instance_numbers.ts";
-import { jsonBytes, keyError, tooLarge } from "../state/limits.ts";
+import { ALL_VALUES, jsonBytes, keyError, tooLarge } from "../state/limits.ts";
 import { instanceOf } from "../state/steps.ts";
-import { ALL_VALUES } from "../state/values.ts";
 import { leaseId } from "../wire/store_shapes.ts";
 import {
   type Condition,

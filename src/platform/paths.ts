@@ -1,9 +1,15 @@
 // The only file that uses @std/path. Its types are written by hand, because the tasks use an untyped copy of the package.
-
+//
+// Every command loads this file. The package root would add a Node module, and `@std/path/posix` three times as many files.
+import { dirname as posixDirname } from "@std/path/posix/dirname";
+import { fromFileUrl as posixFromFileUrl } from "@std/path/posix/from-file-url";
+import { isAbsolute as posixIsAbsolute } from "@std/path/posix/is-absolute";
+import { join as posixJoin } from "@std/path/posix/join";
 import { platform } from "./platform.ts";
 
-// The package root also selects by OS, but it loads a Node module that adds half to a command's run time.
-const std = platform.os === "windows" ? await import("@std/path/windows") : await import("@std/path/posix");
+const std = platform.os === "windows"
+  ? await import("@std/path/windows")
+  : { dirname: posixDirname, fromFileUrl: posixFromFileUrl, isAbsolute: posixIsAbsolute, join: posixJoin };
 
 export const join: (...parts: string[]) => string = std.join;
 /** Returns the directory of a path; `.` for a file name alone. */

@@ -147,9 +147,12 @@ export const MAX_KEY_UNITS = 1024;
 /** The same without a quota. Released nodes drop entries with longer keys. */
 export const MAX_SHORT_KEY_UNITS = 200;
 
+/** A reserved key. Reading it returns all non-empty keys and their values as a JSON object, oldest first. */
+export const ALL_VALUES = "*";
+
 /** Explains why no value can be stored under this key; `null` if one can. */
 export function keyError(key: string, maxUnits: number = MAX_KEY_UNITS): string | null {
-  if (key === "*") return 'the key "*" is reserved for reading all values: use another one';
+  if (key === ALL_VALUES) return 'the key "*" is reserved for reading all values: use another one';
   if (key.length <= maxUnits) return null;
   const hint = key.length > MAX_KEY_UNITS
     ? ""

@@ -1,5 +1,5 @@
 import type { Entry, Update } from "./entry.ts";
-import { jsonBytes } from "./limits.ts";
+import { ALL_VALUES, jsonBytes } from "./limits.ts";
 import { type Listing, seekIn, type Selection, takeRows } from "./listing.ts";
 import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
@@ -7,7 +7,7 @@ import type { Applied, Command, CommandPlace } from "./state_machine.ts";
 import { type KeyAttributes, type KeyConditions, POSITIONS, revisionAt, revisionOf, type Row } from "./steps.ts";
 import type { Store, StoredLease } from "./store.ts";
 import { applyExpiry, applyUpdate, type Writer } from "./transactions.ts";
-import { ALL_VALUES, overrides, quote } from "./values.ts";
+import { overrides, quote } from "./values.ts";
 
 /**
  * Runs the built-in store behind its state machine. Every write, also a step of a transaction or an expiry, passes through `Values.apply`,

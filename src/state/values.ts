@@ -1,12 +1,10 @@
+import { ALL_VALUES } from "./limits.ts";
 import { type Applied, type Command, PLACE, type StateMachine, VERSIONS } from "./state_machine.ts";
 import { revisionOf, type Row } from "./steps.ts";
 import { Store } from "./store.ts";
 
 /** A value with its key and the instance that set it. */
 export type NamedValue = readonly [key: string, value: string, instanceNumber: number];
-
-/** A reserved key. Reading it returns all non-empty keys and their values as a JSON object, oldest first. */
-export const ALL_VALUES = "*";
 
 /** Maximum characters of a value quoted in a refusal, which must fit in a datagram. */
 const MAX_QUOTED = 60;

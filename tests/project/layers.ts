@@ -77,7 +77,13 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   "src/config/json_document.ts": ["@std/jsonc/parse"],
   // The starter file is copied into a user's project.
   "src/lab/page/my_strategy.ts": ["@paxos/paxos"],
-  "src/platform/paths.ts": ["@std/path/posix", "@std/path/windows"],
+  "src/platform/paths.ts": [
+    "@std/path/posix/dirname",
+    "@std/path/posix/from-file-url",
+    "@std/path/posix/is-absolute",
+    "@std/path/posix/join",
+    "@std/path/windows",
+  ],
 };
 
 /** A longer file may have more than one job. */

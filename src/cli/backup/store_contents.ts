@@ -4,7 +4,7 @@ import type { CallOptions, GetOutcome, PaxosClient } from "../../client/client.t
 import type { KvEntry } from "../../client/kv/types.ts";
 import type { StoreUsage } from "../../node/status_reports.ts";
 import { compareKeys } from "../../state/key_order.ts";
-import { ALL_VALUES } from "../../state/values.ts";
+import { ALL_VALUES } from "../../state/limits.ts";
 import type { Item } from "./item.ts";
 
 export type StoredItem = Item & { readonly lease?: string; readonly createRevision?: number };

@@ -2,9 +2,7 @@ import type { PaxosClient } from "../../client/client.ts";
 import type { ClusterConfiguration } from "../../config/configuration.ts";
 import { platform } from "../../platform/platform.ts";
 import { escapeForTerminal } from "./escape.ts";
-import { askNodes } from "./reports.ts";
 import { asTyped } from "./self.ts";
-import { missingConfiguration, reasonsToWait } from "./summary.ts";
 import type { Terminal } from "./terminal.ts";
 
 /** Both the delay before requesting the nodes' status and the timeout of that request. */
@@ -19,6 +17,9 @@ export async function explainWait<T>(
 ): Promise<T> {
   let isWaiting = true;
   const stopTimer = platform.startTimer(NOTICE_DELAY_MS, async () => {
+    // Most commands end sooner, and need not load these.
+    const { askNodes } = await import("./reports.ts");
+    const { missingConfiguration, reasonsToWait } = await import("./summary.ts");
     const reports = await askNodes(client, { timeoutMs: NOTICE_DELAY_MS, reach: false });
     if (!isWaiting) return;
     const missing = missingConfiguration(reports, configuration);
