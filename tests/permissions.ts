@@ -35,6 +35,9 @@ export function succeeds(name: string, command: string, ...args: string[]): Requ
 /** Not met in a source archive, even one that was unpacked inside another repository. */
 export const GIT_CHECKOUT: Requirement = succeeds("a Git checkout", "git", "--git-dir=.git", "rev-parse", "HEAD");
 
+/** Runs a command on a pseudo-terminal. The `script` of macOS takes other arguments. */
+export const SCRIPT: Requirement = succeeds("script of util-linux", "script", "--version");
+
 /** Registers a test that uses sockets, files or processes. In tests/long it is a long test. */
 export function systemTest(name: string, fn: TestBody, options: TestOptions = {}): void {
   register(name, fn, options, Deno.mainModule.startsWith(import.meta.resolve("./long/")));

@@ -4,9 +4,9 @@ import { UsageError } from "../platform/errors.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
-import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
 import { hintKey, hintPrefix } from "./shared/hints.ts";
+import { keyField, textField } from "./shared/listing.ts";
 import { reportFailedRead } from "./shared/requests.ts";
 import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
@@ -22,7 +22,7 @@ export const get: Command = command({
     "key KEY": "the key to read (default: the unnamed value)",
     all: "print all keys with text, one per line: KEY VALUE",
     local: "read the node's local copy, which may be stale",
-    raw: "print no newline after the value",
+    raw: "print the exact value, even on a terminal, and no newline",
     ...TIMEOUT,
     json: "print one JSON object",
     ...CONFIG,
@@ -61,7 +61,7 @@ export const get: Command = command({
     }
     const isPrinted = json
       ? terminal.print(toJson(found))
-      : found.value === null || terminal.print(found.value, given.raw ? "" : "\n");
+      : found.value === null || terminal.print(found.value, given.raw ? "" : "\n", given.raw);
     if (!isPrinted) return EXIT.unknown;
     return found.value === null ? EXIT.no : EXIT.done;
   });
@@ -73,11 +73,11 @@ function toJson({ value, instanceNumber, nodeInstanceNumber, node, read }: GetOu
 }
 
 function printAll(text: string | null, json: boolean, terminal: Terminal): number {
-  const values = Object.entries(JSON.parse(text ?? "{}"));
+  const values = Object.entries<string>(JSON.parse(text ?? "{}"));
   if (values.length === 0) terminal.note("there are no keys");
   const lines = json
     ? [JSON.stringify(Object.fromEntries(values))]
-    : values.map(([name, value]) => escapeForTerminal(`${name} ${value}`));
+    : values.map(([name, value]) => `${keyField(name)} ${textField(value)}`);
   if (!lines.every((line) => terminal.print(line))) return EXIT.unknown;
   return values.length === 0 ? EXIT.no : EXIT.done;
 }

@@ -4,6 +4,7 @@ import { formatProposalId } from "../paxos/proposal_id.ts";
 import { withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { colours, escapeForTerminal } from "./shared/escape.ts";
+import { textField } from "./shared/listing.ts";
 import { commandLine, findingsOf, noticesOf } from "./shared/findings.ts";
 import { type Answer, answersOf, askNodes, membersOf, type NodeReport } from "./shared/reports.ts";
 import { asTyped } from "./shared/self.ts";
@@ -87,7 +88,7 @@ function table(reports: readonly NodeReport[], areNamed: boolean): string[] {
 
 function cells(answer: Answer): string[] {
   const { name, nodeInstanceNumber, promisedId, acceptedId, master, leaseRemainingMs, pid, uptimeMs, value } = answer;
-  const shown = value === null ? "(none)" : escapeForTerminal(value);
+  const shown = textField(value, "(none)");
   return [
     name,
     answer.votes ? "member" : "waits",

@@ -1,4 +1,4 @@
-import { colours, escapeForTerminal } from "../../src/cli/shared/escape.ts";
+import { colours, escapeForTerminal, renderForTerminal } from "../../src/cli/shared/escape.ts";
 import { assertEquals } from "../assert.ts";
 
 Deno.test("control characters are escaped as in JSON", () => {
@@ -27,7 +27,7 @@ Deno.test("quotes, backslashes and harmless non-ASCII characters are not escaped
 Deno.test("only controls, line separators and lone surrogates are escaped, across all code units", () => {
   const wanted = (unit: number) =>
     unit < 0x20 || (unit >= 0x7f && unit <= 0x9f) || (unit >= 0x2028 && unit <= 0x202e) ||
-    (unit >= 0x2066 && unit <= 0x2069) || (unit >= 0xd800 && unit <= 0xdfff);
+    (unit >= 0x2066 && unit <= 0x2069) || (unit >= 0xd800 && unit <= 0xdfff) || [0x61c, 0x200e, 0x200f].includes(unit);
   for (let unit = 0; unit <= 0xffff; unit++) {
     const character = String.fromCharCode(unit);
     const escaped = escapeForTerminal(character);
@@ -37,8 +37,18 @@ Deno.test("only controls, line separators and lone surrogates are escaped, acros
 });
 
 Deno.test("colour appears on a terminal only, and never with NO_COLOR", () => {
-  assertEquals(colours(true, undefined).green("ok"), "\x1b[32mok\x1b[0m");
-  assertEquals(colours(true, "").red("no"), "\x1b[31mno\x1b[0m");
+  assertEquals(renderForTerminal(colours(true, undefined).green("ok")), "\x1b[32mok\x1b[0m");
+  assertEquals(renderForTerminal(colours(true, "").red("no")), "\x1b[31mno\x1b[0m");
   assertEquals(colours(true, "1").dim("note"), "note");
   assertEquals(colours(false, undefined).green("ok"), "ok");
+});
+
+Deno.test("a terminal gets newlines, tabs and the program's colours, but not those of a value", () => {
+  const text = colours(true, undefined).red("a\n\tb\r\x1b[32m\x9b\u202e");
+  assertEquals(renderForTerminal(text), "\x1b[31ma\n\tb\\r\\u001b[32m\\u009b\\u202e\x1b[0m");
+});
+
+Deno.test("JSON keeps its meaning on a terminal, across all code units", () => {
+  const values = Array.from({ length: 0x10000 }, (_, unit) => `\\${String.fromCharCode(unit)}`);
+  assertEquals(JSON.parse(renderForTerminal(JSON.stringify(values, null, "\t"))), values);
 });

@@ -70,7 +70,7 @@ longTest("the kv commands work while the first node is down", async (t) => {
     await run("kv put f/a -", "x\ny");
     await run("kv put f/c -", BYTES);
     await run("propose B unnamed");
-    assertEquals((await run("kv list")).printed, ["f/a x\\ny", "f/b 2", "f/c (4 bytes)"]);
+    assertEquals((await run("kv list")).printed, ["f/a x\\ny", "f/b 2", "f/c (4 bytes) sha256:71aa5b91f0e901d0"]);
     assertEquals((await run("kv list f/ --keys")).printed, ["f/a", "f/b", "f/c"]);
     const all = await run("get --all");
     assertEquals(all.printed, ["f/b 2", "f/a x\\ny"]);
@@ -97,7 +97,12 @@ longTest("the kv commands work while the first node is down", async (t) => {
     const watching = paxos(["kv", "watch", "f/", "--prefix"], terminal);
     await started.promise;
     assertEquals((await run("kv del f/ --prefix")).code, 0);
-    assertEquals((await watching).printed.slice(2), ["put f/c (4 bytes)", "del f/a", "del f/b", "del f/c"]);
+    assertEquals((await watching).printed.slice(2), [
+      "put f/c (4 bytes) sha256:71aa5b91f0e901d0",
+      "del f/a",
+      "del f/b",
+      "del f/c",
+    ]);
     assertEquals([(await run("kv del f/ --prefix")).code, (await run("kv list f/")).code], [1, 1]);
   });
 

@@ -1,7 +1,7 @@
 // Real processes whose standard streams are closed, full or slow.
-import { selfCommand } from "../../src/cli/shared/self.ts";
+import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { SCRIPT, systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 
 /** Runs a shell script in which the function `paxos` starts the program. */
@@ -49,6 +49,23 @@ systemTest("get --raw and propose - round-trip a value byte for byte", async () 
   );
   assertMatch(output, /^chosen \d+ a\\nb\nchosen \d+ a\\nb\nsame\n$/);
 });
+
+systemTest("a value's controls reach a pipe, but a terminal only with --raw", async () => {
+  await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
+  await cluster.start();
+  const value = "a\x1b[31m\x9b\u202e\n\tb";
+  await cluster.client.propose(value, { key: "k" });
+  const { command, args } = selfCommand([]);
+  const onTerminal = async (words: string) => {
+    const line = `${[command, ...args].map(quoted).join(" ")} ${words}`;
+    const output = await shell(cluster, `script -qec ${quoted(line)} /dev/null < /dev/null`);
+    return output.replaceAll("\r\n", "\n");
+  };
+  const commands = ["get --key k", "get --key k --raw", "get --key k | cat", "kv list --json"];
+  const [shown, raw, piped, json = ""] = await Promise.all(commands.map(onTerminal));
+  assertEquals([shown, raw, piped], ["a\\u001b[31m\\u009b\\u202e\n\tb\n", value, `${value}\n`]);
+  assertEquals([/^[ -~]+\n$/.test(json), JSON.parse(json).entries[0].value], [true, value]);
+}, { needs: [SCRIPT] });
 
 systemTest("Ctrl+C during propose reports an unknown outcome and exits with code 3", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });

@@ -8,9 +8,10 @@ import { type Command, command, EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
+import { entryLine, textField } from "../shared/listing.ts";
 import { Progress } from "../shared/progress.ts";
 import { failureText, reportFailedRead } from "../shared/requests.ts";
-import { COMMON, entryLine, LOCAL } from "./shared.ts";
+import { COMMON, LOCAL } from "./shared.ts";
 
 /** A quicker list shows no progress, which would mix with the output of `| head`. */
 const PROGRESS_AFTER_MS = 500;
@@ -38,7 +39,7 @@ export const list: Command = command({
   if (given.keys && json) throw new UsageError("use only one of --keys and --json");
   const limit = given.limit === undefined ? Infinity : integerInRange("--limit", given.limit, 1, 2 ** 52);
   const options = { local: given.local, keysOnly: given.keys, limit, after, timeoutMs: timeoutMs(given.timeout) };
-  const lineOf = (entry: KvEntry) => `${given.keys ? escapeForTerminal(entry.key) : entryLine(entry)}\n`;
+  const lineOf = (entry: KvEntry) => `${given.keys ? textField(entry.key) : entryLine(entry)}\n`;
   return withClient(terminal, given.config, async (client, configuration) => {
     using progress = new Progress();
     const startedMs = performance.now();

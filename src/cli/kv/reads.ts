@@ -13,7 +13,11 @@ export const get: Command = command({
   name: "kv get",
   summary: "print the value of a key",
   parameters: ["KEY"],
-  options: { raw: "print no newline after text; a binary value never gets one", ...LOCAL, ...COMMON },
+  options: {
+    raw: "print the exact value, even on a terminal, and no newline; a binary value never gets one",
+    ...LOCAL,
+    ...COMMON,
+  },
   examples: { "paxos kv get flags/dark --json": "with its revision" },
 }, (given, terminal) => {
   const key = checkKey(given.KEY);
@@ -34,7 +38,7 @@ export const get: Command = command({
     }
     const isPrinted = given.json
       ? terminal.print(JSON.stringify(entryToJson(entry)))
-      : terminal.print(entry.text ?? entry.bytes, given.raw ? "" : "\n");
+      : terminal.print(entry.text ?? entry.bytes, given.raw ? "" : "\n", given.raw);
     return isPrinted ? EXIT.done : EXIT.unknown;
   });
 });

@@ -4,7 +4,6 @@ import { keyError } from "../../state/limits.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { TIMEOUT } from "../shared/cluster.ts";
 import { CONFIG } from "../shared/command.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
 
 export const COMMON = { ...TIMEOUT, json: "print one JSON object", ...CONFIG } as const;
 export const LOCAL = { local: "read a node's local copy, which may be stale; needs no quorum" } as const;
@@ -14,10 +13,6 @@ export function checkKey(key: string): string {
   const problem = key === "" ? "KEY is empty; for the unnamed value, use propose and get" : keyError(key);
   if (problem !== null) throw new UsageError(problem);
   return key;
-}
-
-export function entryLine({ key, text, bytes }: KvEntry): string {
-  return escapeForTerminal(`${key} ${text ?? `(${bytes.length} bytes)`}`);
 }
 
 /** The unnamed value is not a key of the `kv` commands. */

@@ -4,14 +4,14 @@ import { UsageError } from "../../platform/errors.ts";
 import { runWithInput, warnIfInit } from "../shared/child.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { hintPrefix } from "../shared/hints.ts";
+import { entryLine, keyField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
 import { onStdoutClosed } from "../watch/reader.ts";
-import { checkKey, entryLine, isNamed } from "./shared.ts";
+import { checkKey, isNamed } from "./shared.ts";
 
 /** A script must tell a gap, after which it starts again from 0, from failures after which it resumes. */
 const EXIT_GAP = 4;
@@ -50,7 +50,7 @@ export const watch: Command = command({
     const [puts, dels] = [written.filter(isNamed), deleted.filter((key) => key !== "")];
     const lines = json
       ? [JSON.stringify(updateToJson({ revision, written: puts, deleted: dels }))]
-      : [...puts.map((entry) => `put ${entryLine(entry)}`), ...dels.map((key) => escapeForTerminal(`del ${key}`))];
+      : [...puts.map((entry) => `put ${entryLine(entry)}`), ...dels.map((key) => `del ${keyField(key)}`)];
     if (after !== null && !json) lines.push(`rev ${revision}`);
     if (!lines.every((line) => terminal.print(line))) end.abort();
     return EXIT.done;

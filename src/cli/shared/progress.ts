@@ -1,4 +1,5 @@
 // A progress line on a terminal, for long commands.
+import { escapeForTerminal } from "./escape.ts";
 
 const encoder = new TextEncoder();
 
@@ -19,7 +20,7 @@ export class Progress {
     if (!this.isShown || nowMs - this.#shownAtMs < INTERVAL_MS) return;
     this.#shownAtMs = nowMs;
     this.#shown = true;
-    Deno.stderr.writeSync(encoder.encode(`\r${line}\x1b[K`));
+    Deno.stderr.writeSync(encoder.encode(`\r${escapeForTerminal(line)}\x1b[K`));
   }
 
   /** Shows a bar such as `[#####     ] 25% TEXT`. `total` may be an estimate; without it, only the text appears. */

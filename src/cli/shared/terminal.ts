@@ -1,13 +1,17 @@
 // The streams and environment of a command.
 import { osCode, osReason } from "../../platform/errors.ts";
+import { renderForTerminal } from "./escape.ts";
 
-/** Standard streams and environment variables, replaceable in tests. */
+/**
+ * Standard streams and environment variables, replaceable in tests. Pipes and files get the exact bytes. A stream that is a terminal
+ * gets no control characters but newlines and tabs, so only text that must stay on one line needs `escapeForTerminal`.
+ */
 export interface Terminal {
   /** Whether standard output is a terminal. */
   readonly isInteractive: boolean;
   env(name: string): string | undefined;
-  /** Writes to standard output synchronously. Bytes get no `end`. Returns `false` on failure. */
-  print(line: string | Uint8Array, end?: string): boolean;
+  /** Writes to standard output synchronously. Bytes get no `end`. `isRaw` lets controls reach a terminal. Returns `false` on failure. */
+  print(line: string | Uint8Array, end?: string, isRaw?: boolean): boolean;
   /** Writes to standard output asynchronously. Resolves with `false` on failure. */
   write(text: string): Promise<boolean>;
   /** Writes a line to standard error, for notes and errors. */
@@ -31,17 +35,23 @@ export async function flushNotes(): Promise<void> {
   if (notes !== null) await Promise.race([notes, new Promise((resolve) => setTimeout(resolve, FLUSH_NOTES_MS))]);
 }
 
-async function writeAll(stream: Pick<Deno.FsFile, "write">, text: string): Promise<void> {
-  const bytes = encoder.encode(text);
+function bytesFor(isTerminal: boolean, data: string | Uint8Array): Uint8Array {
+  if (!isTerminal) return typeof data === "string" ? encoder.encode(data) : data;
+  return encoder.encode(renderForTerminal(typeof data === "string" ? data : new TextDecoder().decode(data)));
+}
+
+async function writeAll(stream: Pick<Deno.FsFile, "write">, bytes: Uint8Array): Promise<void> {
   for (let written = 0; written < bytes.length;) written += await stream.write(bytes.subarray(written));
 }
 
+const isInteractive = Deno.stdout.isTerminal();
+
 export const systemTerminal: Terminal = {
-  isInteractive: Deno.stdout.isTerminal(),
+  isInteractive,
   env: (name) => Deno.env.get(name),
-  print(line, end = "\n") {
+  print(line, end = "\n", isRaw = false) {
     try {
-      const bytes = typeof line === "string" ? encoder.encode(line + end) : line;
+      const bytes = bytesFor(isInteractive && !isRaw, typeof line === "string" ? line + end : line);
       for (let written = 0; written < bytes.length;) written += Deno.stdout.writeSync(bytes.subarray(written));
       return true;
     } catch (error) {
@@ -50,7 +60,7 @@ export const systemTerminal: Terminal = {
   },
   async write(text) {
     try {
-      await writeAll(Deno.stdout, text);
+      await writeAll(Deno.stdout, bytesFor(isInteractive, text));
       return true;
     } catch (error) {
       return reportWriteError(error);
@@ -60,12 +70,12 @@ export const systemTerminal: Terminal = {
     notes ??= Promise.resolve();
   },
   note(line) {
+    const bytes = bytesFor(Deno.stderr.isTerminal(), `${line}\n`);
     if (notes !== null) {
-      notes = notes.then(() => writeAll(Deno.stderr, `${line}\n`)).catch(() => {});
+      notes = notes.then(() => writeAll(Deno.stderr, bytes)).catch(() => {});
       return;
     }
     try {
-      const bytes = encoder.encode(`${line}\n`);
       for (let written = 0; written < bytes.length;) written += Deno.stderr.writeSync(bytes.subarray(written));
     } catch {
       // There is nowhere left to report this.

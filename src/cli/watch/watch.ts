@@ -3,9 +3,9 @@ import { UsageError } from "../../platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { hintKey, hintPrefix } from "../shared/hints.ts";
+import { textField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
@@ -77,7 +77,7 @@ function printEvent(event: WatchEvent, json: boolean, terminal: Terminal): boole
   if (event.kind === "update") {
     const { instanceNumber, value } = event;
     if (json) return terminal.print(JSON.stringify({ instance_number: instanceNumber, value }));
-    return terminal.print(escapeForTerminal(`${instanceNumber} ${value ?? "(deleted)"}`));
+    return terminal.print(`${instanceNumber} ${textField(value, "(deleted)")}`);
   }
   if (json) return terminal.print(JSON.stringify({ gap_from: event.from, gap_to: event.to }));
   terminal.note(`gap: what instances ${event.from} to ${event.to} changed is no longer known`);

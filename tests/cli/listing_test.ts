@@ -1,0 +1,40 @@
+import { entryLine, textField } from "../../src/cli/shared/listing.ts";
+import { assertEquals } from "../assert.ts";
+
+const line = (key: string, text: string) => entryLine({ key, text, bytes: new Uint8Array() });
+const binary = (...bytes: number[]) => entryLine({ key: "k", text: null, bytes: new Uint8Array(bytes) });
+
+/** Returns all concatenations of up to `length` pieces. */
+function texts(pieces: readonly string[], length: number): string[] {
+  return length === 0
+    ? [""]
+    : ["", ...texts(pieces, length - 1).flatMap((text) => pieces.map((piece) => piece + text))];
+}
+
+Deno.test("ordinary keys and values are listed as they are", () => {
+  const values = ["", "b c", " b", '"hi"', '{"a": "\\u00e9 \\"b\\""}', "C:\\dir", "^\\d+$", "(3 bytes)", "(deleted)"];
+  for (const value of values) assertEquals(line("a/b", value), `a/b ${value}`);
+  assertEquals(line("a\tb", "x\r\ny\n"), "a\\tb x\\r\\ny\\n");
+  assertEquals(textField("a b"), "a b");
+});
+
+Deno.test("ambiguous keys and values are listed as JSON strings", () => {
+  assertEquals(line("a b", "c"), '"a b" c');
+  assertEquals(line("k", "a\\nb"), 'k "a\\\\nb"');
+  assertEquals(line("k", " "), 'k " "');
+  assertEquals(line("k", '" "'), 'k "\\" \\""');
+  assertEquals([textField(null, "(deleted)"), textField("(deleted)", "(deleted)")], ["(deleted)", '"(deleted)"']);
+});
+
+Deno.test("a binary value is listed with a digest, unlike any text", () => {
+  assertEquals(binary(0xff), "k (1 bytes) sha256:a8100ae6aa1940d0");
+  assertEquals(new Set([binary(0xff), binary(0xfe), line("k", binary(0xff).slice(2))]).size, 3);
+});
+
+Deno.test("no two entries are listed alike, even without trailing spaces", () => {
+  const pieces = ["\\", "n", "\n", '"', " ", "\x1b", "u001b"];
+  const values = texts(pieces, 5);
+  assertEquals(new Set(values.map((value) => textField(value).trimEnd())).size, values.length);
+  const lines = texts(pieces, 2).flatMap((key) => texts(pieces, 3).map((value) => line(key, value).trimEnd()));
+  assertEquals(new Set(lines).size, lines.length);
+});
