@@ -43,7 +43,10 @@ export function osReason(error: unknown): string {
   return code === null ? message : `${code}, ${message.replace(/ \(os error \d+\).*$/s, "")}`;
 }
 
-/** Recognizes ENFILE and EMFILE by number, because Deno does not give every such error a code. */
-export function isOutOfDescriptors(error: unknown): boolean {
-  return /\(os error 2[34]\)/.test(String(error));
+/**
+ * Recognizes ENFILE and EMFILE by number, because Deno does not give every such error a code. Windows has ERROR_TOO_MANY_OPEN_FILES and
+ * WSAEMFILE instead, and uses 23 and 24 for other errors.
+ */
+export function isOutOfDescriptors(error: unknown, os: string = Deno.build.os): boolean {
+  return (os === "windows" ? /\(os error (4|10024)\)/ : /\(os error 2[34]\)/).test(String(error));
 }

@@ -5,7 +5,10 @@ const SHELL = "/bin/sh";
 
 let isUnderNohup: boolean | undefined;
 
-/** Windows has Ctrl+C and Ctrl+Break, but no SIGTERM. */
+/**
+ * Windows has Ctrl+C and Ctrl+Break. Deno also reports a closed console there as SIGHUP, and a logoff or shutdown as SIGTERM. Those are
+ * left out: Windows ends the process as soon as Deno's handler returns, which does not wait for a listener.
+ */
 export function stopSignals(os: typeof Deno.build.os): readonly Deno.Signal[] {
   return os === "windows" ? ["SIGINT", "SIGBREAK"] : ["SIGINT", "SIGTERM"];
 }
