@@ -6,11 +6,24 @@ import { WatchRefusedError } from "./outcomes.ts";
 /** The pause before each check, which bounds how late an outage is noticed. */
 const CHECK_MS = 5000;
 
+/** Why no quorum answers, if the nodes are neither down nor out of reach. */
+export interface OutageCause {
+  readonly text: string;
+  /** Whether waiting cannot help. */
+  readonly isFinal: boolean;
+}
+
+interface Check {
+  readonly isLive: boolean;
+  readonly cause: OutageCause | null;
+}
+
 /** Describes an outage, with the next step. */
-export function outageText(outageMs: number, node: string | undefined): string {
+export function outageText(outageMs: number, node: string | undefined, cause: OutageCause | null): string {
+  if (cause?.isFinal) return cause.text;
   const time = outageMs < 120_000 ? `${Math.round(outageMs / 1000)} s` : `${Math.floor(outageMs / 60_000)} minutes`;
   const what = node === undefined ? "no node with a quorum has answered" : `node ${node} has not reached a quorum`;
-  return `${what} for ${time}; check the addresses with paxos doctor`;
+  return `${what} for ${time}; ${cause?.text ?? "check the addresses with paxos doctor"}`;
 }
 
 /**
@@ -19,10 +32,12 @@ export function outageText(outageMs: number, node: string | undefined): string {
  * @internal
  */
 export class OutageMonitor {
+  /** Called after a failed check. A final cause ends the wait as `maxOutageMs` does. Only the commands set it. */
+  findCause: (() => Promise<OutageCause | null>) | undefined;
   readonly #survey: (node: string | undefined) => Promise<boolean>;
   readonly #maxOutageMs: number;
   /** The last check of each node. Observers share it, so many watches cost no more requests than a few. */
-  readonly #checks = new Map<string | undefined, { readonly atMs: number; readonly isLive: Promise<boolean> }>();
+  readonly #checks = new Map<string | undefined, { readonly atMs: number; readonly result: Promise<Check> }>();
 
   /** `survey` returns whether the node (by default, any) reaches a quorum. */
   constructor(survey: (node: string | undefined) => Promise<boolean>, maxOutageMs: number) {
@@ -31,16 +46,16 @@ export class OutageMonitor {
   }
 
   /** After each check, reports the time since the first of consecutive failed checks, or `null`. Returns a function that stops it. */
-  observe(node: string | undefined, report: (outageMs: number | null) => void): () => void {
+  observe(node: string | undefined, report: (outageMs: number | null, cause: OutageCause | null) => void): () => void {
     let sinceMs: number | null = null;
     let isStopped = false;
     const check = async () => {
-      const isLive = await this.#check(node);
+      const { isLive, cause } = await this.#check(node);
       if (isStopped) return;
       stopTimer = platform.startTimer(CHECK_MS, check);
       const nowMs = performance.now();
       sinceMs = isLive ? null : sinceMs ?? nowMs;
-      report(sinceMs === null ? null : nowMs - sinceMs);
+      report(sinceMs === null ? null : nowMs - sinceMs, cause);
     };
     let stopTimer = platform.startTimer(CHECK_MS, check);
     return () => {
@@ -49,11 +64,12 @@ export class OutageMonitor {
     };
   }
 
-  /** Calls `giveUp` after each check that finds the limit exceeded. Returns a function that stops it. */
+  /** Calls `giveUp` after each check that finds the limit exceeded, or a final cause. Returns a function that stops it. */
   limit(node: string | undefined, giveUp: (reason: string) => void): () => void {
-    if (this.#maxOutageMs === Infinity) return () => {};
-    return this.observe(node, (outageMs) => {
-      if (outageMs !== null && outageMs >= this.#maxOutageMs) giveUp(outageText(outageMs, node));
+    if (this.#isUnlimited) return () => {};
+    return this.observe(node, (outageMs, cause) => {
+      if (outageMs === null) return;
+      if (outageMs >= this.#maxOutageMs || cause?.isFinal) giveUp(outageText(outageMs, node, cause));
     });
   }
 
@@ -62,7 +78,7 @@ export class OutageMonitor {
     options: Options,
     start: (options: Options) => AsyncGenerator<T, void, void>,
   ): AsyncGenerator<T, void, void> {
-    if (this.#maxOutageMs === Infinity) return start(options);
+    if (this.#isUnlimited) return start(options);
     const end = new AbortController();
     return this.#limited(start({ ...options, signal: end.signal }), end, options);
   }
@@ -89,12 +105,19 @@ export class OutageMonitor {
     }
   }
 
-  #check(node: string | undefined): Promise<boolean> {
+  get #isUnlimited(): boolean {
+    return this.#maxOutageMs === Infinity && this.findCause === undefined;
+  }
+
+  #check(node: string | undefined): Promise<Check> {
     const [last, atMs] = [this.#checks.get(node), performance.now()];
-    if (last !== undefined && atMs - last.atMs < CHECK_MS / 2) return last.isLive;
+    if (last !== undefined && atMs - last.atMs < CHECK_MS / 2) return last.result;
     // The calls themselves report errors such as an unknown node.
-    const isLive = this.#survey(node).catch(() => false);
-    this.#checks.set(node, { atMs, isLive });
-    return isLive;
+    const result = this.#survey(node).catch(() => false).then(async (isLive) => ({
+      isLive,
+      cause: isLive ? null : await this.findCause?.().catch(() => null) ?? null,
+    }));
+    this.#checks.set(node, { atMs, result });
+    return result;
   }
 }

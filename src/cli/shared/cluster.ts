@@ -26,6 +26,7 @@ export async function withClient<T>(
     ...(secretFile !== undefined && { secretFile }),
     locate: () => currentNodes(configuration),
   });
+  client.outages.findCause = async () => (await import("./outage_cause.ts")).outageCause(client, configuration);
   try {
     return await use(client, configuration);
   } finally {

@@ -20,14 +20,14 @@ export function outageLimit(time: string | undefined): Pick<ClientOptions, "maxO
 /** Notes on standard error when an outage begins, lasts and ends, until the result is disposed. */
 export function noteOutages(client: PaxosClient, terminal: Terminal, node?: string): Disposable {
   let notedMs: number | null = null;
-  const stop = client.outages.observe(node, (outageMs) => {
+  const stop = client.outages.observe(node, (outageMs, cause) => {
     if (outageMs === null) {
       if (notedMs !== null) terminal.note("a quorum answers again");
       notedMs = null;
     } else if (notedMs === null ? outageMs > 0 : outageMs >= notedMs + REMINDER_MS) {
       // One failed check, which reports 0, may be a restart.
       notedMs = outageMs;
-      terminal.note(escapeForTerminal(`still waiting: ${outageText(outageMs, node)}`));
+      terminal.note(escapeForTerminal(`still waiting: ${outageText(outageMs, node, cause)}`));
     }
   });
   return { [Symbol.dispose]: stop };
