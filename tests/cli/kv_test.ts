@@ -129,6 +129,19 @@ longTest("the kv commands work while the first node is down", async (t) => {
     assertEquals([(await watching).code, Deno.readTextFileSync(log)], [7, "0\n7\n"]);
   });
 
+  await t.step("watch gives its command the revision and the instance of the last change", async () => {
+    const log = `${servers.directory}/environment`;
+    const environmentOf = async (...target: string[]) => {
+      const script = 'echo "$PAXOS_REVISION,$PAXOS_INSTANCE" > "$0"; exit 1';
+      await paxos(["kv", "watch", ...target, "--", "sh", "-c", script, log], terminalFor(servers));
+      return Deno.readTextFileSync(log).trim();
+    };
+    const put = JSON.parse((await run("kv put e/1 v --json")).printed[0]!);
+    await run("kv put other v");
+    const expected = `${put.revision},${put.instance_number}`;
+    assertEquals([await environmentOf("e/1"), await environmentOf("e/", "--prefix")], [expected, expected]);
+  });
+
   await t.step("--keep-alive exits with 1 when its key is deleted, and deletes the key on SIGTERM", async () => {
     const terminal = terminalFor(servers);
     terminal.print = () => Boolean(run("kv del r"));

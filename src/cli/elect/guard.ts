@@ -2,6 +2,7 @@ import { integerInRange } from "../shared/arguments.ts";
 import { startCommand } from "../shared/child.ts";
 import { type Command, command } from "../shared/command.ts";
 import { linesOf } from "../shared/lines.ts";
+import { signalGroup } from "../shared/process_group.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { Deadline } from "../../client/leases/clock.ts";
 import { leaseMs } from "../../client/leases/election.ts";
@@ -76,11 +77,11 @@ class Guard {
   #stop(): void {
     if (this.#stopping) return;
     this.#stopping = true;
-    Deno.kill(-Deno.pid, "SIGTERM");
+    signalGroup(Deno.pid, "SIGTERM");
   }
 
   #killGroup(): never {
-    Deno.kill(-Deno.pid, "SIGKILL");
+    signalGroup(Deno.pid, "SIGKILL");
     throw new Error("unreachable: the guard belongs to the process group it killed");
   }
 }

@@ -1,4 +1,5 @@
 import { linesOf } from "../shared/lines.ts";
+import { signalGroup } from "../shared/process_group.ts";
 import { selfCommand } from "../shared/self.ts";
 import type { Lease } from "../../client/leases/election.ts";
 
@@ -94,11 +95,7 @@ export class GuardedCommand {
   }
 
   #send(signal: Deno.Signal): void {
-    try {
-      Deno.kill(-this.#guard.pid, signal);
-    } catch (error) {
-      if (!(error instanceof Deno.errors.NotFound)) throw error;
-    }
+    signalGroup(this.#guard.pid, signal);
   }
 
   #closeListener(): void {

@@ -1,7 +1,8 @@
 import { type KvChange, type KvUpdate, WatchGapError } from "../../client/client.ts";
 import { entryToJson, updateToJson } from "../../http/store_json.ts";
 import { UsageError } from "../../platform/errors.ts";
-import { runWithInput, warnIfInit } from "../shared/child.ts";
+import { instanceOf } from "../../state/steps.ts";
+import { warnIfInit } from "../shared/child.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { explainWait } from "../shared/explain_wait.ts";
@@ -10,6 +11,7 @@ import { entryLine, keyField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
+import { runHandler } from "../watch/handler.ts";
 import { onStdoutClosed } from "../watch/reader.ts";
 import { checkKey, isNamed } from "./shared.ts";
 
@@ -30,7 +32,7 @@ export const watch: Command = command({
   help: [
     "Prints `put KEY VALUE` or `del KEY`, first for the existing keys and then for each change. It may skip a value, but never the latest.",
     "With --from it skips nothing, and ends each transaction with a line `rev REVISION`, from which you can resume. It exits with code 4 if the history no longer reaches back that far, as after `paxos recover`.",
-    "COMMAND runs now and whenever the values differ, as with `paxos watch`. With --prefix, its input is the output of `paxos kv list --json`.",
+    "COMMAND runs now and whenever the values differ, as with `paxos watch`, and also gets PAXOS_REVISION, the revision of the last change. With --prefix, its input is the output of `paxos kv list --json`.",
   ],
   examples: {
     "paxos kv watch flags/ --prefix -- ./reload": "reload when any flag changes",
@@ -63,8 +65,14 @@ export const watch: Command = command({
     if (values === lastValues) return EXIT.done;
     lastValues = values;
     const input = prefix ? JSON.stringify({ revision: change.revision, entries }) : change.entries[0]?.bytes ?? "";
-    const env = { PAXOS_KEY: key, ...(entries.length === 0 && { PAXOS_DELETED: "1" }) };
-    return await runWithInput(program, env, input, signal, terminal);
+    const { revision } = change;
+    const env = {
+      PAXOS_KEY: key,
+      PAXOS_REVISION: String(revision),
+      PAXOS_INSTANCE: revision === 0 ? "" : String(instanceOf(revision)),
+      ...(entries.length === 0 && { PAXOS_DELETED: "1" }),
+    };
+    return await runHandler({ command: program, env, input, signal, terminal });
   }
 
   const limit = outageLimit(maxOutage);

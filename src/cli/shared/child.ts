@@ -18,33 +18,15 @@ export function startCommand(
   }
 }
 
-/** Signals a child, unless it has exited. Deno throws then, even before the code that awaits its status has run. */
-export function signalChild(child: Deno.ChildProcess, signal: Deno.Signal): void {
+/** Signals a child, and returns `false` if it has exited. Deno throws then, even before the code that awaits its status has run. */
+export function signalChild(child: Deno.ChildProcess, signal: Deno.Signal | 0): boolean {
   try {
     child.kill(signal);
+    return true;
   } catch (error) {
-    if (!(error instanceof TypeError || error instanceof Deno.errors.NotFound)) throw error;
+    if (error instanceof TypeError || error instanceof Deno.errors.NotFound) return false;
+    throw error;
   }
-}
-
-/** Runs a command with this standard input, and returns its exit code. When `signal` aborts, it gets SIGTERM. */
-export async function runWithInput(
-  command: readonly string[],
-  env: Record<string, string>,
-  input: string | Uint8Array<ArrayBuffer>,
-  signal: AbortSignal,
-  terminal: Terminal,
-): Promise<number> {
-  const child = startCommand(command, { env, stdin: "piped", stdout: "inherit", stderr: "inherit" }, terminal);
-  if (typeof child === "number") return child;
-  const stop = () => signalChild(child, "SIGTERM");
-  signal.addEventListener("abort", stop);
-  if (signal.aborted) stop();
-  // The command need not read its input.
-  new Blob([input]).stream().pipeTo(child.stdin).catch(() => {});
-  const { code } = await child.status;
-  signal.removeEventListener("abort", stop);
-  return code;
 }
 
 /** PID 1 inherits orphaned processes, and Deno can only reap the children that it has spawned. */

@@ -1,9 +1,9 @@
 import type { GetOutcome, PaxosClient } from "../../client/client.ts";
-import { runWithInput } from "../shared/child.ts";
 import { EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { ReportedError } from "../../platform/errors.ts";
+import { runHandler } from "./handler.ts";
 
 interface Version {
   readonly value: string | null;
@@ -18,7 +18,7 @@ export interface RunnerOptions {
   readonly key: string | undefined;
   /** Values chosen before this instance do not trigger a run. */
   readonly from: number;
-  /** Ends the watch. The command gets SIGTERM. */
+  /** Ends the watch, and stops the command. */
   readonly signal: AbortSignal;
   readonly terminal: Terminal;
 }
@@ -104,6 +104,6 @@ export class Runner {
       PAXOS_INSTANCE: String(instanceNumber ?? ""),
       ...(value === null && { PAXOS_DELETED: "1" }),
     };
-    return await runWithInput(command, env, value ?? "", signal, terminal);
+    return await runHandler({ command, env, input: value ?? "", signal, terminal });
   }
 }

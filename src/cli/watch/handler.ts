@@ -1,0 +1,107 @@
+// Runs the command of a watch, and stops it together with its steps: the processes that it has started.
+import { signalChild, startCommand } from "../shared/child.ts";
+import { signalGroup } from "../shared/process_group.ts";
+import type { Terminal } from "../shared/terminal.ts";
+import { ProcessTree } from "./process_tree.ts";
+
+/** How long the steps of a stopped handler may outlive it. */
+const GRACE_MS = 5000;
+const POLL_MS = 50;
+
+/** A handler and its steps. Disposing of it leaves them running. */
+interface Processes extends AsyncDisposable {
+  /** Returns whether any of them is left. */
+  signal(signal: Deno.Signal | 0): boolean;
+}
+
+export interface HandlerOptions {
+  readonly command: readonly string[];
+  readonly env: Record<string, string>;
+  readonly input: string | Uint8Array<ArrayBuffer>;
+  /** Stops the handler and its steps. */
+  readonly signal: AbortSignal;
+  readonly terminal: Terminal;
+  readonly graceMs?: number;
+  readonly scope?: Scope;
+}
+
+/** What a stop reaches: the handler's own process group, its descendants in this process's group, or only itself. */
+export type Scope = "group" | "tree" | "child";
+
+/**
+ * Returns the handler's exit code. After a stop, it returns only when no step can apply an old value any more: all get SIGTERM, and those
+ * that outlive the handler by the grace period get SIGKILL. A handler that ends by itself may leave a daemon running.
+ */
+export async function runHandler(options: HandlerOptions): Promise<number> {
+  const { command, env, input, signal, terminal, graceMs = GRACE_MS, scope = availableScope() } = options;
+  const streams = { stdin: "piped", stdout: "inherit", stderr: "inherit" } as const;
+  const child = startCommand(command, { env, ...streams, detached: scope === "group" }, terminal);
+  if (typeof child === "number") return child;
+  await using processes = processesOf(child, scope);
+  const stop = () => void processes.signal("SIGTERM");
+  signal.addEventListener("abort", stop);
+  if (signal.aborted) stop();
+  // The command need not read its input.
+  new Blob([input]).stream().pipeTo(child.stdin).catch(() => {});
+  const { code } = await child.status;
+  // Ctrl+C may end the handler before this process's listener has run.
+  if (code !== 0 && scope === "tree" && !signal.aborted) await pause();
+  signal.removeEventListener("abort", stop);
+  const untilMs = performance.now() + graceMs;
+  while (signal.aborted && processes.signal(0)) {
+    if (performance.now() >= untilMs) {
+      processes.signal("SIGKILL");
+      terminal.note(`killed what the command had left running: it did not end within ${graceMs / 1000} s of SIGTERM`);
+      break;
+    }
+    await pause();
+  }
+  return code;
+}
+
+/** Deno gives a child its own group only in a new session, where it could neither prompt on the terminal nor get Ctrl+Z. */
+function availableScope(): Scope {
+  // Signalling other processes than a child takes the permission to run anything.
+  if (Deno.build.os === "windows" || Deno.permissions.querySync({ name: "run" }).state !== "granted") return "child";
+  return hasControllingTerminal() ? "tree" : "group";
+}
+
+function hasControllingTerminal(): boolean {
+  try {
+    if (Deno.permissions.querySync({ name: "read" }).state === "granted") {
+      Deno.openSync("/dev/tty").close();
+      return true;
+    }
+  } catch {
+    return false;
+  }
+  return [Deno.stdin, Deno.stdout, Deno.stderr].some((stream) => stream.isTerminal());
+}
+
+function processesOf(child: Deno.ChildProcess, scope: Scope): Processes {
+  if (scope === "tree") return new ProcessTree(child);
+  if (scope === "child") return { signal: (signal) => signalChild(child, signal), async [Symbol.asyncDispose]() {} };
+  return { signal: (signal) => signalGroup(child.pid, signal), [Symbol.asyncDispose]: killGroupIfOrphaned(child.pid) };
+}
+
+/** SIGKILL for this process's group no longer reaches the handler, so a shell waits for this process to die. Returns a function that dismisses it. */
+function killGroupIfOrphaned(leaderPid: number): () => Promise<void> {
+  try {
+    const guard = new Deno.Command("/bin/sh", {
+      args: ["-c", `read line || kill -s KILL -- -${leaderPid}`],
+      ...{ stdin: "piped", stdout: "null", stderr: "null", detached: true },
+    }).spawn();
+    return async () => {
+      signalChild(guard, "SIGKILL");
+      await guard.status;
+      await guard.stdin.close().catch(() => {});
+    };
+  } catch {
+    // A minimal container has no shell.
+    return () => Promise.resolve();
+  }
+}
+
+function pause(): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, POLL_MS));
+}

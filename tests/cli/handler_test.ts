@@ -1,0 +1,119 @@
+// Stopping the command of a watch, with real processes.
+import { signalProcess } from "../../src/cli/shared/process_group.ts";
+import { type HandlerOptions, runHandler } from "../../src/cli/watch/handler.ts";
+import { quoted } from "../../src/platform/shell.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { SCRIPT, systemTest } from "../permissions.ts";
+import { FakeTerminal } from "./fake_terminal.ts";
+
+function run(command: string[], signal: AbortSignal, options: Partial<HandlerOptions> = {}): Promise<number> {
+  return runHandler({ command, env: {}, input: "", signal, terminal: new FakeTerminal(), ...options });
+}
+
+function isRunning(pid: number): boolean {
+  const { stdout } = new Deno.Command("ps", { args: ["-o", "stat=", "-p", String(pid)] }).outputSync();
+  return /^ *[^Z\s]/.test(new TextDecoder().decode(stdout));
+}
+
+async function until(holds: () => boolean): Promise<void> {
+  for (let tries = 0; !holds(); tries++) {
+    assert(tries < 1000, `timed out waiting for ${holds}`);
+    await new Promise((resolve) => setTimeout(resolve, 10));
+  }
+}
+
+/** A shell script that runs until it is signalled, and writes its process ID to a file. */
+class Step implements Disposable {
+  readonly file = Deno.makeTempFileSync();
+
+  /** `setUp` runs first, and finds the file in `$0`. */
+  command(setUp = ":"): string {
+    return `sh -c '${setUp}; echo $$ > "$0"; for i in $(seq 600); do sleep 0.05; done' ${this.file} 2> /dev/null`;
+  }
+
+  get text(): string {
+    return Deno.readTextFileSync(this.file);
+  }
+
+  async started(): Promise<number> {
+    await until(() => this.text.endsWith("\n"));
+    return parseInt(this.text);
+  }
+
+  [Symbol.dispose](): void {
+    Deno.removeSync(this.file);
+  }
+}
+
+systemTest("a handler that has just exited is not signalled", async () => {
+  const { prototype } = Deno.ChildProcess;
+  const status = Object.getOwnPropertyDescriptor(prototype, "status")!;
+  const stop = new AbortController();
+  // The signal arrives after the exit, but before the code that awaits it has run.
+  Object.defineProperty(prototype, "status", {
+    get(): Promise<Deno.CommandStatus> {
+      return status.get!.call(this).finally(() => stop.abort());
+    },
+  });
+  try {
+    assertEquals(await run(["sh", "-c", "cat; exit 7"], stop.signal), 7);
+  } finally {
+    Object.defineProperty(prototype, "status", status);
+  }
+}, { needs: ["sh"] });
+
+systemTest("a handler that starts after the stop signal gets SIGTERM", async () => {
+  for (const scope of ["group", "tree", "child"] as const) {
+    assertEquals(await run(["sleep", "20"], AbortSignal.abort(), { scope }), 143);
+  }
+}, { needs: ["sleep"] });
+
+for (const scope of ["group", "tree"] as const) {
+  systemTest(`a stopped handler's steps may clean up before the watch ends (${scope})`, async () => {
+    using step = new Step();
+    const stop = new AbortController();
+    const script = `${step.command('trap "sleep 0.1; echo clean > $0; exit" TERM')}; true`;
+    const ended = run(["sh", "-c", script], stop.signal, { scope });
+    await step.started();
+    stop.abort();
+    assertEquals([await ended, step.text], [143, "clean\n"]);
+  }, { needs: ["sh", "ps"] });
+
+  systemTest(`a step that ignores SIGTERM is killed, but not an earlier run's daemon (${scope})`, async () => {
+    using daemon = new Step();
+    using step = new Step();
+    const [stop, terminal] = [new AbortController(), new FakeTerminal()];
+    const options = { scope, terminal, graceMs: 100 };
+    assertEquals(await run(["sh", "-c", `${daemon.command()} &`], stop.signal, options), 0);
+    const ended = run(["sh", "-c", `${step.command('trap "" TERM')} & wait`], stop.signal, options);
+    const [daemonPid, stepPid] = [await daemon.started(), await step.started()];
+    stop.abort();
+    await ended;
+    await until(() => !isRunning(stepPid));
+    assertEquals([isRunning(daemonPid), terminal.noted.length], [true, 1]);
+    signalProcess(daemonPid, "SIGKILL");
+  }, { needs: ["sh", "ps"] });
+}
+
+/** The command line of a process that runs one handler. */
+function watcher(script: string): string[] {
+  const code = `import { runHandler } from "${import.meta.resolve("../../src/cli/watch/handler.ts")}";
+    const { signal } = new AbortController();
+    Deno.exit(await runHandler({ command: ["sh", "-c", Deno.args[0]], env: {}, input: "", signal }));`;
+  return [Deno.execPath(), "eval", "--no-config", code, script];
+}
+
+systemTest("a handler's steps end when the watch is killed", async () => {
+  using step = new Step();
+  const [command = "", ...args] = watcher(`${step.command()}; true`);
+  await using watch = new Deno.Command(command, { args, detached: true }).spawn();
+  const pid = await step.started();
+  watch.kill("SIGKILL");
+  await until(() => !isRunning(pid));
+}, { needs: ["sh", "ps"] });
+
+systemTest("a handler can prompt on the watch's terminal", async () => {
+  const line = watcher('read answer < /dev/tty; exit "$answer"').map(quoted).join(" ");
+  const args = ["-c", 'echo 7 | script -qec "$0" /dev/null', line];
+  assertEquals((await new Deno.Command("sh", { args }).output()).code, 7);
+}, { needs: [SCRIPT] });
