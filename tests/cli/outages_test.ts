@@ -95,3 +95,16 @@ systemTest(
     await assertRejects(() => start(watch, "--max-outage", "soon").ended, UsageError);
   }),
 );
+
+systemTest(
+  "an elect service ends with the reason if the cluster has another name",
+  onSite(async (site) => {
+    using cleanUp = new DisposableStack();
+    const config = cleanUp.adopt(Deno.makeTempFileSync(), Deno.removeSync);
+    Deno.writeTextFileSync(config, JSON.stringify({ cluster: "former", nodes: site.config.nodes }));
+    const reason = /node \w belongs to cluster "\w+", and the request is for "former"/;
+    const terminal = new FakeTerminal();
+    assertEquals(await elect.run(["me", "--config", config, "--", "true"], terminal), 124);
+    assertMatch(terminal.noted.at(-1)!, reason);
+  }),
+);

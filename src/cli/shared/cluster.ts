@@ -5,6 +5,7 @@ import { duration } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
 import { secretWarnings } from "../../security/secret.ts";
 import { escapeForTerminal } from "./escape.ts";
+import { outageCause } from "./outage_cause.ts";
 
 export const TIMEOUT = { "timeout TIME": "how long to wait, such as 500ms or 1m (default: 5s)" } as const;
 
@@ -26,7 +27,7 @@ export async function withClient<T>(
     ...(secretFile !== undefined && { secretFile }),
     locate: () => currentNodes(configuration),
   });
-  client.outages.findCause = async () => (await import("./outage_cause.ts")).outageCause(client, configuration);
+  client.outages.findCause = () => outageCause(client, configuration);
   try {
     return await use(client, configuration);
   } finally {

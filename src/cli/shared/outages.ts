@@ -21,6 +21,8 @@ export function outageLimit(time: string | undefined): Pick<ClientOptions, "maxO
 export function noteOutages(client: PaxosClient, terminal: Terminal, node?: string): Disposable {
   let notedMs: number | null = null;
   const stop = client.outages.observe(node, (outageMs, cause) => {
+    // The command exits with that reason.
+    if (cause?.isFinal) return;
     if (outageMs === null) {
       if (notedMs !== null) terminal.note("a quorum answers again");
       notedMs = null;

@@ -1,0 +1,52 @@
+// Which outages end a long-running command. outages_test.ts runs the commands themselves.
+import { outageCause } from "../../src/cli/shared/outage_cause.ts";
+import type { GetOptions, PaxosClient } from "../../src/client/client.ts";
+import { loadConfiguration } from "../../src/config/configuration.ts";
+import { assertEquals, assertMatch } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+
+const NODES = { A: { host: "127.0.0.1", port: 1 }, B: { host: "127.0.0.1", port: 2 } };
+const OBJECTION = { kind: "wrong_secret", text: "node A has another secret" };
+
+interface Situation {
+  /** The nodes that belong to another cluster. The others are silent. */
+  readonly foreign?: string;
+  readonly objects?: boolean;
+  /** What has changed in the configuration file. */
+  readonly edit?: object;
+}
+
+async function causeIn({ foreign = "", objects = false, edit = {} }: Situation): Promise<string> {
+  using cleanUp = new DisposableStack();
+  const configFile = cleanUp.adopt(Deno.makeTempFileSync(), Deno.removeSync);
+  const write = (keys: object) =>
+    Deno.writeTextFileSync(configFile, JSON.stringify({ cluster: "x", nodes: NODES, ...keys }));
+  write({});
+  const configuration = loadConfiguration({ configFile });
+  write(edit);
+  const client = {
+    nodes: ["A", "B", "C"],
+    get: ({ node = "" }: GetOptions) =>
+      foreign.includes(node)
+        ? { outcome: "refused", reason: `node ${node} belongs to cluster "y"` }
+        : { outcome: "unknown" },
+    objectionOf: () => objects ? OBJECTION : null,
+  };
+  const cause = await outageCause(client as unknown as PaxosClient, configuration);
+  return cause === null ? "none" : `${cause.isFinal ? "exit" : "wait"}: ${cause.text}`;
+}
+
+systemTest("an outage is final if a majority or the configuration has another cluster name", async () => {
+  assertEquals(await causeIn({ foreign: "BC" }), 'exit: node B belongs to cluster "y"');
+  assertMatch(await causeIn({ edit: { cluster: "y" } }), /^exit: .* now names the cluster "y" instead of "x"/);
+  for (const situation of [{}, { foreign: "A" }, { edit: { nodes: 1 } }]) {
+    assertEquals(await causeIn(situation), "none");
+  }
+});
+
+systemTest("a wrong secret is final only if the configuration names another file", async () => {
+  const edit = { secretFile: "new" };
+  assertEquals(await causeIn({ objects: true }), `wait: ${OBJECTION.text}`);
+  assertEquals(await causeIn({ edit }), "none");
+  assertMatch(await causeIn({ objects: true, edit }), /^exit: node A has another secret, and "secretFile" in/);
+});
