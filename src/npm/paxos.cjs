@@ -40,18 +40,24 @@ function findDeno() {
  */
 function bypassNode(link) {
   const script = join(__dirname, "paxos.sh");
-  const words = [deno, ...start].map((word) => `'${word.replaceAll("'", `'\\''`)}'`);
   try {
     const folder = fs.realpathSync(dirname(link));
     if (resolve(folder, fs.readlinkSync(link)) !== __filename) return;
     const [newScript, newLink] = [`${script}.${process.pid}`, `${link}.${process.pid}`];
-    fs.writeFileSync(newScript, `#!/bin/sh\nexec ${words.join(" ")} "$@"\n`, { mode: 0o755 });
+    fs.writeFileSync(newScript, shellScript(), { mode: 0o755 });
     fs.renameSync(newScript, script);
     fs.symlinkSync(relative(folder, script), newLink);
     fs.renameSync(newLink, link);
   } catch {
     // The next start goes through Node.js again.
   }
+}
+
+/** Deno checks whether each import is in an npm package, a twentieth of a short command's time. Only `--node` files need that. */
+function shellScript() {
+  const quoted = (word) => `'${word.replaceAll("'", `'\\''`)}'`;
+  const exec = (...more) => `exec ${[deno, start[0], ...more, ...start.slice(1)].map(quoted).join(" ")} "$@"`;
+  return `#!/bin/sh\ncase "$1" in kv | get | propose) ${exec("--no-npm")} ;; esac\n${exec()}\n`;
 }
 
 /** Node.js resets the disposition that `nohup` sets. Without a terminal, assume that it was set. */
