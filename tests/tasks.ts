@@ -10,6 +10,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
   bench: {
     "workloads": ["tests/bench/workloads.ts", "Writes, locks, reads and failover, beside etcd or another commit"],
     "capacity": ["tests/bench/capacity.ts", "A million keys beside etcd: memory, writes, pauses, restarts and disk"],
+    "cli": ["tests/bench/cli.ts", "One get and one put as whole processes, beside consul kv and etcdctl"],
     "crowd": ["tests/bench/crowd.ts", "Thousands of clients"],
     "round-trips": ["tests/network/table.ts", "High-latency networks (needs root)"],
     "failover": ["tests/bench/failover.ts", "The outage after a master's crash"],
