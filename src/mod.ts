@@ -293,6 +293,7 @@ export type {
   KeyAttributes,
   KeyConditions,
   KeyLease,
+  KeyLeaseDetails,
   KeyLeaseOptions,
   RenewStep,
   RevokeStep,

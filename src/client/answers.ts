@@ -18,10 +18,11 @@ export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome>
     const value = notChosen(response);
     return { kind: "refusal", value, isClusterWide: value.cause === "too_large" || value.unsupported === true };
   }
-  const { outcome, instanceNumber, text, revision, replaced, failedStep, failure } = response;
+  const { outcome, instanceNumber, text, revision, replaced, deletedCount, failedStep, failure } = response;
   if (outcome === "chosen" && instanceNumber !== null) {
     const version = { ...(revision !== undefined && { revision }), ...(replaced && { replaced }) };
-    return { kind: "final", value: { outcome, instanceNumber, result: text, node, ...version } };
+    const count = deletedCount !== undefined && { deletedCount };
+    return { kind: "final", value: { outcome, instanceNumber, result: text, node, ...version, ...count } };
   }
   if (outcome === "not_chosen") {
     const reason = text ?? "the state machine has refused it";

@@ -41,6 +41,7 @@ export type {
   KeyAttributes,
   KeyConditions,
   KeyLease,
+  KeyLeaseDetails,
   KeyLeaseOptions,
   KeyValue,
   RenewStep,

@@ -1,5 +1,5 @@
 // The JSON output of the key-value store, shared by the HTTP API and `paxos kv --json`.
-import type { KeyLease, KvEntry, KvUpdate, ProposeOutcome } from "../client/client.ts";
+import type { KeyLease, KeyLeaseDetails, KvEntry, KvUpdate, ProposeOutcome } from "../client/client.ts";
 import { toBase64 } from "../client/kv/encoding.ts";
 
 /** A binary value has `value: null` and its bytes in `base64`. */
@@ -12,12 +12,15 @@ export function updateToJson({ revision, written, deleted }: KvUpdate): Record<s
   return { revision, written: written.map(entryToJson), deleted };
 }
 
-export function leaseToJson({ id, ttlMs }: KeyLease): Record<string, unknown> {
-  return { lease: id, ttl_ms: ttlMs ?? null };
+export function leaseToJson(lease: KeyLease & KeyLeaseDetails): Record<string, unknown> {
+  const { id, ttlMs = null, remainingMs = null, name, behavior = "delete", keys } = lease;
+  return { lease: id, ttl_ms: ttlMs, ...(keys && { remaining_ms: remainingMs, name: name || null, behavior, keys }) };
 }
 
 /** The fields that the store adds to the outcome of a write. */
 export function storeOutcomeToJson(outcome: ProposeOutcome & { readonly lease?: string }): Record<string, unknown> {
-  if (outcome.outcome === "chosen") return { revision: outcome.revision, lease: outcome.lease };
+  if (outcome.outcome === "chosen") {
+    return { revision: outcome.revision, lease: outcome.lease, deleted_count: outcome.deletedCount };
+  }
   return outcome.outcome === "not_chosen" ? { failed_step: outcome.failedStep, failure: outcome.failure } : {};
 }

@@ -95,7 +95,7 @@ export const leaseRoute: Route = async (options, { method }, { pathname, searchP
     return refusal ?? writeResponse(options, await kv.grant({ ttlMs: ttlOf(query) }, CALL));
   }
   const isRead = method === "GET" || method === "HEAD";
-  allowOnly(query, ...isRead && lease === null ? ["limit", "cursor"] : []);
+  allowOnly(query, ...isRead ? ["details"] : [], ...isRead && lease === null ? ["limit", "cursor"] : []);
   if (isRead) return await readLeases(options, lease, query);
   if (lease === null) return notAllowed("GET, HEAD, POST");
   if (method !== "PUT" && method !== "DELETE") return notAllowed("GET, HEAD, PUT, DELETE");
@@ -112,10 +112,11 @@ async function readLeases(
 ): Promise<Response> {
   const page = pageOf(query);
   if (page.after) validate("?cursor", leaseId, page.after);
-  const found = await polls.read(JSON.stringify(["leases", lease, page]), async () => {
+  const call = { ...CALL, details: query.has("details") };
+  const found = await polls.read(JSON.stringify(["leases", lease, page, call.details]), async () => {
     const found = Object.keys(page).length > 0
-      ? (await kv.leasePages({ ...CALL, ...page }).next()).value!
-      : await kv.leases({ ...CALL, atomic: true, ...(lease !== null && { lease }) });
+      ? (await kv.leasePages({ ...call, ...page }).next()).value!
+      : await kv.leases({ ...call, atomic: true, ...(lease !== null && { lease }) });
     if (found.outcome !== "value") return found;
     const leases = found.leases.map(leaseToJson);
     const body = `${JSON.stringify(lease === null ? leases : leases[0] ?? null)}\n`;

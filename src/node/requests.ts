@@ -77,6 +77,8 @@ export interface LeasesRequest extends Request<"leases"> {
   readonly limit?: number;
   /** Lists only the leases after this ID. */
   readonly after?: string;
+  /** Asks for the details of each lease, with at most this many of its keys, in any order. Send it from protocol version 4 on. */
+  readonly maxKeys?: number;
   /** How long the node may try, in milliseconds. */
   readonly timeoutMs: number;
 }

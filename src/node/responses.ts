@@ -3,7 +3,7 @@ import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { Decision } from "./decisions.ts";
 import type { Member } from "../state/members.ts";
 import type { Diagnostic } from "./diagnostic.ts";
-import type { KeyLease, Row, StepFailure, Tombstone } from "../state/steps.ts";
+import type { KeyLease, KeyLeaseDetails, Row, StepFailure, Tombstone } from "../state/steps.ts";
 import type {
   CapacityReport,
   PeerReport,
@@ -48,6 +48,8 @@ export interface ProposedResult extends Result<"proposed"> {
   readonly revision?: number;
   /** Whether a later write in the same instance replaced this one's value. Only `revision` is a safe condition then. */
   readonly replaced?: boolean;
+  /** How many keys a transaction with a `delete` or `revoke` step has deleted. Absent if the node's history lacks the instance. */
+  readonly deletedCount?: number;
   /** The index of the step that made a transaction fail, counted from 0. `cause` is then `condition`. */
   readonly failedStep?: number;
   /** Why that step failed. */
@@ -86,7 +88,7 @@ export interface ListedResult extends Result<"listed"> {
 /** Answers `leases`. */
 export interface LeasesResult extends Result<"leases"> {
   /** The leases: oldest first, or by ID in a page. */
-  readonly leases: readonly KeyLease[];
+  readonly leases: readonly (KeyLease & KeyLeaseDetails)[];
   /** Whether leases remain after this page. Present if the request has a limit or the store has a quota. */
   readonly more?: boolean;
   /** A positive number that grows whenever a lease is granted or ends. */

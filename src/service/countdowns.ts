@@ -49,6 +49,12 @@ export class Countdowns {
     return this.#byId.keys();
   }
 
+  /** Returns how much of a revision's lifetime has passed; 0 if it is not being timed. */
+  ageOf(id: string, revision: number, nowMs: number): number {
+    const countdown = this.#byId.get(id);
+    return countdown?.revision === revision ? countdown.lifetimeMs - (countdown.endMs - nowMs) : 0;
+  }
+
   /** Starts timing a revision that is at least `ageMs` old. If it is being timed already, its end can only come closer. */
   time(id: string, revision: number, lifetimeMs: number, ageMs: number, nowMs: number): void {
     let countdown = this.#byId.get(id);

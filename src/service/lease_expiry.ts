@@ -146,6 +146,13 @@ export class LeaseExpiry {
     return this.node.state.leaseClock.ageOf(revision);
   }
 
+  /** Estimates what is left of a lease's TTL. The drift allowance and any grace are margins, which a holder must not plan with. */
+  remainingMsOf({ id, revision, ttlMs }: StoredLease): number | undefined {
+    if (ttlMs === undefined) return undefined;
+    const ageMs = Math.max(this.#countdowns.ageOf(id, revision, this.#serviceMs), this.recordedAgeOf(revision));
+    return Math.max(Math.round(ttlMs - ageMs), 0);
+  }
+
   /** Call this when a majority answers again. It shows an outage that is too short for a gap, or one before protocol version 4. */
   quorumAnswers(): void {
     this.#grantGrace(this.#gapMs);

@@ -68,7 +68,9 @@ export function quotaTroubles(node: ChainView): Diagnostic[] {
 /** Adds advice to the replicated result of an update that found the store full. */
 export function withAdvice({ state: { store, quota } }: ChainView, result: string): string {
   if (store === null || causeOfResult(result) !== "no_room") return result;
-  if (result.startsWith("all leases")) return `${result}: revoke unused leases, or let keys share one`;
+  if (result.startsWith("all leases")) {
+    return `${result}: revoke unused leases, which \`paxos lease list\` shows, or let keys share one`;
+  }
   if (result.startsWith("the store would have")) return `${result}: delete keys, or combine small values`;
   const advice = quota === undefined ? "see why the limit is low" : "raise the quota";
   return `${result}: delete keys, or ${advice} with \`paxos quota${quota === undefined ? "" : " SIZE"}\``;

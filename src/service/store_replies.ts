@@ -4,11 +4,16 @@ import { holdsQuota } from "../node/peers/heartbeats.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { LeasesRequest, LeasesResult, ListedResult, ListRequest } from "../node/requests.ts";
 import { type Listing, MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../state/listing.ts";
+import type { KeyLease, KeyLeaseDetails } from "../state/steps.ts";
 import type { Store, StoredLease } from "../state/store.ts";
 import { storeOf } from "../state/values.ts";
 import { budgetOf } from "./answer_budget.ts";
 import type { ChainView } from "./chain_view.ts";
+import type { LeaseExpiry } from "./lease_expiry.ts";
 import { refuse, refuseUnreadable, respond } from "./replies.ts";
+
+/** A composition without `leaseExpiry` cannot tell the remaining time of leases. */
+type TimingNode = ChainView & { readonly leaseExpiry?: LeaseExpiry };
 
 /** Refuses a request that needs `state.store`, and says why there is none. */
 export function refuseWithoutStore(node: ChainView, asker: Asker): void {
@@ -44,7 +49,7 @@ export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
 
 /** Answers a read of keys or leases from the local state. */
 export function respondList(
-  node: ChainView,
+  node: TimingNode,
   asker: Asker,
   request: ListRequest | LeasesRequest,
   read: ListedResult["read"],
@@ -64,7 +69,7 @@ export function respondList(
     respond(node, asker, isPaged || node.state.quota !== undefined ? { ...result, more } : result);
   };
   if (request.operation === "leases") {
-    const page = take(selectLeases(store, request), request.limit ?? Infinity, readBytes);
+    const page = take(selectLeases(node, store, request), request.limit ?? Infinity, readBytes);
     const leases = isPaged || !store.contents.isSorted
       ? page.items
       : page.items.sort((a, b) => a.createRevision - b.createRevision);
@@ -83,11 +88,27 @@ export function respondList(
 const TOO_LARGE = `the list takes more than ${MAX_LIST_BYTES} bytes, which is the limit of one answer: ` +
   "use a longer prefix, or upgrade this client to a release that reads in pages";
 
-function* selectLeases({ leases }: Store, { lease, limit, after = "" }: LeasesRequest): Generator<StoredLease, void> {
+function* selectLeases(node: TimingNode, store: Store, request: LeasesRequest): Generator<KeyLease, void> {
+  const { leases } = store;
+  const { lease, limit, after = "", maxKeys } = request;
   const candidates = lease !== undefined
     ? [leases.get(lease)]
     : limit === undefined && after === ""
     ? leases.withPrefix("")
     : leases.from(after);
-  for (const found of candidates) if (found !== undefined && !found.delayedKeys && found.id > after) yield found;
+  for (const found of candidates) {
+    if (found === undefined || found.delayedKeys || found.id <= after) continue;
+    yield maxKeys === undefined ? found : { ...found, ...detailsOf(node, store, found, maxKeys) };
+  }
+}
+
+/** All keys of a lease fit in one answer, because their names count twice towards `MAX_CHANGE_BYTES`. The client sorts them. */
+function detailsOf(node: TimingNode, { contents }: Store, lease: StoredLease, maxKeys: number): KeyLeaseDetails {
+  const keys = contents.keysByLease.get(lease.id) ?? new Set<string>();
+  const remainingMs = node.leaseExpiry?.remainingMsOf(lease);
+  return {
+    ...(remainingMs !== undefined && { remainingMs }),
+    keyCount: keys.size,
+    keys: keys.values().take(maxKeys).toArray(),
+  };
 }

@@ -15,6 +15,7 @@ import { updateBytes } from "../state/sizes.ts";
 import { revisionOf, type Step } from "../state/steps.ts";
 import { Administration } from "./administration.ts";
 import type { ChainView } from "./chain_view.ts";
+import { deletedCountOf } from "./deletion_counts.ts";
 import { quotaRefusal, withAdvice } from "./quota.ts";
 import { redirection, refuse, respond } from "./replies.ts";
 import { refuseUntilReceived, refuseWithoutStore } from "./store_replies.ts";
@@ -137,9 +138,12 @@ export class Writes {
         return row?.[2] === instanceNumber && revisionOf(row) > revision;
       };
       const isReplacedStep = (step: Step) => (step.op === "set" || step.op === "delete") && isReplaced(step.key);
-      return update.steps?.some(isReplacedStep) ?? isReplaced(update.key)
-        ? { result: "proposed", outcome: "chosen", instanceNumber, text, revision, replaced: true }
-        : { result: "proposed", outcome: "chosen", instanceNumber, text, revision };
+      const chosen: Draft<ProposedResult> = { result: "proposed", outcome: "chosen", instanceNumber, text, revision };
+      if (update.steps?.some(isReplacedStep) ?? isReplaced(update.key)) chosen.replaced = true;
+      const store = update.steps?.some(mayDelete) ? this.node.state.store : null;
+      const deletedCount = store === null ? undefined : deletedCountOf(store.history, revision);
+      if (deletedCount !== undefined) chosen.deletedCount = deletedCount;
+      return chosen;
     }
     if (applied) return { result: "proposed", outcome: "chosen", instanceNumber, text };
     const why = result === NO_ROOM ? { text: SESSIONS_FULL, cause: "busy" } : {
@@ -171,6 +175,10 @@ export class Writes {
     this.#deadlineTimerMs = deadlineMs;
     this.node.out.setTimer("deadline", Math.max(deadlineMs - this.node.env.now(), 0));
   }
+}
+
+function mayDelete({ op }: Step): boolean {
+  return op === "delete" || op === "revoke";
 }
 
 /** Truncates a result that does not fit in a datagram. */

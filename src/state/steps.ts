@@ -118,6 +118,19 @@ export interface KeyLease extends KeyLeaseOptions {
   readonly revision: number;
 }
 
+/** What a read adds to a lease on request. */
+export interface KeyLeaseDetails {
+  /**
+   * The answering node's estimate of what is left of `ttlMs`. At 0 the lease is about to end. It can be too high after that node has
+   * restarted, so it is no basis for mutual exclusion. Absent without `ttlMs`, and before protocol version 4.
+   */
+  readonly remainingMs?: number;
+  /** The number of attached keys. */
+  readonly keyCount?: number;
+  /** The attached keys, or as many of them as were requested. */
+  readonly keys?: readonly string[];
+}
+
 /** The rarely used properties of a key. Defaults are omitted. */
 export interface KeyAttributes {
   /** Whether the value is bytes in base64. */

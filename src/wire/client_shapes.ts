@@ -4,7 +4,7 @@ import { MAX_SKIP_TO } from "../node/instance_numbers.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
 import { anything, listOf, oneOf, orNull, record, type Shape, text, tuple, typed, variant, whole } from "./shapes.ts";
 import { member, name, proposalId, update } from "./peer_shapes.ts";
-import { keyChange, keyLease, leaseId, revision, row } from "./store_shapes.ts";
+import { detailedLease, keyChange, leaseId, revision, row } from "./store_shapes.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const timeoutMs = whole(0, DAY_MS);
@@ -37,7 +37,7 @@ export const clientRequest: Shape = variant("operation", {
     separator: text(MAX_KEY_UNITS, 1),
     within: listOf(tuple([text(MAX_KEY_UNITS), flag]), 128),
   }),
-  leases: request({ timeoutMs }, { lease: leaseId, limit: whole(1), after: leaseId }),
+  leases: request({ timeoutMs }, { lease: leaseId, limit: whole(1), after: leaseId, maxKeys: whole() }),
   watch: request({ from: orNull(whole()), timeoutMs }, { key: text(MAX_KEY_UNITS), prefix: flag }),
   changes: request({ key: text(MAX_KEY_UNITS), prefix: flag, after: revision, timeoutMs }),
   status: request({ reach: typed("boolean") }),
@@ -107,7 +107,7 @@ export const clientResponse: Shape = variant("result", {
     outcome: oneOf("chosen", "not_chosen", "unknown"),
     instanceNumber: maybeWhole,
     text: maybeText,
-  }, { cause: text(), revision, replaced: flag, failedStep: whole(), failure: text() }),
+  }, { cause: text(), revision, replaced: flag, deletedCount: whole(), failedStep: whole(), failure: text() }),
   value: response({
     value: maybeText,
     instanceNumber: maybeWhole,
@@ -120,7 +120,7 @@ export const clientResponse: Shape = variant("result", {
     nodeInstanceNumber: whole(),
     read: oneOf("linearizable", "local"),
   }, { more: flag }),
-  leases: response({ leases: listOf(keyLease("remove")), revision }, { more: flag }),
+  leases: response({ leases: listOf(detailedLease), revision }, { more: flag }),
   updates: response({ from: whole(), next: whole(), updates: listOf(tuple([whole(), maybeText])) }),
   changes: response({ changes: listOf(keyChange), through: revision }, { more: flag }),
   gap: response({ oldest: revision }),

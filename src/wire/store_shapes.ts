@@ -1,7 +1,7 @@
 // Schemas of transactions and of the records of the built-in store.
 import { keyError, MAX_LEASE_MS, MAX_PREFIX_DELETIONS, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
 import type { Step } from "../state/steps.ts";
-import { listOf, oneOf, record, type Shape, text, tuple, typed, type UnknownKeys, variant, whole } from "./shapes.ts";
+import { listOf, oneOf, record, type Shape, text, tuple, typed, variant, whole } from "./shapes.ts";
 
 const flag = typed("boolean");
 export const revision: Shape = whole(0, Number.MAX_SAFE_INTEGER);
@@ -65,13 +65,13 @@ export const steps: Shape = (json) =>
 const attributes = record({}, { binary: flag, flags, lease: leaseId, lockIndex: whole() }, "remove");
 export const row: Shape = tuple([text(), text(), whole(), whole(), revision, attributes], 3);
 
-export function keyLease(unknownKeys: UnknownKeys): Shape {
-  return record({ id: leaseId, createRevision: revision, revision }, leaseOptions, unknownKeys);
-}
+const leaseFields = { id: leaseId, createRevision: revision, revision };
+const leaseDetails = { remainingMs: whole(), keyCount: whole(), keys: listOf(key) };
+export const detailedLease: Shape = record(leaseFields, { ...leaseOptions, ...leaseDetails }, "remove");
 
 export const storeState: Shape = record(
   {
-    leases: listOf(keyLease("keep")),
+    leases: listOf(record(leaseFields, leaseOptions, "keep")),
     leasesRevision: revision,
     deletions: listOf(tuple([key, revision])),
     floor: revision,
@@ -84,10 +84,7 @@ export const quota: Shape = whole(MIN_QUOTA_BYTES, MAX_QUOTA_BYTES);
 export const digest: Shape = record({ sum: whole(), keys: whole(), bytes: whole() }, {}, "remove");
 export const cursor: Shape = matching((text) => /^([kl]|$)/.test(text), "a cursor");
 
-const storedLease = record({ id: leaseId, createRevision: revision, revision }, {
-  ...leaseOptions,
-  delayedKeys: listOf(key),
-}, "keep");
+const storedLease = record(leaseFields, { ...leaseOptions, delayedKeys: listOf(key) }, "keep");
 const tombstone = tuple([key, () => null, whole(), whole()]);
 export const keyChange: Shape = (json) => (Array.isArray(json) && json[1] === null ? tombstone : row)(json);
 const change: Shape = (json) =>

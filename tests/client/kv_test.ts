@@ -58,13 +58,33 @@ for (const master of [false, true]) {
     await t.step("an undefined option counts as absent, unless it is a condition", async () => {
       assertEquals((await kv.put("u", "v", { ifRevision: undefined } as never)).outcome, "not_chosen");
       chosen(await kv.put("u", "v", { lease: undefined } as never));
+      chosen(await kv.txn([{ op: "set", key: "u", value: "v", lease: undefined } as never]));
+      chosen(await kv.revoke(chosen(await kv.grant({ ttlMs: 60_000, name: undefined } as never)).lease!));
       chosen(await kv.delete("u", { prefix: undefined } as never));
+    });
+
+    await t.step("an unsupported condition, expiry or range is a TypeError", async () => {
+      const calls = [
+        () => kv.put("k", "v", { ttl: 5 } as never),
+        () => kv.put("k", "v", { expect: "x" } as never),
+        () => kv.put("k", "v", { ttlMs: 5, keepLease: true }),
+        () => kv.delete("k", { cas: 5 } as never),
+        () => kv.grant({ ttl: 5 } as never),
+        () => kv.list("", { prefix: "a/" } as never),
+        () => kv.list("a/", { reverse: true } as never),
+        () => kv.pages("a/", { revision: 4096 } as never).next(),
+        () => kv.watch("k", { startRevision: 4096 } as never).next(),
+      ];
+      for (const call of calls) {
+        assert(await Promise.try<unknown, []>(call).catch((error) => error) instanceof TypeError, `${call}`);
+      }
+      assertEquals((await kv.list("a/", { prefix: "own setting", ttlMs: 5 } as never)).outcome, "value");
     });
 
     await t.step("invalid arguments are refused as such, and not as busy", async () => {
       for (
         const outcome of [
-          await kv.put("k", "v", { expect: "x" } as never),
+          await kv.put("k", "v", { ifvalue: "x" } as never),
           await kv.put("k", 5 as never),
           await kv.put("k", "v", { ttlMs: 0 }),
           await client.propose({ a: 1 } as never, { key: "o" }),
@@ -86,6 +106,9 @@ for (const master of [false, true]) {
       chosen(await kv.renew(lease));
       const found = await kv.leases({ lease });
       assertEquals(found.outcome === "value" && found.leases.map(({ id }) => id), [lease]);
+      const other = chosen(await kv.grant({})).lease!;
+      const first = await kv.leases({ limit: 1 });
+      assertEquals(first.outcome === "value" && first.leases.map(({ id }) => id), [lease, other].sort().slice(0, 1));
       chosen(await kv.revoke(lease));
       const late = await kv.renew(lease);
       assertEquals([late.outcome === "not_chosen" && late.failure, await listed(client, "l/")], ["no_lease", []]);

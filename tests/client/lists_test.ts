@@ -1,4 +1,5 @@
 // Lists and prefix deletions, against scripted nodes.
+import { LeaseLists } from "../../src/client/kv/lease_lists.ts";
 import { type Ask, Lists } from "../../src/client/kv/lists.ts";
 import { deleteInBatches } from "../../src/client/kv/prefix_deletion.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
@@ -62,4 +63,28 @@ Deno.test("a deletion that stops between batches is unknown, because some keys a
     txn: () => Promise.resolve(outcomes.shift()),
   };
   assertMatch(JSON.stringify(await deleteInBatches(kv as never, "", {})), /"unknown".*after deleting 2 keys: busy/);
+});
+
+Deno.test("a deletion in batches adds up what the nodes have counted, or gives no count", async () => {
+  const countOf = async (batch: object) => {
+    const wholes = [{ outcome: "not_chosen", cause: "too_large" }, { outcome: "chosen", deletedCount: 5 }];
+    const kv = {
+      delete: () => Promise.resolve(wholes.shift()),
+      list: () => Promise.resolve({ outcome: "value", entries: [{ key: "a" }, { key: "b" }], more: false }),
+      txn: () => Promise.resolve({ outcome: "chosen", ...batch }),
+    };
+    return Object(await deleteInBatches(kv as never, "", {})).deletedCount;
+  };
+  assertEquals([await countOf({ deletedCount: 1 }), await countOf({})], [6, undefined]);
+});
+
+Deno.test("before protocol version 4, the keys of a lease come from a list, and its remaining time is absent", async () => {
+  const lease = { id: "l", createRevision: 1, revision: 1, ttlMs: 5 };
+  const [lists] = scripted(
+    { result: "status", votes: true, rules: { version: 3 } },
+    { result: "leases", leases: [lease], revision: 1 },
+    { ...listed(""), rows: [["a", "", 1], ...[..."bc"].map((key) => [key, "", 1, 0, 1, { lease: "l" }])] },
+  );
+  const found = await new LeaseLists(lists).list({ details: true, maxKeys: 1 });
+  assertEquals(found.outcome === "value" && found.leases, [{ ...lease, keyCount: 2, keys: ["b"] }]);
 });

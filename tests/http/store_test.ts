@@ -85,6 +85,7 @@ systemTest("keys expire with their lease, which can be renewed and revoked", asy
   const { json: { lease } } = await call(http, "POST", "/leases?ttl=3600");
   await http.ask("PUT", `/values/shared?lease=${lease}`, { body: "x" });
   assertEquals((await call(http, "GET", "/leases")).json, [{ lease, ttl_ms: 3_600_000 }]);
+  assertEquals((await call(http, "GET", `/leases/${lease}?details`)).json.keys, ["shared"]);
   const metrics = readMetrics((await http.ask("GET", "/metrics", { accept: "application/openmetrics-text" }))[2]);
   assertEquals(["keys", "leases", "limit_bytes"].map((name) => metrics.get(`paxos_store_${name}`)), [1, 1, 256e6]);
   const statuses = [];

@@ -150,7 +150,7 @@ systemTest("every command and option of past releases still exists", async () =>
       const [first, ...rest] = name.split(" ");
       const parent = await COMMANDS.load(first!);
       assert(parent !== null, `paxos ${first} of ${release} is missing`);
-      const [{ options = {} }, unknown] = select(parent, rest);
+      const [{ options = {} }, unknown] = await select(parent, rest);
       assertEquals(unknown, [], `paxos ${name} of ${release} is missing`);
       const now = Object.keys(options).map((option) => option.replace(/ .*/, " VALUE"));
       assertEquals(recorded.filter((option) => !now.includes(option)), [], `paxos ${name} of ${release}`);

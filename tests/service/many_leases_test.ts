@@ -28,6 +28,21 @@ Deno.test("a renewal times one lease, and puts and the lease clock time none", (
   assertEquals(node.store.leases.list.map(({ id }) => id), ["l7"]);
 });
 
+Deno.test("the remaining time counts down from the TTL, and a restart can only raise it a little", () => {
+  const node = nodeWithLeases();
+  // The first scan after a restart does not reach this lease.
+  const remaining = () => node.expiry.remainingMsOf(node.store.lease("l999")!)!;
+  node.transact([{ op: "renew", lease: "l999" }]);
+  assertEquals(remaining(), TTL_MS);
+  node.run(40_000);
+  assertEquals(remaining(), 20_000);
+  node.restart();
+  assert(remaining() >= 20_000 && remaining() <= 20_000 + 2 * TTL_MS / 6 + 40_000 / 8, `${remaining()}`);
+  node.transact([{ op: "renew", lease: "l999" }]);
+  node.run(TTL_MS + 1000);
+  assertEquals(remaining(), 0);
+});
+
 Deno.test("a restarted node times its leases in bounded steps, and sees what changes meanwhile", () => {
   const node = nodeWithLeases();
   node.run(40_000);

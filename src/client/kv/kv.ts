@@ -6,6 +6,7 @@ import type { Verdict } from "../failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../options.ts";
 import type { GetOutcome } from "../outcomes.ts";
 import { encodeValue } from "./encoding.ts";
+import { LeaseLists } from "./lease_lists.ts";
 import { Lists } from "./lists.ts";
 import { deleteInBatches } from "./prefix_deletion.ts";
 import type { Transport } from "./transport.ts";
@@ -17,11 +18,14 @@ const MIN_VERSION = 3;
 /** The pause before a starting cluster or a busy node is asked again. */
 const RETRY_MS = 100;
 
+const CONDITIONS = ["ifRevision", "ifValue", "ifExists", "ifLease"];
+const USE_CONDITIONS = `the conditions are ${CONDITIONS.join(", ")}`;
+
 type Failure = Exclude<GetOutcome, { outcome: "value" }>;
 
 /** The methods of `client.kv`. They are refused as `unsupported` until all members run protocol version 3. */
 export interface KvClient {
-  /** Writes a key. Without `ttlMs` or `lease`, it no longer expires. */
+  /** Writes a key. Without `ttlMs`, `lease` or `keepLease`, it no longer expires. */
   put(key: string, value: string | Uint8Array, options?: Kv.KvPutOptions): Promise<Kv.KvWriteOutcome>;
   /** Reads a key. `entry` is `null` if it does not exist. */
   get(
@@ -38,7 +42,7 @@ export interface KvClient {
    * throughout appears exactly once, but two pages may show different sides of a transaction. A failure is yielded last.
    */
   pages(prefix?: string, options?: Kv.KvListOptions): AsyncGenerator<Kv.KvReadOutcome<Kv.KvPage>, void, void>;
-  /** Deletes a key or a prefix. It also succeeds if there is nothing to delete, unless `ifExists` is set. */
+  /** Deletes a key or a prefix. It also succeeds if there is nothing to delete, unless `ifExists` is set. The empty prefix deletes every key. */
   delete(key: string, options?: Kv.KvDeleteOptions): Promise<Kv.KvWriteOutcome>;
   /** Runs the steps in order: all of them or none, at most once. */
   txn(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome>;
@@ -60,15 +64,11 @@ export interface KvClient {
   revoke(lease: string, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
   /** Reads all leases, or only the given one. Above 2 MB they are read in pages, or refused with `atomic`. */
   leases(
-    options?: CallOptions & { readonly lease?: string; readonly atomic?: boolean },
+    options?: Kv.KvLeaseOptions & { readonly lease?: string; readonly atomic?: boolean },
   ): Promise<Kv.KvReadOutcome<Kv.KvLeases>>;
-  /**
-   * Reads the leases by ID, as `pages` reads keys.
-   *
-   * @internal
-   */
+  /** Reads the leases by ID, as `pages` reads keys. */
   leasePages(
-    options?: CallOptions & Pick<Kv.KvListOptions, "limit" | "after">,
+    options?: Kv.KvLeaseOptions,
   ): AsyncGenerator<Kv.KvReadOutcome<Kv.KvLeases & { readonly more: boolean }>, void, void>;
 }
 
@@ -77,6 +77,7 @@ export function createKvClient(transport: Transport): KvClient {
   const lists = new Lists((request, options, judge) =>
     ifSupported(options, (timeoutMs) => transport.ask(request(timeoutMs), { ...options, timeoutMs }, judge))
   );
+  const leases = new LeaseLists(lists);
 
   /** Older nodes ignore the new requests, so sending one would end as "unknown" instead of a clear refusal. */
   async function ifSupported<T>(
@@ -106,7 +107,9 @@ export function createKvClient(transport: Transport): KvClient {
 
   async function txn(steps: readonly Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
     refuseIgnored("write", "this method", options, "conditions and ttlMs belong to kv.put, kv.grant or a step");
-    const encoded = steps.map((step) => step.op === "set" ? { ...step, ...encodeValue(step.value) } : step);
+    const encoded = steps.map(withoutUndefined).map((step) =>
+      step.op === "set" ? { ...step, ...encodeValue(step.value) } : step
+    );
     const outcome = await ifSupported(options, (timeoutMs) => transport.propose(encoded, { ...options, timeoutMs }));
     if (outcome.outcome === "refused") return { ...outcome, outcome: "not_chosen", node: null };
     return { node: null, ...outcome } as Kv.KvWriteOutcome;
@@ -128,6 +131,7 @@ export function createKvClient(transport: Transport): KvClient {
 
   function watch(key: string, options: Kv.KvWatchOptions & { readonly from?: number } = {}) {
     const { from } = options;
+    refuseIgnored("range", "kv.watch", options, "to resume after a revision, use from", "prefix");
     if (from !== undefined && !(Number.isSafeInteger(from) && from >= 0)) {
       throw new RangeError(`from is ${from}: use a revision, or 0 to begin with the existing keys`);
     }
@@ -139,12 +143,16 @@ export function createKvClient(transport: Transport): KvClient {
 
   const kv: KvClient = {
     txn,
-    put(key, value, options = {}) {
+    async put(key, value, options = {}) {
+      const advice = `use ttlMs or lease for expiry; ${USE_CONDITIONS}`;
+      refuseIgnored("write", "kv.put", options, advice, "ttlMs", "lease", ...CONDITIONS);
       const [call, { ttlMs, ...fields }] = split(options);
       const step = { ...fields, op: "set", key, value } as const;
-      if (ttlMs === undefined) return write([step], call);
-      if (fields.lease !== undefined) return Promise.reject(new TypeError("use only one of ttlMs and lease"));
-      return withNewLease({ ttlMs, endsWhenEmpty: true }, (lease) => [{ ...step, lease }], call);
+      if (ttlMs === undefined) return await write([step], call);
+      if (fields.lease !== undefined || fields.keepLease) {
+        throw new TypeError("use only one of ttlMs, lease and keepLease");
+      }
+      return await withNewLease({ ttlMs, endsWhenEmpty: true }, (lease) => [{ ...step, lease }], call);
     },
     async get(key, options = {}) {
       refuseIgnored("read", "kv.get", options, "it reads one key; for a prefix, use kv.list");
@@ -155,18 +163,24 @@ export function createKvClient(transport: Transport): KvClient {
     },
     list: (prefix = "", options = {}) => lists.list(prefix, options),
     pages: (prefix = "", options = {}) => lists.pages(prefix, options),
-    delete(key, options = {}) {
+    async delete(key, options = {}) {
+      refuseIgnored("write", "kv.delete", options, USE_CONDITIONS, "prefix", ...CONDITIONS);
       const [call, { atomic = true, ...fields }] = split(options);
       // Anything else goes into the step, which refuses it.
-      if (!atomic && fields.prefix === true && Object.keys(fields).length === 1) return deleteInBatches(kv, key, call);
-      return write([{ ...fields, op: "delete", key }], call);
+      if (!atomic && fields.prefix === true && Object.keys(fields).length === 1) {
+        return await deleteInBatches(kv, key, call);
+      }
+      return await write([{ ...fields, op: "delete", key }], call);
     },
     watch: watch as KvClient["watch"],
-    grant: (settings, options) => withNewLease(settings, () => [], options),
+    async grant(settings, options) {
+      refuseIgnored("write", "kv.grant", settings ?? {}, "the lifetime is ttlMs", "ttlMs", "lease");
+      return await withNewLease(settings, () => [], options);
+    },
     renew: (lease, options) => write([{ op: "renew", lease }], options),
     revoke: (lease, options) => write([{ op: "revoke", lease }], options),
-    leases: ({ lease, ...options } = {}) => lists.leases(lease, options),
-    leasePages: (options = {}) => lists.leasePages(options),
+    leases: (options = {}) => leases.list(options),
+    leasePages: (options = {}) => leases.pages(options),
   };
   return kv;
 }
@@ -175,9 +189,14 @@ export function createKvClient(transport: Transport): KvClient {
 function split<Options extends CallOptions>(
   { node, timeoutMs = DEFAULT_TIMEOUT_MS, ...fields }: Options,
 ): [CallOptions, Omit<Options, keyof CallOptions>] {
-  // An undefined condition stays, and is refused: `ifRevision: entry?.revision` must not become an unconditional write.
+  return [{ timeoutMs, ...(node !== undefined && { node }) }, withoutUndefined(fields)];
+}
+
+/** An undefined condition stays, and is refused: `ifRevision: entry?.revision` must not become an unconditional write. */
+function withoutUndefined<Fields extends object>(fields: Fields): Fields {
+  if (!Object.values(fields).includes(undefined)) return fields;
   const given = Object.entries(fields).filter(([name, value]) => value !== undefined || name.startsWith("if"));
-  return [{ timeoutMs, ...(node !== undefined && { node }) }, Object.fromEntries(given) as typeof fields];
+  return Object.fromEntries(given) as Fields;
 }
 
 /** Returns `null` if the cluster supports the store's operations, and the cause `busy` if it may soon. */

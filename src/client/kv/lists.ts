@@ -1,20 +1,20 @@
-// Reads keys and leases, in pages if there are many.
+// Reads keys, in pages if there are many.
 import type { ClientResponse, LeasesResult, ListedResult } from "../../node/requests.ts";
 import { MAX_KEY_UNITS } from "../../state/limits.ts";
 import { MAX_LIST_BYTES, seekIn, type Selection, takeRows } from "../../state/listing.ts";
-import { type KeyLease, revisionAt } from "../../state/steps.ts";
+import { revisionAt } from "../../state/steps.ts";
 import { platform } from "../../platform/platform.ts";
 import { nodeTimeoutMs, refusedRead } from "../answers.ts";
 import type { Question } from "../exchange.ts";
 import type { Verdict } from "../failover.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../options.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../options.ts";
 import type { GetOutcome } from "../outcomes.ts";
 import { entryOf } from "./encoding.ts";
 import type * as Kv from "./types.ts";
 
-type Failure = Exclude<GetOutcome, { outcome: "value" }>;
+export type Failure = Exclude<GetOutcome, { outcome: "value" }>;
 type Options = Kv.KvReadOptions & { readonly signal?: AbortSignal };
-type Answer<Result> = Result & Pick<ClientResponse, "node" | "clusterId"> & { readonly outcome: "value" };
+export type Answer<Result> = Result & Pick<ClientResponse, "node" | "clusterId"> & { readonly outcome: "value" };
 type Page = Kv.KvReadOutcome<Kv.KvPage>;
 
 /** Asks nodes that have the built-in store. `request` receives the time that remains. */
@@ -25,7 +25,7 @@ export type Ask = <T>(
 ) => Promise<T | Failure>;
 
 /** More than any store has. As the limit of a request, it leaves the size of the page to the node. */
-const MAX_LIMIT = 1_000_000_000;
+export const MAX_LIMIT = 1_000_000_000;
 /** The pause before busy nodes are asked again. They limit their large answers in windows of 50 ms. */
 const BUSY_MS = 25;
 
@@ -36,7 +36,7 @@ const TOO_LARGE: Failure = {
   reason: `the list takes more than ${MAX_LIST_BYTES} bytes, which is the limit of one answer: read it in pages`,
 };
 
-const REPLACED: Failure = {
+export const REPLACED: Failure = {
   outcome: "refused",
   cause: "busy",
   reason: "the cluster was recovered or re-created between two pages: list again",
@@ -49,7 +49,7 @@ export class Lists {
    */
   hasQuota = false;
 
-  constructor(private readonly ask: Ask) {}
+  constructor(readonly ask: Ask) {}
 
   /** Reads a key or a prefix with one request. Without a limit, that is refused as `too_large` above 2 MB. */
   async read(selection: Selection, options: Options): Promise<Page> {
@@ -91,44 +91,10 @@ export class Lists {
     return all!;
   }
 
-  async leases(
-    lease: string | undefined,
-    options: CallOptions & Pick<Kv.KvListOptions, "atomic">,
-  ): Promise<Kv.KvReadOutcome<Kv.KvLeases>> {
-    const timed = withDeadline(options);
-    const whole = await this.#leases(lease === undefined ? {} : { lease }, timed);
-    if (!isTooLarge(whole) || options.atomic) return leasesOf(whole);
-    const leases: KeyLease[] = [];
-    let all: Kv.KvReadOutcome<Kv.KvLeases> | undefined;
-    for await (const page of this.leasePages(timed)) {
-      if (page.outcome !== "value") return page;
-      for (const lease of page.leases) leases.push(lease);
-      // With the first revision, a change between two pages makes the next read look newer.
-      all ??= { outcome: "value", leases, revision: page.revision, node: page.node };
-    }
-    leases.sort((a, b) => a.createRevision - b.createRevision);
-    return all!;
-  }
-
-  async *leasePages(
-    options: CallOptions & Pick<Kv.KvListOptions, "limit" | "after">,
-  ): AsyncGenerator<Kv.KvReadOutcome<Kv.KvLeases & { readonly more: boolean }>, void, void> {
-    let { after, limit: left = Infinity } = options;
-    let last: Answer<LeasesResult> | undefined;
-    do {
-      const page = await this.#leases({ ...(after && { after }), limit: Math.min(left, MAX_LIMIT) }, options);
-      if (page.outcome !== "value") return yield page;
-      if (isReplaced(last, page)) return yield REPLACED;
-      const { outcome, leases, revision, node, more = false } = last = page;
-      [after, left] = [leases.at(-1)?.id, left - leases.length];
-      yield { outcome, leases, revision, node, more };
-    } while (last.more && left > 0);
-  }
-
   #rows(selection: Selection, options: Options): Promise<Answer<ListedResult> | Failure> {
     const { key, prefix, ...page } = selection;
     const { local = false, keysOnly = false } = options;
-    return this.#page<ListedResult>(
+    return this.page<ListedResult>(
       "listed",
       { operation: "list", key, prefix, keysOnly, local },
       page,
@@ -140,20 +106,8 @@ export class Lists {
     );
   }
 
-  #leases(
-    { lease, ...page }: { readonly lease?: string; readonly after?: string; readonly limit?: number },
-    options: Options,
-  ): Promise<Answer<LeasesResult> | Failure> {
-    const { after = "", limit = Infinity } = page;
-    const request = { operation: "leases", ...(lease !== undefined && { lease }) } as const;
-    return this.#page<LeasesResult>("leases", request, page, options, (all) => {
-      const leases = all.leases.filter(({ id }) => id > after).sort((a, b) => a.id < b.id ? -1 : 1);
-      return { leases: leases.slice(0, limit), more: leases.length > limit };
-    });
-  }
-
   /** Sends the fields of `page` if the nodes know them, and otherwise lets `cut` apply them. */
-  async #page<Result extends ListedResult | LeasesResult>(
+  async page<Result extends ListedResult | LeasesResult>(
     result: Result["result"],
     request: object,
     page: object,
@@ -208,10 +162,19 @@ export interface Span {
   readonly nodeInstanceNumber: number;
 }
 
-function selectionOf(key: string, { limit, after, separator, within }: Kv.KvListOptions): Selection {
-  if (limit !== undefined && !(limit >= 1 && (Number.isInteger(limit) || limit === Infinity))) {
-    throw new RangeError(`limit is ${limit}: use a whole number from 1, or omit it`);
-  }
+/** Throws a `RangeError` unless the option is absent, infinite, or a whole number from `min`. */
+export function checkCount(name: string, count: number | undefined, min: number): void {
+  if (count === undefined || (count >= min && (Number.isInteger(count) || count === Infinity))) return;
+  throw new RangeError(`${name} is ${count}: use a whole number from ${min}, or omit it`);
+}
+
+function selectionOf(key: string, options: Kv.KvListOptions): Selection {
+  const { limit, after, separator, within } = options;
+  // Beside a prefix, a string is the program's own setting. Without one, ignoring it would list every key.
+  const isPrefixIgnored = key === "" && "prefix" in options && typeof options.prefix === "string";
+  const advice = "pass the prefix first, and select with limit and after; only the current keys can be listed";
+  refuseIgnored("range", "kv.list", options, advice, ...isPrefixIgnored ? [] : ["prefix"]);
+  checkCount("limit", limit, 1);
   if (after !== undefined && typeof after !== "string") {
     throw new TypeError("after must be a key: the last one that was listed");
   }
@@ -226,7 +189,7 @@ function selectionOf(key: string, { limit, after, separator, within }: Kv.KvList
 }
 
 /** Makes a given timeout count for all requests together. The default one counts for each. */
-function withDeadline<Given extends CallOptions>(options: Given): Given {
+export function withDeadline<Given extends CallOptions>(options: Given): Given {
   if (options.timeoutMs === undefined) return options;
   const untilMs = performance.now() + options.timeoutMs;
   return {
@@ -237,11 +200,11 @@ function withDeadline<Given extends CallOptions>(options: Given): Given {
   };
 }
 
-function isTooLarge(found: { readonly outcome: string; readonly cause?: string }): boolean {
+export function isTooLarge(found: { readonly outcome: string; readonly cause?: string }): boolean {
   return found.cause === "too_large";
 }
 
-function isReplaced(
+export function isReplaced(
   last: Pick<ClientResponse, "clusterId"> | undefined,
   page: Pick<ClientResponse, "clusterId">,
 ): boolean {
@@ -253,10 +216,4 @@ function pageOf(found: Answer<ListedResult> | Failure): Page {
   const { outcome, rows, revision, nodeInstanceNumber, node, more = false } = found;
   const resumeRevision = revisionAt(nodeInstanceNumber) - 1;
   return { outcome, entries: rows.map(entryOf), revision, resumeRevision, nodeInstanceNumber, node, more };
-}
-
-function leasesOf(found: Answer<LeasesResult> | Failure): Kv.KvReadOutcome<Kv.KvLeases> {
-  if (found.outcome !== "value") return found;
-  const { outcome, leases, revision, node } = found;
-  return { outcome, leases, revision, node };
 }

@@ -15,7 +15,7 @@ const MAX_PASSES = 3;
 
 /**
  * Deletes a prefix: atomically if possible, and otherwise in batches. The last update deletes the prefix as a whole, so it is empty at the
- * returned revision. `onBatch` receives the number of keys deleted so far.
+ * returned revision, and `deletedCount` covers all updates. `onBatch` receives the number of keys in the batches so far.
  */
 export async function deleteInBatches(
   kv: Keys,
@@ -24,6 +24,8 @@ export async function deleteInBatches(
   onBatch: (deleted: number) => void = () => {},
 ): Promise<KvWriteOutcome> {
   let deleted = 0;
+  // Another client may have deleted some keys of a batch first. A missing count makes this NaN.
+  let exactCount = 0;
   // `not_chosen` would promise that nothing has changed.
   const interrupted = ({ reason }: { readonly reason: string }): KvWriteOutcome => ({
     outcome: "unknown",
@@ -32,7 +34,11 @@ export async function deleteInBatches(
   });
   for (let pass = 0;; pass++) {
     const whole = await kv.delete(prefix, { ...options, prefix: true });
-    if (whole.outcome === "chosen") return whole;
+    if (whole.outcome === "chosen") {
+      const { deletedCount = NaN, ...rest } = whole;
+      exactCount += deletedCount;
+      return Number.isNaN(exactCount) ? rest : { ...rest, deletedCount: exactCount };
+    }
     const isTooLarge = whole.outcome === "not_chosen" && whole.cause === "too_large";
     if (!isTooLarge || pass === MAX_PASSES) return deleted === 0 ? whole : interrupted(whole);
     for (let cursor: { after?: string } | null = {}; cursor !== null;) {
@@ -42,6 +48,7 @@ export async function deleteInBatches(
       const outcome = await kv.txn(keys.map((key) => ({ op: "delete", key })), options);
       if (outcome.outcome === "not_chosen" && deleted === 0) return outcome;
       if (outcome.outcome !== "chosen") return interrupted(outcome);
+      exactCount += outcome.deletedCount ?? NaN;
       onBatch(deleted += keys.length);
       cursor = page.more ? { after: keys.at(-1)! } : null;
     }

@@ -1,5 +1,5 @@
 // The arguments and results of `client.kv`.
-import type { KeyConditions, KeyLease, KeyValue, SetStep, Step } from "../../state/steps.ts";
+import type { KeyConditions, KeyLease, KeyLeaseDetails, KeyValue, SetStep, Step } from "../../state/steps.ts";
 import type { CallOptions } from "../options.ts";
 import type { GetOutcome, ProposeOutcome } from "../outcomes.ts";
 
@@ -42,8 +42,20 @@ export interface KvPage extends KvListing {
 
 /** The result of `leases`. */
 export interface KvLeases {
-  /** The leases that have not ended, oldest first. */
-  readonly leases: readonly KeyLease[];
+  /** The leases that have not ended, oldest first, or by ID with `limit` or `after`. */
+  readonly leases: readonly (KeyLease & KeyLeaseDetails)[];
+}
+
+/** Options for reading leases. */
+export interface KvLeaseOptions extends CallOptions {
+  /** Add the remaining time and the sorted keys of each lease. */
+  readonly details?: boolean;
+  /** With `details`: return at most this many keys of each lease, whichever the node finds first. */
+  readonly maxKeys?: number;
+  /** Return at most this many leases in total. */
+  readonly limit?: number;
+  /** Return only the leases after this ID. */
+  readonly after?: string;
 }
 
 /** What one transaction, plain write or expiry has done to the watched keys. */
@@ -100,11 +112,13 @@ export interface KvPutOptions extends CallOptions, KeyConditions {
   readonly ttlMs?: number;
   /** Attach the key to an existing lease instead. */
   readonly lease?: string;
+  /** Keep the key's present lease instead. If the key has expired, the new one is permanent, so add `ifExists: true`. */
+  readonly keepLease?: boolean;
 }
 
 /** Options for deleting keys. */
 export interface KvDeleteOptions extends CallOptions, KeyConditions {
-  /** Delete all keys that begin with the given one. Conditions are not allowed then. */
+  /** Delete all keys that begin with the given one, which for the empty one is every key. Conditions are not allowed then. */
   readonly prefix?: boolean;
   /**
    * With `false`, a prefix that is too large for one update is deleted in batches instead of being refused as `too_large`. Each has its
