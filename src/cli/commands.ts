@@ -9,6 +9,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
     get: () => import("./get.ts").then(({ get }) => get),
     watch: () => import("./watch/watch.ts").then(({ watch }) => watch),
     kv: () => import("./kv/kv.ts").then(({ kv }) => kv),
+    lease: () => import("./lease/lease.ts").then(({ lease }) => lease),
   },
   "Run jobs and services": { elect: () => import("./elect/elect.ts").then(({ elect }) => elect) },
   "Set up and operate a cluster": {

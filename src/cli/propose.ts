@@ -3,11 +3,11 @@ import { unansweredSizeError } from "../client/deprecated.ts";
 import { outcomeToJson } from "../http/json.ts";
 import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
-import { integerInRange, refuseGarbled } from "./shared/arguments.ts";
+import { integerInRange, LITERAL, refuseGarbled } from "./shared/arguments.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
-import { hintKey, hintPrefix } from "./shared/hints.ts";
+import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
 import { checkSmallStore } from "./shared/small_store.ts";
 import type { Terminal } from "./shared/terminal.ts";
@@ -21,6 +21,7 @@ export const propose: Command = command({
   options: {
     "key KEY": "the key to set (default: the unnamed value)",
     delete: "delete the value; omit VALUE",
+    ...LITERAL,
     "expect VALUE": "write only if this is the current value",
     "expect-none": "write only if there is no value",
     "expect-instance N": "write only if instance N chose the current value (`paxos get --json` prints it)",
@@ -30,7 +31,7 @@ export const propose: Command = command({
     ...CONFIG,
   },
   help: [
-    "Without NODE, any node may answer; VALUE must then not be a node's name. The command returns when a majority of the nodes has saved the value.",
+    "Without NODE, any node may answer; VALUE must then not be a node's name, unless --literal is given. The command returns when a majority of the nodes has saved the value.",
     "If VALUE is `-`, it is read from standard input, as UTF-8 text. Write -- before a value that begins with a dash.",
     "Prints one of these lines:\n" +
     "  chosen INSTANCE VALUE   the value is set (exit code 0)\n" +
@@ -50,7 +51,9 @@ export const propose: Command = command({
   const isValueAlone = given.VALUE === undefined && !given.delete;
   const [node, typed] = isValueAlone ? [undefined, given.NODE] : [given.NODE, given.VALUE];
   if (!given.delete) refuseGarbled({ value: typed, key });
-  const value = await valueOf(typed, given.delete, terminal);
+  if (given.delete !== (typed === undefined)) throw new UsageError("give either VALUE or --delete");
+  const value = typed === "-" && !given.literal ? await readValue(terminal) : typed ?? null;
+  if (typed !== undefined && !given.literal) hintFile(typed, terminal);
   const bytes = jsonBytes({ value, ...(key !== undefined && { key }), ...condition });
   const problem = tooLarge(bytes);
   if (problem !== null) throw new UsageError(problem);
@@ -62,7 +65,7 @@ export const propose: Command = command({
   const unanswered = given["no-wait"] ? unansweredSizeError(value!) : null;
   if (unanswered !== null) throw new UsageError(unanswered);
   return await withClient(terminal, given.config, async (client, configuration) => {
-    if (isValueAlone && await isNodeName(client, typed!)) {
+    if (isValueAlone && !given.literal && await isNodeName(client, typed!)) {
       throw new UsageError(`${typed} is a node: give either VALUE or --delete. To store its name, write it twice`);
     }
     if (given["no-wait"]) {
@@ -107,11 +110,6 @@ function conditionOf(value: string | undefined, none: boolean, instance: string 
   if (none) return { expect: null };
   if (instance === undefined) return value === undefined ? {} : { expect: value };
   return { expectInstance: integerInRange("--expect-instance", instance, 0, 2 ** 52) };
-}
-
-async function valueOf(value: string | undefined, deletes: boolean, terminal: Terminal): Promise<string | null> {
-  if (deletes !== (value === undefined)) throw new UsageError("give either VALUE or --delete");
-  return value === "-" ? await readValue(terminal) : value ?? null;
 }
 
 async function readValue(terminal: Terminal): Promise<string> {

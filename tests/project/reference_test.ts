@@ -23,9 +23,9 @@ const namesIn = (cell: string): string[] => [...cell.matchAll(/`(\w+)`/g)].map((
 
 const TRANSFER = { from: "B", keys: 0, bytes: 0, totalKeys: 1, totalBytes: 1, instancesBehind: 0 };
 
-/** The fields that the page names for this command or event. */
-function fieldsOf(name: string): string[] {
-  const row = rows().find(([from]) => namesIn(from!).includes(name));
+/** The fields that the page names for this command or event. Commands come first, and `lease` is both. */
+function fieldsOf(name: string, isEvent = false): string[] {
+  const row = (isEvent ? rows().reverse() : rows()).find(([from]) => namesIn(from!).includes(name));
   assert(row !== undefined, `the page has no row for ${name}`);
   return [...new Set(namesIn(row.at(-1)!))].sort();
 }
@@ -61,6 +61,8 @@ systemTest("json.md lists the fields of every command's JSON output", async () =
   const stragglers = [{ host: "", fingerprint: "", signs: true, heardMs: 1 }];
   const secrets = { fingerprints: [], allowsSigned: true, stragglers };
   const withSecrets = statusToJson("A", { ...(await (await servers.client()).status("A"))!, secrets }, null);
+  const steps = join(servers.directory, "steps.json");
+  Deno.writeTextFileSync(steps, '[{"op":"grant","lease":"l"},{"op":"delete","key":"none"}]');
   const printed: Record<string, unknown> = {
     propose: { ...proposed, ...outcomeToJson("x", outcome) },
     get: await ask("get"),
@@ -74,7 +76,9 @@ systemTest("json.md lists the fields of every command's JSON output", async () =
       entryToJson(entryOf(["k", "/w==", 1, 0, 1, { binary: true }])),
       await ask("kv", "list", "--limit", "1"),
       await ask("kv", "watch", "k"),
+      await ask("kv", "txn", steps),
     ],
+    lease: [await ask("lease", "grant", "1h"), await ask("lease", "list"), await ask("lease", "revoke", "l")],
     explain: explained,
     quota: [await ask("quota"), await ask("quota", "256MB")],
     doctor: [healthy, { notices: [], findings: [{ kind: "other", node: "A", text: "", next: "" }] }],
@@ -122,7 +126,7 @@ systemTest("json.md lists the fields of every event", () => {
     const fields = Object.keys(eventFields(event));
     // The state is sent only to event stream subscribers, with these extra fields.
     const more = kind === "saved" ? ["lease_remaining_ms", "master", "nodes"] : [];
-    assertEquals(fieldsOf(kind === "saved" ? "state" : kind), [...fields, ...more].sort(), kind);
+    assertEquals(fieldsOf(kind === "saved" ? "state" : kind, true), [...fields, ...more].sort(), kind);
   }
 });
 
@@ -139,7 +143,7 @@ systemTest("http.md lists every HTTP route and status code", () => {
   assertEquals(named(/`([A-Z]+) \//g), all(/method [!=]== "(\w+)"/g));
   // The page names the three exceptions as examples of refused parameters.
   assertEquals(
-    named(/(?:(?:NAME|values|changes|`)\?|=&)(?!expect|expires|recurse)(\w+)/g),
+    named(/(?:(?:NAME|ID|values|changes|`)\?|=&)(?!expect|expires|recurse)(\w+)/g),
     all(/query\.(?:get|has)\("(\w+)"/g),
   );
   assertEquals(paths!.split(", ").filter((path) => !page.includes(`${path}\``)), []);

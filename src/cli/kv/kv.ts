@@ -3,12 +3,12 @@ import type { Command, Loader } from "../shared/command.ts";
 import { kvCommandFor } from "../shared/hints.ts";
 
 const subcommands: Readonly<Record<string, Loader>> = {
-  put: () => import("./writes.ts").then(({ put }) => put),
+  put: () => import("./put.ts").then(({ put }) => put),
   get: () => import("./reads.ts").then(({ get }) => get),
-  del: () => import("./writes.ts").then(({ del }) => del),
+  del: () => import("./del.ts").then(({ del }) => del),
   list: () => import("./list.ts").then(({ list }) => list),
   watch: () => import("./watch.ts").then(({ watch }) => watch),
-  txn: () => import("./writes.ts").then(({ txn }) => txn),
+  txn: () => import("./txn.ts").then(({ txn }) => txn),
 };
 
 export const kv: Command = {

@@ -82,6 +82,9 @@ function separate(
   return { named, values, tail: [] };
 }
 
+/** `--` cannot do this, because released versions read standard input for a `-` after it. */
+export const LITERAL = { literal: "store VALUE as it is, even if it is `-`" } as const;
+
 const UNIT_SECONDS: Readonly<Record<string, number>> = { "": 1, ms: 0.001, s: 1, m: 60, h: 3600, d: 86_400 };
 
 /** Parses a time, such as `90`, `1.5h` or `10m`, and returns it in milliseconds. Without a unit it is in seconds. */

@@ -23,7 +23,7 @@ export function kvCommandFor(word: string): string | undefined {
 export function hintKey(verb: string, node: string | undefined): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof ConfigurationError) || !error.message.startsWith("There is no node")) throw error;
-    const line = `paxos kv ${verb} ${quoted(node ?? "")}${verb === "put" ? " VALUE" : ""}`;
+    const line = `paxos kv ${verb} ${asArgument(node ?? "")}${verb === "put" ? " VALUE" : ""}`;
     throw new ConfigurationError(`${error.message.replace(/ To use a key.*/, "")} If it is a key: ${line}`);
   };
 }
@@ -32,6 +32,29 @@ export function hintKey(verb: string, node: string | undefined): (error: unknown
 export function hintPrefix(verb: string, key: string | undefined, terminal: Terminal): void {
   const prefix = /^(.*\/)\*?$|^(.+)\*$/s.exec(key ?? "")?.slice(1).join("");
   if (prefix === undefined) return;
-  const line = `paxos kv ${verb} ${quoted(prefix)}${verb === "list" ? "" : " --prefix"}`;
+  const words = [asArgument(prefix), ...verb === "list" ? [] : ["--prefix"]];
+  const line = `paxos kv ${verb} ${(prefix.startsWith("-") ? words.reverse() : words).join(" ")}`;
   terminal.note(escapeForTerminal(asTyped(`${key} names one key. For all keys that begin with ${prefix}: ${line}`)));
+}
+
+/** Says that `@FILE` is stored as text, because Consul and curl read the file. */
+export function hintFile(value: string, terminal: Terminal): void {
+  const path = value.slice(1);
+  if (!value.startsWith("@") || !isFile(path)) return;
+  const advice = `For its contents, replace VALUE with: - < ${quoted(path)}`;
+  terminal.note(escapeForTerminal(`the value is the text ${value}, not the file ${path}. ${advice}`));
+}
+
+function isFile(path: string): boolean {
+  try {
+    // A hint is not worth a permission prompt.
+    return Deno.permissions.querySync({ name: "read", path }).state === "granted" && Deno.statSync(path).isFile;
+  } catch {
+    return false;
+  }
+}
+
+/** Formats a parameter for a suggested command. Options must come before it. */
+function asArgument(text: string): string {
+  return `${text.startsWith("-") ? "-- " : ""}${quoted(text)}`;
 }

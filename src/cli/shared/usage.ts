@@ -33,7 +33,8 @@ export function nearLimits(answers: readonly Answer[]): { readonly text: string;
     ...full === null ? [] : [full],
     ...leaseBytes < WARN_FROM * maxLeaseBytes ? [] : [{
       text: `key leases take ${fullness(leaseBytes, maxLeaseBytes)}; at the limit, new ones are refused`,
-      next: "revoke unused leases, or let keys share one",
+      next:
+        "find unused leases with `paxos lease list` and end them with `paxos lease revoke ID`, or let keys share one",
     }],
   ];
 }

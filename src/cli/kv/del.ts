@@ -1,0 +1,71 @@
+import type { KvClient, KvWriteOutcome } from "../../client/client.ts";
+import { deleteInBatches } from "../../client/kv/prefix_deletion.ts";
+import { UsageError } from "../../platform/errors.ts";
+import { type Command, command } from "../shared/command.ts";
+import { counted } from "../shared/counted.ts";
+import { hintPrefix } from "../shared/hints.ts";
+import { Progress } from "../shared/progress.ts";
+import { checkSmallStore } from "../shared/small_store.ts";
+import type { Terminal } from "../shared/terminal.ts";
+import { checkKey, COMMON } from "./shared.ts";
+import { CONDITIONS, conditionsOf, deletedText, type Send, write } from "./writes.ts";
+
+export const del: Command = command({
+  name: "kv del",
+  summary: "delete a key, or all keys with a prefix",
+  parameters: ["KEY?"],
+  options: {
+    prefix: "delete all keys that begin with KEY",
+    all: "instead of KEY: delete every key, and the unnamed value",
+    ...CONDITIONS,
+    ...COMMON,
+  },
+  help: [
+    "With --prefix or --all, the number of deleted keys goes to standard error; --json has it as `deleted_count`.",
+    "Exits with code 1 if there is nothing to delete. A prefix is deleted atomically, unless its keys are too many for one update: " +
+    "then they go in batches, each with its own timeout.",
+  ],
+  examples: { "paxos kv del flags/ --prefix": "delete all flags" },
+}, (given, terminal) => {
+  if (given.all && given.KEY !== undefined) throw new UsageError("use only one of KEY and --all");
+  if (!given.all && given.KEY === undefined) throw new UsageError("KEY is missing");
+  const key = given.KEY === undefined ? "" : checkKey(given.KEY);
+  const conditions = conditionsOf(given);
+  const isPrefix = given.prefix || given.all;
+  if (isPrefix && Object.keys(conditions).length > 0) {
+    throw new UsageError(`${given.all ? "--all" : "--prefix"} allows no condition`);
+  }
+  const send: Send = async (client, timeoutMs) => {
+    const { kv } = client;
+    await checkSmallStore(client, { key }, timeoutMs);
+    if (isPrefix) return await deletePrefix(kv, key, timeoutMs, terminal);
+    const outcome = await kv.delete(key, { ...conditions, ifExists: true, timeoutMs });
+    if (outcome.outcome !== "not_chosen" || outcome.failure !== "missing") return outcome;
+    hintPrefix("del", key, terminal);
+    return { ...outcome, reason: `there is no key ${key}` };
+  };
+  return write(given, terminal, send, (outcome) => isPrefix ? terminal.note(deletedText(outcome)) : undefined);
+});
+
+async function deletePrefix(
+  kv: KvClient,
+  prefix: string,
+  timeoutMs: number,
+  terminal: Terminal,
+): Promise<KvWriteOutcome> {
+  const found = await kv.list(prefix, { keysOnly: true, limit: 1, timeoutMs });
+  if (found.outcome !== "value") {
+    return { outcome: found.outcome === "refused" ? "not_chosen" : "unknown", reason: found.reason, node: null };
+  }
+  if (found.entries.length === 0) {
+    const reason = prefix === "" ? "there are no keys" : `no key begins with ${prefix}`;
+    return { outcome: "not_chosen", reason, node: found.node };
+  }
+  using progress = new Progress();
+  let isBatched = false;
+  return await deleteInBatches(kv, prefix, { timeoutMs }, (deleted) => {
+    if (!isBatched) terminal.note("too many keys for one update: deleting them in batches, which is not atomic");
+    isBatched = true;
+    progress.show(`deleted ${counted(deleted, "key")}`);
+  });
+}

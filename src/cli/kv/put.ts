@@ -1,0 +1,99 @@
+import type { KvPutOptions } from "../../client/client.ts";
+import { textOf } from "../../client/kv/encoding.ts";
+import { jsonBytes, MAX_UPDATE_BYTES } from "../../state/limits.ts";
+import { UsageError } from "../../platform/errors.ts";
+import { checkLease, ttlOf } from "../lease/arguments.ts";
+import { keepAlive, untilStopped } from "../lease/keep_alive.ts";
+import { type Given, LITERAL, refuseGarbled } from "../shared/arguments.ts";
+import { type Command, command, EXIT } from "../shared/command.ts";
+import { hintFile } from "../shared/hints.ts";
+import { failureText, readInput, WRITE_EXIT } from "../shared/requests.ts";
+import { checkSmallStore } from "../shared/small_store.ts";
+import { checkKey, COMMON } from "./shared.ts";
+import { CONDITIONS, conditionsOf, type Send, withLease, write } from "./writes.ts";
+
+const EXPIRY = {
+  "ttl TIME": "delete the key after this time, such as 30s",
+  "keep-alive": "with --ttl: renew the key until stopped, then delete it; exit with 1 if it is lost",
+  "lease ID": "attach the key to this lease, from `paxos lease grant`",
+  "keep-lease": "keep the key's present lease; the key must exist",
+} as const;
+
+export const put: Command = command({
+  name: "kv put",
+  summary: "set a key",
+  parameters: ["KEY", "VALUE"],
+  options: {
+    ...EXPIRY,
+    ...LITERAL,
+    binary: "store standard input as bytes if it is too large as text",
+    ...CONDITIONS,
+    "expect-none": "only if the key does not exist",
+    ...COMMON,
+  },
+  help: [
+    "If VALUE is `-`, any bytes are read from standard input. Exit codes are those of `paxos propose`.",
+    "Without --ttl, --lease or --keep-lease, the key becomes permanent, even if it was to expire.",
+  ],
+  examples: {
+    "paxos kv put flags/dark on": "prints the new revision",
+    'paxos kv put --literal -- "$key" "$value"': "in a script, for any key and value",
+  },
+}, async (given, terminal) => {
+  const key = checkKey(given.KEY);
+  refuseGarbled({ value: given.VALUE, key });
+  if (given["keep-lease"] && given["expect-none"]) {
+    throw new UsageError("use only one of --keep-lease and --expect-none");
+  }
+  const options = { ...conditionsOf(given), ...expiryOf(given), ...(given["expect-none"] && { ifExists: false }) };
+  const isInput = given.VALUE === "-" && !given.literal;
+  const input = isInput ? await readInput(terminal, "a value", MAX_UPDATE_BYTES) : given.VALUE;
+  const value = given.binary || typeof input === "string" ? input : textIfAny(input);
+  if (!given.literal) hintFile(given.VALUE, terminal);
+  const send: Send = async (client, timeoutMs) => {
+    await checkSmallStore(client, { key, bytes: input.length }, timeoutMs);
+    return withLease(await client.kv.put(key, value, { ...options, timeoutMs }), options.lease);
+  };
+  if (!given["keep-alive"]) return await write(given, terminal, send);
+  // Listening from the start leaves no moment in which a signal would skip the deletion.
+  return await untilStopped((signal) =>
+    write(given, terminal, send, async ({ lease }, { kv }) => {
+      if (!await keepAlive(kv, lease!, options.ttlMs, signal, terminal)) {
+        terminal.note("the key has expired, or was deleted or replaced");
+        return EXIT.no;
+      }
+      const outcome = await kv.revoke(lease!);
+      if (outcome.outcome === "chosen" || "failure" in outcome) return EXIT.done;
+      terminal.note(`the key stays until it expires: ${failureText(outcome)}`);
+      return WRITE_EXIT[outcome.outcome];
+    })
+  );
+});
+
+function expiryOf(given: Given<{ options: typeof EXPIRY }>): KvPutOptions {
+  const { ttl, lease, "keep-lease": keepLease } = given;
+  if (Number(ttl !== undefined) + Number(lease !== undefined) + Number(keepLease) > 1) {
+    throw new UsageError("use only one of --ttl, --lease and --keep-lease");
+  }
+  if (ttl !== undefined) return { ttlMs: ttlOf("--ttl", ttl) };
+  if (given["keep-alive"]) {
+    const advice = lease === undefined && !keepLease
+      ? ""
+      : ". For an existing lease: paxos lease renew ID --keep-alive";
+    throw new UsageError(`--keep-alive needs --ttl${advice}`);
+  }
+  if (lease !== undefined) return { lease: checkLease("--lease", lease) };
+  // A key that has just expired would otherwise come back for good.
+  return keepLease ? { keepLease, ifExists: true } : {};
+}
+
+/** The library would store text that is too large as bytes, which most commands cannot read. */
+function textIfAny(input: Uint8Array): string | Uint8Array {
+  const text = textOf(input);
+  if (text === null || jsonBytes(text) <= MAX_UPDATE_BYTES) return text ?? input;
+  const fitsAsBase64 = 4 / 3 * input.length < MAX_UPDATE_BYTES;
+  throw new UsageError(
+    `standard input is too large as text: with JSON's escapes, a write takes at most ${MAX_UPDATE_BYTES} bytes. ` +
+      `Shorten it${fitsAsBase64 ? ", or store it as bytes with --binary" : ""}`,
+  );
+}

@@ -1,0 +1,39 @@
+import type { Step } from "../../client/client.ts";
+import { parseJson } from "../../config/json_document.ts";
+import { MAX_SHORT_KEY_UNITS } from "../../state/limits.ts";
+import { ConfigurationError } from "../../platform/errors.ts";
+import { steps as stepsShape } from "../../wire/store_shapes.ts";
+import { type Command, command } from "../shared/command.ts";
+import { readFileOrInput } from "../shared/requests.ts";
+import { checkSmallStore } from "../shared/small_store.ts";
+import { COMMON } from "./shared.ts";
+import { write } from "./writes.ts";
+
+export const txn: Command = command({
+  name: "kv txn",
+  summary: "check and change several keys, all or nothing",
+  parameters: ["FILE?"],
+  options: COMMON,
+  help: [
+    "Runs the JSON list of steps in FILE or on standard input, in order:\n" +
+    '  {"op": "set", "key": KEY, "value": VALUE}\n' +
+    '  {"op": "delete", "key": KEY}       "prefix": true deletes a prefix\n' +
+    '  {"op": "check", "key": KEY}',
+    'Each may have the conditions "ifValue", "ifRevision" and "ifExists". If one fails, nothing changes.',
+    'A "set" with "lease": ID attaches its key to a lease. These steps manage leases:\n' +
+    '  {"op": "grant", "lease": ID, "ttlMs": 30000}   you choose the ID\n' +
+    '  {"op": "renew", "lease": ID}\n' +
+    '  {"op": "revoke", "lease": ID}',
+  ],
+  examples: { "paxos kv txn switch.json": "run the steps in switch.json" },
+}, async (given, terminal) => {
+  const [text, source] = await readFileOrInput(terminal, given.FILE ?? "-", "the steps", "Name a JSON file");
+  const { value: steps, repeated: [repeated] } = parseJson(text, source);
+  const problem = repeated === undefined ? stepsShape(steps) : `.${repeated} appears twice`;
+  if (problem !== null) throw new ConfigurationError(`${source}: steps${problem}. See: paxos help kv txn`);
+  const keys = (steps as Step[]).map((step) => "key" in step ? step.key : "");
+  return await write(given, terminal, async (client, timeoutMs) => {
+    await checkSmallStore(client, { key: keys.find(({ length }) => length > MAX_SHORT_KEY_UNITS) }, timeoutMs);
+    return await client.kv.txn(steps as Step[], { timeoutMs });
+  });
+});

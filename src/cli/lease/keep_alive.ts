@@ -1,0 +1,55 @@
+// Renews a lease for as long as a command runs.
+import type { KvClient } from "../../client/client.ts";
+import { platform } from "../../platform/platform.ts";
+import { failureText } from "../shared/requests.ts";
+import { onStopSignal } from "../shared/signals.ts";
+import type { Terminal } from "../shared/terminal.ts";
+
+/** Leaves time for a second attempt if a renewal fails. */
+const RENEWALS_PER_TTL = 3;
+const MAX_INTERVAL_MS = 3_600_000;
+/** A lease without a TTL is renewed only to notice its revocation. */
+const NO_TTL_INTERVAL_MS = 10_000;
+
+/** Runs a function with a signal that aborts when the command is asked to stop. */
+export async function untilStopped<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const stopped = new AbortController();
+  const removeListeners = onStopSignal(() => stopped.abort());
+  return await run(stopped.signal).finally(removeListeners);
+}
+
+/**
+ * Renews a lease until the signal aborts. Returns `false` as soon as the lease has ended. It keeps trying in an outage, which a lease
+ * outlasts.
+ */
+export async function keepAlive(
+  kv: Pick<KvClient, "renew">,
+  lease: string,
+  ttlMs: number | undefined,
+  signal: AbortSignal,
+  terminal: Terminal,
+): Promise<boolean> {
+  const intervalMs = ttlMs === undefined ? NO_TTL_INTERVAL_MS : Math.min(ttlMs / RENEWALS_PER_TTL, MAX_INTERVAL_MS);
+  let nextMs = performance.now() + intervalMs;
+  while (await sleep(Math.max(nextMs - performance.now(), 0), signal)) {
+    nextMs = performance.now() + intervalMs;
+    const outcome = await kv.renew(lease);
+    if (outcome.outcome === "chosen") continue;
+    if (outcome.outcome === "not_chosen" && outcome.failure === "no_lease") return false;
+    terminal.note(`not renewed: ${failureText(outcome)}`);
+  }
+  return true;
+}
+
+/** Returns `false` if the signal aborts first. */
+async function sleep(ms: number, signal: AbortSignal): Promise<boolean> {
+  if (signal.aborted) return false;
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const wake = () => resolve();
+  const stopTimer = platform.startTimer(ms, wake);
+  signal.addEventListener("abort", wake);
+  await promise;
+  stopTimer();
+  signal.removeEventListener("abort", wake);
+  return !signal.aborted;
+}

@@ -1,0 +1,38 @@
+import { UsageError } from "../../platform/errors.ts";
+import type { Command, Loader } from "../shared/command.ts";
+
+const subcommands: Readonly<Record<string, Loader>> = {
+  grant: () => import("./writes.ts").then(({ grant }) => grant),
+  list: () => import("./reads.ts").then(({ list }) => list),
+  show: () => import("./reads.ts").then(({ show }) => show),
+  renew: () => import("./writes.ts").then(({ renew }) => renew),
+  revoke: () => import("./writes.ts").then(({ revoke }) => revoke),
+};
+
+/** The words of etcdctl and of Consul's sessions. */
+const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
+  "grant TTL": ["create"],
+  list: ["ls"],
+  "show ID": ["timetolive", "info", "get"],
+  "renew ID --keep-alive": ["keep-alive"],
+  "revoke ID": ["destroy", "del", "delete", "rm"],
+};
+
+export const lease: Command = {
+  name: "lease",
+  summary: "let keys expire together, and see when",
+  usage: "lease <COMMAND> [ARGUMENTS]",
+  examples: { "paxos lease list": "each lease with its remaining time and keys" },
+  help: [
+    "When a lease ends, its keys are deleted. `paxos kv put --ttl` and Consul's sessions create such leases too; " +
+    "`paxos elect` does not. `paxos help lease grant` explains a command.",
+  ],
+  subcommands,
+  run([word = ""]) {
+    const meant = Object.keys(SYNONYMS).find((usage) => SYNONYMS[usage]!.includes(word));
+    if (meant !== undefined) {
+      throw new UsageError(`there is no command "lease ${word}": did you mean \`paxos lease ${meant}\`?`);
+    }
+    throw new UsageError(`lease must be followed by one of: ${Object.keys(subcommands).join(", ")}`);
+  },
+};

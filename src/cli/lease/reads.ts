@@ -1,0 +1,93 @@
+import { leaseToJson } from "../../http/store_json.ts";
+import { COMMON } from "../kv/shared.ts";
+import { integerInRange } from "../shared/arguments.ts";
+import { timeoutMs, withClient } from "../shared/cluster.ts";
+import { type Command, command, EXIT } from "../shared/command.ts";
+import { counted } from "../shared/counted.ts";
+import { explainWait } from "../shared/explain_wait.ts";
+import { failureText, reportFailedRead } from "../shared/requests.ts";
+import { checkLease } from "./arguments.ts";
+import { lacksRemainingTime, leaseLine, leaseLines } from "./format.ts";
+
+const KEYS_PER_LINE = 3;
+
+const ESTIMATE =
+  "The remaining time is the answering node's estimate. It can be too high after a restart of that node.";
+const NO_ESTIMATE = "the remaining time is unknown until all members run this release: see paxos status";
+
+export const list: Command = command({
+  name: "lease list",
+  summary: "print all leases, sorted by ID",
+  options: {
+    "limit N": "print at most this many leases",
+    "after ID": "print only the leases after this one",
+    ...COMMON,
+  },
+  help: [
+    `Each line has the ID, the remaining time, the name and up to ${KEYS_PER_LINE} keys; --json has all keys. ${ESTIMATE}`,
+    "Many leases are read in pages. Exit code 1 means that there are none, and 3 that the list is incomplete.",
+  ],
+}, (given, terminal) => {
+  const { json } = given;
+  const limit = given.limit === undefined ? Infinity : integerInRange("--limit", given.limit, 1, 2 ** 52);
+  const after = given.after === undefined ? "" : checkLease("--after", given.after);
+  const maxKeys = json ? Infinity : KEYS_PER_LINE;
+  const options = { details: true, maxKeys, limit, after, timeoutMs: timeoutMs(given.timeout) };
+  return withClient(terminal, given.config, async (client, configuration) => {
+    const pages = client.kv.leasePages(options);
+    let page = (await explainWait(client, configuration, terminal, pages.next())).value!;
+    if (page.outcome !== "value") return reportFailedRead(page, terminal);
+    // Older nodes have so few leases that they fit in one page.
+    if (page.leases.some(lacksRemainingTime)) terminal.note(NO_ESTIMATE);
+    let count = 0;
+    while (true) {
+      const { leases, more } = page;
+      const text = json
+        ? (count === 0 ? '{"leases":[' : leases.length > 0 ? "," : "") +
+          JSON.stringify(leases.map(leaseToJson)).slice(1, -1)
+        : leases.map((lease) => `${leaseLine(lease)}\n`).join("");
+      count += leases.length;
+      const isLast = !more || count === limit;
+      const end = json && isLast ? `],"more":${more}}\n` : "";
+      if (text + end !== "" && !await terminal.write(text + end)) return EXIT.unknown;
+      if (count === 0) {
+        terminal.note(`there are no leases${after && ` after ${after}`}`);
+        return EXIT.no;
+      }
+      if (!more) return EXIT.done;
+      const advice = `continue with --after=${leases.at(-1)!.id}`;
+      if (isLast) {
+        if (!json) terminal.note(`there are more leases: ${advice}`);
+        return EXIT.done;
+      }
+      page = (await pages.next()).value!;
+      if (page.outcome === "value") continue;
+      // The JSON stays unfinished, so that no program takes it for the whole list.
+      terminal.note(`${failureText(page)}\nthe list is incomplete after ${counted(count, "lease")}: ${advice}`);
+      return EXIT.unknown;
+    }
+  });
+});
+
+export const show: Command = command({
+  name: "lease show",
+  summary: "print the remaining time and all keys of a lease",
+  parameters: ["ID"],
+  options: COMMON,
+  help: [`${ESTIMATE} Exits with code 1 if the lease has ended. \`paxos kv get KEY --json\` names the lease of a key.`],
+}, (given, terminal) => {
+  const options = { lease: checkLease("ID", given.ID), details: true, timeoutMs: timeoutMs(given.timeout) };
+  return withClient(terminal, given.config, async (client, configuration) => {
+    const found = await explainWait(client, configuration, terminal, client.kv.leases(options));
+    if (found.outcome !== "value") return reportFailedRead(found, terminal);
+    const [lease] = found.leases;
+    if (lease === undefined) {
+      terminal.note(`lease ${options.lease} has ended or never existed`);
+      if (given.json) terminal.print(JSON.stringify({ lease: null }));
+      return EXIT.no;
+    }
+    if (lacksRemainingTime(lease)) terminal.note(NO_ESTIMATE);
+    const text = given.json ? JSON.stringify(leaseToJson(lease)) : leaseLines(lease).join("\n");
+    return await terminal.write(`${text}\n`) ? EXIT.done : EXIT.unknown;
+  });
+});
