@@ -3,7 +3,8 @@ import { leaseLine, leaseLines } from "../../src/cli/lease/format.ts";
 import { keepAlive } from "../../src/cli/lease/keep_alive.ts";
 import { hintPrefix } from "../../src/cli/shared/hints.ts";
 import type { KvWriteOutcome } from "../../src/client/client.ts";
-import { assert, assertEquals, assertMatch } from "../assert.ts";
+import { ReportedError } from "../../src/platform/errors.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
@@ -119,8 +120,18 @@ Deno.test("keepAlive renews three times per TTL, also through failures, until it
     if (times.push(runtime.nowMs) === 3) stopped.abort();
     return Promise.resolve<KvWriteOutcome>({ outcome: "unknown", reason: "no answer", node: null });
   };
-  assertEquals(await runtime.run(keepAlive({ renew }, "l", 3000, stopped.signal, terminal)), true);
+  assertEquals(await runtime.run(keepAlive({ kv: { renew } }, "l", 3000, stopped.signal, terminal)), true);
   assertEquals([times, terminal.noted[0]], [[1000, 2000, 3000], "not renewed: unknown: no answer"]);
+});
+
+Deno.test("keepAlive gives up with the reason once waiting cannot help", async () => {
+  using runtime = new VirtualRuntime();
+  const [{ signal }, terminal] = [new AbortController(), new FakeTerminal()];
+  const renew = () => Promise.resolve<KvWriteOutcome>({ outcome: "unknown", reason: "no answer", node: null });
+  const findCause = () => Promise.resolve({ text: "renamed", isFinal: terminal.noted.length === 2 });
+  const ended = () => runtime.run(keepAlive({ kv: { renew }, outages: { findCause } }, "l", 3000, signal, terminal));
+  const { message } = await assertRejects(ended, ReportedError);
+  assertEquals([message, runtime.nowMs], ["The lease cannot be renewed: renamed.", 3000]);
 });
 
 Deno.test("a lease is described without control characters, and without a time that is not known", () => {

@@ -57,12 +57,12 @@ export const put: Command = command({
   if (!given["keep-alive"]) return await write(given, terminal, send);
   // Listening from the start leaves no moment in which a signal would skip the deletion.
   return await untilStopped((signal) =>
-    write(given, terminal, send, async ({ lease }, { kv }) => {
-      if (!await keepAlive(kv, lease!, options.ttlMs, signal, terminal)) {
+    write(given, terminal, send, async ({ lease }, client) => {
+      if (!await keepAlive(client, lease!, options.ttlMs, signal, terminal)) {
         terminal.note("the key has expired, or was deleted or replaced");
         return EXIT.no;
       }
-      const outcome = await kv.revoke(lease!);
+      const outcome = await client.kv.revoke(lease!);
       if (outcome.outcome === "chosen" || "failure" in outcome) return EXIT.done;
       terminal.note(`the key stays until it expires: ${failureText(outcome)}`);
       return WRITE_EXIT[outcome.outcome];

@@ -1,5 +1,7 @@
 // Renews a lease for as long as a command runs.
 import type { KvClient } from "../../client/client.ts";
+import type { OutageMonitor } from "../../client/outages.ts";
+import { ReportedError } from "../../platform/errors.ts";
 import { platform } from "../../platform/platform.ts";
 import { failureText } from "../shared/requests.ts";
 import { onStopSignal } from "../shared/signals.ts";
@@ -20,10 +22,10 @@ export async function untilStopped<T>(run: (signal: AbortSignal) => Promise<T>):
 
 /**
  * Renews a lease until the signal aborts. Returns `false` as soon as the lease has ended. It keeps trying in an outage, which a lease
- * outlasts.
+ * outlasts, and throws if waiting cannot help.
  */
 export async function keepAlive(
-  kv: Pick<KvClient, "renew">,
+  { kv, outages }: { readonly kv: Pick<KvClient, "renew">; readonly outages?: Pick<OutageMonitor, "findCause"> },
   lease: string,
   ttlMs: number | undefined,
   signal: AbortSignal,
@@ -36,6 +38,8 @@ export async function keepAlive(
     const outcome = await kv.renew(lease);
     if (outcome.outcome === "chosen") continue;
     if (outcome.outcome === "not_chosen" && outcome.failure === "no_lease") return false;
+    const cause = await outages?.findCause?.();
+    if (cause?.isFinal) throw new ReportedError(`The lease cannot be renewed: ${cause.text}.`);
     terminal.note(`not renewed: ${failureText(outcome)}`);
   }
   return true;

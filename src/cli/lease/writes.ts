@@ -56,8 +56,8 @@ export const renew: Command = command({
     return await renewOnce(client, timeoutMs);
   };
   return untilStopped((signal) =>
-    write(given, terminal, readAndRenew, async (_, { kv }) => {
-      if (await keepAlive(kv, lease, ttlMs, signal, terminal)) return EXIT.done;
+    write(given, terminal, readAndRenew, async (_, client) => {
+      if (await keepAlive(client, lease, ttlMs, signal, terminal)) return EXIT.done;
       terminal.note(`lease ${lease} has expired, or was revoked`);
       return EXIT.no;
     })
