@@ -62,7 +62,8 @@ export async function proposeUpdate(
     if (bytes > MAX_COMMAND_BYTES && router.tracker.id === undefined && await isFirstRelease(router, nodes, untilMs)) {
       return { outcome: "not_chosen", reason: tooLarge(bytes, MAX_COMMAND_BYTES)!, cause: "too_large", node: null };
     }
-    if (expectInstance !== undefined && epoch !== router.tracker.epoch) return OTHER_CLUSTER;
+    const namesWrite = expectInstance !== undefined || steps?.some((step) => "ifRevision" in step && step.ifRevision);
+    if (namesWrite && epoch !== router.tracker.epoch) return OTHER_CLUSTER;
     const update: Update = { ...command, session };
     const request = { operation: "propose", update, timeoutMs: nodeTimeoutMs(untilMs - performance.now()) } as const;
     const result = await router.ask(nodes, request, untilMs, judgeProposed);

@@ -30,6 +30,14 @@ export class FakeStore {
       const [value, instanceNumber] = [this.values.read(key), this.values.decidedBy(key)];
       return { result: "value", value, instanceNumber, nodeInstanceNumber: next, read: "linearizable" };
     }
+    // It looks like a release without transactions.
+    if (request.operation === "status") {
+      return {
+        ...{ result: "status", nodeInstanceNumber: next, value: null, promisedId: null, acceptedId: null },
+        ...{ master: null, leaseRemainingMs: null, leaseWaitMs: 0, mode: "plain", pid: 1, uptimeMs: 1, votes: true },
+        ...{ members: [], peers: [], troubles: [] },
+      };
+    }
     if (request.operation !== "watch") return null;
     const from = request.from ?? next;
     const updates = this.#applied.flatMap((command, number): [number, string | null][] =>

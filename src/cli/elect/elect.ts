@@ -1,4 +1,5 @@
 import { TTL_MS } from "../../client/leases/election.ts";
+import { HolderWrites } from "../../client/leases/holder_writes.ts";
 import { type ValueCalls, withinOneCluster } from "../../client/same_cluster.ts";
 import { excerptOf, jsonBytes, keyError, tooLarge } from "../../state/limits.ts";
 import { UsageError } from "../../platform/errors.ts";
@@ -105,7 +106,7 @@ export const elect: Command = command({
         deleteCommand: `${commandLine(`propose ${client.nodes[0]} --delete`, { key, config })}`,
       })
       : new Service({ ...options, value });
-    const calls = withinOneCluster(client);
+    const calls = withinOneCluster(new HolderWrites(client));
     const candidacy = new Candidacy({
       client: key === undefined ? warningOfValue(calls, value, log) : calls,
       key,

@@ -8,6 +8,7 @@ import { type ValueCalls, withinOneCluster } from "../same_cluster.ts";
 import { within } from "../within.ts";
 import { Deadline, SleepClock } from "./clock.ts";
 import { type Condition, Election, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
+import { HolderWrites } from "./holder_writes.ts";
 import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
 
 /** How often a holder checks for host suspension, during which timers do not advance. */
@@ -47,7 +48,7 @@ export class Term {
       throw new RangeError(`the key is ${JSON.stringify(key)}: use a string of at most ${MAX_KEY_UNITS} characters`);
     }
     this.#value = String(value);
-    this.#calls = withinOneCluster(client);
+    this.#calls = withinOneCluster(new HolderWrites(client));
     this.#election = new Election(ttlMs);
     // Reading the uptime needs a permission. A forward jump of the wall clock only ends the lease early, which is safe.
     this.#deadline = new Deadline(leaseMs(ttlMs).stopMs, new SleepClock(undefined, () => Date.now() / 1000));
