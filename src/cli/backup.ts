@@ -1,22 +1,6 @@
-import type { PaxosClient } from "../client/client.ts";
-import { osReason, ReportedError } from "../platform/errors.ts";
-import type { Item } from "./backup/item.ts";
-import { writeFile } from "./backup/output.ts";
-import { type Failure, ReadError, readPage } from "./backup/store_contents.ts";
-import { copyStore, InconsistentCopy, type StoreCopy } from "./backup/store_copy.ts";
-import { TaskProgress } from "./backup/task_progress.ts";
-import { writeBackup } from "./backup/writer.ts";
-import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
-import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
-import { counted } from "./shared/counted.ts";
-import { commandLine } from "./shared/findings.ts";
-import { escapeForTerminal } from "./shared/escape.ts";
-import { asTyped, quoted } from "./shared/self.ts";
-
-/** Deno would open the second only with `--allow-all`. */
-const STANDARD_OUTPUT = ["-", "/dev/stdout"];
-
-class ClosedOutput extends Error {}
+import { save } from "./backup/save_command.ts";
+import { TIMEOUT } from "./shared/cluster.ts";
+import { type Command, command, CONFIG } from "./shared/command.ts";
 
 export const backup: Command = command({
   name: "backup",
@@ -36,75 +20,4 @@ export const backup: Command = command({
     "paxos backup values.json": "bring them back with: paxos restore values.json",
     "paxos backup --local values.json": "save what is left after losing a majority of the nodes",
   },
-}, async ({ FILE: file, local, config, timeout }, terminal) => {
-  const waitMs = timeoutMs(timeout);
-  using progress = new TaskProgress();
-  const note = progress.around((text) => terminal.note(escapeForTerminal(text)));
-  const adviceFor = (failure: Failure): string =>
-    failure.outcome === "refused" && failure.cause === "refused"
-      ? `Backups need the built-in key-value store. To print a custom state machine's state: ${
-        asTyped(commandLine("get", { config }))
-      }`
-      : local
-      ? "Start one of the nodes"
-      : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${quoted(file)}`)}`;
-
-  const save = async (copy: StoreCopy, cluster: string): Promise<number> => {
-    const origin = { cluster, ...copy.origin };
-    function* items(): Generator<Item, void> {
-      let count = 0;
-      for (const item of copy.items()) {
-        progress.report("writing", count++, copy.size);
-        yield item;
-      }
-    }
-    if (STANDARD_OUTPUT.includes(file)) {
-      await writeBackup(origin, items, (lines) => {
-        if (terminal.isInteractive) progress.clear();
-        if (!terminal.print(lines)) throw new ClosedOutput();
-      });
-      return EXIT.done;
-    }
-    const count = await writeFile(file, (write) => writeBackup(origin, items, (lines) => write(`${lines}\n`)));
-    const from = local ? `node ${copy.node}, which may lack the last changes` : "the cluster";
-    progress.clear();
-    terminal.print(
-      escapeForTerminal(`saved ${counted(count, "value")} of instance ${origin.instance} from ${from}: ${file}`),
-    );
-    return EXIT.done;
-  };
-
-  return await withClient(terminal, config, async (client, { cluster }) => {
-    let found: StoreCopy;
-    try {
-      const options = { timeoutMs: waitMs, ...(local && { local, node: await newestNode(client, waitMs) }) };
-      const retrying = (reason: string) => note(`starting again: ${reason}`);
-      found = await copyStore(client, options, { onProgress: progress.report, retrying });
-    } catch (error) {
-      if (!(error instanceof ReadError || error instanceof InconsistentCopy)) throw error;
-      const advice = error instanceof ReadError ? adviceFor(error.failure) : "Try again with fewer writes";
-      note(`error: nothing was saved: ${error.message}. ${advice}`);
-      return EXIT.unknown;
-    }
-    using copy = found;
-    try {
-      return await save(copy, cluster);
-    } catch (error) {
-      if (error instanceof Deno.errors.NotCapable || error instanceof ReportedError) throw error;
-      if (!(error instanceof ClosedOutput)) note(`error: cannot write ${file}: ${osReason(error)}`);
-      return EXIT.no;
-    }
-  });
-});
-
-/** Returns the node whose local copy has the highest instance number. Throws a `ReadError`. */
-async function newestNode(client: PaxosClient, timeoutMs: number): Promise<string> {
-  const results = await Promise.allSettled(
-    client.nodes.map((node) => readPage(client, { timeoutMs, node, local: true })),
-  );
-  const pages = results.flatMap((result) => result.status === "fulfilled" ? [result.value] : []);
-  if (pages.length > 0) return pages.sort((a, b) => b.instance - a.instance)[0]!.node;
-  const errors = results.map((result) => (result as PromiseRejectedResult).reason);
-  throw errors.find((error) => !(error instanceof ReadError) || error.failure.outcome === "refused") ??
-    new ReadError({ outcome: "unknown", reason: `no node answers: ${client.nodes.join(", ")}` });
-}
+}, ({ FILE: file, ...given }, terminal) => save({ ...given, file, prefix: "" }, terminal));

@@ -1,73 +1,61 @@
+import { ConfigurationError, UsageError } from "../platform/errors.ts";
 import { inputOf } from "./backup/input.ts";
-import { Loader, needsBatches } from "./backup/load.ts";
-import { planWrites } from "./backup/plan.ts";
-import { readBackup } from "./backup/reader.ts";
-import { ReadError } from "./backup/store_contents.ts";
-import { TaskProgress } from "./backup/task_progress.ts";
-import { advancePastBackup } from "./shared/advance.ts";
-import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
-import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
-import { escapeForTerminal } from "./shared/escape.ts";
-
-type Problem = { readonly outcome: string; readonly reason: string };
+import type { Backup, Items } from "./backup/item.ts";
+import { LOAD_EXIT_CODES, LOAD_OPTIONS, LoadCommand } from "./backup/load_command.ts";
+import { exportFormat, readAs } from "./import/formats.ts";
+import { type Command, command } from "./shared/command.ts";
 
 export const restore: Command = command({
   name: "restore",
   summary: "load values from a backup",
   parameters: ["FILE"],
-  options: { overwrite: "also replace values that are different in the cluster", ...TIMEOUT, ...CONFIG },
+  options: {
+    "prefix PREFIX": "restore only the keys that begin with this",
+    delete: "also delete the keys that the backup lacks",
+    ...LOAD_OPTIONS,
+  },
   help: [
-    "Sets all values that `paxos backup` has saved in FILE (`-` for standard input), or those of a flat JSON object. It checks " +
-    "them all first. Up to 2 MB are one transaction, and more are written in batches. It keeps existing values, unless you add " +
-    "--overwrite. You can repeat it after an interruption.",
-    "Exit codes: 0 all values were restored, 1 some keys have different values or the store is too full, 3 some outcomes are unknown.",
+    "Sets the values in FILE (`-` for standard input): a backup, an export of paxos, Consul or etcd, or a flat JSON object. " +
+    "It checks them all first. Up to 2 MB are one transaction, and more are written in batches. It leaves equal values, " +
+    "elections and locks alone. You can repeat it after an interruption.",
+    LOAD_EXIT_CODES,
   ],
-  examples: { "paxos restore values.json": "into a new cluster" },
-}, async ({ FILE: file, overwrite, config, timeout }, terminal) => {
-  const options = { timeoutMs: timeoutMs(timeout), overwrite };
-  using progress = new TaskProgress();
-  const onProgress = progress.report;
-  const note = progress.around((text) => terminal.note(escapeForTerminal(text)));
-  const input = await inputOf(terminal, file, "the backup", "Name a file that `paxos backup` wrote");
-  using backup = readBackup(input, { warn: note, onProgress });
-  const { count, source, origin: { instance, cluster_id: clusterId } } = backup;
-  let code: number = EXIT.done;
-  const fail = (key: string | null, { outcome, reason }: Problem, verb = "was not"): number => {
-    note(`${key === null ? "the backup" : key === "" ? "the unnamed value" : key} ${verb} restored: ${reason}`);
-    return code = Math.max(code, outcome === "unknown" ? EXIT.unknown : EXIT.no);
-  };
-  return await withClient(terminal, config, async (client) => {
-    const loader = new Loader(client, options, { skipped: fail, onProgress });
-    const stop = (problem: Problem): number => {
-      if (loader.written === 0) {
-        return fail(null, problem, problem.outcome === "unknown" ? "may not have been" : "was not");
-      }
-      const reason = `${problem.reason}. At least ${loader.written} values were written: repeat this command to finish`;
-      return fail(null, { ...problem, reason }, "was only partly");
-    };
-    try {
-      const plan = await planWrites(client, backup, options, onProgress);
-      if (plan.problem !== null) return stop({ outcome: "refused", reason: plan.problem });
-      progress.clear();
-      await advancePastBackup(client, { instance, clusterId }, terminal, options.timeoutMs);
-      if (needsBatches(plan)) {
-        note(
-          `${plan.writes} values are too much for one transaction, so clients will see them arrive in batches. ` +
-            "If this is interrupted, repeat it",
-        );
-      }
-      const failure = await loader.run(backup, plan);
-      if (failure !== null) return stop(failure);
-    } catch (error) {
-      if (!(error instanceof ReadError)) throw error;
-      return stop(error.failure);
-    }
-    progress.clear();
-    if (code === EXIT.done) {
-      terminal.print(
-        escapeForTerminal(`the cluster has ${count === 1 ? "the value" : `all ${count} values`} of ${source}`),
-      );
-    }
-    return code;
+  examples: {
+    "paxos restore values.json": "into a new cluster",
+    "paxos restore values.json --prefix app/ --overwrite --delete": "roll app/ back",
+  },
+}, async (given, terminal) => {
+  using load = new LoadCommand(given, terminal);
+  const advice = "Name a file that `paxos backup` wrote, or use `paxos kv import`";
+  using backup = readAs(await inputOf(terminal, given.FILE, "the backup", advice), exportFormat, load);
+  const { prefix = "" } = given;
+  const source = prefix === "" ? backup : within(backup, prefix);
+  const { count } = source;
+  if (count === 0 && prefix !== "" && !given.delete) {
+    throw new ConfigurationError(`No key in ${backup.source} begins with ${prefix}. Check --prefix.`);
+  }
+  return await load.run({
+    subject: "the backup",
+    verb: "restored",
+    source,
+    origin: backup.origin,
+    ...(given.delete && { deletePrefix: deletePrefixOf(backup, prefix) }),
+    success: `the cluster has ${count === 1 ? "the value" : `all ${count} values`} of ${backup.source}` +
+      (prefix && ` under ${prefix}`),
   });
 });
+
+function within(backup: Backup, prefix: string): Items {
+  const items = () => Iterator.from(backup.items()).filter(({ key }) => key.startsWith(prefix));
+  return { count: items().reduce((count) => count + 1, 0), items };
+}
+
+/** A key may be deleted only if the file would have had it. */
+function deletePrefixOf({ source, origin: { instance, prefix: saved = "" } }: Backup, prefix: string): string {
+  if (instance === undefined && prefix + saved === "") {
+    throw new UsageError(`${source} is no backup of a whole store, so --delete needs --prefix`);
+  }
+  if (prefix.startsWith(saved)) return prefix;
+  if (saved.startsWith(prefix)) return saved;
+  throw new UsageError(`${source} has only the keys that begin with ${saved}, so --delete cannot apply to ${prefix}`);
+}

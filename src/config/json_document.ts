@@ -41,6 +41,7 @@ export function parseJson(text: string, source: string): JsonDocument {
 
 function describeSyntaxError(text: string, source: string, error: unknown): string {
   if (error instanceof RangeError) return nestedTooDeeply(source);
+  if (/^[ \t\r\n]*$/.test(text)) return isEmpty(source);
   const position = / at position (\d+)$/.exec(error instanceof Error ? error.message : "")?.[1];
   if (position === undefined) return endsTooEarly(source);
   return notJson(source, lineOf(text, Number(position)), text.slice(Number(position)));
@@ -48,6 +49,10 @@ function describeSyntaxError(text: string, source: string, error: unknown): stri
 
 export function nestedTooDeeply(source: string): string {
   return `${source} is nested too deeply. Check that it is the right file.`;
+}
+
+export function isEmpty(source: string): string {
+  return `${source} is empty. Check that it is the right file, and how it was written.`;
 }
 
 export function endsTooEarly(source: string): string {

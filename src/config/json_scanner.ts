@@ -1,6 +1,7 @@
 // Reads JSON that is too large for one string. It accepts what `parseJson` does, and reports errors in the same words.
 import { ConfigurationError } from "../platform/errors.ts";
-import { endsTooEarly, nestedTooDeeply, notJson } from "./json_document.ts";
+import { endsTooEarly, isEmpty, nestedTooDeeply, notJson } from "./json_document.ts";
+import { notUtf8 } from "./text_file.ts";
 
 /** The longest string or nested value. The largest value of a store fits, even if each character is escaped. */
 const MAX_UNITS = 13_000_000;
@@ -22,8 +23,10 @@ export class JsonScanner {
   #at = 0;
   /** The length of the text before `#text`. */
   #dropped = 0;
+  /** The number of spaces and line breaks between the tokens so far. */
+  #spaces = 0;
 
-  constructor(private readonly chunks: Iterator<string>, private readonly source: string) {}
+  constructor(private readonly chunks: Iterator<string>, readonly source: string) {}
 
   /** Skips spaces and comments, and returns the next character; the empty string at the end. */
   peek(): string {
@@ -32,6 +35,7 @@ export class JsonScanner {
       if (character === "/" && this.#skipComment()) continue;
       if (character !== " " && character !== "\n" && character !== "\t" && character !== "\r") return character;
       this.#skip();
+      this.#spaces++;
     }
   }
 
@@ -46,21 +50,29 @@ export class JsonScanner {
     this.#at++;
   }
 
+  /** Reads a list, and yields the line of each element. The caller must then read the element. */
+  *elements(): Generator<number, void> {
+    for (this.#expect("["); this.peek() !== "]"; this.peek() !== "]" && this.#expect(",")) yield this.line;
+    this.#at++;
+  }
+
   /** Reads a whole value. */
-  value(depth = 0, start: number = this.#dropped + this.#at): unknown {
+  value(): unknown {
+    return this.peek() === '"' ? this.#scalar() : JSON.parse(this.json());
+  }
+
+  /** Reads a whole value as compact JSON. Numbers keep their spelling, which a `number` may not hold. */
+  json(depth = 0, start: number = this.#dropped + this.#at): string {
     if (depth > MAX_DEPTH) throw new ConfigurationError(nestedTooDeeply(this.source));
     this.#limit(this.#dropped + this.#at - start);
-    const first = this.peek();
-    if (first === "{") {
-      return Object.fromEntries(this.members().map(([name]) => [name, this.value(depth + 1, start)]));
-    }
-    if (first !== "[") return this.#scalar();
-    const list: unknown[] = [];
-    for (this.#at++; this.peek() !== "]"; this.peek() !== "]" && this.#expect(",")) {
-      list.push(this.value(depth + 1, start));
-    }
-    this.#at++;
-    return list;
+    const [first, next] = [this.peek(), () => this.json(depth + 1, start)];
+    if (first === "{") return `{${Array.from(this.members(), ([name]) => `${JSON.stringify(name)}:${next()}`)}}`;
+    if (first === "[") return `[${Array.from(this.elements(), next)}]`;
+    if (first === '"') return JSON.stringify(this.#scalar());
+    const length = this.#wordLength();
+    const word = this.#text.slice(this.#at, this.#at + length);
+    this.#scalar();
+    return word;
   }
 
   /** Checks that nothing follows. */
@@ -141,8 +153,7 @@ export class JsonScanner {
       chunk = this.chunks.next();
     } catch (error) {
       if (!(error instanceof UndecodableText)) throw error;
-      const line = this.line + error.linesBefore;
-      throw new ConfigurationError(`${this.source}:${line} has a character that is not UTF-8. Save the file as UTF-8.`);
+      throw new ConfigurationError(notUtf8(this.source, this.line + error.linesBefore));
     }
     if (chunk.done) return false;
     this.#dropped += this.#at;
@@ -160,6 +171,7 @@ export class JsonScanner {
 
   #fail(): never {
     const rest = this.#characterAt(0) && this.#text.slice(this.#at);
+    if (rest === "" && this.#dropped + this.#at === this.#spaces) throw new ConfigurationError(isEmpty(this.source));
     throw new ConfigurationError(rest === "" ? endsTooEarly(this.source) : notJson(this.source, this.line, rest));
   }
 }

@@ -41,11 +41,12 @@ export function decodeText(bytes: Uint8Array, source: string): string {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (error) {
     const text = new TextDecoder(encoding).decode(bytes);
-    const location = `${source}:${lineOf(text, text.indexOf("\ufffd"))}`;
-    throw new ConfigurationError(`${location} has a character that is not UTF-8. Save the file as UTF-8.`, {
-      cause: error,
-    });
+    throw new ConfigurationError(notUtf8(source, lineOf(text, text.indexOf("\ufffd"))), { cause: error });
   }
+}
+
+export function notUtf8(source: string, line: number): string {
+  return `${source}:${line} has a character that is not UTF-8. Save the file as UTF-8.`;
 }
 
 /** All our formats begin with an ASCII character, so two bytes show the encoding even without a byte-order mark. */

@@ -1,8 +1,8 @@
 import { fileInput, type Input } from "../../src/cli/backup/input.ts";
 import type { Item } from "../../src/cli/backup/item.ts";
-import { readBackup } from "../../src/cli/backup/reader.ts";
 import { Spool } from "../../src/cli/backup/spool.ts";
 import { writeBackup } from "../../src/cli/backup/writer.ts";
+import { readAs } from "../../src/cli/import/formats.ts";
 import { parseJson } from "../../src/config/json_document.ts";
 import { JsonScanner } from "../../src/config/json_scanner.ts";
 import { MAX_FILE_BYTES } from "../../src/config/text_file.ts";
@@ -15,7 +15,7 @@ import { systemTest } from "../permissions.ts";
 const noWarning = (warning: string) => assertEquals(warning, undefined);
 
 function itemsOf(input: Input, warn: (text: string) => void = noWarning): Item[] {
-  using backup = readBackup(input, { warn });
+  using backup = readAs(input, () => "paxos", { warn });
   return [...backup.items()];
 }
 

@@ -33,7 +33,10 @@ systemTest("restore copies a backup into another cluster, and overwrites only wi
     "dark-mode was not restored: the cluster has another value: to replace it, add --overwrite",
   ]]);
   assertEquals((await paxos(["restore", file, "--overwrite", "--config", to])).code, 0);
-  assertEquals((await paxos(["restore", file, "--config", to])).printed, [`the cluster has all 4 values of ${file}`]);
+  assertEquals((await paxos(["restore", file, "--config", to])).printed, [
+    "wrote 0 keys (0 new, 0 replaced), deleted 0, left 4 unchanged, skipped 0",
+    `the cluster has all 4 values of ${file}`,
+  ]);
   const found = await other.get({ key: "*" });
   assertEquals(found.outcome === "value" && JSON.parse(found.value!), values);
 });

@@ -47,7 +47,16 @@ systemTest("kv refuses bad arguments before it contacts a node", async () => {
     assertMatch((await run("kv txn", steps)).noted[0]!, /^error: standard input/, steps);
   }
   assertEquals((await run("kv put --help")).printed, (await run("help kv put")).printed);
-  assertEquals((await run("completion-words -- kv")).printed, ["put", "get", "del", "list", "watch", "txn"]);
+  assertEquals((await run("completion-words -- kv")).printed, [
+    "put",
+    "get",
+    "del",
+    "list",
+    "watch",
+    "txn",
+    "import",
+    "export",
+  ]);
 });
 
 longTest("the kv commands work while the first node is down", async (t) => {

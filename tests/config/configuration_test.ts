@@ -142,7 +142,7 @@ Deno.test("configuration errors include the line number", () => {
   }
   const latin1 = Uint8Array.from(written.replace("a port", "ein Anschluß"), (character) => character.charCodeAt(0));
   assertThrows(() => load(latin1), ConfigurationError, "paxos.json:5 has a character that is not UTF-8.");
-  assertThrows(() => load(new Uint8Array()), ConfigurationError, "paxos.json is not JSON: it ends too early.");
+  assertThrows(() => load(new Uint8Array()), ConfigurationError, "paxos.json is empty.");
 });
 
 Deno.test("a duplicate node name is rejected instead of overriding the first", () => {

@@ -5,6 +5,7 @@ import { encodingOf, lineOf } from "../../config/text_file.ts";
 import { ConfigurationError, isNamed, osReason } from "../../platform/errors.ts";
 import { readInput } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
+import type { OnProgress } from "./item.ts";
 
 const CHUNK_BYTES = 65_536;
 
@@ -45,7 +46,8 @@ function* chunksOf(read: (buffer: Uint8Array) => number | null): Generator<Uint8
   for (let count = read(buffer); count !== null; count = read(buffer)) yield buffer.slice(0, count);
 }
 
-function explained<T>(subject: string, advice: string, run: () => T): T {
+/** Reports an error of the operating system as one of the input. */
+export function explained<T>(subject: string, advice: string, run: () => T): T {
   try {
     return run();
   } catch (error) {
@@ -55,7 +57,8 @@ function explained<T>(subject: string, advice: string, run: () => T): T {
 }
 
 /** Decodes UTF-8 or UTF-16, with or without a byte-order mark. Throws `UndecodableText` at anything else. */
-export function* decodeChunks(chunks: Iterable<Uint8Array>): Generator<string, void> {
+export function* decodeChunks({ chunks, size }: Input, onProgress?: OnProgress): Generator<string, void> {
+  let done = 0;
   let decoder: TextDecoder | undefined;
   let start: Uint8Array = new Uint8Array();
   const decode = (bytes: Uint8Array, stream: boolean): string => {
@@ -69,6 +72,7 @@ export function* decodeChunks(chunks: Iterable<Uint8Array>): Generator<string, v
     }
   };
   for (const chunk of chunks) {
+    onProgress?.("reading bytes", done += chunk.length, size);
     if (decoder !== undefined) yield decode(chunk, true);
     else if ((start = Buffer.concat([start, chunk])).length >= 2) yield decode(start, true);
   }

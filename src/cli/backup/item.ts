@@ -15,6 +15,26 @@ export interface Origin {
   readonly instance?: number;
   /** Omitted if it is the default, because earlier releases warn about this field. */
   readonly quota?: number;
+  /** The items are only the keys that begin with this. */
+  readonly prefix?: string;
+}
+
+/** Items that can be read more than once. */
+export interface Items {
+  readonly count: number;
+  items(): Iterable<Item>;
+}
+
+/** The checked contents of a file or directory. They can be read until they are disposed. */
+export interface Backup extends Items, Disposable {
+  /** The path, or another name for messages. */
+  readonly source: string;
+  readonly origin: Origin;
+}
+
+export interface ReadOptions {
+  warn(text: string): void;
+  readonly onProgress?: OnProgress;
 }
 
 /** Reports how much of a long task is done. `total` is `null` if it is unknown. */

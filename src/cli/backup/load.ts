@@ -1,10 +1,11 @@
-// Writes the items of a plan to a cluster.
-import type { PaxosClient, ProposeOutcome } from "../../client/client.ts";
+// Carries out a plan.
+import type { KvStep, PaxosClient, ProposeOutcome } from "../../client/client.ts";
+import { compareKeys } from "../../state/key_order.ts";
 import { MAX_UPDATE_BYTES } from "../../state/limits.ts";
-import { type Item, type OnProgress, stepBytes } from "./item.ts";
-import { type Action, type Items, type Plan, type PlanOptions, planWrites } from "./plan.ts";
+import { stepBytes } from "./item.ts";
+import { type Change, isHeld, type Plan, type PlanOptions, planWrites, WRITES } from "./plan.ts";
 
-type Unwritten = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "outcome" | "reason">;
+export type Unwritten = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "outcome" | "reason">;
 
 /** Leaves room for the rest of the update. */
 const MAX_ATOMIC_BYTES = MAX_UPDATE_BYTES - 1000;
@@ -13,107 +14,108 @@ const BATCH_BYTES = 400_000;
 /** How often to send a transaction again because another client has just created one of its keys. */
 const MAX_ATTEMPTS = 5;
 
-const CONFLICT: Unwritten = {
-  outcome: "not_chosen",
-  reason: "the cluster has another value: to replace it, add --overwrite",
-};
-
 export function needsBatches({ hasTransactions, bytes, writes }: Plan): boolean {
   return hasTransactions && writes > 1 && bytes > MAX_ATOMIC_BYTES;
 }
 
 export interface LoadListener {
-  /** Called for a single key that the cluster does not get. */
-  skipped(key: string, why: Unwritten): void;
-  readonly onProgress: OnProgress;
+  /** Called for each planned write, with what became of it. */
+  settled(change: Change): void;
+  /** Called instead for a single key that the cluster does not get. */
+  failed(key: string, why: Unwritten): void;
 }
 
-/** Carries out a plan. Each write leaves a key as the input has it, so a new plan after an interruption leads to the same result. */
+/** Each write leaves a key as the input has it, so a new plan after an interruption leads to the same result. */
 export class Loader {
-  /** The number of items that are known to be written. */
-  written = 0;
+  readonly #overwrite: boolean;
+  readonly #call: Omit<PlanOptions, "overwrite" | "deletePrefix">;
 
   constructor(
     private readonly client: PaxosClient,
-    private readonly options: PlanOptions,
+    { overwrite, deletePrefix: _, ...call }: PlanOptions,
     private readonly listener: LoadListener,
-  ) {}
+  ) {
+    [this.#overwrite, this.#call] = [overwrite, call];
+  }
 
   /** Returns why it has stopped early; `null` if it has not. Throws a `ReadError`. */
-  async run(source: Items, plan: Plan): Promise<Unwritten | null> {
-    const { client, listener, client: { clusterId } } = this;
-    if (!plan.hasTransactions) {
-      this.#reportConflicts(source, plan);
-      await this.#writeEach(select(source, plan, "shrinks", "write"));
-      return null;
-    }
-    for (const batch of transactionsOf(source, plan)) {
+  async run(plan: Plan): Promise<Unwritten | null> {
+    const { client, client: { clusterId } } = this;
+    if (!plan.hasTransactions) return await this.#writeEach(inSafeOrder(plan));
+    for (const batch of needsBatches(plan) ? batchesOf(inSafeOrder(plan)) : [[...plan.select(...WRITES)]]) {
       const failure = await this.#writeTogether(batch);
       if (failure !== null) return failure;
       if (clusterId !== undefined && client.clusterId !== clusterId) {
         return { outcome: "unknown", reason: "the cluster was recovered or re-created meanwhile" };
       }
-      listener.onProgress("writing", this.written, plan.writes);
     }
-    this.#reportConflicts(source, plan);
     return null;
   }
 
-  #reportConflicts(source: Items, plan: Plan): void {
-    for (const { key } of select(source, plan, "conflict")) this.listener.skipped(key, CONFLICT);
+  /** Whether a write must fail if another client has created its key since the plan. */
+  #mustBeNew([action, item]: Change): boolean {
+    return action === "create" && (!this.#overwrite || isHeld(item));
   }
 
-  async #writeTogether(items: readonly Item[]): Promise<Unwritten | null> {
-    const { client, options: { overwrite, ...options } } = this;
-    for (let attempt = 1; items.length > 0; attempt++) {
-      const steps = items.map((item) => ({ op: "set", ...item, ...(!overwrite && { ifExists: false }) } as const));
-      const outcome = await client.kv.txn(steps, options);
+  async #writeTogether(changes: readonly Change[]): Promise<Unwritten | null> {
+    const stepOf = (change: Change): KvStep =>
+      change[0] === "delete"
+        ? { op: "delete", key: change[1].key }
+        : { op: "set", ...change[1], ...(this.#mustBeNew(change) && { ifExists: false }) };
+    for (let attempt = 1; changes.length > 0; attempt++) {
+      const outcome = await this.client.kv.txn(changes.map(stepOf), this.#call);
       if (outcome.outcome === "chosen") break;
       if (outcome.outcome === "unknown" || outcome.cause !== "condition" || attempt === MAX_ATTEMPTS) return outcome;
-      const batch = { count: items.length, items: items.values.bind(items) };
-      const plan = await planWrites(client, batch, this.options);
-      this.#reportConflicts(batch, plan);
-      items = [...select(batch, plan, "shrinks", "write")];
+      changes = await this.#planAgain(changes);
     }
-    this.written += items.length;
+    for (const change of changes) this.listener.settled(change);
     return null;
   }
 
-  async #writeEach(items: Iterable<Item>): Promise<void> {
-    const { client, listener, options: { overwrite, ...options } } = this;
-    for (const { key, value } of items) {
-      const outcome = await client.propose(value, { key, ...options, ...(!overwrite && { expect: null }) });
-      if (outcome.outcome === "chosen") this.written++;
-      else if (outcome.outcome === "unknown") return listener.skipped(key, outcome);
-      else if (outcome.cause !== "condition") listener.skipped(key, outcome);
+  /** Returns the changes that remain after other clients have created some of the keys. */
+  async #planAgain(changes: readonly Change[]): Promise<Change[]> {
+    const items = changes.filter(([action]) => action === "create").map(([, item]) => item);
+    const source = { count: items.length, items: () => items.toSorted((a, b) => compareKeys(a.key, b.key)) };
+    using plan = await planWrites(this.client, source, { ...this.#call, overwrite: this.#overwrite });
+    for (const change of plan.select("same", "conflict", "held")) this.listener.settled(change);
+    return [...changes.filter(([action]) => action !== "create"), ...plan.select(...WRITES)];
+  }
+
+  async #writeEach(changes: Iterable<Change>): Promise<Unwritten | null> {
+    const { client, listener } = this;
+    for (const change of changes) {
+      const [action, item] = change;
+      const { key, value } = item;
+      const options = { key, ...this.#call, ...(this.#mustBeNew(change) && { expect: null }) };
+      const outcome = await client.propose(action === "delete" ? null : value, options);
+      if (outcome.outcome === "unknown") return outcome;
+      if (outcome.outcome === "chosen") listener.settled(change);
+      else if (outcome.cause !== "condition") listener.failed(key, outcome);
       else {
         const found = await client.get({ key });
-        if (found.outcome !== "value" || found.value !== value) listener.skipped(key, CONFLICT);
+        listener.settled([found.outcome === "value" && found.value === value ? "same" : "conflict", item]);
       }
     }
+    return null;
   }
 }
 
-function* transactionsOf(source: Items, plan: Plan): Generator<Item[], void> {
-  if (!needsBatches(plan)) return yield [...select(source, plan, "shrinks", "write")];
-  // In this order the store is never larger than at the start or at the end.
-  for (const action of ["shrinks", "write"] as const) {
-    let [batch, bytes]: [Item[], number] = [[], 0];
-    for (const item of select(source, plan, action)) {
-      const more = stepBytes(item);
-      if (bytes > 0 && bytes + more > BATCH_BYTES) {
-        yield batch;
-        [batch, bytes] = [[], 0];
-      }
-      batch.push(item);
-      bytes += more;
-    }
-    yield batch;
-  }
+/** In this order the store is never larger than at the start or at the end. */
+function* inSafeOrder(plan: Plan): Generator<Change, void> {
+  yield* plan.select("delete", "shrink");
+  yield* plan.select("replace", "create");
 }
 
-function* select(source: Items, { actions }: Plan, ...wanted: Action[]): Generator<Item, void> {
-  if (!actions.some((action) => wanted.includes(action))) return;
-  let index = 0;
-  for (const item of source.items()) if (wanted.includes(actions[index++]!)) yield item;
+function* batchesOf(changes: Iterable<Change>): Generator<Change[], void> {
+  let [batch, bytes]: [Change[], number] = [[], 0];
+  for (const change of changes) {
+    const more = stepBytes(change[1]);
+    if (bytes > 0 && bytes + more > BATCH_BYTES) {
+      yield batch;
+      [batch, bytes] = [[], 0];
+    }
+    batch.push(change);
+    bytes += more;
+  }
+  yield batch;
 }

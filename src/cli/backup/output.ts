@@ -1,12 +1,15 @@
 // Replaces a file so that a crash leaves either its old content or all of the new.
 import { Buffer } from "node:buffer";
-import { isAbsolute } from "node:path";
+import { basename, isAbsolute } from "node:path";
 import { dirname } from "../../platform/paths.ts";
 import { absentAsNull, syncDirectory } from "../../storage/atomic_file.ts";
 import { REAL_HOST } from "../../storage/state_store.ts";
 import { onStopSignal } from "../shared/signals.ts";
 
 type Write = (text: string) => Promise<void>;
+
+/** A running command writes without a pause. */
+const ABANDONED_MS = 600_000;
 
 /** The file operations that tests replace. */
 export type OutputFiles = Pick<typeof Deno, "open" | "rename">;
@@ -25,6 +28,7 @@ export async function writeFile<T>(
     return await produce((text) => writeText(device, text));
   }
   const target = followLinks(path);
+  removeAbandoned(target);
   // With a fixed name, two commands at once would mix their output.
   const temporary = `${target}.${crypto.randomUUID().slice(0, 8)}.new`;
   const stop = new AbortController();
@@ -46,6 +50,20 @@ export async function writeFile<T>(
     // A drop box cannot be read, and some network file systems cannot sync a directory. Either file is complete after a crash.
   }
   return result;
+}
+
+/** Removes the temporary files that a killed command or a power cut has left beside the target. */
+function removeAbandoned(target: string): void {
+  const [directory, start] = [dirname(target), basename(target)];
+  try {
+    for (const { name, isFile } of Deno.readDirSync(directory)) {
+      if (!isFile || !name.startsWith(start) || !/^\.[\da-f]{8}\.new$/.test(name.slice(start.length))) continue;
+      const path = `${directory}/${name}`;
+      if (Date.now() - Deno.statSync(path).mtime!.getTime() > ABANDONED_MS) Deno.removeSync(path);
+    }
+  } catch {
+    // The new file matters more, and a drop box cannot be listed.
+  }
 }
 
 async function writeText(file: Deno.FsFile, text: string): Promise<void> {

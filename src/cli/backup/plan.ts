@@ -1,87 +1,160 @@
 // Compares items with the store, before anything is written.
 import type { CallOptions, PaxosClient } from "../../client/client.ts";
+import { ELECTION_FLAGS } from "../../client/leases/holder_writes.ts";
+import { compareKeys } from "../../state/key_order.ts";
 import {
   itemTooLarge,
   keyError,
+  MAX_KEY_UNITS,
   MAX_KEYS,
   MAX_QUOTA_BYTES,
   MAX_SHORT_KEY_UNITS,
   MAX_STATE_BYTES,
 } from "../../state/limits.ts";
 import { storedBytes } from "../../state/sizes.ts";
-import { type Item, type OnProgress, quotaFor, stepBytes } from "./item.ts";
-import { KeyLookup, ReadError, readPage, type StorePage, usageOf } from "./store_contents.ts";
+import { parseRecord } from "../elect/record.ts";
+import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
+import { Spool } from "./spool.ts";
+import { KeyLookup, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
 
-/** What to do with an item. A write `shrinks` if it makes room in the store. */
-export type Action = "none" | "conflict" | "shrinks" | "write";
+/**
+ * What to do with a key. `shrink` replaces a value with a smaller one. These keys stay as they are: `same` has the value already,
+ * `conflict` has another, `held` belongs to an election or a lock, and `expiring` is of a kind that backups omit.
+ */
+export type Action = "create" | "replace" | "shrink" | "delete" | "same" | "conflict" | "held" | "expiring";
 
-export interface Plan {
-  /** One for each item, in their order. */
-  readonly actions: readonly Action[];
-  readonly writes: number;
-  /** The size of all writes in one transaction. */
-  readonly bytes: number;
-  readonly hasTransactions: boolean;
-  /** Why the cluster cannot take the items; `null` if it can. */
-  readonly problem: string | null;
-}
+export const WRITES: readonly Action[] = ["delete", "shrink", "replace", "create"];
+
+/** A key that the input lacks has the empty value. */
+export type Change = readonly [action: Action, item: Item];
 
 export interface PlanOptions extends CallOptions {
   readonly overwrite: boolean;
+  /** Delete the keys with this prefix that the input lacks. */
+  readonly deletePrefix?: string;
 }
 
-/** Items that can be read more than once. */
-export interface Items {
-  readonly count: number;
-  items(): Iterable<Item>;
+export class Plan implements Disposable {
+  readonly counts: Record<Action, number> = {
+    ...{ create: 0, replace: 0, shrink: 0, delete: 0 },
+    ...{ same: 0, conflict: 0, held: 0, expiring: 0 },
+  };
+  /** The size of all writes in one transaction. */
+  bytes = 0;
+  /** Why the cluster cannot take the items; `null` if it can. */
+  problem: string | null = null;
+  /** One for each item of the source, in their order. */
+  readonly #actions: Action[] = [];
+  readonly #others = new Spool<readonly [key: string, action: Action]>();
+
+  constructor(private readonly source: Items, readonly hasTransactions: boolean) {}
+
+  get writes(): number {
+    return WRITES.reduce((sum, action) => sum + this.counts[action], 0);
+  }
+
+  /** Call this for each item of the source, and then for other keys. */
+  add(action: Action, item: Item): void {
+    if (this.#actions.length < this.source.count) this.#actions.push(action);
+    else this.#others.add([item.key, action]);
+    this.counts[action]++;
+    if (WRITES.includes(action)) this.bytes += stepBytes(item);
+  }
+
+  /** Yields the keys that the source lacks, and then its own. */
+  *select(...wanted: Action[]): Generator<Change, void> {
+    for (const [key, action] of this.#others) if (wanted.includes(action)) yield [action, { key, value: "" }];
+    if (!this.#actions.some((action) => wanted.includes(action))) return;
+    let index = 0;
+    for (const item of this.source.items()) {
+      const action = this.#actions[index++]!;
+      if (wanted.includes(action)) yield [action, item];
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#others[Symbol.dispose]();
+  }
 }
 
 /** A custom state machine may accept writes although it cannot list its keys. */
 const UNLISTED: StorePage = { items: [], more: false, instance: 0, node: "", hasTransactions: false };
 
-/** Decides which items to write, and whether the cluster can take them. Throws a `ReadError`. */
+/** Decides what to write, and whether the cluster can take it. Throws a `ReadError`. */
 export async function planWrites(
   client: PaxosClient,
   source: Items,
-  { overwrite, ...options }: PlanOptions,
+  { overwrite, deletePrefix, ...options }: PlanOptions,
   onProgress?: OnProgress,
 ): Promise<Plan> {
   const first = await readPage(client, options).catch((error) => {
-    if (error instanceof ReadError && error.failure.outcome === "refused" && error.failure.cause === "refused") {
-      return UNLISTED;
-    }
+    const isUnlisted = error instanceof ReadError && error.failure.outcome === "refused" &&
+      error.failure.cause === "refused";
+    if (isUnlisted && deletePrefix === undefined) return UNLISTED;
     throw error;
   });
-  const { hasTransactions } = first;
   const usage = await usageOf(client, first, options);
   const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
-  const after = { bytes: before.bytes, keys: before.keys };
+  let [bytes, done] = [before.bytes, 0];
+  using owned = new DisposableStack();
+  const plan = owned.use(new Plan(source, first.hasTransactions));
   const lookup = new KeyLookup(client, options, first);
-  const actions: Action[] = [];
-  let [writes, bytes] = [0, 0];
-  let problem: string | null = null;
   for (const item of source.items()) {
-    onProgress?.("comparing", actions.length, source.count);
+    onProgress?.("comparing", done++, source.count);
     const old = await lookup.find(item.key);
-    if (old !== undefined && !overwrite) {
-      actions.push(isSame(old, item) ? "none" : "conflict");
-      continue;
+    const action = actionFor(item, old, overwrite);
+    plan.add(action, item);
+    if (!WRITES.includes(action)) continue;
+    bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
+    plan.problem ??= problemWith(item, first.hasTransactions, usage?.quota !== undefined);
+  }
+  if (deletePrefix !== undefined) {
+    for await (const old of missingFrom(source, client, { ...options, prefix: deletePrefix }, onProgress)) {
+      const action = isHeld(old) ? "held" : old.lease === undefined ? "delete" : "expiring";
+      plan.add(action, { key: old.key, value: "" });
+      if (action === "delete") bytes -= sizeOf(old);
     }
-    const growth = sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
-    actions.push(growth < 0 ? "shrinks" : "write");
-    after.bytes += growth;
-    after.keys += Number(old === undefined);
-    writes++;
-    bytes += stepBytes(item);
-    problem ??= problemWith(item, hasTransactions, usage?.quota !== undefined);
   }
-  if (after.bytes > Math.max(usage?.quota ?? MAX_STATE_BYTES, before.bytes)) {
-    problem = tooFull(after.bytes, usage?.quota);
+  if (bytes > Math.max(usage?.quota ?? MAX_STATE_BYTES, before.bytes)) plan.problem = tooFull(bytes, usage?.quota);
+  const keys = before.keys + plan.counts.create - plan.counts.delete;
+  if (keys > Math.max(MAX_KEYS, before.keys)) {
+    plan.problem = `the store would have ${keys} keys, and ${MAX_KEYS} is the limit: ${REMOVE_KEYS}`;
   }
-  if (after.keys > Math.max(MAX_KEYS, before.keys)) {
-    problem = `the store would have ${after.keys} keys, and ${MAX_KEYS} is the limit: ${REMOVE_KEYS}`;
+  owned.move();
+  return plan;
+}
+
+function actionFor(item: Item, old: StoredItem | undefined, overwrite: boolean): Action {
+  if (old === undefined) return "create";
+  const isSame = old.value === item.value && old.binary === item.binary && (old.flags ?? "0") === (item.flags ?? "0");
+  if (isHeld(old) || isHeld(item)) return old.value === item.value ? "same" : "held";
+  // An equal value that has got a lease since the backup would expire.
+  if (isSame && (old.lease === undefined || !overwrite)) return "same";
+  return !overwrite ? "conflict" : sizeOf(item) < sizeOf(old) ? "shrink" : "replace";
+}
+
+/** Writing or deleting such a key would stop its holder, or let a second one start. Earlier releases' jobs have no flags. */
+export function isHeld({ value, flags, lease, lockIndex }: StoredItem): boolean {
+  return flags === ELECTION_FLAGS || (lease !== undefined && lockIndex !== undefined) || !!parseRecord(value)?.run;
+}
+
+/** Yields the stored keys with the prefix that the source lacks. */
+async function* missingFrom(
+  source: Items,
+  client: PaxosClient,
+  options: CallOptions & { readonly prefix: string },
+  onProgress?: OnProgress,
+): AsyncGenerator<StoredItem, void> {
+  const items = Iterator.from(source.items());
+  let [next, count] = [items.next(), 0];
+  for (let page = await readPage(client, options);; page = await readPage(client, options, page.items.at(-1)!.key)) {
+    for (const old of page.items) {
+      while (!next.done && compareKeys(next.value.key, old.key) < 0) next = items.next();
+      if (next.value?.key !== old.key) yield old;
+    }
+    onProgress?.("looking for keys to delete", count += page.items.length, null);
+    if (!page.more) return;
   }
-  return { actions, writes, bytes, hasTransactions, problem };
 }
 
 const REMOVE_KEYS = "remove keys from the file or the cluster";
@@ -93,17 +166,13 @@ function tooFull(bytes: number, quota: number | undefined): string {
 }
 
 function problemWith(item: Item, hasTransactions: boolean, hasQuota: boolean): string | null {
-  if (!hasTransactions && (item.binary || item.flags)) {
+  if (!hasTransactions && (item.binary || (item.flags && item.flags !== ELECTION_FLAGS))) {
     return "it has binary values or flags, which need protocol version 3: see paxos status";
   }
-  const tooLong = hasQuota ? null : keyError(item.key, MAX_SHORT_KEY_UNITS);
-  return tooLong === null ? itemTooLarge(item) : `${item.key}: ${tooLong}`;
+  const invalid = keyError(item.key, hasQuota ? MAX_KEY_UNITS : MAX_SHORT_KEY_UNITS);
+  return invalid === null ? itemTooLarge(item) : `${item.key}: ${invalid}`;
 }
 
 function sizeOf(item: Item): number {
   return storedBytes(item.key, item.value, item.flags === "0" ? { ...item, flags: "" } : item);
-}
-
-function isSame(a: Item, b: Item): boolean {
-  return a.value === b.value && a.binary === b.binary && (a.flags ?? "0") === (b.flags ?? "0");
 }

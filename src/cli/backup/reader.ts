@@ -1,26 +1,12 @@
 // Reads a backup, which may have been written or edited by hand. `writer.ts` describes the format.
 import { excerpt } from "../../config/json_document.ts";
-import { JsonScanner } from "../../config/json_scanner.ts";
+import type { JsonScanner } from "../../config/json_scanner.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import type { Draft } from "../../state/draft.ts";
 import { keyError, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../../state/limits.ts";
 import { quota as quotaShape, steps } from "../../wire/store_shapes.ts";
-import { decodeChunks, type Input } from "./input.ts";
-import type { Item, OnProgress, Origin } from "./item.ts";
+import type { Backup, Item, Origin, ReadOptions } from "./item.ts";
 import { Spool } from "./spool.ts";
-
-/** A checked backup. Its items can be read repeatedly until it is disposed. */
-export interface Backup extends Disposable {
-  readonly source: string;
-  readonly origin: Origin;
-  readonly count: number;
-  items(): Iterable<Item>;
-}
-
-export interface ReadOptions {
-  warn(text: string): void;
-  readonly onProgress?: OnProgress;
-}
 
 /** A member of the document (object 0), or of the object with this number. A value that is no string has only an excerpt. */
 type Member = readonly [name: string, object: number, line: number, value: string | null, excerpt?: string];
@@ -34,42 +20,33 @@ interface Field {
 }
 
 const SECTIONS = ["values", "binary", "flags"] as const;
-const FIELDS: readonly string[] = ["cluster", "cluster_id", "instance", "quota", "value", ...SECTIONS];
+export const FIELDS: readonly string[] = ["cluster", "cluster_id", "instance", "quota", "prefix", "value", ...SECTIONS];
 const NO_INSTANCE = "is ignored, because it is no integer: fencing tokens and ETags may repeat";
 const NO_QUOTA = `is ignored, because it is no number of bytes from ${MIN_QUOTA_BYTES} to ${MAX_QUOTA_BYTES}`;
 const NOTE = 'is ignored: to restore it as a key, move it into "values"';
 const REPEATED = "appears twice, and only the last one counts";
 const USE_STRING = "values are strings, so put it in double quotes, or remove the key";
+const USE_IMPORT = "values are strings, so put it in double quotes, or use paxos kv import";
 
 /**
  * Reads and checks the whole input. Also accepts a flat JSON object, such as the output of `paxos get --all --json`.
  * Notes and repeated keys only cause a warning, because earlier releases restored such files.
  */
-export function readBackup(input: Input, { warn, onProgress }: ReadOptions): Backup {
+export function readBackup(scanner: JsonScanner, { warn, onProgress }: ReadOptions): Backup {
   using owned = new DisposableStack();
-  const document = new BackupDocument(input.source, owned.use(new Spool()));
-  {
-    const text = decodeChunks(reporting(input, onProgress));
-    using _ = { [Symbol.dispose]: () => void text.return() };
-    document.scan(new JsonScanner(text, input.source));
-  }
+  const { source } = scanner;
+  const document = new BackupDocument(source, owned.use(new Spool()));
+  document.scan(scanner);
   const origin = document.checkFields(warn);
   let count = 0;
   for (const item of document.items(warn)) {
     const problem = item.binary || item.flags !== undefined ? steps([{ op: "set", ...item }]) : null;
     if (problem !== null) document.refuseKey(item.key, problem.replace("[0].", "its "));
-    onProgress?.("checking", ++count, document.size);
+    count++;
+    onProgress?.("checking", count, document.size);
   }
   const kept = owned.move();
-  return { source: input.source, origin, count, items: () => document.items(), [Symbol.dispose]: () => kept.dispose() };
-}
-
-function* reporting({ chunks, size }: Input, onProgress?: OnProgress): Generator<Uint8Array, void> {
-  let bytes = 0;
-  for (const chunk of chunks) {
-    onProgress?.("reading bytes", bytes += chunk.length, size);
-    yield chunk;
-  }
+  return { source, origin, count, items: () => document.items(), [Symbol.dispose]: () => kept.dispose() };
 }
 
 /** The members of a document. What they mean is known only at its end, because any of them may come last. */
@@ -125,7 +102,7 @@ class BackupDocument {
       } else if (name === "quota") {
         if (quotaShape(value) === null) origin.quota = value as number;
         else ignore(NO_QUOTA);
-      } else if (name === "cluster" || name === "cluster_id") {
+      } else if (name === "cluster" || name === "cluster_id" || name === "prefix") {
         if (typeof value === "string") origin[name] = value;
       } else if (name === "value") {
         if (value !== null && typeof value !== "string") this.#refuse(name, line, excerpt(value), USE_STRING);
@@ -172,7 +149,8 @@ class BackupDocument {
   }
 
   #textOf(path: string, [key, , line, value, shown]: Member): string {
-    const problem = keyError(key) ?? (value === null ? USE_STRING : null);
+    const advice = path === "" ? USE_IMPORT : USE_STRING;
+    const problem = keyError(key) ?? (value === null ? advice : null);
     return problem === null ? value! : this.#refuse(path + key, line, shown ?? excerpt(value), problem);
   }
 

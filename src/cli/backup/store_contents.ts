@@ -1,4 +1,4 @@
-// Reads the store of a cluster of any release, for `backup` and `restore`.
+// Reads the store of a cluster of any release, for backups and for loading them.
 import { Buffer } from "node:buffer";
 import type { CallOptions, GetOutcome, PaxosClient } from "../../client/client.ts";
 import type { KvEntry } from "../../client/kv/types.ts";
@@ -7,9 +7,9 @@ import { compareKeys } from "../../state/key_order.ts";
 import { ALL_VALUES } from "../../state/limits.ts";
 import type { Item } from "./item.ts";
 
-export type StoredItem = Item & { readonly lease?: string; readonly createRevision?: number };
+export type StoredItem = Item & Pick<Partial<KvEntry>, "lease" | "createRevision" | "lockIndex">;
 export type Failure = Exclude<GetOutcome, { outcome: "value" }>;
-export type ReadOptions = CallOptions & { readonly local?: boolean };
+export type PageOptions = CallOptions & { readonly local?: boolean; readonly prefix?: string };
 
 /** Consecutive keys. */
 export interface StorePage {
@@ -35,35 +35,42 @@ export function orThrow<T extends { readonly outcome: "value" }>(found: T | Fail
   return found;
 }
 
-export function itemOf({ key, text, bytes, flags, lease, createRevision }: KvEntry): StoredItem {
+export function itemOf({ key, text, bytes, flags, lease, createRevision, lockIndex }: KvEntry): StoredItem {
   return {
     key,
     value: text ?? Buffer.from(bytes).toString("base64"),
     ...(text === null && { binary: true }),
     ...(flags && { flags }),
-    ...(lease && { lease, createRevision }),
+    ...(lease && { lease, createRevision, ...(lockIndex && { lockIndex }) }),
   };
 }
 
 /** Reads the first page, or the one after a key. A store without a quota is one page. Throws a `ReadError`. */
-export async function readPage(client: PaxosClient, options: ReadOptions, after?: string): Promise<StorePage> {
-  const pages = client.kv.pages("", { ...options, ...(after !== undefined && { after }) });
+export async function readPage(
+  client: PaxosClient,
+  { prefix = "", ...options }: PageOptions,
+  after?: string,
+): Promise<StorePage> {
+  const pages = client.kv.pages(prefix, { ...options, ...(after !== undefined && { after }) });
   const found = (await pages.next()).value!;
   await pages.return();
   // Text reads would silently miss binary values, so they are no fallback for other failures.
-  if (after === undefined && found.outcome === "refused" && found.unsupported) return await readTexts(client, options);
+  if (after === undefined && found.outcome === "refused" && found.unsupported) {
+    return await readTexts(client, prefix, options);
+  }
   const { entries, more, nodeInstanceNumber: instance, node } = orThrow(found);
   return { items: entries.map(itemOf), more, instance, node, hasTransactions: true };
 }
 
-async function readTexts(client: PaxosClient, options: ReadOptions): Promise<StorePage> {
+async function readTexts(client: PaxosClient, prefix: string, options: PageOptions): Promise<StorePage> {
   const answers = await Promise.all([ALL_VALUES, ""].map((key) => client.get({ ...options, key })));
   const [named, unnamed] = [orThrow(answers[0]!), orThrow(answers[1]!)];
   const values: Record<string, string> = {
     ...(unnamed.value !== null && { "": unnamed.value }),
     ...JSON.parse(named.value ?? "{}"),
   };
-  const items = Object.keys(values).sort(compareKeys).map((key) => ({ key, value: values[key]! }));
+  const keys = Object.keys(values).filter((key) => key.startsWith(prefix));
+  const items = keys.sort(compareKeys).map((key) => ({ key, value: values[key]! }));
   const instance = Math.min(named.nodeInstanceNumber, unnamed.nodeInstanceNumber);
   return { items, more: false, instance, node: named.node, hasTransactions: false };
 }

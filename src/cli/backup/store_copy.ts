@@ -13,7 +13,7 @@ import { Spool } from "./spool.ts";
 import {
   itemOf,
   orThrow,
-  type ReadOptions,
+  type PageOptions,
   readPage,
   type StoredItem,
   type StorePage,
@@ -49,7 +49,7 @@ const PENDING_BYTES = 8_000_000;
 const BUSY_MS = 25;
 
 /** Throws a `ReadError` if a request fails, and `InconsistentCopy` if several attempts have missed changes. */
-export async function copyStore(client: PaxosClient, options: ReadOptions, listener: CopyListener): Promise<StoreCopy> {
+export async function copyStore(client: PaxosClient, options: PageOptions, listener: CopyListener): Promise<StoreCopy> {
   for (let attempt = 1;; attempt++) {
     const copier = new Copier(client, options);
     try {
@@ -76,23 +76,29 @@ class Copier {
   #size = 0;
   #hasLeases = false;
   #clusterId: string | undefined;
+  readonly #prefix: string;
+  readonly #options: Omit<PageOptions, "prefix">;
 
-  constructor(private readonly client: PaxosClient, private readonly options: ReadOptions) {}
+  constructor(private readonly client: PaxosClient, { prefix = "", ...options }: PageOptions) {
+    [this.#prefix, this.#options] = [prefix, options];
+  }
 
   async run(onProgress: OnProgress): Promise<StoreCopy> {
-    const { client, options, records } = this;
-    let page = await readPage(client, options);
+    const { client, records } = this;
+    const [prefix, options] = [this.#prefix, this.#options];
+    const read = (after?: string) => readPage(client, { ...options, prefix }, after);
+    let page = await read();
     const clusterId = this.#clusterId = client.clusterId;
     const usage = await usageOf(client, page, options);
     const { quota = DEFAULT_QUOTA_BYTES, bytes = 0 } = usage ?? {};
     const maxBytes = 2 * (Math.max(quota, bytes) + PENDING_BYTES);
-    for (let keys = 0, previous = page;; page = await readPage(client, options, previous.items.at(-1)!.key)) {
+    for (let keys = 0, previous = page;; page = await read(previous.items.at(-1)!.key)) {
       for (const item of page.items) this.#add(item.key, item);
       await this.#follow(previous, page);
       if (this.#spooledBytes > maxBytes) {
         throw new InconsistentCopy("the store is written faster than it can be copied");
       }
-      onProgress("reading", keys += page.items.length, usage?.keys ?? null);
+      onProgress("reading", keys += page.items.length, prefix === "" ? usage?.keys ?? null : null);
       if (!page.more) break;
       previous = page;
     }
@@ -104,13 +110,14 @@ class Copier {
       origin: {
         ...(clusterId && { cluster_id: clusterId }),
         instance: page.instance,
-        ...(quota !== DEFAULT_QUOTA_BYTES && { quota }),
+        ...(prefix !== "" ? { prefix } : quota !== DEFAULT_QUOTA_BYTES && { quota }),
       },
       node: page.node,
       size: this.#size,
       *items() {
-        for (const [key, value, { lease, createRevision: _, ...rest } = {}] of records.latest()) {
-          if (value !== null && (lease === undefined || outlives(key, lease))) yield { key, value, ...rest };
+        for (const [key, value, { lease, binary, flags } = {}] of records.latest()) {
+          if (value === null || (lease !== undefined && !outlives(key, lease))) continue;
+          yield { key, value, ...(binary && { binary }), ...(flags && { flags }) };
         }
       },
       [Symbol.dispose]: () => records[Symbol.dispose](),
@@ -157,8 +164,8 @@ class Copier {
   }
 
   async #changesAbove(after: number): Promise<{ readonly changes: readonly KeyChange[]; readonly through: number }> {
-    const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = this.options;
-    const request = { key: "", prefix: true, after, timeoutMs, ...(node !== undefined && { node }) };
+    const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = this.#options;
+    const request = { key: this.#prefix, prefix: true, after, timeoutMs, ...(node !== undefined && { node }) };
     for (const untilMs = performance.now() + timeoutMs;; await new Promise((resolve) => setTimeout(resolve, BUSY_MS))) {
       const found = await this.client.changes(request);
       this.#checkCluster();
@@ -182,7 +189,7 @@ class Copier {
 
   /** Returns a test for the leased keys that the end of their lease only releases. */
   async #findLasting(): Promise<(key: string, lease: string) => boolean> {
-    const { client: { kv }, options } = this;
+    const [{ kv }, options] = [this.client, this.#options];
     const releases = new Map<string, boolean>();
     for await (const page of kv.leasePages(options)) {
       for (const { id, behavior } of orThrow(page).leases) releases.set(id, behavior === "release");

@@ -18,12 +18,12 @@ import { NEWEST_VERSION } from "../../state/rules.ts";
 import { storedBytes } from "../../state/sizes.ts";
 import { revisionAt, type Row } from "../../state/steps.ts";
 import type { Survivor } from "../../storage/recovery.ts";
-import { type Item, quotaFor } from "./item.ts";
-import type { Backup, ReadOptions } from "./reader.ts";
+import { type Backup, type Item, quotaFor, type ReadOptions } from "./item.ts";
 
 /** Turns a backup into a state. For the ETags, its keys are written at `writtenAt`, an instance that the old cluster never reached. */
 export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onProgress }: ReadOptions): Survivor {
-  const { instance: instanceNumber = 0, quota: oldQuota } = backup.origin;
+  const { instance: instanceNumber = 0, quota: oldQuota, prefix } = backup.origin;
+  if (prefix) warn(`warning: ${backup.source} has only the keys that begin with ${prefix}`);
   const refuse = (problem: string | null | undefined) => {
     if (problem) throw new ConfigurationError(`Cannot load ${backup.source}: ${problem}.`);
   };

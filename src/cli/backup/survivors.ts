@@ -10,9 +10,9 @@ import type { Survivor } from "../../storage/recovery.ts";
 import { readState } from "../../storage/saved_state.ts";
 import { segmentDirectory, SegmentStore } from "../../storage/segment_files.ts";
 import { REAL_HOST, statePath } from "../../storage/state_store.ts";
+import { readAs } from "../import/formats.ts";
 import { fileInput } from "./input.ts";
 import type { OnProgress } from "./item.ts";
-import { readBackup } from "./reader.ts";
 import { survivorOfBackup } from "./survivor_of_backup.ts";
 
 export type Found = Survivor & { readonly path: string };
@@ -85,7 +85,8 @@ export function readSurvivor(
   if (state === null || typeof state === "string") {
     using owned = new DisposableStack();
     try {
-      const backup = owned.use(readBackup(fileInput(path, "the backup", "Name a state file or a backup"), search));
+      const input = fileInput(path, "the backup", "Name a state file or a backup");
+      const backup = owned.use(readAs(input, () => "paxos", search));
       const survivor = survivorOfBackup(backup, writtenAt(backup.origin.instance ?? 0), search);
       const kept = owned.move();
       return { path, ...survivor, [Symbol.dispose]: () => kept.dispose() };

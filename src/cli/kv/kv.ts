@@ -9,6 +9,8 @@ const subcommands: Readonly<Record<string, Loader>> = {
   list: () => import("./list.ts").then(({ list }) => list),
   watch: () => import("./watch.ts").then(({ watch }) => watch),
   txn: () => import("./txn.ts").then(({ txn }) => txn),
+  import: () => import("./import.ts").then(({ kvImport }) => kvImport),
+  export: () => import("./export.ts").then(({ kvExport }) => kvExport),
 };
 
 export const kv: Command = {

@@ -11,6 +11,8 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   "del KEY": ["del", "delete", "rm", "unset"],
   "list [PREFIX]": ["list", "ls", "keys"],
   txn: ["txn", "transaction"],
+  "import FILE": ["import", "load"],
+  "export [PREFIX]": ["export", "dump"],
 };
 
 /** Returns the `paxos kv` command that does what this word does elsewhere. */

@@ -1,0 +1,101 @@
+// What `restore` and `kv import` do once they have read their input.
+import { UsageError } from "../../platform/errors.ts";
+import { advancePastBackup } from "../shared/advance.ts";
+import type { Given } from "../shared/arguments.ts";
+import { TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
+import { CONFIG, EXIT } from "../shared/command.ts";
+import { counted } from "../shared/counted.ts";
+import { escapeForTerminal } from "../shared/escape.ts";
+import type { Terminal } from "../shared/terminal.ts";
+import type { Items, Origin, ReadOptions } from "./item.ts";
+import { Loader, needsBatches } from "./load.ts";
+import { LoadReport, type Wording } from "./load_report.ts";
+import { type PlanOptions, planWrites, WRITES } from "./plan.ts";
+import { ReadError } from "./store_contents.ts";
+import { TaskProgress } from "./task_progress.ts";
+
+export const LOAD_OPTIONS = {
+  overwrite: "also replace values that are different in the cluster",
+  "dry-run": "list the changes, and write nothing",
+  ...TIMEOUT,
+  ...CONFIG,
+} as const;
+
+export const LOAD_EXIT_CODES =
+  "Exit codes: 0 done, 1 some keys have different values or the store is too full, 2 the input is invalid, 3 some outcomes are unknown.";
+
+export interface Load extends Wording, Pick<PlanOptions, "deletePrefix"> {
+  readonly source: Items;
+  /** The cluster that this one replaces, if any. */
+  readonly origin?: Origin;
+  /** Printed if the cluster has every item afterwards. */
+  readonly success?: string;
+}
+
+/** The output and the options of one command. */
+export class LoadCommand implements ReadOptions, Disposable {
+  readonly #progress = new TaskProgress();
+  readonly #timeoutMs: number;
+  readonly onProgress = this.#progress.report;
+  readonly warn = this.#progress.around((text) => this.terminal.note(escapeForTerminal(text)));
+  readonly #print = this.#progress.around((text) => this.terminal.print(escapeForTerminal(text)));
+
+  constructor(
+    private readonly given: Given<{ options: typeof LOAD_OPTIONS }> & { readonly prefix: string | undefined },
+    private readonly terminal: Terminal,
+  ) {
+    this.#timeoutMs = timeoutMs(given.timeout);
+    // An unset shell variable would widen --delete to the whole store.
+    if (given.prefix === "") throw new UsageError("--prefix is empty: name a prefix, or leave the option out");
+  }
+
+  /** Compares, writes and reports. Returns the exit code. */
+  run({ source, origin = {}, success, deletePrefix, ...wording }: Load): Promise<number> {
+    const { terminal, onProgress, warn, given: { overwrite, config, "dry-run": isDryRun } } = this;
+    const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletePrefix !== undefined && { deletePrefix }) };
+    const report = new LoadReport(wording, isDryRun, this.#print, warn);
+    return withClient(terminal, config, async (client) => {
+      try {
+        using plan = await planWrites(client, source, options, onProgress);
+        if (plan.problem !== null) return report.stopped({ outcome: "refused", reason: plan.problem }, false);
+        const { writes, counts: { same, expiring } } = plan;
+        if (isDryRun) {
+          for (const change of plan.select(...WRITES)) report.settled(change);
+        } else {
+          this.#progress.clear();
+          const old = { instance: origin.instance, clusterId: origin.cluster_id };
+          await advancePastBackup(client, old, terminal, options.timeoutMs);
+          if (needsBatches(plan)) {
+            warn(
+              `${writes} values are too much for one transaction, so clients will see them arrive in batches. ` +
+                "If this is interrupted, repeat it",
+            );
+          }
+          const failure = await new Loader(client, options, {
+            failed: (key, why) => report.failed(key, why),
+            settled(change) {
+              report.settled(change);
+              onProgress("writing", report.changes, writes);
+            },
+          }).run(plan);
+          if (failure !== null) return report.stopped(failure, true);
+        }
+        for (const change of plan.select("conflict", "held")) report.settled(change);
+        if (expiring > 0) warn(`--delete keeps expiring keys, because backups omit them: ${counted(expiring, "key")}`);
+        const isComplete = report.code === EXIT.done && report.kept === 0 && !isDryRun;
+        report.unchanged += same;
+        report.kept += expiring;
+        report.summarize();
+        if (isComplete && success !== undefined) this.#print(success);
+        return report.code;
+      } catch (error) {
+        if (!(error instanceof ReadError)) throw error;
+        return report.stopped(error.failure, false);
+      }
+    });
+  }
+
+  [Symbol.dispose](): void {
+    this.#progress[Symbol.dispose]();
+  }
+}

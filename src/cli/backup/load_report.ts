@@ -1,0 +1,98 @@
+// Tells what `restore` and `kv import` have written and skipped.
+import { EXIT } from "../shared/command.ts";
+import { counted } from "../shared/counted.ts";
+import { textField } from "../shared/listing.ts";
+import type { LoadListener, Unwritten } from "./load.ts";
+import type { Action, Change } from "./plan.ts";
+
+export interface Wording {
+  /** Such as "the backup". */
+  readonly subject: string;
+  readonly verb: "restored" | "imported";
+}
+
+/** Up to this many changed keys are named. A dry run names all. */
+const MAX_NAMED = 20;
+
+const VERBS: Partial<Record<Action, string>> = {
+  create: "create",
+  replace: "replace",
+  shrink: "replace",
+  delete: "delete",
+};
+
+export class LoadReport implements LoadListener {
+  code: number = EXIT.done;
+  /** Keys that have the input's value already. */
+  unchanged = 0;
+  /** Keys that were left as they are for a reason that is no failure. */
+  kept = 0;
+  #skipped = 0;
+  readonly #counts: Record<string, number> = { create: 0, replace: 0, delete: 0 };
+  readonly #named: string[] = [];
+
+  constructor(
+    private readonly wording: Wording,
+    private readonly isDryRun: boolean,
+    private readonly print: (line: string) => void,
+    private readonly note: (line: string) => void,
+  ) {}
+
+  get changes(): number {
+    return Object.values(this.#counts).reduce((sum, count) => sum + count);
+  }
+
+  settled([action, { key }]: Change): void {
+    const verb = VERBS[action];
+    if (verb !== undefined) {
+      this.#counts[verb]!++;
+      if (this.isDryRun) this.print(`would ${verb} ${nameOf(key)}`);
+      else if (this.#named.length <= MAX_NAMED) this.#named.push(`${verb}d ${nameOf(key)}`);
+    } else if (action === "same") this.unchanged++;
+    else if (action === "conflict") {
+      const reason = "the cluster has another value: to replace it, add --overwrite";
+      this.failed(key, { outcome: "not_chosen", reason });
+    } else {
+      this.kept++;
+      this.note(`${nameOf(key)} ${this.isDryRun ? "would be" : "was"} kept: it belongs to an election or a lock`);
+    }
+  }
+
+  failed(key: string, { reason }: Unwritten): void {
+    this.note(`${nameOf(key)} ${this.isDryRun ? "would not be" : "was not"} ${this.wording.verb}: ${reason}`);
+    this.#skipped++;
+    this.code = EXIT.no;
+  }
+
+  /** Reports why the rest was not written, and returns the exit code. */
+  stopped({ outcome, reason }: { readonly outcome: string; readonly reason: string }, hasSent: boolean): number {
+    const { subject, verb } = this.wording;
+    if (this.changes > 0) {
+      this.note(
+        `${subject} was only partly ${verb}: ${reason}. At least ${this.changes} values were written: repeat this command to finish`,
+      );
+    } else {
+      const isOpen = outcome === "unknown" && hasSent;
+      this.note(
+        `${subject} ${isOpen ? "may not have been" : this.isDryRun ? "would not be" : "was not"} ${verb}: ${reason}`,
+      );
+    }
+    return outcome === "unknown" ? EXIT.unknown : EXIT.no;
+  }
+
+  summarize(): void {
+    if (this.#named.length <= MAX_NAMED) this.#named.forEach((line) => this.print(line));
+    const { create = 0, replace = 0, delete: deleted } = this.#counts;
+    const [wrote, removed, left, skipped] = this.isDryRun
+      ? ["dry run: would write", "delete", "leave", "skip"]
+      : ["wrote", "deleted", "left", "skipped"];
+    this.print(
+      `${wrote} ${counted(create + replace, "key")} (${create} new, ${replace} replaced), ${removed} ${deleted}, ` +
+        `${left} ${this.unchanged} unchanged, ${skipped} ${this.#skipped + this.kept}`,
+    );
+  }
+}
+
+function nameOf(key: string): string {
+  return textField(key === "" ? null : key, "the unnamed value");
+}

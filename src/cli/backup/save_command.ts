@@ -1,0 +1,104 @@
+// What `backup` and `kv export` do.
+import type { PaxosClient } from "../../client/client.ts";
+import { osReason, ReportedError } from "../../platform/errors.ts";
+import type { Item } from "./item.ts";
+import { writeFile } from "./output.ts";
+import { type Failure, ReadError, readPage } from "./store_contents.ts";
+import { copyStore, InconsistentCopy, type StoreCopy } from "./store_copy.ts";
+import { TaskProgress } from "./task_progress.ts";
+import { writeBackup } from "./writer.ts";
+import { timeoutMs, withClient } from "../shared/cluster.ts";
+import { EXIT } from "../shared/command.ts";
+import { counted } from "../shared/counted.ts";
+import { commandLine } from "../shared/findings.ts";
+import { escapeForTerminal } from "../shared/escape.ts";
+import { asTyped, quoted } from "../shared/self.ts";
+import type { Terminal } from "../shared/terminal.ts";
+
+/** Deno would open the second only with `--allow-all`. */
+const STANDARD_OUTPUT = ["-", "/dev/stdout"];
+
+class ClosedOutput extends Error {}
+
+export interface SaveOptions {
+  readonly file: string;
+  readonly prefix: string;
+  readonly local: boolean;
+  readonly config: string | undefined;
+  readonly timeout: string | undefined;
+}
+
+/** Copies the store into a file, and returns the exit code. */
+export async function save({ file, prefix, local, config, timeout }: SaveOptions, terminal: Terminal): Promise<number> {
+  const waitMs = timeoutMs(timeout);
+  using progress = new TaskProgress();
+  const note = progress.around((text) => terminal.note(escapeForTerminal(text)));
+  const adviceFor = (failure: Failure): string =>
+    failure.outcome === "refused" && failure.cause === "refused"
+      ? `Backups need the built-in key-value store. To print a custom state machine's state: ${
+        asTyped(commandLine("get", { config }))
+      }`
+      : local
+      ? "Start one of the nodes"
+      : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${quoted(file)}`)}`;
+
+  const write = async (copy: StoreCopy, cluster: string): Promise<number> => {
+    const origin = { cluster, ...copy.origin };
+    function* items(): Generator<Item, void> {
+      let count = 0;
+      for (const item of copy.items()) {
+        progress.report("writing", count++, copy.size);
+        yield item;
+      }
+    }
+    if (STANDARD_OUTPUT.includes(file)) {
+      await writeBackup(origin, items, (lines) => {
+        if (terminal.isInteractive) progress.clear();
+        if (!terminal.print(lines)) throw new ClosedOutput();
+      });
+      return EXIT.done;
+    }
+    const count = await writeFile(file, (append) => writeBackup(origin, items, (lines) => append(`${lines}\n`)));
+    const from = local ? `node ${copy.node}, which may lack the last changes` : "the cluster";
+    progress.clear();
+    terminal.print(
+      escapeForTerminal(`saved ${counted(count, "value")} of instance ${origin.instance} from ${from}: ${file}`),
+    );
+    return EXIT.done;
+  };
+
+  return await withClient(terminal, config, async (client, { cluster }) => {
+    let found: StoreCopy;
+    try {
+      const options = { timeoutMs: waitMs, prefix, ...(local && { local, node: await newestNode(client, waitMs) }) };
+      const retrying = (reason: string) => note(`starting again: ${reason}`);
+      found = await copyStore(client, options, { onProgress: progress.report, retrying });
+    } catch (error) {
+      if (!(error instanceof ReadError || error instanceof InconsistentCopy)) throw error;
+      const advice = error instanceof ReadError ? adviceFor(error.failure) : "Try again with fewer writes";
+      note(`error: nothing was saved: ${error.message}. ${advice}`);
+      return EXIT.unknown;
+    }
+    using copy = found;
+    if (prefix !== "" && copy.size === 0) note(`warning: no key begins with ${prefix}`);
+    try {
+      return await write(copy, cluster);
+    } catch (error) {
+      if (error instanceof Deno.errors.NotCapable || error instanceof ReportedError) throw error;
+      if (!(error instanceof ClosedOutput)) note(`error: cannot write ${file}: ${osReason(error)}`);
+      return EXIT.no;
+    }
+  });
+}
+
+/** Returns the node whose local copy has the highest instance number. Throws a `ReadError`. */
+async function newestNode(client: PaxosClient, timeoutMs: number): Promise<string> {
+  const results = await Promise.allSettled(
+    client.nodes.map((node) => readPage(client, { timeoutMs, node, local: true })),
+  );
+  const pages = results.flatMap((result) => result.status === "fulfilled" ? [result.value] : []);
+  if (pages.length > 0) return pages.sort((a, b) => b.instance - a.instance)[0]!.node;
+  const errors = results.map((result) => (result as PromiseRejectedResult).reason);
+  throw errors.find((error) => !(error instanceof ReadError) || error.failure.outcome === "refused") ??
+    new ReadError({ outcome: "unknown", reason: `no node answers: ${client.nodes.join(", ")}` });
+}

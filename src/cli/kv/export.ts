@@ -1,0 +1,19 @@
+import { save } from "../backup/save_command.ts";
+import { TIMEOUT } from "../shared/cluster.ts";
+import { type Command, command, CONFIG } from "../shared/command.ts";
+
+export const kvExport: Command = command(
+  {
+    name: "kv export",
+    summary: "print all keys, or those with a prefix, as JSON to import",
+    parameters: ["PREFIX?"],
+    options: { "output FILE": "replace this file atomically, instead of printing", ...TIMEOUT, ...CONFIG },
+    help: [
+      "Writes what `paxos backup` does: the keys of one instance, without expiring ones. `paxos kv import` and `paxos restore` read it.",
+      "Exit codes: 0 done, 1 the output cannot be written, 3 no majority of the nodes answered in time.",
+    ],
+    examples: { "paxos kv export app/ > app.json": "save the keys of one application" },
+  },
+  ({ PREFIX: prefix = "", output: file = "-", ...given }, terminal) =>
+    save({ ...given, file, prefix, local: false }, terminal),
+);
