@@ -25,6 +25,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "overload": ["tests/torture/overload.ts", "More load than the cluster can handle"],
     "fuzz": ["tests/fuzz/fuzz.ts", "Mutated datagrams"],
     "consul": ["tests/consul/check.ts", "Real Consul clients, and Patroni under partitions (needs root)"],
+    "migration": ["tests/consul/migration.ts", "Import from real Consul and etcd, and roll a bad change back"],
     "lock": ["tests/consul/lock.ts", "Partitions that cut off the holder of a consul lock (needs root)"],
   },
   generate: {
