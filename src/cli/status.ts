@@ -5,7 +5,7 @@ import { withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { colours, escapeForTerminal } from "./shared/escape.ts";
 import { textField } from "./shared/listing.ts";
-import { commandLine, findingsOf, noticesOf } from "./shared/findings.ts";
+import { commandLine, type Finding, findingsOf, noticesOf } from "./shared/findings.ts";
 import { type Answer, answersOf, askNodes, membersOf, type NodeReport } from "./shared/reports.ts";
 import { asTyped } from "./shared/self.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "./shared/summary.ts";
@@ -30,7 +30,7 @@ export const status: Command = command({
     const reports = await askNodes(client, { timeoutMs: TIMEOUT_MS, reach: true }, names);
     const findings = findingsOf(reports, { config: given.config });
     // Scripts wait for a healthy status, which a filling store must not hold up.
-    const isHealthy = findings.every(({ kind }) => kind === "full_store" || kind === "low_capacity");
+    const isHealthy = findings.every(isAboutSpace);
     const colour = colours(terminal.isInteractive && !given.json, terminal.env("NO_COLOR"));
     const print = (text: string, paint = (text: string) => text) => {
       const line = paint(escapeForTerminal(asTyped(text)));
@@ -47,7 +47,7 @@ export const status: Command = command({
     for (const sentence of [...summaryOf(reports), ...usageSummary(answersOf(reports))]) {
       print(sentence, isHealthy ? colour.green : colour.red);
     }
-    for (const { kind, text, next } of findings) print(kind === "low_capacity" ? `${text}; ${next}` : text, colour.red);
+    for (const one of findings) print(isAboutSpace(one) ? `${one.text}; ${one.next}` : one.text, colour.red);
     for (const { text, next } of noticesOf(reports)) print(`notice: ${text}; ${next}`);
     if (names === undefined) { for (const advice of adviceOf(reports, configuration)) print(advice); }
     // `doctor` has nothing to add to these findings.
@@ -100,4 +100,9 @@ function cells(answer: Answer): string[] {
     `${Math.round(uptimeMs / 1000)} s`,
     shown.length > MAX_VALUE_LENGTH ? `${shown.slice(0, MAX_VALUE_LENGTH)}...` : shown,
   ];
+}
+
+/** These findings leave the cluster healthy, so no advice follows at the end. */
+function isAboutSpace({ kind }: Finding): boolean {
+  return kind === "full_store" || kind === "low_capacity";
 }
