@@ -1,7 +1,7 @@
 // Times one get and one put as whole processes, beside `consul kv`, `etcdctl` and an empty Deno program. It needs
 // consul, etcd and etcdctl on the PATH.
 //
-//   deno task bench cli [--rounds 21] [--paxos PATH]
+//   deno task bench cli [--rounds 15] [--paxos PATH]
 //
 // It installs this checkout with npm into a temporary folder, unless `--paxos` names an installed program.
 import { parseArgs } from "node:util";
@@ -27,7 +27,7 @@ function parseOptions(): { rounds: number; paxos?: string } {
   try {
     const { rounds, ...others } = parseArgs({
       args: Deno.args,
-      options: { rounds: { type: "string", default: "21" }, paxos: { type: "string" } },
+      options: { rounds: { type: "string", default: "15" }, paxos: { type: "string" } },
     }).values;
     if (!/^[1-9]\d*$/.test(rounds)) throw new Error("--rounds takes a positive whole number");
     for (const program of ["consul", "etcd", "etcdctl", others.paxos ?? "npm"]) {

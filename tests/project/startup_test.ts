@@ -1,0 +1,65 @@
+// Loading modules takes most of a short command's time: each file adds about 0.2 ms, and a `node:` module 5 to 25 ms.
+// `deno task bench cli` measures the result.
+import { assert, assertEquals } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { read } from "../support/documents.ts";
+import { tokensOf } from "../support/source.ts";
+
+/** The commands that scripts run in loops. */
+const COMMANDS = ["kv get", "kv put", "get", "propose"];
+
+const ALLOWED = [
+  /^main\.ts$/,
+  /^src\/(cli|client|config|net|platform|security|wire)\//,
+  // Constants and small functions that clients share with nodes.
+  /^src\/node\/(instance_numbers|ports|requests|responses)\.ts$/,
+  /^src\/state\/(entry|key_order|limits|listing|result_causes|sizes|steps)\.ts$/,
+  /^src\/http\/\w*json\.ts$/,
+  /^@std\/(cli\/parse-args|jsonc\/parse|path\/posix\/.+)$/,
+];
+const MAX_MODULES = 120;
+
+/** Returns the specifiers that load with a file, which leaves out `import type` and `import()`. */
+function eagerImportsOf(source: string): string[] {
+  const words = tokensOf(source).map(({ text }) => text);
+  return words.flatMap((word, at) => {
+    if (!word.startsWith('"') || !["from", "import"].includes(words[at - 1]!)) return [];
+    const keyword = words.findLastIndex((earlier, index) => index < at && ["import", "export"].includes(earlier));
+    return words[keyword + 1] === "type" ? [] : [word.slice(1, -1)];
+  });
+}
+
+function resolve(specifier: string, importer: string): string {
+  return specifier.startsWith(".") ? new URL(specifier, `file:///${importer}`).pathname.slice(1) : specifier;
+}
+
+/** Returns the files that the loaders of a command and its subcommand import. */
+function filesOf(command: string): string[] {
+  let path = "src/cli/commands.ts";
+  return command.split(" ").map((word) => {
+    const [, specifier] = new RegExp(` ${word}: \\(\\) => import\\("(.+?)"`).exec(read(path).text)!;
+    return path = resolve(specifier!, path);
+  });
+}
+
+/** Returns each module that the files load, with its first importer. */
+function modulesOf(files: readonly string[]): Map<string, string> {
+  const importers = new Map(files.map((path) => [path, "the command"]));
+  for (const path of importers.keys()) {
+    for (const specifier of path.endsWith(".ts") ? eagerImportsOf(read(path).text) : []) {
+      const target = resolve(specifier, path);
+      if (!importers.has(target)) importers.set(target, path);
+    }
+  }
+  return importers;
+}
+
+for (const name of COMMANDS) {
+  systemTest(`paxos ${name} loads the client, but no server code and no Node.js module`, () => {
+    const modules = modulesOf(["main.ts", ...filesOf(name)]);
+    assert(modules.has("src/client/exchange.ts"));
+    const unwanted = [...modules].filter(([path]) => !ALLOWED.some((pattern) => pattern.test(path)));
+    assertEquals(unwanted.map(([path, importer]) => `${importer} imports ${path}`), []);
+    assert(modules.size <= MAX_MODULES, `${modules.size} modules: use import() for those that are rarely needed`);
+  });
+}
