@@ -112,6 +112,7 @@ Deno.test("JSON that may be an export needs --format, wherever the names are", (
     [`{"binary": ${large}, "cluster": "c", "instance": 9, "value": null, "values": {}}`]: "--format paxos",
     [`{"note": ${large}, ${ETCD.slice(1)}`]: "--format etcd",
   });
+  assertThrows(() => read(ENV, exportFormat), ConfigurationError, "paxos kv import FILE");
   assertEquals(read('{"values": {"a": "b"}}', () => "json").values, { "values/a": "b" });
   assertThrows(() => read("a: b", anyFormat, "app.yaml"), ConfigurationError, "Convert it to JSON");
 });

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { UndecodableText } from "../../config/json_scanner.ts";
 import { encodingOf, lineOf } from "../../config/text_file.ts";
 import { ConfigurationError, isNamed, osReason } from "../../platform/errors.ts";
-import { readInput } from "../shared/requests.ts";
+import { readInput, STANDARD_INPUT } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { OnProgress } from "./item.ts";
 
@@ -19,7 +19,7 @@ export interface Input {
 
 /** Opens a file, or standard input for `-`. Errors call it `what`, such as "the backup", and end with `advice`. */
 export async function inputOf(terminal: Terminal, file: string, what: string, advice: string): Promise<Input> {
-  if (file !== "-") return fileInput(file, what, advice);
+  if (!STANDARD_INPUT.includes(file)) return fileInput(file, what, advice);
   const source = "standard input";
   const rest = chunksOf((buffer) => explained(source, advice, () => terminal.readSync?.(buffer) ?? null));
   // If there is nothing, `readInput` tells a closed input from an empty one.

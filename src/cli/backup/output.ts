@@ -4,6 +4,7 @@ import { basename, isAbsolute } from "node:path";
 import { dirname } from "../../platform/paths.ts";
 import { absentAsNull, syncDirectory } from "../../storage/atomic_file.ts";
 import { REAL_HOST } from "../../storage/state_store.ts";
+import { renderForTerminal } from "../shared/escape.ts";
 import { onStopSignal } from "../shared/signals.ts";
 
 type Write = (text: string) => Promise<void>;
@@ -25,7 +26,7 @@ export async function writeFile<T>(
 ): Promise<T> {
   if (absentAsNull(() => Deno.statSync(path))?.isFile === false) {
     using device = await files.open(path, { write: true });
-    return await produce((text) => writeText(device, text));
+    return await produce((text) => writeText(device, device.isTerminal() ? renderForTerminal(text) : text));
   }
   const target = followLinks(path);
   removeAbandoned(target);

@@ -23,6 +23,8 @@ export function readDirectory(root: string, keys: Collector, onProgress?: OnProg
         keys.warn(0, `${key} is left out, because it is hidden or temporary`);
         continue;
       }
+      // The runtime has replaced the invalid bytes.
+      if (name.includes("\ufffd")) keys.refuse(0, `the name of ${key} is not UTF-8: rename it`);
       const { isFile, isDirectory, size } = attempt(path, Deno.statSync);
       if (isDirectory) visit(path, `${key}/`, [...parents, real]);
       else if (!isFile) keys.refuse(0, `${key} is a pipe, socket or device: move it out of the directory`);

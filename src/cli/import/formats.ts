@@ -54,6 +54,9 @@ export function readAs(input: Input, recognize: Recognizer, options: ReadOptions
 /** Recognizes what a store has exported. Any other input is read as a backup, so that a damaged one is refused. */
 export const exportFormat: Recognizer = (head, source) => {
   const { first, format } = outlineOf(head, source);
+  if (first !== "{" && first !== "[" && /^(export )?\w+=/m.test(head)) {
+    throw new ConfigurationError(`${source} is no backup. To load a .env file: paxos kv import FILE`);
+  }
   return first === "[" ? "consul" : format === "etcd" ? format : "paxos";
 };
 

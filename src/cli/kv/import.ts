@@ -7,6 +7,7 @@ import { isDirectory, readDirectory } from "../import/directory.ts";
 import { anyFormat, FORMATS, readAs } from "../import/formats.ts";
 import { refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command } from "../shared/command.ts";
+import { STANDARD_INPUT } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 export const kvImport: Command = command({
@@ -54,7 +55,7 @@ export const kvImport: Command = command({
 async function read(file: string, name: string | undefined, terminal: Terminal, options: ReadOptions): Promise<Backup> {
   const format = FORMATS.find((known) => known === name);
   if (format !== name) throw new UsageError(`--format is ${JSON.stringify(name)}: use one of ${FORMATS.join(", ")}`);
-  if (file !== "-" && isDirectory(file)) {
+  if (!STANDARD_INPUT.includes(file) && isDirectory(file)) {
     if (format !== undefined) throw new UsageError(`${file} is a directory, which takes no --format`);
     return Collector.collect(file, options, (keys) => readDirectory(file, keys, options.onProgress));
   }

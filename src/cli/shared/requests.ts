@@ -11,6 +11,9 @@ import type { Terminal } from "./terminal.ts";
 
 export const WRITE_EXIT = { chosen: EXIT.done, not_chosen: EXIT.no, unknown: EXIT.unknown } as const;
 
+/** Deno would open the second only with `--allow-all`. */
+export const STANDARD_INPUT: readonly string[] = ["-", "/dev/stdin"];
+
 type Unknown = Extract<ProposeOutcome, { outcome: "unknown" }>;
 
 /** Awaits the outcome of a write, explaining a long wait. Returns `unknown` on a stop signal. */
@@ -55,6 +58,6 @@ export async function readFileOrInput(
   what: string,
   advice: string,
 ): Promise<[text: string, source: string]> {
-  if (file !== "-") return [readText(file, what, advice), file];
+  if (!STANDARD_INPUT.includes(file)) return [readText(file, what, advice), file];
   return [decodeText(await readInput(terminal, what, MAX_FILE_BYTES), "standard input"), "standard input"];
 }
