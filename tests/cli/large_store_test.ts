@@ -19,6 +19,17 @@ import { startStore } from "../support/store.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
+/** Returns a cluster whose store takes several slices. C is stopped, and has lost its disk. */
+function withWipedNode(): VirtualCluster {
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of ["A", "B", "C"]) cluster.start(name, { logsChanges: true });
+  cluster.run(5000);
+  for (const key of ["a", "b"]) cluster.propose("A", "x".repeat(700_000), { key });
+  cluster.run(500);
+  cluster.wipe("C");
+  return cluster;
+}
+
 Deno.test("a member that receives the store shows its progress, is not ready, and logs only short lines", async () => {
   const cluster = new VirtualCluster({ founded: false });
   for (const name of ["A", "B", "C"]) cluster.start(name, { logsChanges: true });
@@ -64,12 +75,7 @@ Deno.test("a member that receives the store shows its progress, is not ready, an
 });
 
 Deno.test("a wiped member does not call its peers unreachable while it receives the store", () => {
-  const cluster = new VirtualCluster({ founded: false });
-  for (const name of ["A", "B", "C"]) cluster.start(name, { logsChanges: true });
-  cluster.run(5000);
-  for (const key of ["a", "b"]) cluster.propose("A", "x".repeat(700_000), { key });
-  cluster.run(500);
-  cluster.wipe("C");
+  const cluster = withWipedNode();
   cluster.isLost = (_from, _to, message) => "fetch" in message;
   cluster.start("C", { logsChanges: true });
   const changes: string[] = [];
@@ -120,12 +126,7 @@ Deno.test("kv put refuses text that would fit only as bytes", async () => {
 });
 
 Deno.test("an empty node sends clients elsewhere, blames no peer as its transfer ends, and votes soon after", () => {
-  const cluster = new VirtualCluster({ founded: false });
-  for (const name of ["A", "B", "C"]) cluster.start(name, { logsChanges: true });
-  cluster.run(5000);
-  for (const key of ["a", "b"]) cluster.propose("A", "x".repeat(700_000), { key });
-  cluster.run(500);
-  cluster.wipe("C");
+  const cluster = withWipedNode();
   cluster.isLost = (from) => from === "C";
   cluster.start("C", { logsChanges: true });
   const write = cluster.propose("C", null, { steps: [{ op: "delete", key: "a" }] });

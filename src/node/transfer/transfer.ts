@@ -91,7 +91,7 @@ export class Transfer {
     // Other parts go by the outer ID, and would install the head without its keys.
     if ((message as PeerMessage).clusterId !== clusterId) return null;
     if (!this.#wouldInstall(from, message)) {
-      // A searching node wants only the answers to its probes.
+      // A node that is looking for its cluster installs only an answer to its own probe. Its transfer still needs the slice.
       if (slice !== undefined && clusterId === this.stage?.clusterId) this.stage!.add(slice, null);
       return message;
     }
