@@ -79,7 +79,10 @@ longTest("the kv commands work while the first node is down", async (t) => {
     await run("kv put f/a -", "x\ny");
     await run("kv put f/c -", BYTES);
     await run("propose B unnamed");
-    assertEquals((await run("kv list")).printed, ["f/a x\\ny", "f/b 2", "f/c (4 bytes) sha256:71aa5b91f0e901d0"]);
+    assertEquals((await run("kv list")).printed, ["f/a x\\ny", "f/b 2", "f/c (4 bytes)"]);
+    await run("kv put dom\\bob v");
+    assertEquals((await run("kv list dom --keys")).printed, ["dom\\bob"]);
+    await run("kv del dom\\bob");
     assertEquals((await run("kv list f/ --keys")).printed, ["f/a", "f/b", "f/c"]);
     const all = await run("get --all");
     assertEquals(all.printed, ["f/b 2", "f/a x\\ny"]);
@@ -107,7 +110,7 @@ longTest("the kv commands work while the first node is down", async (t) => {
     await started.promise;
     assertEquals((await run("kv del f/ --prefix")).code, 0);
     assertEquals((await watching).printed.slice(2), [
-      "put f/c (4 bytes) sha256:71aa5b91f0e901d0",
+      "put f/c (4 bytes)",
       "del f/a",
       "del f/b",
       "del f/c",

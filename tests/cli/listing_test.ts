@@ -1,8 +1,9 @@
-import { entryLine, textField } from "../../src/cli/shared/listing.ts";
+import { entryLine, keyLine, textField } from "../../src/cli/shared/listing.ts";
 import { assertEquals } from "../assert.ts";
 
-const line = (key: string, text: string) => entryLine({ key, text, bytes: new Uint8Array() });
-const binary = (...bytes: number[]) => entryLine({ key: "k", text: null, bytes: new Uint8Array(bytes) });
+const line = (key: string, text: string) => entryLine({ key, text, bytes: new Uint8Array() }, false);
+const binary = (byte: number, isTerminal: boolean) =>
+  entryLine({ key: "k", text: null, bytes: Uint8Array.of(byte) }, isTerminal);
 
 /** Returns all concatenations of up to `length` pieces. */
 function texts(pieces: readonly string[], length: number): string[] {
@@ -12,7 +13,7 @@ function texts(pieces: readonly string[], length: number): string[] {
 }
 
 Deno.test("ordinary keys and values are listed as they are", () => {
-  const values = ["", "b c", " b", '"hi"', '{"a": "\\u00e9 \\"b\\""}', "C:\\dir", "^\\d+$", "(3 bytes)", "(deleted)"];
+  const values = ["", "b c", " b", '"hi"', '{"a": "\\u00e9 \\"b\\""}', "C:\\dir", "^\\d+$", "(deleted)"];
   for (const value of values) assertEquals(line("a/b", value), `a/b ${value}`);
   assertEquals(line("a\tb", "x\r\ny\n"), "a\\tb x\\r\\ny\\n");
   assertEquals(textField("a b"), "a b");
@@ -26,9 +27,17 @@ Deno.test("ambiguous keys and values are listed as JSON strings", () => {
   assertEquals([textField(null, "(deleted)"), textField("(deleted)", "(deleted)")], ["(deleted)", '"(deleted)"']);
 });
 
-Deno.test("a binary value is listed with a digest, unlike any text", () => {
-  assertEquals(binary(0xff), "k (1 bytes) sha256:a8100ae6aa1940d0");
-  assertEquals(new Set([binary(0xff), binary(0xfe), line("k", binary(0xff).slice(2))]).size, 3);
+Deno.test("a binary value is listed with its size, on a terminal also with a digest, and unlike any text", () => {
+  assertEquals([binary(0xff, false), binary(0xff, true)], ["k (1 bytes)", "k (1 bytes) sha256:a8100ae6aa1940d0"]);
+  for (const text of ["(1 bytes)", "(1 bytes) sha256:a8100ae6aa1940d0"]) {
+    assertEquals([line("k", text), textField(text)], [`k "${text}"`, text]);
+  }
+  assertEquals(line("k", '"(1 bytes)"'), 'k "\\"(1 bytes)\\""');
+});
+
+Deno.test("a key that is alone on its line is quoted only on a terminal", () => {
+  assertEquals(["dom\\bob", "a ", "a\nb"].map((key) => keyLine(key, false)), ["dom\\bob", "a ", "a\\nb"]);
+  assertEquals(keyLine("dom\\bob", true), '"dom\\\\bob"');
 });
 
 Deno.test("no two entries are listed alike, even without trailing spaces", () => {

@@ -22,7 +22,7 @@ export function replyDifference({ call, reply: was }: RecordedCall, now: Reply):
   if (/^[[{]/.test(was.content)) return difference(parse(was.content), parse(now.content));
   // Errors, and commands other than `kv`, print explanations that may change.
   if (was.code >= 400 || ("args" in call && call.args[0] !== "kv")) return null;
-  return difference(maskText(was.content), maskText(withoutDigests(now.content)));
+  return difference(maskText(was.content), maskText(now.content));
 }
 
 function difference(was: unknown, now: unknown, path = ""): string | null {
@@ -47,11 +47,6 @@ function parse(text: string): unknown {
   } catch {
     return text;
   }
-}
-
-/** Releases listed only the size of a binary value. */
-function withoutDigests(text: string): string {
-  return text.replace(/(?<=\(\d+ bytes\)) sha256:[0-9a-f]{16}$/gm, "");
 }
 
 /** Masks revisions and ports, and cuts the explanation after an outcome. */

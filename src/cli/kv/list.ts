@@ -8,7 +8,7 @@ import { type Command, command, EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
-import { entryLine, textField } from "../shared/listing.ts";
+import { entryLine, keyLine } from "../shared/listing.ts";
 import { Progress } from "../shared/progress.ts";
 import { failureText, reportFailedRead } from "../shared/requests.ts";
 import { COMMON, LOCAL } from "./shared.ts";
@@ -29,6 +29,7 @@ export const list: Command = command({
     ...COMMON,
   },
   help: [
+    "Control characters are escaped, and a key or value that would make its line ambiguous is a JSON string. Scripts should use --json.",
     "More than 500 kB are read in pages, each with its own timeout, so keys may change meanwhile. Exit code 3 means that the list is incomplete.",
   ],
   examples: { "paxos kv list flags/": "one line per key: KEY VALUE; exit code 1 if there are none" },
@@ -39,7 +40,9 @@ export const list: Command = command({
   if (given.keys && json) throw new UsageError("use only one of --keys and --json");
   const limit = given.limit === undefined ? Infinity : integerInRange("--limit", given.limit, 1, 2 ** 52);
   const options = { local: given.local, keysOnly: given.keys, limit, after, timeoutMs: timeoutMs(given.timeout) };
-  const lineOf = (entry: KvEntry) => `${given.keys ? textField(entry.key) : entryLine(entry)}\n`;
+  const { isInteractive } = terminal;
+  const lineOf = (entry: KvEntry) =>
+    `${given.keys ? keyLine(entry.key, isInteractive) : entryLine(entry, isInteractive)}\n`;
   return withClient(terminal, given.config, async (client, configuration) => {
     using progress = new Progress();
     const startedMs = performance.now();
@@ -62,7 +65,7 @@ export const list: Command = command({
       count += entries.length;
       const isLast = !more || count === limit;
       const end = json && isLast ? `]${limit < Infinity ? `,"more":${more}` : ""}}\n` : "";
-      if (terminal.isInteractive || isLast) progress.clear();
+      if (isInteractive || isLast) progress.clear();
       if (text + end !== "" && !await terminal.write(text + end)) return EXIT.unknown;
       if (count === 0) {
         terminal.note(escapeForTerminal(nothingFound(prefix, after)));
@@ -76,7 +79,7 @@ export const list: Command = command({
         return EXIT.done;
       }
       // On the same terminal, the bar would overwrite the unfinished line of JSON.
-      if (performance.now() - startedMs > PROGRESS_AFTER_MS && !(json && terminal.isInteractive)) {
+      if (performance.now() - startedMs > PROGRESS_AFTER_MS && !(json && isInteractive)) {
         progress.bar(count, total, counted(count, "key"));
       }
       page = (await pages.next()).value!;

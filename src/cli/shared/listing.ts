@@ -4,11 +4,18 @@ import type { KvEntry } from "../../client/client.ts";
 import { escapeForTerminal } from "./escape.ts";
 
 const DIGEST_DIGITS = 16;
-const BINARY = /^\(\d+ bytes\) sha256:[0-9a-f]+$/;
+const BINARY = /^\(\d+ bytes\)( sha256:[0-9a-f]+)?$/;
 const ESCAPE = /\\(?:[bfnrt]|u[0-9a-f]{4})/g;
 
-export function entryLine({ key, text, bytes }: Pick<KvEntry, "key" | "text" | "bytes">): string {
-  return `${keyField(key)} ${text === null ? binaryField(bytes) : textField(text)}`;
+/** Only a terminal gets the digest of a binary value, because scripts expect its size alone. */
+export function entryLine({ key, text, bytes }: Pick<KvEntry, "key" | "text" | "bytes">, isTerminal: boolean): string {
+  if (text !== null) return `${keyField(key)} ${field(text, (text) => BINARY.test(text))}`;
+  return `${keyField(key)} (${bytes.length} bytes)${isTerminal ? ` ${digestOf(bytes)}` : ""}`;
+}
+
+/** Formats a key that is alone on its line. Scripts pass that line to other commands, so it is quoted only on a terminal. */
+export function keyLine(key: string, isTerminal: boolean): string {
+  return isTerminal ? textField(key) : escapeForTerminal(key);
 }
 
 /** Formats a key that a space may follow. */
@@ -16,23 +23,27 @@ export function keyField(key: string): string {
   return /^"|\p{Zs}/u.test(key) || hasLiteralEscape(key) ? jsonString(key) : escapeForTerminal(key);
 }
 
-/** Formats a value, or a key that is alone on its line. `absent` stands for `null`. */
+/** Formats text that ends its line. `absent` stands for `null`. */
 export function textField(text: string | null, absent?: string): string {
-  if (text === null) return absent ?? "";
-  return isAmbiguous(text, absent) ? jsonString(text) : escapeForTerminal(text);
+  return text === null ? absent ?? "" : field(text, (text) => text === absent);
 }
 
-function binaryField(bytes: Uint8Array): string {
+/** `isPlaceholder` recognizes what the listing prints for values that are not text. */
+function field(text: string, isPlaceholder: (text: string) => boolean): string {
+  return isAmbiguous(text, isPlaceholder) ? jsonString(text) : escapeForTerminal(text);
+}
+
+function digestOf(bytes: Uint8Array): string {
   // An import would slow down the start of every command that lists text.
   const { createHash } = globalThis.process.getBuiltinModule("node:crypto");
-  return `(${bytes.length} bytes) sha256:${createHash("sha256").update(bytes).digest("hex").slice(0, DIGEST_DIGITS)}`;
+  return `sha256:${createHash("sha256").update(bytes).digest("hex").slice(0, DIGEST_DIGITS)}`;
 }
 
-function isAmbiguous(text: string, absent: string | undefined): boolean {
-  if (text === absent || /\p{Zs}$/u.test(text) || BINARY.test(text) || hasLiteralEscape(text)) return true;
+function isAmbiguous(text: string, isPlaceholder: (text: string) => boolean): boolean {
+  if (isPlaceholder(text) || /\p{Zs}$/u.test(text) || hasLiteralEscape(text)) return true;
   // Quotes are common in values, so they count only if another value is printed like this.
   const other = text.startsWith('"') ? parseJsonString(escapeForTerminal(text)) : null;
-  return other !== null && isAmbiguous(other, absent);
+  return other !== null && isAmbiguous(other, isPlaceholder);
 }
 
 /** Returns whether the text spells out the escape of a control, such as a backslash and an `n`. */
