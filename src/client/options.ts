@@ -99,12 +99,6 @@ function isFilter(name: string, value: unknown, options: object): boolean {
   return name === "revision" ? typeof value === "number" : name === "prefix" && asksForPrefix(options);
 }
 
-/** Returns whether the option selects other keys, another order or another starting point than a list or a watch would use. */
-function isRange(name: string, value: unknown): boolean {
-  if (name === "prefix" || name === "reverse") return Boolean(value);
-  return /^(revision|(start|from)Revision|offset)$/.test(name) && typeof value === "number" && value !== 0;
-}
-
 /** Returns whether the option restricts a write, or limits how long it lasts. */
 function isRestriction(name: string, value: unknown): boolean {
   if (CONDITION.test(name)) return value !== undefined;
@@ -120,13 +114,13 @@ function isRestriction(name: string, value: unknown): boolean {
  * Programs share one object between calls, so all other unknown options are harmless, and so are those in `allowed`.
  */
 export function refuseIgnored(
-  kind: "read" | "range" | "write",
+  kind: "read" | "write",
   method: string,
   options: object,
   advice: string,
   ...allowed: string[]
 ): void {
-  const matters = { read: isFilter, range: isRange, write: isRestriction }[kind];
+  const matters = kind === "read" ? isFilter : isRestriction;
   for (const [name, value] of Object.entries(options)) {
     if (allowed.includes(name) || !matters(name, value, options)) continue;
     throw new TypeError(`${method} does not support the option ${name}: ${advice}`);

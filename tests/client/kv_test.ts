@@ -63,22 +63,35 @@ for (const master of [false, true]) {
       chosen(await kv.delete("u", { prefix: undefined } as never));
     });
 
-    await t.step("an unsupported condition, expiry or range is a TypeError", async () => {
+    await t.step("an unsupported condition or expiry is a TypeError", async () => {
       const calls = [
         () => kv.put("k", "v", { ttl: 5 } as never),
         () => kv.put("k", "v", { expect: "x" } as never),
         () => kv.put("k", "v", { ttlMs: 5, keepLease: true }),
         () => kv.delete("k", { cas: 5 } as never),
         () => kv.grant({ ttl: 5 } as never),
-        () => kv.list("", { prefix: "a/" } as never),
-        () => kv.list("a/", { reverse: true } as never),
-        () => kv.pages("a/", { revision: 4096 } as never).next(),
-        () => kv.watch("k", { startRevision: 4096 } as never).next(),
       ];
       for (const call of calls) {
         assert(await Promise.try<unknown, []>(call).catch((error) => error) instanceof TypeError, `${call}`);
       }
-      assertEquals((await kv.list("a/", { prefix: "own setting", ttlMs: 5 } as never)).outcome, "value");
+    });
+
+    await t.step("lists and watches ignore the other options of a shared object", async () => {
+      const shared = { revision: 4096, startRevision: 4096, offset: 1, reverse: true, prefix: "own setting" };
+      for (const key of ["s/1", "s/2"]) chosen(await kv.put(key, "v"));
+      const watch = kv.watch("s/", { ...shared, prefix: true });
+      for (const found of [await kv.list("s/", shared as never), (await watch.next()).value!]) {
+        assertEquals("entries" in found && found.entries.map(({ key }) => key), ["s/1", "s/2"]);
+      }
+      await watch.return();
+      chosen(await kv.delete("s/", { prefix: true }));
+    });
+
+    await t.step("a grant with an undefined TTL is refused", async () => {
+      const step = { op: "grant", lease: "forever", ttlMs: undefined } as never;
+      for (const outcome of [await kv.grant({ ttlMs: undefined } as never), await kv.txn([step])]) {
+        assertEquals(outcome.outcome === "not_chosen" && outcome.reason.includes("ttlMs"), true);
+      }
     });
 
     await t.step("invalid arguments are refused as such, and not as busy", async () => {
@@ -107,7 +120,11 @@ for (const master of [false, true]) {
       const found = await kv.leases({ lease });
       assertEquals(found.outcome === "value" && found.leases.map(({ id }) => id), [lease]);
       const other = chosen(await kv.grant({})).lease!;
-      const first = await kv.leases({ limit: 1 });
+      for (const shared of [{ limit: 1 }, { limit: 0 }, { after: "app/key" }]) {
+        const all = await kv.leases(shared as never);
+        assertEquals(all.outcome === "value" && all.leases.map(({ id }) => id), [lease, other]);
+      }
+      const first = (await kv.leasePages({ limit: 1 }).next()).value!;
       assertEquals(first.outcome === "value" && first.leases.map(({ id }) => id), [lease, other].sort().slice(0, 1));
       chosen(await kv.revoke(lease));
       const late = await kv.renew(lease);

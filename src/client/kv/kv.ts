@@ -68,7 +68,7 @@ export interface KvClient {
   ): Promise<Kv.KvReadOutcome<Kv.KvLeases>>;
   /** Reads the leases by ID, as `pages` reads keys. */
   leasePages(
-    options?: Kv.KvLeaseOptions,
+    options?: Kv.KvLeasePageOptions,
   ): AsyncGenerator<Kv.KvReadOutcome<Kv.KvLeases & { readonly more: boolean }>, void, void>;
 }
 
@@ -131,7 +131,6 @@ export function createKvClient(transport: Transport): KvClient {
 
   function watch(key: string, options: Kv.KvWatchOptions & { readonly from?: number } = {}) {
     const { from } = options;
-    refuseIgnored("range", "kv.watch", options, "to resume after a revision, use from", "prefix");
     if (from !== undefined && !(Number.isSafeInteger(from) && from >= 0)) {
       throw new RangeError(`from is ${from}: use a revision, or 0 to begin with the existing keys`);
     }
@@ -192,10 +191,15 @@ function split<Options extends CallOptions>(
   return [{ timeoutMs, ...(node !== undefined && { node }) }, withoutUndefined(fields)];
 }
 
-/** An undefined condition stays, and is refused: `ifRevision: entry?.revision` must not become an unconditional write. */
+/**
+ * An undefined condition stays, and is refused: `ifRevision: entry?.revision` must not become an unconditional write. So does the TTL
+ * of a grant, or a missing setting would create a lease that never expires.
+ */
 function withoutUndefined<Fields extends object>(fields: Fields): Fields {
   if (!Object.values(fields).includes(undefined)) return fields;
-  const given = Object.entries(fields).filter(([name, value]) => value !== undefined || name.startsWith("if"));
+  const isGrant = "op" in fields && fields.op === "grant";
+  const stays = (name: string) => name.startsWith("if") || (isGrant && name === "ttlMs");
+  const given = Object.entries(fields).filter(([name, value]) => value !== undefined || stays(name));
   return Object.fromEntries(given) as Fields;
 }
 

@@ -30,17 +30,16 @@ export class LeaseLists {
   constructor(private readonly lists: Lists) {}
 
   async list(
-    { lease, ...options }: Kv.KvLeaseOptions & { readonly lease?: string; readonly atomic?: boolean },
+    given: Kv.KvLeaseOptions & { readonly lease?: string; readonly atomic?: boolean },
   ): Promise<Kv.KvReadOutcome<Kv.KvLeases>> {
+    // Programs share one object between calls, so `limit` and `after` may be meant for a list of keys.
+    const { lease, atomic, limit: _limit, after: _after, ...options }: typeof given & Selection = given;
     const timed = withDeadline(options);
-    const isById = lease === undefined && (options.limit ?? options.after) !== undefined;
-    if (!isById) {
-      const whole = await this.#read(lease === undefined ? {} : { lease }, timed);
-      if (whole.outcome === "value") {
-        return { outcome: whole.outcome, leases: whole.leases, revision: whole.revision, node: whole.node };
-      }
-      if (!isTooLarge(whole) || options.atomic) return whole;
+    const whole = await this.#read(lease === undefined ? {} : { lease }, timed);
+    if (whole.outcome === "value") {
+      return { outcome: whole.outcome, leases: whole.leases, revision: whole.revision, node: whole.node };
     }
+    if (!isTooLarge(whole) || atomic) return whole;
     const leases: Kv.KvLeases["leases"][number][] = [];
     let all: Kv.KvReadOutcome<Kv.KvLeases> | undefined;
     for await (const page of this.pages(timed)) {
@@ -48,14 +47,13 @@ export class LeaseLists {
       for (const lease of page.leases) leases.push(lease);
       // With the first revision, a change between two pages makes the next read look newer.
       all ??= { outcome: "value", leases, revision: page.revision, node: page.node };
-      if (options.atomic) break;
     }
-    if (!isById) leases.sort((a, b) => a.createRevision - b.createRevision);
+    leases.sort((a, b) => a.createRevision - b.createRevision);
     return all!;
   }
 
   async *pages(
-    options: Kv.KvLeaseOptions,
+    options: Kv.KvLeasePageOptions,
   ): AsyncGenerator<Kv.KvReadOutcome<Kv.KvLeases & { readonly more: boolean }>, void, void> {
     let { after, limit: left = Infinity } = options;
     checkCount("limit", left, 1);

@@ -7,7 +7,7 @@ import { platform } from "../../platform/platform.ts";
 import { nodeTimeoutMs, refusedRead } from "../answers.ts";
 import type { Question } from "../exchange.ts";
 import type { Verdict } from "../failover.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../options.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../options.ts";
 import type { GetOutcome } from "../outcomes.ts";
 import { entryOf } from "./encoding.ts";
 import type * as Kv from "./types.ts";
@@ -168,12 +168,7 @@ export function checkCount(name: string, count: number | undefined, min: number)
   throw new RangeError(`${name} is ${count}: use a whole number from ${min}, or omit it`);
 }
 
-function selectionOf(key: string, options: Kv.KvListOptions): Selection {
-  const { limit, after, separator, within } = options;
-  // Beside a prefix, a string is the program's own setting. Without one, ignoring it would list every key.
-  const isPrefixIgnored = key === "" && "prefix" in options && typeof options.prefix === "string";
-  const advice = "pass the prefix first, and select with limit and after; only the current keys can be listed";
-  refuseIgnored("range", "kv.list", options, advice, ...isPrefixIgnored ? [] : ["prefix"]);
+function selectionOf(key: string, { limit, after, separator, within }: Kv.KvListOptions): Selection {
   checkCount("limit", limit, 1);
   if (after !== undefined && typeof after !== "string") {
     throw new TypeError("after must be a key: the last one that was listed");

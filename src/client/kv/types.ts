@@ -42,7 +42,7 @@ export interface KvPage extends KvListing {
 
 /** The result of `leases`. */
 export interface KvLeases {
-  /** The leases that have not ended, oldest first, or by ID with `limit` or `after`. */
+  /** The leases that have not ended, oldest first. `leasePages` sorts them by ID. */
   readonly leases: readonly (KeyLease & KeyLeaseDetails)[];
 }
 
@@ -52,6 +52,10 @@ export interface KvLeaseOptions extends CallOptions {
   readonly details?: boolean;
   /** With `details`: return at most this many keys of each lease, whichever the node finds first. */
   readonly maxKeys?: number;
+}
+
+/** Options for reading leases in pages. */
+export interface KvLeasePageOptions extends KvLeaseOptions {
   /** Return at most this many leases in total. */
   readonly limit?: number;
   /** Return only the leases after this ID. */
