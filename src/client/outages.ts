@@ -64,6 +64,11 @@ export class OutageMonitor {
     };
   }
 
+  /** Checks now. Returns `null` if a quorum answers, or if no cause is known. */
+  async currentCause(): Promise<OutageCause | null> {
+    return (await this.#check(undefined)).cause;
+  }
+
   /** Calls `giveUp` after each check that finds the limit exceeded, or a final cause. Returns a function that stops it. */
   limit(node: string | undefined, giveUp: (reason: string) => void): () => void {
     if (this.#isUnlimited) return () => {};

@@ -3,6 +3,7 @@ import { leaseLine, leaseLines } from "../../src/cli/lease/format.ts";
 import { keepAlive } from "../../src/cli/lease/keep_alive.ts";
 import { hintPrefix } from "../../src/cli/shared/hints.ts";
 import type { KvWriteOutcome } from "../../src/client/client.ts";
+import { OutageMonitor } from "../../src/client/outages.ts";
 import { ReportedError } from "../../src/platform/errors.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -128,10 +129,25 @@ Deno.test("keepAlive gives up with the reason once waiting cannot help", async (
   using runtime = new VirtualRuntime();
   const [{ signal }, terminal] = [new AbortController(), new FakeTerminal()];
   const renew = () => Promise.resolve<KvWriteOutcome>({ outcome: "unknown", reason: "no answer", node: null });
-  const findCause = () => Promise.resolve({ text: "renamed", isFinal: terminal.noted.length === 2 });
-  const ended = () => runtime.run(keepAlive({ kv: { renew }, outages: { findCause } }, "l", 3000, signal, terminal));
+  const currentCause = () =>
+    Promise.resolve(runtime.nowMs < 3000 ? { text: "a typo", isFinal: false } : { text: "renamed", isFinal: true });
+  const ended = () => runtime.run(keepAlive({ kv: { renew }, outages: { currentCause } }, "l", 3000, signal, terminal));
   const { message } = await assertRejects(ended, ReportedError);
   assertEquals([message, runtime.nowMs], ["The lease cannot be renewed: renamed.", 3000]);
+  assertEquals(terminal.noted.filter((note) => note.includes("typo")), ["still trying: a typo"]);
+});
+
+Deno.test("keepAlive looks for no cause while a quorum answers", async () => {
+  using runtime = new VirtualRuntime();
+  const stopped = new AbortController();
+  const renew = () => {
+    if (runtime.nowMs >= 3000) stopped.abort();
+    return Promise.resolve<KvWriteOutcome>({ outcome: "not_chosen", cause: "busy", reason: "busy", node: null });
+  };
+  const outages = new OutageMonitor(() => Promise.resolve(true), Infinity);
+  outages.findCause = () => Promise.resolve({ text: "renamed", isFinal: true });
+  const renewing = keepAlive({ kv: { renew }, outages }, "l", 3000, stopped.signal, new FakeTerminal());
+  assertEquals([await runtime.run(renewing), runtime.nowMs], [true, 3000]);
 });
 
 Deno.test("a lease is described without control characters, and without a time that is not known", () => {

@@ -14,9 +14,11 @@ interface Situation {
   readonly objects?: boolean;
   /** What has changed in the configuration file. */
   readonly edit?: object;
+  /** The nodes that answer a client with the changed file. */
+  readonly confirming?: string;
 }
 
-async function causeIn({ foreign = "", objects = false, edit = {} }: Situation): Promise<string> {
+async function causeIn({ foreign = "", objects = false, edit = {}, confirming = "" }: Situation): Promise<string> {
   using cleanUp = new DisposableStack();
   const configFile = cleanUp.adopt(Deno.makeTempFileSync(), Deno.removeSync);
   const write = (keys: object) =>
@@ -32,21 +34,34 @@ async function causeIn({ foreign = "", objects = false, edit = {} }: Situation):
         : { outcome: "unknown" },
     objectionOf: () => objects ? OBJECTION : null,
   };
-  const cause = await outageCause(client as unknown as PaxosClient, configuration);
+  const cause = await outageCause(
+    client as unknown as PaxosClient,
+    configuration,
+    () => Promise.resolve([...confirming]),
+  );
   return cause === null ? "none" : `${cause.isFinal ? "exit" : "wait"}: ${cause.text}`;
 }
 
-systemTest("an outage is final if a majority or the configuration has another cluster name", async () => {
-  assertEquals(await causeIn({ foreign: "BC" }), 'exit: node B belongs to cluster "y"');
-  assertMatch(await causeIn({ edit: { cluster: "y" } }), /^exit: .* now names the cluster "y" instead of "x"/);
-  for (const situation of [{}, { foreign: "A" }, { edit: { nodes: 1 } }]) {
-    assertEquals(await causeIn(situation), "none");
-  }
-});
+systemTest(
+  "an outage is final if a majority has another cluster name, or a node has the newly configured one",
+  async () => {
+    assertEquals(await causeIn({ foreign: "BC" }), 'exit: node B belongs to cluster "y"');
+    const edit = { cluster: "y" };
+    assertMatch(await causeIn({ edit }), /^wait: .* but no node answers under that name/);
+    assertMatch(await causeIn({ edit, confirming: "A" }), /^exit: .* now names the cluster "y" instead of "x"/);
+    for (const situation of [{}, { foreign: "A" }, { edit: { nodes: 1 } }]) {
+      assertEquals(await causeIn(situation), "none");
+    }
+  },
+);
 
-systemTest("a wrong secret is final only if the configuration names another file", async () => {
+systemTest("a wrong secret is final only if the configuration names another file that works", async () => {
   const edit = { secretFile: "new" };
   assertEquals(await causeIn({ objects: true }), `wait: ${OBJECTION.text}`);
   assertEquals(await causeIn({ edit }), "none");
-  assertMatch(await causeIn({ objects: true, edit }), /^exit: node A has another secret, and "secretFile" in/);
+  assertMatch(await causeIn({ objects: true, edit }), /^wait: .* but that does not help/);
+  assertMatch(
+    await causeIn({ objects: true, edit, confirming: "A" }),
+    /^exit: node A has another secret, and "secretFile" in/,
+  );
 });

@@ -1,6 +1,7 @@
 // Long-running commands during an outage, against real servers in virtual time.
 import { elect } from "../../src/cli/elect/elect.ts";
 import { watch as kvWatch } from "../../src/cli/kv/watch.ts";
+import { withClient } from "../../src/cli/shared/cluster.ts";
 import type { Command } from "../../src/cli/shared/command.ts";
 import { watch } from "../../src/cli/watch/watch.ts";
 import { ReportedError, UsageError } from "../../src/platform/errors.ts";
@@ -106,5 +107,42 @@ systemTest(
     const terminal = new FakeTerminal();
     assertEquals(await elect.run(["me", "--config", config, "--", "true"], terminal), 124);
     assertMatch(terminal.noted.at(-1)!, reason);
+  }),
+);
+
+systemTest(
+  "a watch outlasts a mistyped cluster name in an outage, and notes it once",
+  onSite(async (site, _start, terminate) => {
+    using cleanUp = new DisposableStack();
+    const config = cleanUp.adopt(Deno.makeTempFileSync(), Deno.removeSync);
+    const name = (cluster: string) =>
+      Deno.writeTextFileSync(config, JSON.stringify({ cluster, nodes: site.config.nodes }));
+    name(CLUSTER);
+    const terminal = new FakeTerminal();
+    const ended = kvWatch.run(["mode", "--config", config], terminal);
+    await site.stopAll(["B", "C"]);
+    await site.sleep(20_000);
+    name("typo");
+    await site.sleep(30_000);
+    assertEquals(terminal.noted.filter((note) => note.includes("no node answers under that name")).length, 1);
+    terminate();
+    assertEquals(await ended, 0);
+  }),
+);
+
+systemTest(
+  "an outage is final if a node answers under the newly configured name",
+  onSite(async (site) => {
+    using cleanUp = new DisposableStack();
+    const config = cleanUp.adopt(Deno.makeTempFileSync(), Deno.removeSync);
+    const name = (cluster: string) =>
+      Deno.writeTextFileSync(config, JSON.stringify({ cluster, nodes: site.config.nodes }));
+    await site.stopAll(["B", "C"]);
+    name("former");
+    await withClient(new FakeTerminal(), config, async ({ outages }) => {
+      name(CLUSTER);
+      const cause = await outages.currentCause();
+      assertMatch(`${cause?.isFinal} ${cause?.text}`, /^true .* instead of "former": start this command again/);
+    });
   }),
 );

@@ -1,8 +1,9 @@
 // Renews a lease for as long as a command runs.
 import type { KvClient } from "../../client/client.ts";
-import type { OutageMonitor } from "../../client/outages.ts";
+import type { OutageCause, OutageMonitor } from "../../client/outages.ts";
 import { ReportedError } from "../../platform/errors.ts";
 import { platform } from "../../platform/platform.ts";
+import { escapeForTerminal } from "../shared/escape.ts";
 import { failureText } from "../shared/requests.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
@@ -25,23 +26,36 @@ export async function untilStopped<T>(run: (signal: AbortSignal) => Promise<T>):
  * outlasts, and throws if waiting cannot help.
  */
 export async function keepAlive(
-  { kv, outages }: { readonly kv: Pick<KvClient, "renew">; readonly outages?: Pick<OutageMonitor, "findCause"> },
+  { kv, outages }: { readonly kv: Pick<KvClient, "renew">; readonly outages?: Pick<OutageMonitor, "currentCause"> },
   lease: string,
   ttlMs: number | undefined,
   signal: AbortSignal,
   terminal: Terminal,
 ): Promise<boolean> {
   const intervalMs = ttlMs === undefined ? NO_TTL_INTERVAL_MS : Math.min(ttlMs / RENEWALS_PER_TTL, MAX_INTERVAL_MS);
+  const hopeless = new AbortController();
+  const ended = AbortSignal.any([signal, hopeless.signal]);
+  const notedCauses = new Set<string>();
+  const report = (cause: OutageCause | null) => {
+    if (cause?.isFinal) return hopeless.abort(new ReportedError(`The lease cannot be renewed: ${cause.text}.`));
+    if (cause === null || notedCauses.has(cause.text)) return;
+    notedCauses.add(cause.text);
+    terminal.note(escapeForTerminal(`still trying: ${cause.text}`));
+  };
   let nextMs = performance.now() + intervalMs;
-  while (await sleep(Math.max(nextMs - performance.now(), 0), signal)) {
+  while (await sleep(Math.max(nextMs - performance.now(), 0), ended)) {
     nextMs = performance.now() + intervalMs;
     const outcome = await kv.renew(lease);
-    if (outcome.outcome === "chosen") continue;
+    if (outcome.outcome === "chosen") {
+      notedCauses.clear();
+      continue;
+    }
     if (outcome.outcome === "not_chosen" && outcome.failure === "no_lease") return false;
-    const cause = await outages?.findCause?.();
-    if (cause?.isFinal) throw new ReportedError(`The lease cannot be renewed: ${cause.text}.`);
     terminal.note(`not renewed: ${failureText(outcome)}`);
+    // The check takes a while if a node is down, and must not delay the next renewal.
+    outages?.currentCause().then(report);
   }
+  if (!signal.aborted) hopeless.signal.throwIfAborted();
   return true;
 }
 

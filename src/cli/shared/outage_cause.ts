@@ -1,5 +1,5 @@
 // Finds out whether an outage is really a cluster that was replaced, or that has another secret.
-import type { PaxosClient } from "../../client/client.ts";
+import { PaxosClient } from "../../client/client.ts";
 import type { OutageCause } from "../../client/outages.ts";
 import { builtInConfiguration, type ClusterConfiguration, loadConfiguration } from "../../config/configuration.ts";
 
@@ -14,6 +14,7 @@ const OTHER_NAME = /^node \S+ belongs to cluster /;
 export async function outageCause(
   client: PaxosClient,
   configuration: ClusterConfiguration,
+  answering: typeof nodesAnswering = nodesAnswering,
 ): Promise<OutageCause | null> {
   const { nodes } = client;
   // A named key keeps the answer small.
@@ -21,20 +22,38 @@ export async function outageCause(
   const refusals = reads.flatMap((read) =>
     read.outcome === "refused" && OTHER_NAME.test(read.reason) ? [read.reason] : []
   );
-  const objection = nodes.map((node) => client.objectionOf(node)).find((found) => found?.kind === "wrong_secret");
+  const objectors = nodes.filter((node) => client.objectionOf(node)?.kind === "wrong_secret");
+  const objection = objectors.length > 0 ? client.objectionOf(objectors[0]!) : null;
   const { source, cluster, secretFile } = configuration;
   const current = reload(configuration);
   const restart = "start this command again to use it";
-  if (current.cluster !== cluster) {
-    const names = `${JSON.stringify(current.cluster)} instead of ${JSON.stringify(cluster)}`;
-    return { text: `${source} now names the cluster ${names}: ${restart}`, isFinal: true };
-  }
+  // An edit may be a mistake, so it ends a command only if a node confirms it.
+  const names = `${JSON.stringify(current.cluster)} instead of ${JSON.stringify(cluster)}`;
+  const renaming = current.cluster === cluster ? null : `${source} now names the cluster ${names}`;
+  if (renaming && (await answering(current)).length > 0) return { text: `${renaming}: ${restart}`, isFinal: true };
   // A minority may be left over from another cluster, while this one is only down.
   if (2 * refusals.length > nodes.length) return { text: refusals[0]!, isFinal: true };
+  if (renaming) return { text: `${renaming}, but no node answers under that name: check the file`, isFinal: false };
   if (!objection) return null;
   // An objection is not authenticated, so it never ends a command by itself.
   if (current.secretFile === secretFile) return { text: objection.text, isFinal: false };
-  return { text: `${objection.text}, and "secretFile" in ${source} has changed: ${restart}`, isFinal: true };
+  const change = `${objection.text}, and "secretFile" in ${source} has changed`;
+  return (await answering(current)).some((node) => objectors.includes(node))
+    ? { text: `${change}: ${restart}`, isFinal: true }
+    : { text: `${change}, but that does not help: check the file`, isFinal: false };
+}
+
+/** Returns the nodes that answer a client with this configuration. */
+async function nodesAnswering({ cluster, nodes, secretFile }: ClusterConfiguration): Promise<string[]> {
+  try {
+    using client = await PaxosClient.open({ cluster, nodes: Object.fromEntries(nodes), secretFile });
+    const names = client.nodes;
+    const statuses = await Promise.all(names.map((node) => client.status(node, { timeoutMs: ASK_MS })));
+    return names.filter((_, index) => statuses[index] !== null);
+  } catch {
+    // The secret file may not exist.
+    return [];
+  }
 }
 
 function reload(configuration: ClusterConfiguration): ClusterConfiguration {

@@ -17,18 +17,23 @@ export function outageLimit(time: string | undefined): Pick<ClientOptions, "maxO
   return time === undefined ? {} : { maxOutageMs: duration("--max-outage", time, 1, MAX_OUTAGE_SECONDS) };
 }
 
-/** Notes on standard error when an outage begins, lasts and ends, until the result is disposed. */
+/** Notes on standard error when an outage begins, lasts, gets a new cause and ends, until the result is disposed. */
 export function noteOutages(client: PaxosClient, terminal: Terminal, node?: string): Disposable {
   let notedMs: number | null = null;
+  const notedCauses = new Set<string>();
   const stop = client.outages.observe(node, (outageMs, cause) => {
     // The command exits with that reason.
     if (cause?.isFinal) return;
     if (outageMs === null) {
       if (notedMs !== null) terminal.note("a quorum answers again");
       notedMs = null;
-    } else if (notedMs === null ? outageMs > 0 : outageMs >= notedMs + REMINDER_MS) {
-      // One failed check, which reports 0, may be a restart.
+      return notedCauses.clear();
+    }
+    const hasNewCause = cause !== null && !notedCauses.has(cause.text);
+    // One failed check, which reports 0, may be a restart.
+    if (notedMs === null ? outageMs > 0 : hasNewCause || outageMs >= notedMs + REMINDER_MS) {
       notedMs = outageMs;
+      if (cause !== null) notedCauses.add(cause.text);
       terminal.note(escapeForTerminal(`still waiting: ${outageText(outageMs, node, cause)}`));
     }
   });
