@@ -1,8 +1,9 @@
 // Stopping the command of a watch, with real processes.
 import { signalProcess } from "../../src/cli/shared/process_group.ts";
 import { type HandlerOptions, runHandler } from "../../src/cli/watch/handler.ts";
+import { listFromProc } from "../../src/cli/watch/process_list.ts";
 import { quoted } from "../../src/platform/shell.ts";
-import { assert, assertEquals } from "../assert.ts";
+import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { SCRIPT, systemTest } from "../permissions.ts";
 import { FakeTerminal } from "./fake_terminal.ts";
 
@@ -95,11 +96,50 @@ for (const scope of ["group", "tree"] as const) {
   }, { needs: ["sh", "ps"] });
 }
 
+systemTest("a step that has ended is not waited for, even if nobody reaps it", async () => {
+  using parent = new Step();
+  const [stop, terminal] = [new AbortController(), new FakeTerminal()];
+  // The step's parent leaves the group, and never reaps.
+  const script = `(sleep 20 & exec setsid sh -c 'echo $$ > "$0"; exec sleep 20' ${parent.file}) & wait`;
+  const ended = run(["sh", "-c", script], stop.signal, { scope: "group", terminal });
+  const pid = await parent.started();
+  const children = () => listFromProc().filter(({ parent }) => parent === pid).length;
+  const before = children();
+  stop.abort();
+  await ended;
+  const after = children();
+  signalProcess(pid, "SIGKILL");
+  assertEquals([terminal.noted, before, after], [[], 1, 0]);
+}, { needs: ["sh", "ps", "setsid"] });
+
+async function failureOf(...command: string[]): Promise<string> {
+  const terminal = new FakeTerminal();
+  return `${await run(command, new AbortController().signal, { terminal })} ${terminal.noted.join("\n")}`;
+}
+
+systemTest("a handler's failure is noted", async () => {
+  assertEquals(await failureOf("sh", "-c", "exit 0"), "0 ");
+  assertEquals(
+    await failureOf("sh", "-c", "exit 4"),
+    "4 the command has failed, so the watch ends with its exit code, 4",
+  );
+  assertMatch(await failureOf("sh", "-c", "kill -9 $$"), /^137 the command was ended by SIGKILL/);
+}, { needs: ["sh"] });
+
+systemTest("a script whose interpreter is missing is not reported as missing itself", async () => {
+  using script = new Step();
+  Deno.writeTextFileSync(script.file, "#!/bin/sh\r\ntrue\r\n", { mode: 0o700 });
+  assertMatch(await failureOf(script.file), /^127 .* interpreter "\/bin\/sh\\r" in its #! line is missing: .*CRLF/);
+  Deno.writeTextFileSync(script.file, "#! /no/shell -e\n");
+  assertMatch(await failureOf(script.file), /^127 .* interpreter "\/no\/shell" in its #! line is missing: install/);
+  assertMatch(await failureOf(`${script.file}.absent`), /^127 error: Failed to spawn/);
+}, { needs: ["sh"] });
+
 /** The command line of a process that runs one handler. */
 function watcher(script: string): string[] {
   const code = `import { runHandler } from "${import.meta.resolve("../../src/cli/watch/handler.ts")}";
     const { signal } = new AbortController();
-    Deno.exit(await runHandler({ command: ["sh", "-c", Deno.args[0]], env: {}, input: "", signal }));`;
+    Deno.exit(await runHandler({ command: ["sh", "-c", Deno.args[0]], env: {}, input: "", signal, terminal: { note() {} } }));`;
   return [Deno.execPath(), "eval", "--no-config", code, script];
 }
 

@@ -3,6 +3,7 @@ import type { Terminal } from "./terminal.ts";
 
 /** The exit codes of shells and `timeout` for a command that cannot be started. */
 const [NOT_EXECUTABLE, NOT_FOUND] = [126, 127];
+const MAX_SHEBANG_BYTES = 512;
 
 /** Spawns a command. On failure, prints the reason and returns the exit code that a shell would. */
 export function startCommand(
@@ -13,8 +14,34 @@ export function startCommand(
   try {
     return new Deno.Command(command, { ...options, args }).spawn();
   } catch (error) {
-    terminal.note(escapeForTerminal(`error: ${error instanceof Error ? error.message : String(error)}`));
-    return error instanceof Deno.errors.NotFound ? NOT_FOUND : NOT_EXECUTABLE;
+    const message = error instanceof Error ? error.message : String(error);
+    const isNotFound = error instanceof Deno.errors.NotFound;
+    // Only the message tells where the command was found on the PATH.
+    const file = /^Failed to spawn '(.*)': No such file/s.exec(message)?.[1];
+    const reason = isNotFound && file !== undefined ? missingInterpreter(file) : null;
+    terminal.note(escapeForTerminal(`error: ${reason ?? message}`));
+    return isNotFound ? NOT_FOUND : NOT_EXECUTABLE;
+  }
+}
+
+/** The system reports a missing interpreter as if the script itself were missing. Returns `null` if the file is no script. */
+function missingInterpreter(file: string): string | null {
+  const interpreter = /^#![ \t]*([^ \t\n]+)/.exec(startOf(file))?.[1];
+  if (interpreter === undefined) return null;
+  const advice = interpreter.endsWith("\r")
+    ? "the file has Windows line ends (CRLF), so convert them to LF"
+    : "install it, or correct that line";
+  return `cannot run ${file}: the interpreter ${JSON.stringify(interpreter)} in its #! line is missing: ${advice}`;
+}
+
+function startOf(file: string): string {
+  try {
+    if (Deno.permissions.querySync({ name: "read", path: file }).state !== "granted") return "";
+    using opened = Deno.openSync(file);
+    const bytes = new Uint8Array(MAX_SHEBANG_BYTES);
+    return new TextDecoder().decode(bytes.subarray(0, opened.readSync(bytes) ?? 0));
+  } catch {
+    return "";
   }
 }
 

@@ -2,6 +2,7 @@
 import { signalChild, startCommand } from "../shared/child.ts";
 import { signalGroup } from "../shared/process_group.ts";
 import type { Terminal } from "../shared/terminal.ts";
+import { listProcesses } from "./process_list.ts";
 import { ProcessTree } from "./process_tree.ts";
 
 /** How long the steps of a stopped handler may outlive it. */
@@ -43,10 +44,15 @@ export async function runHandler(options: HandlerOptions): Promise<number> {
   if (signal.aborted) stop();
   // The command need not read its input.
   new Blob([input]).stream().pipeTo(child.stdin).catch(() => {});
-  const { code } = await child.status;
+  const { code, signal: fatalSignal } = await child.status;
   // Ctrl+C may end the handler before this process's listener has run.
   if (code !== 0 && scope === "tree" && !signal.aborted) await pause();
   signal.removeEventListener("abort", stop);
+  // The exit code alone could be one of the watch's own.
+  if (code !== 0 && !signal.aborted) {
+    const how = fatalSignal === null ? "has failed" : `was ended by ${fatalSignal}`;
+    terminal.note(`the command ${how}, so the watch ends with its exit code, ${code}`);
+  }
   const untilMs = performance.now() + graceMs;
   while (signal.aborted && processes.signal(0)) {
     if (performance.now() >= untilMs) {
@@ -81,7 +87,16 @@ function hasControllingTerminal(): boolean {
 function processesOf(child: Deno.ChildProcess, scope: Scope): Processes {
   if (scope === "tree") return new ProcessTree(child);
   if (scope === "child") return { signal: (signal) => signalChild(child, signal), async [Symbol.asyncDispose]() {} };
-  return { signal: (signal) => signalGroup(child.pid, signal), [Symbol.asyncDispose]: killGroupIfOrphaned(child.pid) };
+  return {
+    signal: (signal) => signalGroup(child.pid, signal) && (signal !== 0 || !hasOnlyZombies(child.pid)),
+    [Symbol.asyncDispose]: killGroupIfOrphaned(child.pid),
+  };
+}
+
+/** A signal also reaches the steps that have ended, until their new parent reaps them. */
+function hasOnlyZombies(leaderPid: number): boolean {
+  const running = listProcesses();
+  return running.length > 0 && running.every(({ group }) => group !== leaderPid);
 }
 
 /** SIGKILL for this process's group no longer reaches the handler, so a shell waits for this process to die. Returns a function that dismisses it. */

@@ -1,12 +1,13 @@
 import { signalChild } from "../shared/child.ts";
 import { signalProcess } from "../shared/process_group.ts";
+import { listProcesses } from "./process_list.ts";
 
 /** Ctrl+C ends a shell at once, and its background steps lose their parent, so they must be known beforehand. */
 const SCAN_MS = 500;
 /** A process that cannot be paused may keep starting others. */
 const MAX_PAUSE_ROUNDS = 10;
 
-/** A child and its descendants, as far as they share this process's group. Without `ps`, it is only the child. */
+/** A child and its descendants, as far as they share this process's group. Without a list of processes, it is only the child. */
 export class ProcessTree implements AsyncDisposable {
   #pids: ReadonlySet<number>;
   readonly #timer = setInterval(() => this.#scan(), SCAN_MS);
@@ -39,7 +40,7 @@ export class ProcessTree implements AsyncDisposable {
     return Promise.resolve();
   }
 
-  /** Adds new descendants, and forgets those that have ended, whose IDs may be reused. Returns `false` if `ps` fails. */
+  /** Adds new descendants, and forgets those that have ended, whose IDs may be reused. Returns `false` if processes cannot be listed. */
   #scan(): boolean {
     const processes = listProcesses();
     const own = processes.find(({ pid }) => pid === Deno.pid);
@@ -50,21 +51,5 @@ export class ProcessTree implements AsyncDisposable {
     for (const known of pids) for (const { pid, parent } of group) if (parent === known) pids.add(pid);
     this.#pids = pids;
     return true;
-  }
-}
-
-/** Omits zombies, which nobody may ever reap in a container. */
-function listProcesses(): { readonly pid: number; readonly parent: number; readonly group: number }[] {
-  try {
-    const args = ["-A", ...["pid=", "ppid=", "pgid=", "stat="].flatMap((column) => ["-o", column])];
-    const { stdout, success } = new Deno.Command("ps", { args, stderr: "null" }).outputSync();
-    const rows = success ? new TextDecoder().decode(stdout).matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ]/gm) : [];
-    return [...rows].map(([, pid, parent, group]) => ({
-      pid: Number(pid),
-      parent: Number(parent),
-      group: Number(group),
-    }));
-  } catch {
-    return [];
   }
 }
