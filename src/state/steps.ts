@@ -121,8 +121,8 @@ export interface KeyLease extends KeyLeaseOptions {
 /** What a read adds to a lease on request. */
 export interface KeyLeaseDetails {
   /**
-   * The answering node's estimate of what is left of `ttlMs`. At 0 the lease is about to end. It can be too high after that node has
-   * restarted, so it is no basis for mutual exclusion. Absent without `ttlMs`, and before protocol version 4.
+   * The answering node's estimate of what is left of `ttlMs`. At 0 the lease is about to end. It can be too high if that node has
+   * restarted, lagged or been cut off, so it is no basis for mutual exclusion. Absent without `ttlMs`, and before protocol version 4.
    */
   readonly remainingMs?: number;
   /** The number of attached keys. */

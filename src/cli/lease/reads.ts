@@ -12,7 +12,7 @@ import { lacksRemainingTime, leaseLine, leaseLines } from "./format.ts";
 const KEYS_PER_LINE = 3;
 
 const ESTIMATE =
-  "The remaining time is the answering node's estimate. It can be too high after a restart of that node.";
+  "The remaining time is the answering node's estimate. It can be too high if that node has restarted, lagged or been cut off.";
 const NO_ESTIMATE = "the remaining time is unknown until all members run this release: see paxos status";
 
 export const list: Command = command({
