@@ -127,6 +127,9 @@ siteTest(
     await client.advance(100);
     const expectInstance = await write(site, "lock", "mine");
     using other = await site.client();
+    using transacting = await site.client();
+    const before = await transacting.kv.get("lock");
+    assert(before.outcome === "value");
     const calls = withinOneCluster(other);
     await Promise.all([client.get(), calls.get({ key: "lock" })]);
     await recreate(site);
@@ -135,6 +138,7 @@ siteTest(
     assertEquals(await write(site, "lock", "theirs"), expectInstance);
     // One client learns of the new cluster during the write, and the other one before it.
     assert((await client.propose("stolen", { key: "lock", expectInstance })).outcome !== "chosen");
+    assert((await transacting.kv.put("lock", "stolen", { ifRevision: before.entry!.revision })).outcome !== "chosen");
     assertEquals((await other.get()).outcome, "value");
     assertEquals((await calls.propose("stolen", { key: "lock", expectInstance })).outcome, "not_chosen");
     const found = await client.get({ key: "lock" });

@@ -7,10 +7,16 @@ import { OTHER_CLUSTER, type ValueCalls } from "../same_cluster.ts";
 /** The letters "elect" as a number. It is small enough for any JSON parser. */
 export const ELECTION_FLAGS = "435610280820";
 
-/** Sends the conditional writes of one election as transactions with the flags, and as plain writes where that is impossible. */
+/** A subclass of `Values` may take only plain writes. After this many in a row, no more time is spent on transactions. */
+const MAX_FALLBACKS = 3;
+
+/** Why a plain write must decide. `rejected` may be a real conflict, or a subclass that treats transactions differently. */
+type Fallback = "unsupported" | "no_room" | "rejected";
+
+/** Sends the conditional writes of one election as transactions with the flags, and as plain writes where those fail. */
 export class HolderWrites implements ValueCalls {
-  /** `unsupported` may change with an upgrade. `refused` is a subclass of `Values`, or a store without room for flags. */
-  #marking: "on" | "unsupported" | "refused" = "on";
+  #hasTransactions = true;
+  #fallbacks = 0;
   #last: { readonly instanceNumber: number; readonly revision?: number; readonly clusterId: unknown } | null = null;
 
   constructor(private readonly client: ValueCalls & { readonly kv?: Pick<KvClient, "get" | "txn"> }) {}
@@ -22,40 +28,44 @@ export class HolderWrites implements ValueCalls {
   get: ValueCalls["get"] = (options) => this.client.get(options);
 
   async propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome> {
+    // Only claims and renewals expect an absent key or an instance.
+    if (value === null || typeof options.expect === "string") return await this.client.propose(value, options);
     const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     const left = () => ({ timeoutMs: Math.max(Math.ceil(untilMs - performance.now()), 1) });
     const { clusterId } = this;
-    const marked = value !== null && this.#marking === "on" ? await this.#mark(value, options, left) : null;
-    if (marked === null && clusterId !== undefined && clusterId !== this.clusterId) return OTHER_CLUSTER;
-    const outcome = marked ?? await this.client.propose(value, { ...options, ...left() });
+    const marked = await this.#mark(value, options, left);
+    const isPlain = typeof marked === "string";
+    if (isPlain && clusterId !== undefined && clusterId !== this.clusterId) return OTHER_CLUSTER;
+    const outcome = isPlain ? await this.client.propose(value, { ...options, ...left() }) : marked;
     if (outcome.outcome !== "chosen") return outcome;
     this.#last = { ...outcome, clusterId: this.clusterId };
-    if (this.#marking === "unsupported" && outcome.revision !== undefined) this.#marking = "on";
+    // Revisions came with transactions, so this also notices an upgrade.
+    this.#hasTransactions = outcome.revision !== undefined;
+    this.#fallbacks = marked === "rejected" ? this.#fallbacks + 1 : 0;
     return outcome;
   }
 
-  /** Returns `null` if nothing was written and a plain write should decide. */
+  /** Nothing was written if this returns a `Fallback`. */
   async #mark(
     value: string,
     { key = "", expectInstance }: ProposeOptions,
     left: () => { timeoutMs: number },
-  ): Promise<ProposeOutcome | null> {
+  ): Promise<ProposeOutcome | Fallback> {
     const { client: { kv }, clusterId } = this;
-    if (kv === undefined) return null;
+    if (kv === undefined || !this.#hasTransactions) return "unsupported";
+    if (this.#fallbacks >= MAX_FALLBACKS) return "rejected";
     const isOwn = this.#last?.instanceNumber === expectInstance && this.#last?.clusterId === clusterId;
     let ifRevision = expectInstance === undefined ? 0 : isOwn ? this.#last!.revision : undefined;
     if (ifRevision === undefined) {
       const found = await kv.get(key, { keysOnly: true, ...left() });
       if (found.outcome === "unknown") return { ...found, node: null };
-      if (found.outcome === "refused" && found.unsupported) this.#marking = "unsupported";
-      if (found.outcome === "refused" || clusterId !== this.clusterId) return null;
-      if (found.entry === null || found.entry.instanceNumber !== expectInstance) return null;
-      ifRevision = found.entry.revision;
+      if (found.outcome === "refused") return found.unsupported ? "unsupported" : "rejected";
+      const { entry } = found;
+      if (entry === null || entry.instanceNumber !== expectInstance || clusterId !== this.clusterId) return "rejected";
+      ifRevision = entry.revision;
     }
     const outcome = await kv.txn([{ op: "set", key, value, flags: ELECTION_FLAGS, ifRevision }], left());
     if (outcome.outcome !== "not_chosen" || outcome.cause === "busy") return outcome;
-    if (outcome.cause === "condition") return { ...outcome, reason: "the value has changed since it was read" };
-    this.#marking = outcome.unsupported ? "unsupported" : "refused";
-    return null;
+    return outcome.unsupported ? "unsupported" : outcome.cause === "no_room" ? "no_room" : "rejected";
   }
 }

@@ -1,0 +1,64 @@
+import type { KvWriteOutcome } from "../../../src/client/kv/types.ts";
+import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
+import type { ProposeOutcome } from "../../../src/client/outcomes.ts";
+import { assert, assertEquals } from "../../assert.ts";
+
+type Refusal = Pick<Extract<ProposeOutcome, { outcome: "not_chosen" }>, "cause" | "unsupported">;
+
+/** A holder whose plain writes succeed, and whose transactions get `refusal` while it is set. */
+function createHolder(refusal: Refusal | null) {
+  const cluster = { refusal, calls: [] as string[], instanceNumber: 0 };
+  const chosen = () => {
+    const instanceNumber = ++cluster.instanceNumber;
+    const revision = cluster.refusal?.unsupported ? {} : { revision: instanceNumber };
+    return { outcome: "chosen", instanceNumber, result: null, node: "A", ...revision } as KvWriteOutcome;
+  };
+  const unexpected = () => Promise.reject(new Error("a holder knows the revision of its own write"));
+  const writes = new HolderWrites({
+    get: unexpected,
+    propose: () => Promise.resolve((cluster.calls.push("plain"), chosen())),
+    kv: {
+      get: unexpected,
+      txn() {
+        cluster.calls.push("txn");
+        const { refusal } = cluster;
+        return Promise.resolve(refusal ? { outcome: "not_chosen", reason: "", node: "A", ...refusal } : chosen());
+      },
+    },
+  });
+  /** Claims or renews several times, and returns the calls that this took. */
+  async function write(times: number): Promise<string> {
+    for (; times > 0; times--) {
+      const condition = cluster.instanceNumber === 0 ? { expect: null } : { expectInstance: cluster.instanceNumber };
+      assert((await writes.propose("me", condition)).outcome === "chosen");
+    }
+    return cluster.calls.splice(0).join(" ");
+  }
+  return { cluster, writes, write };
+}
+
+Deno.test("a holder writes plainly without transactions, and marks its key after the upgrade", async () => {
+  const { cluster, write } = createHolder({ cause: "refused", unsupported: true });
+  assertEquals(await write(3), "txn plain plain plain");
+  cluster.refusal = null;
+  assertEquals(await write(2), "plain txn");
+});
+
+Deno.test("a holder in a full store marks its key once there is room", async () => {
+  const { cluster, write } = createHolder({ cause: "no_room" });
+  await write(5);
+  cluster.refusal = null;
+  assertEquals(await write(1), "txn");
+});
+
+Deno.test("a holder gives up transactions if a subclass keeps rejecting only those", async () => {
+  for (const cause of ["condition", "refused"] as const) {
+    assertEquals(await createHolder({ cause }).write(5), "txn plain txn plain txn plain plain plain");
+  }
+});
+
+Deno.test("a job's probe keeps its condition on the value", async () => {
+  const { cluster, writes } = createHolder(null);
+  await writes.propose("token", { expect: "token" });
+  assertEquals(cluster.calls, ["plain"]);
+});
