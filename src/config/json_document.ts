@@ -56,7 +56,7 @@ export function isEmpty(source: string): string {
 }
 
 export function endsTooEarly(source: string): string {
-  return `${source} is not JSON: it ends too early. Close all braces, quotes and comments.`;
+  return `${source} is not JSON: it ends too early. Close all braces, quotes and comments, unless it is an incomplete copy.`;
 }
 
 /** Describes a syntax error at the start of `remainder`. */

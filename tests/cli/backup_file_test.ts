@@ -15,7 +15,7 @@ import { systemTest } from "../permissions.ts";
 const noWarning = (warning: string) => assertEquals(warning, undefined);
 
 function itemsOf(input: Input, warn: (text: string) => void = noWarning): Item[] {
-  using backup = readAs(input, () => "paxos", { warn });
+  using backup = readAs(input, "paxos", { warn });
   return [...backup.items()];
 }
 

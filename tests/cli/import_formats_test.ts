@@ -2,13 +2,13 @@ import { Buffer } from "node:buffer";
 import { parseEnv } from "node:util";
 import { Collector } from "../../src/cli/import/collector.ts";
 import { readDirectory } from "../../src/cli/import/directory.ts";
-import { anyFormat, exportFormat, readAs, type Recognizer } from "../../src/cli/import/formats.ts";
+import { anyFormat, exportFormat, type Format, readAs, type Recognizer } from "../../src/cli/import/formats.ts";
 import { Random } from "../../src/machine/random.ts";
 import { ConfigurationError } from "../../src/platform/errors.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 
-function read(content: string | Uint8Array, recognize: Recognizer = anyFormat, source = "in") {
+function read(content: string | Uint8Array, recognize: Format | Recognizer = anyFormat, source = "in") {
   const bytes = typeof content === "string" ? Buffer.from(content) : content;
   const chunks = Array.from({ length: bytes.length / 50 + 1 }, (_, at) => bytes.subarray(50 * at, 50 * at + 50));
   const warnings: string[] = [];
@@ -56,14 +56,17 @@ Deno.test("a Consul export keeps bytes, folders and flags of 64 bits", () => {
   ];
   assertEquals([read(CONSUL).items, read(CONSUL, exportFormat).items], [items, items]);
   assertEquals(read('[{"LockIndex":0,"Key":"a","Flags":0,"Value":null}]').values, { a: "" });
+  assertEquals(read('[{"key": "a", "value": "YQ=="}]', "consul").values, { a: "a" });
   assertRefused({
     '[\n{"key": "a", "value": "plain text"}]': "in:2: the value of a is not base64",
     '[{"key": "a", "value": "", "flags": 18446744073709551616}]': "unsigned 64-bit",
     '[{"key": "a", "value": 1}]': '"value" is 1: use a string',
     '[{"key": "a"}]': 'has no "value"',
     '[{"name": "a"}]': 'has no "key"',
-    '[{"key": "*", "value": ""}]': "is reserved",
-    '[{"key": "a", "value": ""},\n{"key": "a", "value": "YQ=="}]': "in:2: the key a has another value on line 1",
+    '[{"key": "env", "value": "prod"}]': "--format consul",
+    '[{"key": "*", "flags": 0, "value": ""}]': "is reserved",
+    '[{"key": "a", "flags": 0, "value": ""},\n{"key": "a", "flags": 0, "value": "YQ=="}]':
+      "in:2: the key a has another value on line 1",
     "[1]": "is no key with a value",
     [CONSUL.slice(0, -3)]: "ends too early",
   });
@@ -97,6 +100,8 @@ Deno.test("nested JSON keeps the spelling of numbers, and warns of lists and of 
   assertRefused({
     '{"a/b": 1,\n"a": {"b": 2}}': "in:2: the key a/b has another value on line 1",
     '{"a": {"b": 1},\n"a": {"c": 2}}': "in:2: a is also on line 1",
+    '{"a": 1,\n"a": null}': "in:2: the key a has another value on line 1",
+    '{"revision":9,"resume_revision":9,"entries":[]}': "Use paxos kv export",
     '{"": 1}': "it is empty",
     ['{"a":'.repeat(100_000)]: "cannot begin a key",
     " \n": "in is empty",
@@ -113,7 +118,7 @@ Deno.test("JSON that may be an export needs --format, wherever the names are", (
     [`{"note": ${large}, ${ETCD.slice(1)}`]: "--format etcd",
   });
   assertThrows(() => read(ENV, exportFormat), ConfigurationError, "paxos kv import FILE");
-  assertEquals(read('{"values": {"a": "b"}}', () => "json").values, { "values/a": "b" });
+  assertEquals(read('{"values": {"a": "b"}}', "json").values, { "values/a": "b" });
   assertThrows(() => read("a: b", anyFormat, "app.yaml"), ConfigurationError, "Convert it to JSON");
 });
 
@@ -132,6 +137,9 @@ Deno.test("a .env line that programs read differently is refused with its number
     "A=“secret”": "use straight quotes",
     'A="C:\\new\\secret"': "Windows path",
     'A="\\secret"': "no escape",
+    'A="secret\\temp"': "no escape",
+    'A=".\\new\\n-secret"': "Windows path",
+    'A={"a": "secret #c"}': "has a #",
     'A="secret': 'no closing "',
     'A="secret\nB="b"': 'goes on after the " on line 3',
     "A: secret": "is not NAME=VALUE",
@@ -143,6 +151,20 @@ Deno.test("a .env line that programs read differently is refused with its number
   }
 });
 
+Deno.test("a .env file expands earlier names within a limit, and shows all its errors in one run", () => {
+  const { values, warnings } = read('APP=shop\nFROM="${APP} mail"\nURL=${APP}/${FROM}');
+  assertEquals([values.FROM, values.URL, warnings.length], ["shop mail", "shop/shop mail", 2]);
+  const copies = Array.from({ length: 20 }, (_, index) => `B${index}=\${A}`);
+  assertThrows(() => read([`A=${"x".repeat(1e6)}`, ...copies].join("\n")), ConfigurationError, "expands beyond");
+  const earlier: string[] = [];
+  const input = { source: "in", size: null, chunks: [Buffer.from("A=$B\nC=${A}\nD\nE=#")] };
+  assertThrows(() => readAs(input, "env", { warn: (text) => earlier.push(text) }), ConfigurationError, "in:4");
+  assertEquals(earlier.filter((text) => text.startsWith("error")).map((text) => text.split(" ")[1]), [
+    "in:1:",
+    "in:3:",
+  ]);
+});
+
 Deno.test("every format gives the same keys with other line ends, byte-order marks and UTF-16", () => {
   for (const text of [CONSUL, ETCD, NESTED, ENV]) {
     const windows = `\ufeff${text.replaceAll("\n", "\r\n")}`;
@@ -151,6 +173,7 @@ Deno.test("every format gives the same keys with other line ends, byte-order mar
       assertEquals(read(saved).items, read(text).items);
     }
   }
+  assertThrows(() => read(Uint8Array.of(0x1f, 0x8b, 8)), ConfigurationError, "is compressed");
   assertThrows(() => read(Buffer.from("A=1\nB=café", "latin1")), ConfigurationError, "in:2 has a character");
 });
 

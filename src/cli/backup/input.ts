@@ -57,11 +57,14 @@ export function explained<T>(subject: string, advice: string, run: () => T): T {
 }
 
 /** Decodes UTF-8 or UTF-16, with or without a byte-order mark. Throws `UndecodableText` at anything else. */
-export function* decodeChunks({ chunks, size }: Input, onProgress?: OnProgress): Generator<string, void> {
+export function* decodeChunks({ source, chunks, size }: Input, onProgress?: OnProgress): Generator<string, void> {
   let done = 0;
   let decoder: TextDecoder | undefined;
   let start: Uint8Array = new Uint8Array();
   const decode = (bytes: Uint8Array, stream: boolean): string => {
+    if (decoder === undefined && bytes[0] === 0x1f && bytes[1] === 0x8b) {
+      throw new ConfigurationError(`${source} is compressed. Pipe it through gunzip, and name the file -.`);
+    }
     decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
     try {
       return decoder.decode(bytes, { stream });

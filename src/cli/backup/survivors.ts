@@ -86,7 +86,7 @@ export function readSurvivor(
     using owned = new DisposableStack();
     try {
       const input = fileInput(path, "the backup", "Name a state file or a backup");
-      const backup = owned.use(readAs(input, () => "paxos", search));
+      const backup = owned.use(readAs(input, "paxos", search));
       const survivor = survivorOfBackup(backup, writtenAt(backup.origin.instance ?? 0), search);
       const kept = owned.move();
       return { path, ...survivor, [Symbol.dispose]: () => kept.dispose() };

@@ -6,15 +6,17 @@ import { itemTooLarge, keyError } from "../../state/limits.ts";
 import type { Backup, Item, ReadOptions } from "../backup/item.ts";
 import { Spool } from "../backup/spool.ts";
 
-type Entry = readonly [key: string, line: number, value: string, binary: boolean, flags: string];
+/** The value is `null` for a key that is left out. */
+type Entry = readonly [key: string, line: number, value: string | null, binary: boolean, flags: string];
 
-/** More warnings than this are only counted. */
+/** More warnings than this are only counted, and reading ends after as many errors. */
 const MAX_WARNINGS = 20;
 
 /** Receives the keys of one input. Line 0 stands for an input without lines. */
 export class Collector {
   #size = 0;
   #warnings = 0;
+  readonly #errors: string[] = [];
 
   private constructor(
     readonly source: string,
@@ -27,6 +29,7 @@ export class Collector {
     using owned = new DisposableStack();
     const keys = new Collector(source, owned.use(new Spool()), options);
     read(keys);
+    if (keys.#errors.length > 0) keys.#fail();
     let count = 0;
     for (const _ of keys.#items()) {
       count++;
@@ -51,16 +54,34 @@ export class Collector {
     if (++this.#warnings <= MAX_WARNINGS) this.options.warn(`warning: ${this.#locate(line)}: ${text}`);
   }
 
+  /** Leaves out a key that the input names. */
+  omit(line: number, key: string, why: string): void {
+    this.entries.add([key, line, null, false, "0"]);
+    this.warn(line, `${key} is left out, because ${why}`);
+  }
+
+  /** Refuses the input, but goes on reading, so that one run shows what there is to correct. */
+  reject(line: number, problem: string): void {
+    if (this.#errors.push(`${this.#locate(line)}: ${problem}.`) === MAX_WARNINGS) this.#fail();
+  }
+
   refuse(line: number, problem: string): never {
-    throw new ConfigurationError(`${this.#locate(line)}: ${problem}.`);
+    this.reject(line, problem);
+    this.#fail();
+  }
+
+  #fail(): never {
+    for (const error of this.#errors.slice(0, -1)) this.options.warn(`error: ${error}`);
+    throw new ConfigurationError(this.#errors.at(-1)!);
   }
 
   *#items(): Generator<Item, void> {
     let last: Entry | undefined;
     for (const entry of this.entries) {
       const [key, line, value, binary, flags] = entry;
-      if (key !== last?.[0]) yield { key, value, ...(binary && { binary }), ...(flags !== "0" && { flags }) };
-      else if (value !== last[2] || binary !== last[3] || flags !== last[4]) {
+      if (key !== last?.[0]) {
+        if (value !== null) yield { key, value, ...(binary && { binary }), ...(flags !== "0" && { flags }) };
+      } else if (value !== last[2] || binary !== last[3] || flags !== last[4]) {
         this.refuse(line, `the key ${key} has another value on line ${last[1]}: remove one of them`);
       }
       last = entry;

@@ -7,15 +7,23 @@ import type { Collector } from "./collector.ts";
 const CONSUL = 'use the output of `consul kv export`, or for other JSON an object, such as {"key": "value"}';
 const ETCD = "use the output of `etcdctl get --prefix PREFIX -w json`";
 
-/** Also reads Consul's HTTP answers, whose names have capitals. */
-export function readConsul(scanner: JsonScanner, keys: Collector): void {
+/** Also reads Consul's HTTP answers, whose names have capitals. `isGuess` is set unless the user has named the format. */
+export function readConsul(scanner: JsonScanner, keys: Collector, isGuess: boolean): void {
   for (const entry of entriesOf(scanner, keys, CONSUL)) {
     const [key, flags = "0"] = [entry.text("key")!, entry.json("flags")];
     if (!/^\d{1,20}$/.test(flags) || BigInt(flags) >= 2n ** 64n) {
       keys.refuse(entry.line, `the flags of ${key} are ${flags.slice(0, 40)}: use an unsigned 64-bit number`);
     }
     if (entry.json("value") === undefined) keys.refuse(entry.line, `the key ${key} has no "value": ${CONSUL}`);
-    keys.add(entry.line, key, entry.bytes("value", `the value of ${key}`), flags);
+    const bytes = entry.bytes("value", `the value of ${key}`);
+    // Consul always writes them, and many a plain word is valid base64.
+    if (isGuess && entry.json("flags") === undefined) {
+      keys.refuse(
+        entry.line,
+        `${key} has no "flags". If its value is base64, use kv import --format consul; or ${CONSUL}`,
+      );
+    }
+    keys.add(entry.line, key, bytes, flags);
   }
   scanner.end();
 }
@@ -38,7 +46,7 @@ export function readEtcd(scanner: JsonScanner, keys: Collector): void {
       // etcd omits an empty value.
       if (entry.json("value") !== undefined) values++;
       if (Number(JSON.parse(entry.json("lease") ?? "0")) !== 0) {
-        keys.warn(entry.line, `${key} is left out, because it has a lease and would never expire here`);
+        keys.omit(entry.line, key, "it has a lease and would never expire here");
       } else keys.add(entry.line, key, entry.bytes("value", `the value of ${key}`));
     }
   }

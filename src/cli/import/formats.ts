@@ -7,7 +7,7 @@ import { decodeChunks, type Input } from "../backup/input.ts";
 import type { Backup, ReadOptions } from "../backup/item.ts";
 import { FIELDS, readBackup } from "../backup/reader.ts";
 import { Collector } from "./collector.ts";
-import { readEnvFile } from "./env_file.ts";
+import { MAX_ENV_UNITS, readEnvFile } from "./env_file.ts";
 import { readConsul, readEtcd } from "./exports.ts";
 import { readNestedJson } from "./nested_json.ts";
 
@@ -19,16 +19,16 @@ export type Recognizer = (head: string, source: string) => Format;
 
 /** The format is recognized within this many characters, because a pipe cannot be read twice. */
 const HEAD_UNITS = 65_536;
-const MAX_ENV_UNITS = 16_000_000;
 
 /** Reads and checks the whole input. Throws a `ConfigurationError` if it is invalid. */
-export function readAs(input: Input, recognize: Recognizer, options: ReadOptions): Backup {
+export function readAs(input: Input, expected: Format | Recognizer, options: ReadOptions): Backup {
   const { source } = input;
   const rest = decodeChunks(input, options.onProgress);
   using _ = { [Symbol.dispose]: () => void rest.return() };
   const head = extend("", rest, HEAD_UNITS, source);
   if (head.length <= HEAD_UNITS && head.trim() === "") throw new ConfigurationError(isEmpty(source));
-  const format = recognize(head, source);
+  const isGuess = typeof expected !== "string";
+  const format = isGuess ? expected(head, source) : expected;
   function* chunks(): Generator<string, void> {
     yield head;
     yield* rest;
@@ -36,13 +36,13 @@ export function readAs(input: Input, recognize: Recognizer, options: ReadOptions
   const scanner = new JsonScanner(chunks(), source);
   if (format === "paxos") return readBackup(scanner, options);
   return Collector.collect(source, options, (keys) => {
-    if (format === "consul") return readConsul(scanner, keys);
+    if (format === "consul") return readConsul(scanner, keys, isGuess);
     if (format === "etcd") return readEtcd(scanner, keys);
     if (format === "json") {
       const outline = new Outline();
       readNestedJson(scanner, keys, (name, first) => outline.add(name, first));
       // What tells an export from other JSON may come after the head.
-      if (recognize === anyFormat && outline.format !== "json") throw ambiguous(source, outline.format ?? "paxos");
+      if (isGuess && outline.format !== "json") throw ambiguous(source, outline.format ?? "paxos");
       return;
     }
     const text = extend(head, rest, MAX_ENV_UNITS, source);
@@ -62,7 +62,10 @@ export const exportFormat: Recognizer = (head, source) => {
 
 /** Recognizes every format, and throws if two are possible. */
 export const anyFormat: Recognizer = (head, source) => {
-  const { first, format } = outlineOf(head, source);
+  const { first, format, isListing } = outlineOf(head, source);
+  if (isListing) {
+    throw new ConfigurationError(`${source} is the output of kv list, which cannot be imported. Use paxos kv export.`);
+  }
   if (first === "{") {
     if (format === null) throw ambiguous(source, "paxos");
     return format;
@@ -99,8 +102,13 @@ class Outline {
   #hasOthers = false;
 
   add(name: string, first: string): void {
-    if (FIELDS.includes(name) || ["header", "kvs", "count"].includes(name)) this.#known.set(name, first);
-    else this.#hasOthers = true;
+    if (FIELDS.includes(name) || ["header", "kvs", "count", "resume_revision"].includes(name)) {
+      this.#known.set(name, first);
+    } else this.#hasOthers = true;
+  }
+
+  get isListing(): boolean {
+    return this.#known.has("resume_revision");
   }
 
   /** `null` if it may be a backup that was written by hand. */

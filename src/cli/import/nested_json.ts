@@ -28,10 +28,10 @@ export function readNestedJson(
         if (tooLong !== null) keys.refuse(line, `${excerpt(key)} cannot begin a key: ${tooLong}`);
         if (objects.has(name)) keys.refuse(line, `${key} is also on line ${objects.get(name)}: merge the two`);
         objects.set(name, line);
-        if (!readObject(`${key}/`)) keys.warn(line, `${key} is left out, because it is an empty object`);
+        if (!readObject(`${key}/`)) keys.omit(line, key, "it is an empty object");
       } else {
         const json = scanner.json();
-        if (json === "null") keys.warn(line, `${key} is left out, because it is null`);
+        if (json === "null") keys.omit(line, key, "it is null");
         else keys.add(line, key, json);
         if (first === "[") keys.warn(line, `${key} is a list, and becomes one value in JSON`);
       }

@@ -34,6 +34,11 @@ export const kvImport: Command = command({
   using load = new LoadCommand(given, terminal);
   const { prefix = "" } = given;
   refuseGarbled({ prefix });
+  if (/[\p{L}\p{N}]$/u.test(prefix)) {
+    const problem = `no separator follows ${prefix}`;
+    if (given.delete) throw new UsageError(`${problem}, so --delete could reach other keys: use --prefix ${prefix}/`);
+    load.warn(`warning: ${problem}: did you mean ${prefix}/?`);
+  }
   using contents = await read(given.FILE, given.format, terminal, load);
   const scope = prefix + (contents.origin.prefix ?? "");
   if (given.delete && scope === "") {
@@ -43,7 +48,6 @@ export const kvImport: Command = command({
   if (given.delete && contents.count === 0 && contents.origin.prefix === undefined) {
     throw new UsageError(`${contents.source} has no keys, so --delete would remove all: use paxos kv del --prefix`);
   }
-  if (/[\p{L}\p{N}]$/u.test(prefix)) load.warn(`warning: no separator follows ${prefix}: did you mean ${prefix}/?`);
   return await load.run({
     subject: contents.source,
     verb: "imported",
@@ -60,11 +64,16 @@ async function read(file: string, name: string | undefined, terminal: Terminal, 
     return Collector.collect(file, options, (keys) => readDirectory(file, keys, options.onProgress));
   }
   const input = await inputOf(terminal, file, "the input", "Name a file or a directory");
-  return readAs(input, format === undefined ? anyFormat : () => format, options);
+  return readAs(input, format ?? anyFormat, options);
 }
 
 function prefixed(contents: Backup, prefix: string, { warn }: ReadOptions): Items {
   const [first] = contents.items();
+  if (first !== undefined && Iterator.from(contents.items()).every(({ key }) => key.startsWith(prefix))) {
+    throw new UsageError(
+      `the keys already begin with ${prefix}, and would get it twice: leave out --prefix, or use paxos restore --prefix`,
+    );
+  }
   const unnamed = Number(first?.key === "");
   if (unnamed > 0) warn("warning: the unnamed value is left out, because --prefix needs a key");
   const rename = (item: Item): Item => ({ ...item, key: prefix + item.key });
