@@ -31,15 +31,21 @@ export const restore: Command = command({
   const { prefix = "" } = given;
   const source = prefix === "" ? backup : within(backup, prefix);
   const { count } = source;
-  if (count === 0 && prefix !== "" && !given.delete) {
-    throw new ConfigurationError(`No key in ${backup.source} begins with ${prefix}. Check --prefix.`);
+  const deletion = given.delete && { deletePrefix: deletePrefixOf(backup, prefix) };
+  if (count === 0 && prefix !== "") {
+    const problem = `No key in ${backup.source} begins with ${prefix}`;
+    // Only a backup shows that there were none.
+    if (!given.delete || backup.origin.instance === undefined) {
+      throw new ConfigurationError(`${problem}. Check --prefix; to put it before the keys, use paxos kv import.`);
+    }
+    load.warn(`warning: no key in ${backup.source} begins with ${prefix}`);
   }
   return await load.run({
     subject: "the backup",
     verb: "restored",
     source,
     origin: backup.origin,
-    ...(given.delete && { deletePrefix: deletePrefixOf(backup, prefix) }),
+    ...deletion,
     success: `the cluster has ${count === 1 ? "the value" : `all ${count} values`} of ${backup.source}` +
       (prefix && ` under ${prefix}`),
   });

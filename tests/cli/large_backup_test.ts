@@ -167,7 +167,8 @@ longTest("a large restore is checked first, and finishes when it is repeated aft
   const interrupted = run(servers, "restore - --timeout 1", values);
   await servers.until("two batches are written", () => servers.running.get("A")!.node.state.stateBytes > 500_000);
   await Promise.all(["B", "C"].map((name) => servers.stop(name)));
-  const { code, noted } = await interrupted;
+  const { code, noted, printed } = await interrupted;
+  assertMatch(printed.at(-1)!, /^wrote \d+ keys/);
   assertMatch(`${code} ${noted}`, /^3 300 values .* in batches.*only partly restored: .*repeat this command/);
   await Promise.all(["B", "C"].map((name) => servers.start(name)));
   await succeed(servers, "restore - --timeout 20", values);

@@ -69,8 +69,14 @@ systemTest("restore neither replaces nor deletes the key of an election or a loc
   const { client, client: { kv }, run, file } = store;
   const first = await client.acquire("moved", { value: "one" });
   await kv.put("lock", "old");
+  await kv.put("clobbered", "data");
+  const stopped = await client.acquire("stopped");
   await run(["backup", file]);
-  await first.release();
+  await Promise.all([first.release(), stopped.release()]);
+  await kv.txn([
+    { op: "set", key: "semaphore", value: "{}", flags: "16210313421097356768" },
+    { op: "set", key: "clobbered", value: "over 1 h 2026-01-31T03:00:00Z 5f3a91c2", flags: ELECTION_FLAGS },
+  ]);
   await using moved = await client.acquire("moved", { value: "two" });
   await using later = await client.acquire("later");
   const granted = await kv.grant({ behavior: "release" });
@@ -80,8 +86,14 @@ systemTest("restore neither replaces nor deletes the key of an election or a loc
 
   const before = await values(client);
   const { code, noted } = await run(["restore", file, "--overwrite", "--delete"]);
-  assertEquals([code, noted.map((line) => line.split(" was kept")[0])], [0, ["job", "later", "lock", "moved"]]);
-  assertEquals(await values(client), before);
+  assertEquals([code, noted.map((line) => line.split(" was kept")[0])], [0, [
+    "job",
+    "later",
+    "moved",
+    "semaphore",
+    "lock",
+  ]]);
+  assertEquals(await values(client), { ...before, clobbered: "data" });
   assertEquals([moved.signal.aborted, later.signal.aborted], [false, false]);
 });
 
@@ -111,6 +123,9 @@ systemTest("--delete reaches only the keys that the file would have had", async 
     [["restore", "-"], '{"a": "1"}', "needs --prefix"],
     [["restore", file, "--prefix", ""], "", "--prefix is empty"],
     [["restore", file, "--prefix", "other"], "", "cannot apply to other"],
+    [["restore", "-", "--prefix", "app/"], "[]", "No key in standard input"],
+    [["kv", "import", file, "--prefix", "app/"], "", "would get it twice"],
+    [["kv", "import", "-", "--prefix", "app"], "A=1", "could reach other keys"],
     [["kv", "import", "-"], "A=1", "needs --prefix"],
     [["kv", "import", "-", "--prefix", "app/"], "[]", "has no keys"],
     [["kv", "import", "-", "--prefix", "app/"], "A=1\nB", "standard input:2"],
@@ -125,23 +140,35 @@ systemTest("--delete reaches only the keys that the file would have had", async 
   assertEquals(await values(client), { "app/a": "1", "copy/app/a": "1", other: "2" });
 });
 
-systemTest("a key that another client creates after the plan is reported, and the others are written", async () => {
-  await using store = await start();
-  const { client } = store;
-  const items = [{ key: "a", value: "1" }, { key: "b", value: "2" }, { key: "c", value: "x", flags: ELECTION_FLAGS }];
-  for (const overwrite of [false, true]) {
-    await client.kv.delete("", { prefix: true });
-    await client.kv.put("z", "extra");
-    const options = { overwrite, deletePrefix: "" };
-    using plan = await planWrites(client, { count: 3, items: () => items }, options);
-    await client.kv.put("a", "theirs");
-    await using _ = await client.acquire("c", { value: "holder" });
-    const actions: Record<string, string> = {};
-    await new Loader(client, options, { settled: ([action, { key }]) => actions[key] = action, failed() {} }).run(plan);
-    assertEquals(actions, { a: overwrite ? "shrink" : "conflict", b: "create", c: "held", z: "delete" });
-    assertEquals(await values(client), { a: overwrite ? "1" : "theirs", b: "2", c: "holder" });
-  }
-});
+systemTest(
+  "a key that another client creates or acquires after the plan is reported, and the others are written",
+  async () => {
+    await using store = await start();
+    const { client } = store;
+    const items = [{ key: "a", value: "1" }, { key: "b", value: "2" }, { key: "c", value: "x" }];
+    for (const overwrite of [false, true]) {
+      await client.kv.delete("", { prefix: true });
+      const granted = await client.kv.grant({ behavior: "release" });
+      assert(granted.outcome === "chosen");
+      await client.kv.txn([{ op: "set", key: "y", value: "free", flags: "1" }, {
+        op: "set",
+        key: "z",
+        value: "extra",
+      }]);
+      const options = { overwrite, deletePrefix: "" };
+      using plan = await planWrites(client, { count: 3, items: () => items }, options);
+      await client.kv.put("a", "theirs");
+      await client.kv.txn([{ op: "set", key: "y", value: "mine", flags: "1", lease: granted.lease!, acquire: true }]);
+      await using _ = await client.acquire("c", { value: "holder" });
+      const actions: Record<string, string> = {};
+      await new Loader(client, options, { settled: ([action, { key }]) => actions[key] = action, failed() {} }).run(
+        plan,
+      );
+      assertEquals(actions, { a: overwrite ? "shrink" : "conflict", b: "create", c: "held", y: "held", z: "delete" });
+      assertEquals(await values(client), { a: overwrite ? "1" : "theirs", b: "2", c: "holder", y: "mine" });
+    }
+  },
+);
 
 systemTest("a backup removes the temporary file of a killed one, but not that of a running one", async () => {
   const directory = Deno.makeTempDirSync();
@@ -151,4 +178,14 @@ systemTest("a backup removes the temporary file of a killed one, but not that of
   for (const name of [killed, foreign]) Deno.utimeSync(`${directory}/${name}`, 0, 0);
   await writeFile(`${directory}/b.json`, (write) => write("{}"));
   assertEquals(Array.from(Deno.readDirSync(directory), ({ name }) => name).sort(), ["b.json", running, foreign]);
+});
+
+systemTest("a backup keeps the group's access to the file that it replaces, but never everybody's", async () => {
+  const path = Deno.makeTempFileSync();
+  using _ = { [Symbol.dispose]: () => Deno.removeSync(path) };
+  for (const [before, after] of [[0o640, 0o640], [0o644, 0o600]] as const) {
+    Deno.chmodSync(path, before);
+    await writeFile(path, (write) => write("{}"));
+    assertEquals(Deno.statSync(path).mode! & 0o777, after);
+  }
 });

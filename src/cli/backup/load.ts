@@ -1,9 +1,8 @@
 // Carries out a plan.
 import type { KvStep, PaxosClient, ProposeOutcome } from "../../client/client.ts";
-import { compareKeys } from "../../state/key_order.ts";
 import { MAX_UPDATE_BYTES } from "../../state/limits.ts";
 import { stepBytes } from "./item.ts";
-import { type Change, isHeld, type Plan, type PlanOptions, planWrites, WRITES } from "./plan.ts";
+import { type Change, type Plan, type PlanOptions, reconsider, WRITES } from "./plan.ts";
 
 export type Unwritten = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "outcome" | "reason">;
 
@@ -11,7 +10,8 @@ export type Unwritten = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "ou
 const MAX_ATOMIC_BYTES = MAX_UPDATE_BYTES - 1000;
 /** Small enough that other clients' writes hardly wait. */
 const BATCH_BYTES = 400_000;
-/** How often to send a transaction again because another client has just created one of its keys. */
+const INTERRUPTED: Unwritten = { outcome: "unknown", reason: "it was interrupted" };
+/** How often to send a transaction again because another client has just created or acquired one of its keys. */
 const MAX_ATTEMPTS = 5;
 
 export function needsBatches({ hasTransactions, bytes, writes }: Plan): boolean {
@@ -39,11 +39,11 @@ export class Loader {
   }
 
   /** Returns why it has stopped early; `null` if it has not. Throws a `ReadError`. */
-  async run(plan: Plan): Promise<Unwritten | null> {
+  async run(plan: Plan, signal?: AbortSignal): Promise<Unwritten | null> {
     const { client, client: { clusterId } } = this;
-    if (!plan.hasTransactions) return await this.#writeEach(inSafeOrder(plan));
+    if (!plan.hasTransactions) return await this.#writeEach(inSafeOrder(plan), signal);
     for (const batch of needsBatches(plan) ? batchesOf(inSafeOrder(plan)) : [[...plan.select(...WRITES)]]) {
-      const failure = await this.#writeTogether(batch);
+      const failure = signal?.aborted ? INTERRUPTED : await this.#writeTogether(batch);
       if (failure !== null) return failure;
       if (clusterId !== undefined && client.clusterId !== clusterId) {
         return { outcome: "unknown", reason: "the cluster was recovered or re-created meanwhile" };
@@ -52,42 +52,29 @@ export class Loader {
     return null;
   }
 
-  /** Whether a write must fail if another client has created its key since the plan. */
-  #mustBeNew([action, item]: Change): boolean {
-    return action === "create" && (!this.#overwrite || isHeld(item));
-  }
-
   async #writeTogether(changes: readonly Change[]): Promise<Unwritten | null> {
-    const stepOf = (change: Change): KvStep =>
-      change[0] === "delete"
-        ? { op: "delete", key: change[1].key }
-        : { op: "set", ...change[1], ...(this.#mustBeNew(change) && { ifExists: false }) };
+    const { client, listener } = this;
     for (let attempt = 1; changes.length > 0; attempt++) {
-      const outcome = await this.client.kv.txn(changes.map(stepOf), this.#call);
+      // Other clients' writes must not defeat --overwrite, and the last attempt follows its read at once.
+      const isConditional = !this.#overwrite || attempt < MAX_ATTEMPTS;
+      const outcome = await client.kv.txn(changes.map((change) => stepOf(change, isConditional)), this.#call);
       if (outcome.outcome === "chosen") break;
       if (outcome.outcome === "unknown" || outcome.cause !== "condition" || attempt === MAX_ATTEMPTS) return outcome;
-      changes = await this.#planAgain(changes);
+      const decided = await reconsider(client, changes, { ...this.#call, overwrite: this.#overwrite });
+      for (const change of decided) if (!WRITES.includes(change[0])) listener.settled(change);
+      changes = decided.filter(([action]) => WRITES.includes(action));
     }
-    for (const change of changes) this.listener.settled(change);
+    for (const change of changes) listener.settled(change);
     return null;
   }
 
-  /** Returns the changes that remain after other clients have created some of the keys. */
-  async #planAgain(changes: readonly Change[]): Promise<Change[]> {
-    const items = changes.filter(([action]) => action === "create").map(([, item]) => item);
-    const source = { count: items.length, items: () => items.toSorted((a, b) => compareKeys(a.key, b.key)) };
-    using plan = await planWrites(this.client, source, { ...this.#call, overwrite: this.#overwrite });
-    for (const change of plan.select("same", "conflict", "held")) this.listener.settled(change);
-    return [...changes.filter(([action]) => action !== "create"), ...plan.select(...WRITES)];
-  }
-
-  async #writeEach(changes: Iterable<Change>): Promise<Unwritten | null> {
+  async #writeEach(changes: Iterable<Change>, signal?: AbortSignal): Promise<Unwritten | null> {
     const { client, listener } = this;
     for (const change of changes) {
-      const [action, item] = change;
+      if (signal?.aborted) return INTERRUPTED;
+      const [, item] = change;
       const { key, value } = item;
-      const options = { key, ...this.#call, ...(this.#mustBeNew(change) && { expect: null }) };
-      const outcome = await client.propose(action === "delete" ? null : value, options);
+      const outcome = await client.propose(value, { key, ...this.#call, ...(!this.#overwrite && { expect: null }) });
       if (outcome.outcome === "unknown") return outcome;
       if (outcome.outcome === "chosen") listener.settled(change);
       else if (outcome.cause !== "condition") listener.failed(key, outcome);
@@ -98,6 +85,11 @@ export class Loader {
     }
     return null;
   }
+}
+
+function stepOf([action, item, ifRevision]: Change, isConditional: boolean): KvStep {
+  const condition = !isConditional ? {} : action === "create" ? { ifExists: false } : ifRevision ? { ifRevision } : {};
+  return action === "delete" ? { op: "delete", key: item.key, ...condition } : { op: "set", ...item, ...condition };
 }
 
 /** In this order the store is never larger than at the start or at the end. */

@@ -6,6 +6,7 @@ import { TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
 import { CONFIG, EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
+import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { Items, Origin, ReadOptions } from "./item.ts";
 import { Loader, needsBatches } from "./load.ts";
@@ -59,6 +60,7 @@ export class LoadCommand implements ReadOptions, Disposable {
         using plan = await planWrites(client, source, options, onProgress);
         if (plan.problem !== null) return report.stopped({ outcome: "refused", reason: plan.problem }, false);
         const { writes, counts: { same, expiring } } = plan;
+        report.unchanged += same;
         if (isDryRun) {
           for (const change of plan.select(...WRITES)) report.settled(change);
         } else {
@@ -71,19 +73,20 @@ export class LoadCommand implements ReadOptions, Disposable {
                 "If this is interrupted, repeat it",
             );
           }
+          const stop = new AbortController();
+          using _ = { [Symbol.dispose]: onStopSignal(() => stop.abort()) };
           const failure = await new Loader(client, options, {
             failed: (key, why) => report.failed(key, why),
             settled(change) {
               report.settled(change);
               onProgress("writing", report.changes, writes);
             },
-          }).run(plan);
+          }).run(plan, stop.signal);
           if (failure !== null) return report.stopped(failure, true);
         }
         for (const change of plan.select("conflict", "held")) report.settled(change);
         if (expiring > 0) warn(`--delete keeps expiring keys, because backups omit them: ${counted(expiring, "key")}`);
         const isComplete = report.code === EXIT.done && report.kept === 0 && !isDryRun;
-        report.unchanged += same;
         report.kept += expiring;
         report.summarize();
         if (isComplete && success !== undefined) this.#print(success);

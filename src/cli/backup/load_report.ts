@@ -52,9 +52,14 @@ export class LoadReport implements LoadListener {
     else if (action === "conflict") {
       const reason = "the cluster has another value: to replace it, add --overwrite";
       this.failed(key, { outcome: "not_chosen", reason });
-    } else {
+    } else if (action === "expiring") this.kept++;
+    else {
       this.kept++;
-      this.note(`${nameOf(key)} ${this.isDryRun ? "would be" : "was"} kept: it belongs to an election or a lock`);
+      this.note(
+        `${nameOf(key)} ${
+          this.isDryRun ? "would be" : "was"
+        } kept: it belongs to an election or a lock. If nobody holds that, delete the key first`,
+      );
     }
   }
 
@@ -68,9 +73,9 @@ export class LoadReport implements LoadListener {
   stopped({ outcome, reason }: { readonly outcome: string; readonly reason: string }, hasSent: boolean): number {
     const { subject, verb } = this.wording;
     if (this.changes > 0) {
-      this.note(
-        `${subject} was only partly ${verb}: ${reason}. At least ${this.changes} values were written: repeat this command to finish`,
-      );
+      this.summarize();
+      const more = outcome === "unknown" ? "One more batch may have been written" : "Nothing else was written";
+      this.note(`${subject} was only partly ${verb}: ${reason}. ${more}: repeat this command to finish`);
     } else {
       const isOpen = outcome === "unknown" && hasSent;
       this.note(

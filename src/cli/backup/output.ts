@@ -16,7 +16,7 @@ const ABANDONED_MS = 600_000;
 export type OutputFiles = Pick<typeof Deno, "open" | "rename">;
 
 /**
- * Writes a file (mode 0600), and resolves with the result of `produce` once it is durable. It follows symbolic links, and writes
+ * Writes a file (mode 0600, or that of a private old one), and resolves with the result of `produce` once it is durable. It follows symbolic links, and writes
  * straight into a pipe or device. Rejects with the OS error, or after a stop signal, and then leaves no temporary file.
  */
 export async function writeFile<T>(
@@ -24,7 +24,8 @@ export async function writeFile<T>(
   produce: (write: Write) => Promise<T>,
   files: OutputFiles = Deno,
 ): Promise<T> {
-  if (absentAsNull(() => Deno.statSync(path))?.isFile === false) {
+  const old = absentAsNull(() => Deno.statSync(path));
+  if (old?.isFile === false) {
     using device = await files.open(path, { write: true });
     return await produce((text) => writeText(device, device.isTerminal() ? renderForTerminal(text) : text));
   }
@@ -40,6 +41,7 @@ export async function writeFile<T>(
   let result: T;
   try {
     result = await produce((text) => stop.signal.aborted ? Promise.reject(stop.signal.reason) : writeText(file, text));
+    if (old !== null) keepAccess(old, temporary);
     await file.sync();
   } finally {
     file.close();
@@ -51,6 +53,17 @@ export async function writeFile<T>(
     // A drop box cannot be read, and some network file systems cannot sync a directory. Either file is complete after a crash.
   }
   return result;
+}
+
+/** Whoever copies the file elsewhere must still be able to read it. A file that everybody could read was not set up for secrets. */
+function keepAccess({ uid, gid, mode }: Deno.FileInfo, path: string): void {
+  if (uid === null || mode === null) return;
+  try {
+    Deno.chownSync(path, uid, gid);
+    if ((mode & 0o007) === 0) Deno.chmodSync(path, mode & 0o660);
+  } catch {
+    // Only root can give a file away. It stays private then.
+  }
 }
 
 /** Removes the temporary files that a killed command or a power cut has left beside the target. */

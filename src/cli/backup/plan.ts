@@ -12,7 +12,7 @@ import {
   MAX_STATE_BYTES,
 } from "../../state/limits.ts";
 import { storedBytes } from "../../state/sizes.ts";
-import { parseRecord } from "../elect/record.ts";
+import { isFinishedJob, isHeld } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { Spool } from "./spool.ts";
 import { KeyLookup, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
@@ -25,14 +25,17 @@ export type Action = "create" | "replace" | "shrink" | "delete" | "same" | "conf
 
 export const WRITES: readonly Action[] = ["delete", "shrink", "replace", "create"];
 
-/** A key that the input lacks has the empty value. */
-export type Change = readonly [action: Action, item: Item];
+/** A key that the input lacks has the empty value. A free lock comes with its revision, because it may be acquired before the write. */
+export type Change = readonly [action: Action, item: Item, revision?: number | undefined];
 
 export interface PlanOptions extends CallOptions {
   readonly overwrite: boolean;
   /** Delete the keys with this prefix that the input lacks. */
   readonly deletePrefix?: string;
 }
+
+/** What a condition on a revision takes beyond the one that `stepBytes` allows for. */
+const REVISION_BYTES = 16;
 
 export class Plan implements Disposable {
   readonly counts: Record<Action, number> = {
@@ -45,7 +48,8 @@ export class Plan implements Disposable {
   problem: string | null = null;
   /** One for each item of the source, in their order. */
   readonly #actions: Action[] = [];
-  readonly #others = new Spool<readonly [key: string, action: Action]>();
+  readonly #revisions = new Map<number, number>();
+  readonly #others = new Spool<readonly [key: string, action: Action, revision: number | null]>();
 
   constructor(private readonly source: Items, readonly hasTransactions: boolean) {}
 
@@ -54,21 +58,27 @@ export class Plan implements Disposable {
   }
 
   /** Call this for each item of the source, and then for other keys. */
-  add(action: Action, item: Item): void {
-    if (this.#actions.length < this.source.count) this.#actions.push(action);
-    else this.#others.add([item.key, action]);
+  add([action, item, revision]: Change): void {
+    const isWrite = WRITES.includes(action);
+    if (this.#actions.length < this.source.count) {
+      if (isWrite && revision !== undefined) this.#revisions.set(this.#actions.length, revision);
+      this.#actions.push(action);
+    } else this.#others.add([item.key, action, revision ?? null]);
     this.counts[action]++;
-    if (WRITES.includes(action)) this.bytes += stepBytes(item);
+    if (isWrite) this.bytes += stepBytes(item) + (revision === undefined ? 0 : REVISION_BYTES);
   }
 
   /** Yields the keys that the source lacks, and then its own. */
   *select(...wanted: Action[]): Generator<Change, void> {
-    for (const [key, action] of this.#others) if (wanted.includes(action)) yield [action, { key, value: "" }];
+    for (const [key, action, revision] of this.#others) {
+      if (wanted.includes(action)) yield [action, { key, value: "" }, revision ?? undefined];
+    }
     if (!this.#actions.some((action) => wanted.includes(action))) return;
     let index = 0;
     for (const item of this.source.items()) {
-      const action = this.#actions[index++]!;
-      if (wanted.includes(action)) yield [action, item];
+      const action = this.#actions[index]!;
+      if (wanted.includes(action)) yield [action, item, this.#revisions.get(index)];
+      index++;
     }
   }
 
@@ -88,9 +98,9 @@ export async function planWrites(
   onProgress?: OnProgress,
 ): Promise<Plan> {
   const first = await readPage(client, options).catch((error) => {
-    const isUnlisted = error instanceof ReadError && error.failure.outcome === "refused" &&
-      error.failure.cause === "refused";
-    if (isUnlisted && deletePrefix === undefined) return UNLISTED;
+    if (error instanceof ReadError && error.failure.outcome === "refused" && error.failure.cause === "refused") {
+      return UNLISTED;
+    }
     throw error;
   });
   const usage = await usageOf(client, first, options);
@@ -103,15 +113,18 @@ export async function planWrites(
     onProgress?.("comparing", done++, source.count);
     const old = await lookup.find(item.key);
     const action = actionFor(item, old, overwrite);
-    plan.add(action, item);
+    plan.add([action, item, old?.revision]);
     if (!WRITES.includes(action)) continue;
     bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
     plan.problem ??= problemWith(item, first.hasTransactions, usage?.quota !== undefined);
   }
-  if (deletePrefix !== undefined) {
+  if (deletePrefix !== undefined && !first.hasTransactions) {
+    plan.problem =
+      "--delete needs protocol version 3 to tell elections from data: start all members, and see paxos status";
+  } else if (deletePrefix !== undefined) {
     for await (const old of missingFrom(source, client, { ...options, prefix: deletePrefix }, onProgress)) {
-      const action = isHeld(old) ? "held" : old.lease === undefined ? "delete" : "expiring";
-      plan.add(action, { key: old.key, value: "" });
+      const action = actionForMissing(old);
+      plan.add([action, { key: old.key, value: "" }, old.revision]);
       if (action === "delete") bytes -= sizeOf(old);
     }
   }
@@ -127,15 +140,29 @@ export async function planWrites(
 function actionFor(item: Item, old: StoredItem | undefined, overwrite: boolean): Action {
   if (old === undefined) return "create";
   const isSame = old.value === item.value && old.binary === item.binary && (old.flags ?? "0") === (item.flags ?? "0");
-  if (isHeld(old) || isHeld(item)) return old.value === item.value ? "same" : "held";
+  if (isHeld(item) || (isHeld(old) && !isFinishedJob(old))) return old.value === item.value ? "same" : "held";
   // An equal value that has got a lease since the backup would expire.
   if (isSame && (old.lease === undefined || !overwrite)) return "same";
   return !overwrite ? "conflict" : sizeOf(item) < sizeOf(old) ? "shrink" : "replace";
 }
 
-/** Writing or deleting such a key would stop its holder, or let a second one start. Earlier releases' jobs have no flags. */
-export function isHeld({ value, flags, lease, lockIndex }: StoredItem): boolean {
-  return flags === ELECTION_FLAGS || (lease !== undefined && lockIndex !== undefined) || !!parseRecord(value)?.run;
+function actionForMissing(old: StoredItem | undefined): Action {
+  return old !== undefined && isHeld(old) ? "held" : old?.lease === undefined ? "delete" : "expiring";
+}
+
+/** Decides again on changes whose conditions have failed. Throws a `ReadError`. */
+export async function reconsider(
+  client: PaxosClient,
+  changes: readonly Change[],
+  { overwrite, deletePrefix: _, ...options }: PlanOptions,
+): Promise<Change[]> {
+  const lookup = new KeyLookup(client, options, await readPage(client, options));
+  const decided: Change[] = [];
+  for (const [action, item] of changes.toSorted((a, b) => compareKeys(a[1].key, b[1].key))) {
+    const old = await lookup.find(item.key);
+    decided.push([action === "delete" ? actionForMissing(old) : actionFor(item, old, overwrite), item, old?.revision]);
+  }
+  return decided;
 }
 
 /** Yields the stored keys with the prefix that the source lacks. */

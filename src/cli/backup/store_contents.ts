@@ -7,7 +7,8 @@ import { compareKeys } from "../../state/key_order.ts";
 import { ALL_VALUES } from "../../state/limits.ts";
 import type { Item } from "./item.ts";
 
-export type StoredItem = Item & Pick<Partial<KvEntry>, "lease" | "createRevision" | "lockIndex">;
+/** Only keys that may be locks have a `revision`. */
+export type StoredItem = Item & Pick<Partial<KvEntry>, "lease" | "createRevision" | "lockIndex" | "revision">;
 export type Failure = Exclude<GetOutcome, { outcome: "value" }>;
 export type PageOptions = CallOptions & { readonly local?: boolean; readonly prefix?: string };
 
@@ -35,13 +36,15 @@ export function orThrow<T extends { readonly outcome: "value" }>(found: T | Fail
   return found;
 }
 
-export function itemOf({ key, text, bytes, flags, lease, createRevision, lockIndex }: KvEntry): StoredItem {
+export function itemOf({ key, text, bytes, flags, lease, createRevision, lockIndex, revision }: KvEntry): StoredItem {
   return {
     key,
     value: text ?? Buffer.from(bytes).toString("base64"),
     ...(text === null && { binary: true }),
     ...(flags && { flags }),
-    ...(lease && { lease, createRevision, ...(lockIndex && { lockIndex }) }),
+    ...(lease && { lease, createRevision }),
+    ...(lockIndex && { lockIndex }),
+    ...((lockIndex || flags) && { revision }),
   };
 }
 

@@ -8,6 +8,7 @@ import type { KeyChange } from "../../state/changes.ts";
 import { compareKeys } from "../../state/key_order.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../state/limits.ts";
 import { revisionAt, revisionOf } from "../../state/steps.ts";
+import { namesHolder } from "./holders.ts";
 import type { Item, OnProgress, Origin } from "./item.ts";
 import { Spool } from "./spool.ts";
 import {
@@ -117,7 +118,8 @@ class Copier {
       *items() {
         for (const [key, value, { lease, binary, flags } = {}] of records.latest()) {
           if (value === null || (lease !== undefined && !outlives(key, lease))) continue;
-          yield { key, value, ...(binary && { binary }), ...(flags && { flags }) };
+          const item = { key, value, ...(binary && { binary }), ...(flags && { flags }) };
+          if (!namesHolder(item)) yield item;
         }
       },
       [Symbol.dispose]: () => records[Symbol.dispose](),
