@@ -7,8 +7,8 @@ import { MAX_KEYS } from "../state/limits.ts";
 const COST = {
   /** Memory of a node with an empty store. */
   baseBytes: 150_000_000,
-  /** These include garbage, and the holes that random overwrites leave in the heap. */
-  memoryPerByte: 1.8,
+  /** These include garbage. The resident size also keeps what long runs of overwrites leave unused in the heap. */
+  perByte: { heap: 1.8, memory: 2.8 },
   memoryPerKey: 300,
   diskPerByte: 3.5,
   /** A transfer writes a new store before it deletes the old one. */
@@ -45,9 +45,9 @@ export function capacityOf(
   const now = { bytes: bytes + usage.leaseBytes, keys: keys + usage.leases };
   const full = { bytes: now.bytes + growth, keys: Math.min(keys + growth / keyBytes, MAX_KEYS) + usage.leases };
 
-  const memory = (resource: CapacityReport["resource"], limit: number | null): CapacityReport[] => {
+  const memory = (resource: "heap" | "memory", limit: number | null): CapacityReport[] => {
     if (limit === null) return [];
-    const dataOf = ({ bytes, keys }: typeof now) => COST.memoryPerByte * bytes + COST.memoryPerKey * keys;
+    const dataOf = ({ bytes, keys }: typeof now) => COST.perByte[resource] * bytes + COST.memoryPerKey * keys;
     // A node that runs in less than the base evidently needs less.
     const room = Math.max(limit - COST.baseBytes, limit / 2);
     const isNear = dataOf(now) >= WARN_FROM * room;

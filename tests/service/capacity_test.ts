@@ -21,7 +21,7 @@ Deno.test("an empty store on any small host is a notice, and a warning comes bef
       assertEquals(levelOf(usageOf(0), { [resource]: limit }), "notice");
     }
   }
-  const [report] = capacityOf(usageOf(80 * MB), undefined, { ...UNKNOWN, memoryBytes: 400 * MB });
+  const [report] = capacityOf(usageOf(60 * MB), undefined, { ...UNKNOWN, memoryBytes: 400 * MB });
   assertEquals([report!.level, report!.neededBytes < report!.limitBytes], ["warning", true]);
   assertEquals(levelOf(usageOf(100 * MB), { freeDiskBytes: 200 * MB }), "warning");
   assertEquals(levelOf(usageOf(256 * MB), { memoryBytes: 2000 * MB, freeDiskBytes: 2000 * MB }), "ok,ok");
@@ -29,8 +29,8 @@ Deno.test("an empty store on any small host is a notice, and a warning comes bef
 });
 
 Deno.test("small keys need more memory than large ones of the same total size", () => {
-  assertEquals(levelOf(usageOf(10 * MB, 2000), { memoryBytes: 700 * MB }), "ok");
-  assertEquals(levelOf(usageOf(10 * MB, 200_000), { memoryBytes: 700 * MB }), "notice");
+  assertEquals(levelOf(usageOf(10 * MB, 2000), { memoryBytes: 950 * MB }), "ok");
+  assertEquals(levelOf(usageOf(10 * MB, 200_000), { memoryBytes: 950 * MB }), "notice");
 });
 
 Deno.test("an empty node is warned of the store that it receives", () => {
