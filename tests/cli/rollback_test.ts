@@ -94,6 +94,8 @@ systemTest("restore neither replaces nor deletes the key of an election or a loc
     "lock",
   ]]);
   assertEquals(await values(client), { ...before, clobbered: "data" });
+  await run(["restore", "-"], `{"values": {"stopped": "old"}, "flags": {"stopped": "${ELECTION_FLAGS}"}}`);
+  assertEquals((await values(client)).stopped, undefined);
   assertEquals([moved.signal.aborted, later.signal.aborted], [false, false]);
 });
 
@@ -150,7 +152,7 @@ systemTest(
       await client.kv.delete("", { prefix: true });
       const granted = await client.kv.grant({ behavior: "release" });
       assert(granted.outcome === "chosen");
-      await client.kv.txn([{ op: "set", key: "y", value: "free", flags: "1" }, {
+      await client.kv.txn([{ op: "set", key: "y", value: "free" }, {
         op: "set",
         key: "z",
         value: "extra",
@@ -158,7 +160,7 @@ systemTest(
       const options = { overwrite, deletePrefix: "" };
       using plan = await planWrites(client, { count: 3, items: () => items }, options);
       await client.kv.put("a", "theirs");
-      await client.kv.txn([{ op: "set", key: "y", value: "mine", flags: "1", lease: granted.lease!, acquire: true }]);
+      await client.kv.txn([{ op: "set", key: "y", value: "mine", lease: granted.lease!, acquire: true }]);
       await using _ = await client.acquire("c", { value: "holder" });
       const actions: Record<string, string> = {};
       await new Loader(client, options, { settled: ([action, { key }]) => actions[key] = action, failed() {} }).run(
@@ -169,6 +171,19 @@ systemTest(
     }
   },
 );
+
+systemTest("--overwrite replaces a key that another client writes before every attempt", async () => {
+  await using store = await start();
+  const { client } = store;
+  await client.kv.put("busy", "theirs");
+  using plan = await planWrites(client, { count: 1, items: () => [{ key: "busy", value: "mine" }] }, {
+    overwrite: true,
+  });
+  const { txn } = client.kv;
+  client.kv.txn = async (...given) => (await client.propose("again", { key: "busy" }), await txn(...given));
+  assertEquals(await new Loader(client, { overwrite: true }, { settled() {}, failed() {} }).run(plan), null);
+  assertEquals(await values(client), { busy: "mine" });
+});
 
 systemTest("a backup removes the temporary file of a killed one, but not that of a running one", async () => {
   const directory = Deno.makeTempDirSync();

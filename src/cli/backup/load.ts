@@ -13,6 +13,11 @@ const BATCH_BYTES = 400_000;
 const INTERRUPTED: Unwritten = { outcome: "unknown", reason: "it was interrupted" };
 /** How often to send a transaction again because another client has just created or acquired one of its keys. */
 const MAX_ATTEMPTS = 5;
+/**
+ * These first attempts also require that no key has changed since it was read. Later ones follow their read at once, and do without
+ * that, because a busy key, a subclass or the size of the conditions must not defeat --overwrite.
+ */
+const GUARDED_ATTEMPTS = 2;
 
 export function needsBatches({ hasTransactions, bytes, writes }: Plan): boolean {
   return hasTransactions && writes > 1 && bytes > MAX_ATOMIC_BYTES;
@@ -55,11 +60,12 @@ export class Loader {
   async #writeTogether(changes: readonly Change[]): Promise<Unwritten | null> {
     const { client, listener } = this;
     for (let attempt = 1; changes.length > 0; attempt++) {
-      // Other clients' writes must not defeat --overwrite, and the last attempt follows its read at once.
-      const isConditional = !this.#overwrite || attempt < MAX_ATTEMPTS;
-      const outcome = await client.kv.txn(changes.map((change) => stepOf(change, isConditional)), this.#call);
+      const isGuarded = attempt <= GUARDED_ATTEMPTS;
+      const steps = changes.map((change) => stepOf(change, isGuarded || (change[0] === "create" && !this.#overwrite)));
+      const outcome = await client.kv.txn(steps, this.#call);
       if (outcome.outcome === "chosen") break;
-      if (outcome.outcome === "unknown" || outcome.cause !== "condition" || attempt === MAX_ATTEMPTS) return outcome;
+      if (outcome.outcome === "unknown" || attempt === MAX_ATTEMPTS) return outcome;
+      if (!isGuarded && outcome.cause !== "condition") return outcome;
       const decided = await reconsider(client, changes, { ...this.#call, overwrite: this.#overwrite });
       for (const change of decided) if (!WRITES.includes(change[0])) listener.settled(change);
       changes = decided.filter(([action]) => WRITES.includes(action));

@@ -12,7 +12,7 @@ import {
   MAX_STATE_BYTES,
 } from "../../state/limits.ts";
 import { storedBytes } from "../../state/sizes.ts";
-import { isFinishedJob, isHeld } from "./holders.ts";
+import { isFinishedJob, isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { Spool } from "./spool.ts";
 import { KeyLookup, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
@@ -25,7 +25,7 @@ export type Action = "create" | "replace" | "shrink" | "delete" | "same" | "conf
 
 export const WRITES: readonly Action[] = ["delete", "shrink", "replace", "create"];
 
-/** A key that the input lacks has the empty value. A free lock comes with its revision, because it may be acquired before the write. */
+/** A key that the input lacks has the empty value. The revision is that of the stored key, which may become a lock before the write. */
 export type Change = readonly [action: Action, item: Item, revision?: number | undefined];
 
 export interface PlanOptions extends CallOptions {
@@ -33,9 +33,6 @@ export interface PlanOptions extends CallOptions {
   /** Delete the keys with this prefix that the input lacks. */
   readonly deletePrefix?: string;
 }
-
-/** What a condition on a revision takes beyond the one that `stepBytes` allows for. */
-const REVISION_BYTES = 16;
 
 export class Plan implements Disposable {
   readonly counts: Record<Action, number> = {
@@ -48,8 +45,8 @@ export class Plan implements Disposable {
   problem: string | null = null;
   /** One for each item of the source, in their order. */
   readonly #actions: Action[] = [];
-  readonly #revisions = new Map<number, number>();
-  readonly #others = new Spool<readonly [key: string, action: Action, revision: number | null]>();
+  readonly #revisions: number[] = [];
+  readonly #others = new Spool<readonly [key: string, action: Action, revision: number]>();
 
   constructor(private readonly source: Items, readonly hasTransactions: boolean) {}
 
@@ -59,25 +56,24 @@ export class Plan implements Disposable {
 
   /** Call this for each item of the source, and then for other keys. */
   add([action, item, revision]: Change): void {
-    const isWrite = WRITES.includes(action);
     if (this.#actions.length < this.source.count) {
-      if (isWrite && revision !== undefined) this.#revisions.set(this.#actions.length, revision);
+      this.#revisions.push(revision ?? 0);
       this.#actions.push(action);
-    } else this.#others.add([item.key, action, revision ?? null]);
+    } else this.#others.add([item.key, action, revision ?? 0]);
     this.counts[action]++;
-    if (isWrite) this.bytes += stepBytes(item) + (revision === undefined ? 0 : REVISION_BYTES);
+    if (WRITES.includes(action)) this.bytes += stepBytes(item);
   }
 
   /** Yields the keys that the source lacks, and then its own. */
   *select(...wanted: Action[]): Generator<Change, void> {
     for (const [key, action, revision] of this.#others) {
-      if (wanted.includes(action)) yield [action, { key, value: "" }, revision ?? undefined];
+      if (wanted.includes(action)) yield [action, { key, value: "" }, revision];
     }
     if (!this.#actions.some((action) => wanted.includes(action))) return;
     let index = 0;
     for (const item of this.source.items()) {
       const action = this.#actions[index]!;
-      if (wanted.includes(action)) yield [action, item, this.#revisions.get(index)];
+      if (wanted.includes(action)) yield [action, item, this.#revisions[index]];
       index++;
     }
   }
@@ -120,7 +116,7 @@ export async function planWrites(
   }
   if (deletePrefix !== undefined && !first.hasTransactions) {
     plan.problem =
-      "--delete needs protocol version 3 to tell elections from data: start all members, and see paxos status";
+      "--delete needs protocol version 3 to tell elections from data: start all members, and give running elections one ttl to notice";
   } else if (deletePrefix !== undefined) {
     for await (const old of missingFrom(source, client, { ...options, prefix: deletePrefix }, onProgress)) {
       const action = actionForMissing(old);
@@ -138,7 +134,7 @@ export async function planWrites(
 }
 
 function actionFor(item: Item, old: StoredItem | undefined, overwrite: boolean): Action {
-  if (old === undefined) return "create";
+  if (old === undefined) return namesHolder(item) ? "held" : "create";
   const isSame = old.value === item.value && old.binary === item.binary && (old.flags ?? "0") === (item.flags ?? "0");
   if (isHeld(item) || (isHeld(old) && !isFinishedJob(old))) return old.value === item.value ? "same" : "held";
   // An equal value that has got a lease since the backup would expire.

@@ -7,7 +7,6 @@ import { compareKeys } from "../../state/key_order.ts";
 import { ALL_VALUES } from "../../state/limits.ts";
 import type { Item } from "./item.ts";
 
-/** Only keys that may be locks have a `revision`. */
 export type StoredItem = Item & Pick<Partial<KvEntry>, "lease" | "createRevision" | "lockIndex" | "revision">;
 export type Failure = Exclude<GetOutcome, { outcome: "value" }>;
 export type PageOptions = CallOptions & { readonly local?: boolean; readonly prefix?: string };
@@ -44,7 +43,7 @@ export function itemOf({ key, text, bytes, flags, lease, createRevision, lockInd
     ...(flags && { flags }),
     ...(lease && { lease, createRevision }),
     ...(lockIndex && { lockIndex }),
-    ...((lockIndex || flags) && { revision }),
+    revision,
   };
 }
 

@@ -129,7 +129,7 @@ class Copier {
   #add(key: string, item: StoredItem | null): void {
     this.#spooledBytes += bytesOf(key, item);
     if (item === null) return this.records.add([key, null]);
-    const { key: _, value, ...rest } = item;
+    const { key: _, revision: _revision, value, ...rest } = item;
     this.#size++;
     this.#hasLeases ||= rest.lease !== undefined;
     this.records.add(Object.keys(rest).length > 0 ? [key, value, rest] : [key, value]);
