@@ -151,7 +151,7 @@ Deno.test("a .env line that programs read differently is refused with its number
   }
 });
 
-Deno.test("a .env file expands earlier names within a limit, and shows all its errors in one run", () => {
+systemTest("a .env file expands earlier names within a limit, and shows all its errors in one run", () => {
   const { values, warnings } = read('APP=shop\nFROM="${APP} mail"\nURL=${APP}/${FROM}');
   assertEquals([values.FROM, values.URL, warnings.length], ["shop mail", "shop/shop mail", 2]);
   const copies = Array.from({ length: 20 }, (_, index) => `B${index}=\${A}`);
