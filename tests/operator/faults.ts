@@ -37,7 +37,13 @@ export const FAULTS: Readonly<Record<string, PlantedFault>> = {
     action: "recreate",
     kinds: [...UNSAFE, "progress", "watch"],
     target: Identity.prototype,
-    overrides: { admits: () => true },
+    overrides: {
+      admits: () => true,
+      // Otherwise no keys are fetched for the other cluster's snapshot, and the node stops before it can do harm.
+      prefers(this: Identity, _from: string, { instanceNumber }: { instanceNumber: number }) {
+        return instanceNumber > this.node.instanceNumber;
+      },
+    },
   },
   "rollback-check-times-out": {
     action: "rollBack",
