@@ -9,6 +9,7 @@ type Task = readonly [script: string, description: string, flags?: readonly stri
 export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = {
   bench: {
     "workloads": ["tests/bench/workloads.ts", "Writes, locks, reads and failover, beside etcd or another commit"],
+    "http": ["tests/bench/http.ts", "PUT and GET over HTTP, beside Consul or another commit"],
     "capacity": ["tests/bench/capacity.ts", "A million keys beside etcd: memory, writes, pauses, restarts and disk"],
     "cli": ["tests/bench/cli.ts", "One get and one put as whole processes, beside consul kv and etcdctl"],
     "crowd": ["tests/bench/crowd.ts", "Thousands of clients"],

@@ -6,9 +6,9 @@
 // It installs this checkout with npm into a temporary folder, unless `--paxos` names an installed program.
 import { parseArgs } from "node:util";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
-import { succeeds } from "../permissions.ts";
 import { startConsul } from "../consul/programs.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
+import { hasProgram } from "./systems.ts";
 import { median, printTable } from "./table.ts";
 
 /** The first run of a command fills Deno's caches, and makes the npm launcher bypass Node.js. */
@@ -31,7 +31,7 @@ function parseOptions(): { rounds: number; paxos?: string } {
     }).values;
     if (!/^[1-9]\d*$/.test(rounds)) throw new Error("--rounds takes a positive whole number");
     for (const program of ["consul", "etcd", "etcdctl", others.paxos ?? "npm"]) {
-      if (!succeeds(program, "sh", "-c", 'command -v "$0"', program).isMet()) throw new Error(`cannot find ${program}`);
+      if (!hasProgram(program)) throw new Error(`cannot find ${program}`);
     }
     return { rounds: Number(rounds), ...others };
   } catch (error) {

@@ -6,7 +6,7 @@ import type { ClientResponse } from "../../src/node/requests.ts";
 import type { Cluster } from "../support/cluster.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { call, EtcdConnection, field } from "./etcd_connection.ts";
-import { startPaxos } from "./systems.ts";
+import { leaderOf, startPaxos } from "./systems.ts";
 
 const TIMEOUT_MS = 5000;
 
@@ -195,10 +195,7 @@ export async function paxosContestant(
     },
     pids: () => [...cluster.running.values()].map(({ pid }) => pid),
     files: (node) => cluster.filesOf(names[node]!),
-    async leader() {
-      const first = names.find((name) => cluster.running.has(name))!;
-      return names.indexOf((await cluster.client.status(first))?.master ?? first);
-    },
+    leader: () => leaderOf(cluster),
     async client(node) {
       const write = await writer(node);
       // A reader stays with its node, even if its writes are redirected.

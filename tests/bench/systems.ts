@@ -1,11 +1,16 @@
 // Starts the paxos cluster that a benchmark measures: three local processes with their files in TMPDIR.
+import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
+import { join } from "../../src/platform/paths.ts";
+import { succeeds } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 
 export interface PaxosSystem extends AsyncDisposable {
   readonly cluster: Cluster;
   readonly pids: readonly number[];
   readonly httpPorts: readonly number[];
+  /** The bearer token that HTTP requires, if the cluster has a secret. */
+  readonly token: string | undefined;
 }
 
 export interface PaxosOptions {
@@ -13,6 +18,7 @@ export interface PaxosOptions {
   /** Number of 200-byte values to preload, in addition to the key being written. */
   readonly keys?: number;
   readonly http?: boolean;
+  readonly secret?: boolean;
   /** The URL of a program to run instead of `paxos`. */
   readonly program?: string;
 }
@@ -26,16 +32,23 @@ export function option(name: string, fallback: string): string {
 }
 
 export async function startPaxos(options: PaxosOptions): Promise<PaxosSystem> {
-  const { serveArgs, keys = 0, http } = options;
+  const { serveArgs, keys = 0, http, secret = false } = options;
   const names = ["A", "B", "C"];
   const httpPorts = http ? freePorts(names.length) : [];
-  const cluster = await Cluster.create({
+  const token = http && secret ? crypto.randomUUID() : undefined;
+  const tokenFile = () => join(cluster.directory, "token");
+  const httpArgs = (
+    name: string,
+  ) => ["--http", `${httpPorts[names.indexOf(name)]}`, ...token ? ["--http-token", tokenFile()] : []];
+  const cluster: Cluster = await Cluster.create({
     names,
+    secret,
     ...options.program === undefined ? {} : { program: options.program },
-    serveArgs: (name) => [...serveArgs, ...http ? ["--http", `${httpPorts[names.indexOf(name)]}`] : []],
+    serveArgs: (name) => [...serveArgs, ...http ? httpArgs(name) : []],
   });
   const stop = () => cluster[Symbol.asyncDispose]();
   try {
+    if (token) Deno.writeTextFileSync(tokenFile(), token, { mode: 0o600 });
     await cluster.start();
     for (const name of names) {
       await cluster.until(
@@ -54,5 +67,20 @@ export async function startPaxos(options: PaxosOptions): Promise<PaxosSystem> {
     throw error;
   }
   const pids = [...cluster.running.values()].map(({ pid }) => pid);
-  return { cluster, httpPorts, pids, [Symbol.asyncDispose]: stop };
+  return { cluster, httpPorts, pids, token, [Symbol.asyncDispose]: stop };
+}
+
+/** Returns the index of the master, or else of the first running node. */
+export async function leaderOf({ names, running, client }: Cluster): Promise<number> {
+  const first = names.find((name) => running.has(name))!;
+  return names.indexOf((await client.status(first))?.master ?? first);
+}
+
+/** Returns the CPU time that the processes have used together. */
+export async function cpuMsOf(pids: readonly number[]): Promise<number> {
+  return (await resourceUsage(pids))!.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
+}
+
+export function hasProgram(program: string): boolean {
+  return succeeds(program, "sh", "-c", 'command -v "$0"', program).isMet();
 }

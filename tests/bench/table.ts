@@ -17,6 +17,19 @@ export function printTable(rows: Table): void {
   console.log(formatTable(rows));
 }
 
+/** Replaces the first table after a heading of the benchmarks page. */
+export function writeTable(heading: string, table: string): void {
+  const page = new URL("../../src/docs/reference/benchmarks.md", import.meta.url);
+  const text = Deno.readTextFileSync(page);
+  const at = text.indexOf(`${heading}\n`);
+  if (at < 0) throw new Error(`${page} has no heading "${heading}"`);
+  Deno.writeTextFileSync(page, text.slice(0, at) + text.slice(at).replace(/(^\|.*\n)+/m, () => `${table}\n`));
+}
+
+export function formatRatio(ratio: number): string {
+  return Number.isNaN(ratio) ? "" : ratio.toFixed(2).replace("Infinity", "∞");
+}
+
 export function figure(value: number): string {
   if (Number.isNaN(value)) return "";
   return value < 10 && !Number.isInteger(value) ? value.toFixed(2) : Math.round(value).toLocaleString("en");

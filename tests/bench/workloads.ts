@@ -6,17 +6,15 @@
 //
 // `--write` puts the table and the chart into the documents. `--profile` prints where the nodes spend their time in each
 // workload, which slows them down. `--against` needs no etcd.
-import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { resolve, toFileUrl } from "@std/path";
 import { resourceUsage } from "../../src/cli/bench/processes.ts";
-import { HEAP_FLAG } from "../../src/cli/shared/self.ts";
 import { drawRatios } from "../pictures/ratios.ts";
-import { checkOut } from "../torture/upgrade.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
 import { Profile } from "./profile.ts";
-import { formatTable, median, printTable } from "./table.ts";
+import { cpuMsOf } from "./systems.ts";
+import { formatRatio, formatTable, median, writeTable } from "./table.ts";
+import { passHeapFlagToPrograms, printComparisons, programOf } from "./versions.ts";
 
 function parseOptions() {
   try {
@@ -61,7 +59,6 @@ interface Workload {
 
 const valueOf = (number: number) => String(number).padStart(100, "0");
 const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
-const cpuMsOf = async (system: Contestant) => sum((await resourceUsage(system.pids()))!.map(({ cpuMs }) => cpuMs));
 
 /** Runs closed-loop clients, each with its own key. */
 async function load(system: Contestant, title: string, workload: Workload): Promise<Figures> {
@@ -69,7 +66,7 @@ async function load(system: Contestant, title: string, workload: Workload): Prom
   const leader = await system.leader();
   const all = await Promise.all(Array.from({ length: clients }, (_, i) => system.client(spread ? i % 3 : leader)));
   await Promise.all(all.map((client, i) => client.put(`k${i}`, valueOf(0))));
-  const [cpuMs, beganMs] = [await cpuMsOf(system), performance.now()];
+  const [cpuMs, beganMs] = [await cpuMsOf(system.pids()), performance.now()];
   let done = 0;
   await Promise.all(all.map(async (client, i) => {
     const [key, operation] = [`k${i}`, operations[i % operations.length]!];
@@ -83,7 +80,9 @@ async function load(system: Contestant, title: string, workload: Workload): Prom
     }
   }));
   const figures = { [`${title}, per second`]: done / (performance.now() - beganMs) * 1000 };
-  return reportsCpu ? { ...figures, [`${title}: CPU µs`]: (await cpuMsOf(system) - cpuMs) * 1000 / done } : figures;
+  return reportsCpu
+    ? { ...figures, [`${title}: CPU µs`]: (await cpuMsOf(system.pids()) - cpuMs) * 1000 / done }
+    : figures;
 }
 
 /** Kills the leader of a busy cluster, and tries another node every 10 ms until a write succeeds. */
@@ -123,24 +122,13 @@ async function idle(system: Contestant, stored: string): Promise<Figures> {
   };
 }
 
-/** Returns the URL of `main.ts` in a checkout, or in a temporary copy of a commit. */
-async function programOf(version: string): Promise<string> {
-  // Tasks run in the repository root, but the user means a path from where they are.
-  const path = resolve(Deno.env.get("INIT_CWD") ?? ".", version, "main.ts");
-  if (existsSync(path)) return toFileUrl(path).href;
-  const directory = await Deno.makeTempDir({ prefix: "paxos-bench-" });
-  running.defer(() => Deno.remove(directory, { recursive: true }));
-  return new URL("main.ts", await checkOut(version, directory)).href;
-}
-
 async function startModes(nodeOptions: Parameters<typeof paxosContestant>[1]) {
   const started = [];
   for (const { flags } of MODES) started.push(running.use(await paxosContestant(flags, nodeOptions)));
   return started;
 }
 
-// Nodes that are started as a `program` would lack the heap flag.
-if (options.profile || options.against) Deno.env.set("DENO_V8_FLAGS", HEAP_FLAG.replace("--v8-flags=", ""));
+if (options.profile || options.against) passHeapFlagToPrograms();
 
 await using running = new AsyncDisposableStack();
 /** The modes of this checkout, followed by etcd or the modes of the other version. */
@@ -150,7 +138,7 @@ if (options.against === undefined) {
   const ours = await startModes(options.profile ? { program: import.meta.resolve("./profiled_node.ts") } : {});
   systems.push(...ours, running.use(etcdContestant(options.etcd)));
 } else {
-  const theirs = await startModes({ program: await programOf(options.against) });
+  const theirs = await startModes({ program: await programOf(options.against, running) });
   isVersion1 = theirs[0]!.isVersion1;
   // Both versions get the same Deno flags and the same transport.
   systems.push(...await startModes({ program: import.meta.resolve("../../main.ts"), udp: isVersion1 }), ...theirs);
@@ -212,23 +200,11 @@ await running.disposeAsync();
 const isRate = (title: string) => title.endsWith("per second");
 const sortedRows = [...rows].sort(([a], [b]) => Number(isRate(b)) - Number(isRate(a)));
 
-/** Ratios are taken round by round, so that a change in the host's speed affects both sides. */
 function reportVersions(other: string): void {
-  printTable([
-    ["Workload", "Mode", "This checkout", other, "Ratio", "Lowest", "Highest"],
-    ...sortedRows.flatMap(([title, figures]) =>
-      MODES.map(({ name }, mode) => {
-        const [ours, theirs] = [figures[mode]!, figures[MODES.length + mode]!];
-        const ratios = ours.map((figure, round) => figure / theirs[round]!);
-        const range = [median(ratios), Math.min(...ratios), Math.max(...ratios)];
-        return [title, name, median(ours), median(theirs), ...range.map(formatRatio)];
-      })
-    ),
-  ]);
-}
-
-function formatRatio(ratio: number): string {
-  return Number.isNaN(ratio) ? "" : ratio.toFixed(2).replace("Infinity", "∞");
+  const comparisons = sortedRows.flatMap(([title, figures]) =>
+    MODES.map(({ name }, i) => ({ title, mode: name, ours: figures[i]!, theirs: figures[MODES.length + i]! }))
+  );
+  printComparisons(other, comparisons);
 }
 
 function reportEtcd(): void {
@@ -254,8 +230,7 @@ function reportEtcd(): void {
   const rates = results.filter(({ title }) => isRate(title))
     .map(({ title, ratios }) => [title.replace(", per second", ""), ratios] as const);
   Deno.writeTextFileSync(new URL("pictures/workloads.svg", DOCS), drawRatios(etcd, ["default", "--master"], rates));
-  const page = new URL("reference/benchmarks.md", DOCS);
-  Deno.writeTextFileSync(page, Deno.readTextFileSync(page).replace(/(^\|.*\n)+/m, () => `${table}\n`));
+  writeTable("# Benchmarks", table);
 }
 
 if (options.against === undefined) reportEtcd();

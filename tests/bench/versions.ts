@@ -1,0 +1,41 @@
+// What benchmarks need to compare this checkout with another version.
+import { existsSync } from "node:fs";
+import { resolve, toFileUrl } from "@std/path";
+import { HEAP_FLAG } from "../../src/cli/shared/self.ts";
+import { checkOut } from "../torture/upgrade.ts";
+import { formatRatio, median, printTable } from "./table.ts";
+
+/** One figure per round, for this checkout and for the other version. */
+interface Comparison {
+  readonly title: string;
+  readonly mode: string;
+  readonly ours: readonly number[];
+  readonly theirs: readonly number[];
+}
+
+/** Nodes that are started as a `program` would lack the heap flag. */
+export function passHeapFlagToPrograms(): void {
+  Deno.env.set("DENO_V8_FLAGS", HEAP_FLAG.replace("--v8-flags=", ""));
+}
+
+/** Returns the URL of `main.ts` in a checkout, or in a copy of a commit that is removed with `stack`. */
+export async function programOf(version: string, stack: AsyncDisposableStack): Promise<string> {
+  // Tasks run in the repository root, but the user means a path from where they are.
+  const path = resolve(Deno.env.get("INIT_CWD") ?? ".", version, "main.ts");
+  if (existsSync(path)) return toFileUrl(path).href;
+  const directory = await Deno.makeTempDir({ prefix: "paxos-bench-" });
+  stack.defer(() => Deno.remove(directory, { recursive: true }));
+  return new URL("main.ts", await checkOut(version, directory)).href;
+}
+
+/** Ratios are taken round by round, so that a change in the host's speed affects both sides. */
+export function printComparisons(other: string, comparisons: readonly Comparison[]): void {
+  printTable([
+    ["Workload", "Mode", "This checkout", other, "Ratio", "Lowest", "Highest"],
+    ...comparisons.map(({ title, mode, ours, theirs }) => {
+      const ratios = ours.map((figure, round) => figure / theirs[round]!);
+      const range = [median(ratios), Math.min(...ratios), Math.max(...ratios)];
+      return [title, mode, median(ours), median(theirs), ...range.map(formatRatio)];
+    }),
+  ]);
+}
