@@ -77,6 +77,10 @@ export class Writes {
     }
     // Older members would ignore the steps, and apply the update as a plain deletion.
     if (steps && node.state.store === null) return refuseWithoutStore(node, asker);
+    // Older members would discard the whole entry.
+    if (!node.state.rules.keepsRevisions && steps?.some((step) => "keepRevision" in step)) {
+      return refuse(node, asker, "unsupported", "keepRevision needs protocol version 4: omit it, or see paxos status");
+    }
     const deadlineMs = node.env.now() + timeoutMs;
     if (!node.proposals.add({ update, bytes, asker, deadlineMs })) {
       // The outcome is unknown, because another node may already have proposed the update.

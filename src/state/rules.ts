@@ -56,6 +56,8 @@ export interface Rules {
   readonly limitsLockDelays: boolean;
   /** Whether entries record how much time key leases have used up. */
   readonly hasLeaseClock: boolean;
+  /** Whether a `set` step may have `keepRevision`. */
+  readonly keepsRevisions: boolean;
   /** The quota that replaces `maxStateBytes` once all members can hold a large store; 0 if the version has no quotas. */
   readonly defaultQuota: number;
 }
@@ -84,6 +86,7 @@ const VERSION_1: Rules = {
   routesEveryWrite: false,
   limitsLockDelays: false,
   hasLeaseClock: false,
+  keepsRevisions: false,
   defaultQuota: 0,
 };
 
@@ -120,6 +123,7 @@ const VERSION_4: Rules = {
   routesEveryWrite: true,
   limitsLockDelays: true,
   hasLeaseClock: true,
+  keepsRevisions: true,
   defaultQuota: DEFAULT_QUOTA_BYTES,
 };
 

@@ -34,6 +34,8 @@ export interface SetStep extends KeyConditions {
   readonly acquire?: boolean;
   /** Without `lease`: keeps the key attached to its current lease, if it has one. */
   readonly keepLease?: boolean;
+  /** If the write changes nothing else, the key keeps its revision and no watcher hears of it. Since protocol version 4. */
+  readonly keepRevision?: boolean;
 }
 
 /** Deletes a key, if it exists. */

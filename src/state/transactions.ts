@@ -231,7 +231,8 @@ function deletePrefix(writer: Writer, prefix: string): string | null {
 function set(writer: Writer, step: SetStep): Failure | string | null {
   const { store } = writer;
   const { key, value, binary, flags = "0", acquire, keepLease } = step;
-  const { lease: holder, lockIndex = 0 } = store.rows.get(key)?.[5] ?? {};
+  const old = store.rows.get(key);
+  const { lease: holder, lockIndex = 0 } = old?.[5] ?? {};
   const lease = keepLease ? holder : step.lease;
   const fail = (failure: Failure): Failure | string => {
     const reason = store.refusal({ key, value });
@@ -249,7 +250,16 @@ function set(writer: Writer, step: SetStep): Failure | string | null {
   if (flags !== "0") attributes.flags = flags;
   if (lease !== undefined) attributes.lease = lease;
   if (isNewHolder || lockIndex > 0) attributes.lockIndex = lockIndex + Number(isNewHolder);
-  return write(writer, { key, value }, Object.keys(attributes).length > 0 ? attributes : undefined);
+  const refusal = write(writer, { key, value }, Object.keys(attributes).length > 0 ? attributes : undefined);
+  // Compared after the write, which a subclass may refuse or alter. A row that is put back counts as no change.
+  if (step.keepRevision && old !== undefined && hasSameContent(old, store.rows.get(key))) store.rows.set(key, old);
+  return refusal;
+}
+
+function hasSameContent(old: Row, row: Row | undefined): boolean {
+  if (old[1] !== row?.[1]) return false;
+  const [a, b] = [old[5], row[5]];
+  return a?.binary === b?.binary && a?.flags === b?.flags && a?.lease === b?.lease && a?.lockIndex === b?.lockIndex;
 }
 
 function noLease(id: string): Failure {

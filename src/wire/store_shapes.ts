@@ -30,7 +30,7 @@ const stepFields = variant("op", {
   set: (op) =>
     record(
       { ...op, key, value: text() },
-      { ...conditions, binary: flag, flags, lease: leaseId, acquire: flag, keepLease: flag },
+      { ...conditions, binary: flag, flags, lease: leaseId, acquire: flag, keepLease: flag, keepRevision: flag },
     ),
   delete: (op) => record({ ...op, key }, { ...conditions, prefix: flag }),
   check: (op) => record({ ...op, key }, conditions),

@@ -124,5 +124,6 @@ function afterStep(model: Model, step: Step, revision: number): Model | null {
     lease: step.keepLease ? old?.lease : step.lease,
     lockIndex: acquires ? (old?.lockIndex ?? 0) + 1 : old?.lockIndex,
   };
-  return { keys: [...others, written], leases };
+  const isSame = (["value", "binary", "flags", "lease", "lockIndex"] as const).every((at) => old?.[at] === written[at]);
+  return { keys: [...others, step.keepRevision && isSame ? old! : written], leases };
 }
