@@ -1,7 +1,7 @@
 // Translates Consul's operations on keys into steps of the native store. `/v1/kv` uses the verbs of `/v1/txn` too.
 import type { KvStep } from "../client/client.ts";
-import { RequestError } from "../http/requests.ts";
 import type { StoreOptions } from "../http/store.ts";
+import type { Draft } from "../state/draft.ts";
 import { commit, type Committed } from "./protocol.ts";
 
 export interface Operation {
@@ -13,8 +13,15 @@ export interface Operation {
   readonly session: string;
 }
 
-function stepOf({ verb, key, value, flags, index, session }: Operation): KvStep {
-  const set = { op: "set", key, value, ...(flags !== "0" && { flags }) } as const;
+export const GETS: readonly string[] = ["get", "get-or-empty", "get-tree"];
+export const CHECKS: readonly string[] = ["check-index", "check-session", "check-not-exists"];
+export const SETS: readonly string[] = ["set", "cas", "lock", "unlock"];
+export const DELETES: readonly string[] = ["delete", "delete-cas", "delete-tree"];
+
+function stepOf({ verb, key, value, flags, index, session }: Operation, keepRevision: boolean): KvStep {
+  const set: Draft<Extract<KvStep, { op: "set" }>> = { op: "set", key, value };
+  if (flags !== "0") set.flags = flags;
+  if (keepRevision) set.keepRevision = true;
   switch (verb) {
     // Locks are advisory: a plain write succeeds and keeps the holder.
     case "set":
@@ -37,14 +44,17 @@ function stepOf({ verb, key, value, flags, index, session }: Operation): KvStep 
       return { op: "check", key, ifLease: session };
     case "check-not-exists":
       return { op: "check", key, ifExists: false };
+    case "get":
+      return { op: "check", key, ifExists: true };
+    // The other reads cannot fail. An empty check gives each step the index of its operation.
     default:
-      throw new RequestError(`paxos does not support ${verb} in a transaction that writes: read in a separate one`);
+      return { op: "check", key: "" };
   }
 }
 
 /** Applies all operations or none. */
 export async function execute(options: StoreOptions, operations: readonly Operation[]): Promise<Committed> {
-  const steps = operations.map(stepOf);
+  const steps = operations.map((operation) => stepOf(operation, options.node.state.rules.keepsRevisions));
   while (true) {
     const outcome = await commit(options, steps);
     if (outcome.outcome === "chosen" || outcome.failure !== "missing") return outcome;

@@ -101,7 +101,10 @@ export function flagsToJson(flags = "0"): unknown {
   return rawJSON(flags);
 }
 
-export function pairOf({ key, bytes, flags, lease, lockIndex = 0, createRevision, revision }: KvEntry): object {
+/** What Consul shows of a key. */
+export type Pair = Pick<KvEntry, "key" | "bytes" | "flags" | "lease" | "lockIndex" | "createRevision" | "revision">;
+
+export function pairOf({ key, bytes, flags, lease, lockIndex = 0, createRevision, revision }: Pair): object {
   return {
     LockIndex: lockIndex,
     Key: key,

@@ -1,26 +1,23 @@
 // `/v1/txn`
-import type { KvEntry } from "../client/client.ts";
 import { bodyOf, RequestError, validate } from "../http/requests.ts";
-import { json, notAllowed } from "../http/responses.ts";
+import { notAllowed, text as textResponse } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
 import type { Route } from "../http/store_routes.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
+import { isCustomized } from "../state/values.ts";
 import { anything, listOf, oneOf, record, text } from "../wire/shapes.ts";
 import { revision } from "../wire/store_shapes.ts";
-import { execute, type Operation } from "./operations.ts";
-import { flagsToJson, pairOf, parseBody, read, resultsTooLarge, type View } from "./protocol.ts";
+import { CHECKS, DELETES, execute, GETS, type Operation, SETS } from "./operations.ts";
+import { PriorState } from "./prior_state.ts";
+import { parseBody, read } from "./protocol.ts";
+import { failedAt, partialResultsOf, resultsOf } from "./results.ts";
 
 const MAX_OPERATIONS = 128;
 /** Bounds the search for a common prefix. A shorter one only reads more of a store without a quota. */
 const MAX_PREFIX_LENGTH = 100;
-/** Operations may repeat a key, so the limit on one read does not bound the results. */
-const MAX_RESULTS_LENGTH = 4_000_000;
-const READS = ["get", "get-tree", "check-index", "check-session", "check-not-exists"];
-const SETS = ["set", "cas", "lock", "unlock"];
-const VERBS = oneOf(...READS, ...SETS, "delete", "delete-cas", "delete-tree");
 
 const FIELDS = record(
-  { verb: VERBS },
+  { verb: oneOf(...GETS, ...CHECKS, ...SETS, ...DELETES) },
   { key: text(), value: text(), flags: text(), index: revision, session: text() },
   "remove",
 );
@@ -29,23 +26,42 @@ type Fields = Partial<Omit<Operation, "value">> & { readonly verb: string; reado
 
 export const transactionRoute: Route = async (options, request, _url, refusal) => {
   if (request.method !== "PUT") return notAllowed("PUT");
-  const operations = operationsOf(parseBody(await bodyOf(request)));
-  if (operations.every(({ verb }) => READS.includes(verb))) return await readAll(options, operations);
-  if (refusal !== null) return refusal;
-  const outcome = await execute(options, operations);
-  if (outcome.outcome === "not_chosen") {
-    return json(409, { Results: null, Errors: [{ OpIndex: outcome.failedStep, What: outcome.reason }] });
+  try {
+    const operations = operationsOf(parseBody(await bodyOf(request)));
+    const onlyReads = operations.every(({ verb }) => GETS.includes(verb) || CHECKS.includes(verb));
+    if (onlyReads) return await readAll(options, operations);
+    if (refusal !== null) return refusal;
+    const { status, body } = await writeAll(options, operations);
+    return textResponse(status, body, { "content-type": "application/json" });
+  } catch (error) {
+    if (!(error instanceof RequestError) || error.status !== 413) throw error;
+    // OpenTofu splits its state into chunks when it finds "too large", and Vault looks for "is too large".
+    throw new RequestError(`the transaction is too large: ${error.message}`, 413);
   }
-  // The store returns only the revision, so each result has just the fields that follow from its operation.
-  const Results = operations.flatMap(({ verb, key: Key, flags, index, session }): object[] => {
-    if (verb === "check-index") return [{ KV: { Key, Value: null, ModifyIndex: index } }];
-    if (verb === "check-session") return [{ KV: { Key, Value: null, Session: session } }];
-    if (!SETS.includes(verb)) return [];
-    const holder = verb === "lock" && { Session: session };
-    return [{ KV: { Key, Value: null, Flags: flagsToJson(flags), ...holder, ModifyIndex: outcome.revision } }];
-  });
-  return json(200, { Results, Errors: null });
 };
+
+/** The store decides the outcome and returns only a revision. The results follow from the state just before that. */
+async function writeAll(options: StoreOptions, operations: readonly Operation[]) {
+  const hasGets = operations.some(({ verb }) => GETS.includes(verb));
+  const { machine, rules: { keepsRevisions } } = options.node.state;
+  // Only the subclass knows what its writes do.
+  const isOpaque = isCustomized(machine);
+  if (hasGets && isOpaque) {
+    throw new RequestError("with a custom state machine, a transaction cannot both get and write: split it", 501);
+  }
+  if (hasGets && !PriorState.isAvailable(options)) await PriorState.catchUp(options);
+  const prior = isOpaque ? null : PriorState.track(options, operations);
+  if (hasGets && prior === null) {
+    throw new RequestError("this node has no current copy of the store: try again, or ask another node", 500);
+  }
+  const outcome = await execute(options, operations);
+  if (outcome.outcome === "not_chosen") return failedAt(outcome.failedStep!, outcome.reason);
+  const revision = outcome.revision!;
+  const entries = await prior?.before(revision);
+  if (entries) return resultsOf(operations, entries, { revision, keepsRevisions });
+  if (!hasGets) return partialResultsOf(operations, revision);
+  throw new RequestError("the transaction was applied, but this node fell behind and cannot tell what it read", 500);
+}
 
 function operationsOf(body: unknown): Operation[] {
   const given = validate<{ kv?: Fields }[]>("transaction", OPERATIONS, body);
@@ -75,40 +91,9 @@ function readAll(options: StoreOptions, operations: readonly Operation[]): Promi
   return read(options, {
     key: common.join(""),
     prefix: true,
-    keysOnly: operations.every(({ verb }) => verb.startsWith("check")),
+    keysOnly: operations.every(({ verb }) => CHECKS.includes(verb)),
     page: { within },
     viewId,
-    render: ({ entries }) => evaluate(operations, entries),
+    render: ({ entries }) => resultsOf(operations, entries),
   });
-}
-
-function evaluate(operations: readonly Operation[], entries: readonly KvEntry[]): View {
-  const results: string[] = [];
-  let length = 0;
-  for (const [OpIndex, operation] of operations.entries()) {
-    const { verb, key } = operation;
-    const found = entries.filter((entry) =>
-      verb === "get-tree" ? entry.key !== "" && entry.key.startsWith(key) : entry.key === key
-    );
-    const problem = problemOf(operation, found[0]);
-    if (problem !== null) {
-      const Errors = [{ OpIndex, What: `key ${JSON.stringify(key)} ${problem}` }];
-      return { status: 409, body: JSON.stringify({ Results: null, Errors }) };
-    }
-    for (const entry of found) {
-      const result = JSON.stringify({ KV: { ...pairOf(entry), ...(verb.startsWith("check") && { Value: null }) } });
-      results.push(result);
-      length += result.length;
-    }
-    if (length > MAX_RESULTS_LENGTH) throw resultsTooLarge();
-  }
-  return { status: 200, body: `{"Results":[${results.join()}],"Errors":null}` };
-}
-
-function problemOf({ verb, index, session }: Operation, entry: KvEntry | undefined): string | null {
-  if (verb === "get-tree") return null;
-  if (verb === "check-not-exists") return entry === undefined ? null : "exists";
-  if (entry === undefined) return "doesn't exist";
-  if (verb === "check-index" && entry.revision !== index) return `has index ${entry.revision}, not ${index}`;
-  return verb === "check-session" && (entry.lease ?? "") !== session ? "is not held by that session" : null;
 }

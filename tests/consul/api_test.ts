@@ -2,7 +2,6 @@
 import { CONSUL_API } from "../../src/consul/api.ts";
 import { MAX_LONG_POLLS } from "../../src/http/long_polls.ts";
 import { responseTo } from "../../src/http/requests.ts";
-import type { StoreOptions } from "../../src/http/store.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { HttpCluster, pollsOf } from "../http/service.ts";
@@ -50,7 +49,7 @@ systemTest("concurrent transactions get distinct indexes, and a failed one names
   await using http = await HttpCluster.start({ master: true });
   const [a] = http.urls;
   const writes = await Promise.all(
-    Array.from({ length: 32 }, () => ask(a, "PUT", "txn", txn({ Verb: "set", Key: "k" }))),
+    Array.from({ length: 32 }, (_, Flags) => ask(a, "PUT", "txn", txn({ Verb: "set", Key: "k", Flags }))),
   );
   assertEquals(new Set(writes.map(({ json }) => json.Results[0].KV.ModifyIndex)).size, 32);
   const passing = [{ Verb: "set", Key: "new" }, { Verb: "delete-cas", Key: "absent", Index: 5 }];
@@ -98,7 +97,7 @@ systemTest("malformed, oversized and unsupported Consul requests change nothing"
   ];
   const badSessions = ["{", [], { TTL: 10 }, { TTL: "10" }, { TTL: "25h" }, { Behavior: "x" }, { Checks: ["web"] }];
   await (await http.servers.client()).setQuota(3000);
-  const badOperations = [{ Verb: "x" }, { Key: "" }, { Key: "*" }, { Value: "!" }, { Flags: 1.5 }, { Verb: "get" }];
+  const badOperations = [{ Verb: "x" }, { Key: "" }, { Key: "*" }, { Value: "!" }, { Flags: 1.5 }];
   const cases: [status: number, method: string, path: string, body?: unknown][] = [
     ...badQueries.map((query): [number, string, string] => [400, "PUT", `kv/k?${query}`]),
     ...badSessions.map((body): [number, string, string, unknown] => [400, "PUT", "session/create", body]),
@@ -231,7 +230,9 @@ Deno.test("an unknown outcome or a busy node is a 500, never false", async () =>
     "session/renew/s",
   ]];
   for (const outcome of outcomes) {
-    const options = { client: { kv: { txn: () => ({ ...outcome, reason: "no quorum" }) } } } as unknown as StoreOptions;
+    const options = pollsOf(new VirtualCluster().node("A"), {
+      kv: { txn: () => ({ ...outcome, reason: "no quorum" }) },
+    });
     for (const [method = "", path] of requests) {
       const url = new URL(`http://localhost/v1/${path}`);
       const response = await Promise.try(CONSUL_API.route, options, new Request(url, { method }), url, null).catch(
