@@ -2,13 +2,15 @@
 import type { KvListing } from "../client/client.ts";
 import { bodyOf, decodeKey, parseNumber, RequestError, validate } from "../http/requests.ts";
 import { notAllowed, text } from "../http/responses.ts";
-import { type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
+import { type StoreOptions, TIMEOUT_MS, type Wait } from "../http/store.ts";
 import type { Route } from "../http/store_routes.ts";
 import { keyError } from "../state/limits.ts";
 import { folderOf } from "../state/listing.ts";
 import { revisionAt } from "../state/steps.ts";
 import { execute } from "./operations.ts";
+import { redirectToCleanPath } from "./paths.ts";
 import { booleanResponse, failureOf, pairOf, read, type View, waitOf } from "./protocol.ts";
+import { readAs } from "./stale.ts";
 import { streamList } from "./streams.ts";
 import { steps } from "../wire/store_shapes.ts";
 
@@ -50,13 +52,27 @@ export const keyRoute: Route = (options, request, { pathname, searchParams: quer
       : { status: 404, body: null };
   };
   const page = keysOnly ? { separator } : {};
-  const stream = () =>
-    streamList(options, {
-      pages: options.client.kv.pages(key, { ...page, keysOnly, timeoutMs: TIMEOUT_MS }),
-      itemsOf,
-      indexOf: ({ nodeInstanceNumber }) => revisionAt(nodeInstanceNumber) - 1,
-    });
-  return read(options, { key, prefix, keysOnly, page, viewId: `kv ${isRaw}`, render }, waitOf(request, query), stream);
+  const answer = (wait: Wait | null, local: boolean) => {
+    const stream = () => {
+      const source = local && { local, node: options.name };
+      return streamList(options, {
+        pages: options.client.kv.pages(key, { ...page, ...source, keysOnly, timeoutMs: TIMEOUT_MS }),
+        itemsOf,
+        indexOf: ({ nodeInstanceNumber }) => revisionAt(nodeInstanceNumber) - 1,
+      });
+    };
+    return read(options, { key, prefix, keysOnly, local, page, viewId: `kv ${isRaw}`, render }, wait, stream);
+  };
+  const wait = waitOf(request, query);
+  const redirect = redirectToCleanPath(request, pathname);
+  if (redirect === null) return readAs(options, query, wait, answer);
+  // Unlike in Consul, a key can have such a name, and then takes precedence.
+  return readAs(options, query, null, answer).then(async (literal) => {
+    if (literal.status === 404) return redirect;
+    if (wait === null) return literal;
+    await literal.body?.cancel();
+    return await readAs(options, query, wait, answer);
+  });
 };
 
 async function write(options: StoreOptions, key: string, request: Request, query: URLSearchParams): Promise<Response> {

@@ -52,9 +52,13 @@ function stepOf({ verb, key, value, flags, index, session }: Operation, keepRevi
   }
 }
 
-/** Applies all operations or none. */
-export async function execute(options: StoreOptions, operations: readonly Operation[]): Promise<Committed> {
-  const steps = operations.map((operation) => stepOf(operation, options.node.state.rules.keepsRevisions));
+/** Applies all operations or none. With `keepsRevisions`, a write that changes nothing keeps the key's index. */
+export async function execute(
+  options: StoreOptions,
+  operations: readonly Operation[],
+  keepsRevisions: boolean = options.node.state.rules.keepsRevisions,
+): Promise<Committed> {
+  const steps = operations.map((operation) => stepOf(operation, keepsRevisions));
   while (true) {
     const outcome = await commit(options, steps);
     if (outcome.outcome === "chosen" || outcome.failure !== "missing") return outcome;

@@ -36,14 +36,14 @@ export async function requireQuorum({ quorum }: StoreOptions): Promise<void> {
   if (quorum.isCutOff && await quorum.staysCutOff()) throw failureOf(CUT_OFF);
 }
 
-/** Reads keys linearizably, whatever consistency mode the client asks for. `stream` sends a list that is too large for one read. */
+/** Reads keys, linearizably unless the query is `local`. `stream` sends a list that is too large for one read. */
 export async function read(
   options: StoreOptions,
   given: KeyQuery<View>,
   wait: Wait | null = null,
   stream?: () => Promise<Response>,
 ): Promise<Response> {
-  await requireQuorum(options);
+  if (!given.local) await requireQuorum(options);
   const query: KeyQuery<View | null> = { ...given, ...(stream && { whenTooLarge: null }) };
   let found = await readKeys(options, query, wait);
   if (found === "busy") throw new RequestError(TOO_MANY_POLLS, 500);

@@ -5,9 +5,11 @@ import { json, notAllowed, text } from "../http/responses.ts";
 import { CUT_OFF, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
 import type { Route } from "../http/store_routes.ts";
 import { ALL_VALUES } from "../state/limits.ts";
+import { MAX_LIST_BYTES, take } from "../state/listing.ts";
 import { listOf, oneOf, record, type Shape, text as textShape, whole } from "../wire/shapes.ts";
 import { leaseId } from "../wire/store_shapes.ts";
 import { booleanResponse, commit, failureOf, parseBody, requireQuorum, respond, waitOf } from "./protocol.ts";
+import { readAs } from "./stale.ts";
 import { streamList } from "./streams.ts";
 
 /** Consul ends a session after twice its TTL. Patroni relies on that: it asks for half the time that it needs. */
@@ -49,10 +51,12 @@ export const sessionRoute: Route = async (options, request, { pathname, searchPa
   if (request.method !== method) return notAllowed(method);
   if (method === "PUT" && refusal !== null) return refusal;
   if (action === "create") return await create(options, await bodyOf(request));
-  if (action === "list") return await list(options, {}, waitOf(request, query));
-  if (action === "node") return await list(options, { node: decodeKey(argument) ?? argument }, waitOf(request, query));
+  const show = (filter: Filter) =>
+    readAs(options, query, waitOf(request, query), (wait, local) => list(options, filter, wait, local));
+  if (action === "list") return await show({});
+  if (action === "node") return await show({ node: decodeKey(argument) ?? argument });
   const lease = validate<string>("the session ID", leaseId, argument);
-  if (action === "info") return await list(options, { lease }, waitOf(request, query));
+  if (action === "info") return await show({ lease });
   if (action === "destroy") {
     await commit(options, [{ op: "revoke", lease }]);
     return booleanResponse(true);
@@ -93,23 +97,26 @@ async function list(
   options: StoreOptions,
   filter: Filter,
   wait: Wait | null,
+  local: boolean,
 ): Promise<Response> {
   const { client, polls, stopping } = options;
-  await requireQuorum(options);
+  if (!local) await requireQuorum(options);
+  const reader = local ? readLocalSessions : readSessions;
   // Every read of leases has the same index, so waiting needs only the cheapest.
-  const [readId, read] = ["sessions index", async () => (await readSessions(options, { lease: "-" })())!];
+  const [readId, read] = [`sessions index ${local}`, async () => (await reader(options, { lease: "-" })())!];
   const deadlineMs = performance.now() + (wait?.timeoutMs ?? 0);
   while (wait !== null && !wait.signal.aborted && !stopping.aborted && performance.now() < deadlineMs) {
     const timeoutMs = Math.min(POLL_MS, deadlineMs - performance.now());
     // No write has this key, so only the timeout ends the wait. It still counts towards the limit on long polls.
-    const poll = { key: ALL_VALUES, readId, read, timeoutMs, signal: wait.signal };
+    const poll = { key: ALL_VALUES, local, readId, read, timeoutMs, signal: wait.signal };
     const found = await polls.until({ ...poll, isNew: ({ index }) => index !== wait.after });
     if (found === "busy") throw new RequestError(TOO_MANY_POLLS, 500);
     if (found === "cut_off") throw failureOf(CUT_OFF);
     if (found !== "timeout") break;
   }
-  const whole = await polls.read(`sessions ${JSON.stringify(filter)}`, readSessions(options, filter));
+  const whole = await polls.read(`sessions ${local} ${JSON.stringify(filter)}`, reader(options, filter));
   if (whole !== null) return respond({ status: 200, body: whole.body }, whole.index);
+  if (local) throw failureOf(CUT_OFF);
   return await streamList(options, {
     pages: client.kv.leasePages({ timeoutMs: TIMEOUT_MS }),
     itemsOf: ({ leases }) => sessionsOf(leases, filter.node),
@@ -127,6 +134,23 @@ function readSessions(
     if (found.outcome === "refused" && found.cause === "too_large") return null;
     if (found.outcome !== "value") throw failureOf(found);
     return { body: JSON.stringify(sessionsOf(found.leases, node)), index: found.revision };
+  };
+}
+
+/** The protocol has no local read of leases. */
+function readLocalSessions(
+  { node: { state } }: StoreOptions,
+  { node, lease }: Filter,
+): ReturnType<typeof readSessions> {
+  return () => {
+    const { leases, leasesRevision } = state.store!;
+    const { items, next } = take(
+      lease === undefined ? leases.withPrefix("") : [leases.get(lease) ?? []].flat(),
+      Infinity,
+      MAX_LIST_BYTES,
+    );
+    const live = items.filter(({ delayedKeys }) => !delayedKeys).sort((a, b) => a.createRevision - b.createRevision);
+    return Promise.resolve(next ? null : { body: JSON.stringify(sessionsOf(live, node)), index: leasesRevision });
   };
 }
 

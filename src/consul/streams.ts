@@ -2,7 +2,7 @@
 import type { KvReadOutcome } from "../client/client.ts";
 import { RequestError } from "../http/requests.ts";
 import type { StoreOptions } from "../http/store.ts";
-import { failureOf, requireQuorum, respond } from "./protocol.ts";
+import { failureOf, respond } from "./protocol.ts";
 
 /** Each stream holds one page. */
 export const MAX_STREAMS = 32;
@@ -25,7 +25,6 @@ export async function streamList<Page>(
   { pages, itemsOf, indexOf }: Source<Page>,
 ): Promise<Response> {
   const count = (change: number) => openStreams.set(options, (openStreams.get(options) ?? 0) + change);
-  await requireQuorum(options);
   if (openStreams.get(options) === MAX_STREAMS) {
     throw new RequestError(`this node is sending ${MAX_STREAMS} large lists, which is the limit: try again later`, 500);
   }

@@ -11,6 +11,7 @@ import { CHECKS, DELETES, execute, GETS, type Operation, SETS } from "./operatio
 import { PriorState } from "./prior_state.ts";
 import { parseBody, read } from "./protocol.ts";
 import { failedAt, partialResultsOf, resultsOf } from "./results.ts";
+import { readAs } from "./stale.ts";
 
 const MAX_OPERATIONS = 128;
 /** Bounds the search for a common prefix. A shorter one only reads more of a store without a quota. */
@@ -24,12 +25,12 @@ const FIELDS = record(
 const OPERATIONS = listOf(record({}, { kv: FIELDS, node: anything, service: anything, check: anything }));
 type Fields = Partial<Omit<Operation, "value">> & { readonly verb: string; readonly value?: string };
 
-export const transactionRoute: Route = async (options, request, _url, refusal) => {
+export const transactionRoute: Route = async (options, request, { searchParams: query }, refusal) => {
   if (request.method !== "PUT") return notAllowed("PUT");
   try {
     const operations = operationsOf(parseBody(await bodyOf(request)));
     const onlyReads = operations.every(({ verb }) => GETS.includes(verb) || CHECKS.includes(verb));
-    if (onlyReads) return await readAll(options, operations);
+    if (onlyReads) return await readAs(options, query, null, (_, local) => readAll(options, operations, local));
     if (refusal !== null) return refusal;
     const { status, body } = await writeAll(options, operations);
     return textResponse(status, body, { "content-type": "application/json" });
@@ -43,9 +44,9 @@ export const transactionRoute: Route = async (options, request, _url, refusal) =
 /** The store decides the outcome and returns only a revision. The results follow from the state just before that. */
 async function writeAll(options: StoreOptions, operations: readonly Operation[]) {
   const hasGets = operations.some(({ verb }) => GETS.includes(verb));
-  const { machine, rules: { keepsRevisions } } = options.node.state;
+  const { state } = options.node;
   // Only the subclass knows what its writes do.
-  const isOpaque = isCustomized(machine);
+  const isOpaque = isCustomized(state.machine);
   if (hasGets && isOpaque) {
     throw new RequestError("with a custom state machine, a transaction cannot both get and write: split it", 501);
   }
@@ -54,7 +55,9 @@ async function writeAll(options: StoreOptions, operations: readonly Operation[])
   if (hasGets && prior === null) {
     throw new RequestError("this node has no current copy of the store: try again, or ask another node", 500);
   }
-  const outcome = await execute(options, operations);
+  // Partial results give every written key the new index.
+  const keepsRevisions = prior !== null && state.rules.keepsRevisions;
+  const outcome = await execute(options, operations, keepsRevisions);
   if (outcome.outcome === "not_chosen") return failedAt(outcome.failedStep!, outcome.reason);
   const revision = outcome.revision!;
   const entries = await prior?.before(revision);
@@ -82,16 +85,17 @@ function operationsOf(body: unknown): Operation[] {
 }
 
 /** One read of these parts of their common prefix sees all keys at the same point in time. */
-function readAll(options: StoreOptions, operations: readonly Operation[]): Promise<Response> {
+function readAll(options: StoreOptions, operations: readonly Operation[], local: boolean): Promise<Response> {
   const common = [...operations[0]?.key ?? ""].slice(0, MAX_PREFIX_LENGTH);
   while (!operations.every(({ key }) => key.startsWith(common.join("")))) common.pop();
-  const viewId = JSON.stringify(operations.map(({ verb, key, index, session }) => [verb, key, index, session]));
+  const viewId = JSON.stringify(operations.map(({ value: _, ...fields }) => fields));
   const within = operations.filter(({ key }) => key.length <= MAX_KEY_UNITS)
     .map(({ verb, key }) => [key, verb === "get-tree"] as const);
   return read(options, {
     key: common.join(""),
     prefix: true,
     keysOnly: operations.every(({ verb }) => CHECKS.includes(verb)),
+    local,
     page: { within },
     viewId,
     render: ({ entries }) => resultsOf(operations, entries),

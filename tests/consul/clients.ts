@@ -1,5 +1,5 @@
 // Unmodified Consul clients. Each scenario takes the URLs of three nodes, and passes against Consul too.
-import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { ReservedPorts } from "../support/ports.ts";
 import { all, ask, Programs, until } from "./programs.ts";
 
@@ -23,7 +23,11 @@ async function consulCommand(urls: Urls): Promise<void> {
   ];
   const consul = (command: string, ...args: string[]) => programs.run(...line(command, ...args));
 
+  assertMatch(await consul("members"), /^A +127\.0\.0\.1:\d+ +alive +server .* dc1/m);
+  assertMatch(await consul("info"), /leader_addr = 127\.0\.0\.1:\d+/);
+
   await consul("kv put", "cli/a/x", "one");
+  assertEquals(await consul("kv get", "cli//a/./x"), "one");
   const index = /ModifyIndex +(\d+)/.exec(await consul("kv get", "-detailed", "cli/a/x"))![1]!;
   const swap = (value: string) => programs.start(line("kv put", "-cas", `-modify-index=${index}`, "cli/a/x", value));
   assertEquals([(await swap("two")).code, (await swap("three")).code], [0, 1]);

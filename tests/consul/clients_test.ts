@@ -3,7 +3,7 @@ import { assertEquals } from "../assert.ts";
 import { HttpCluster } from "../http/service.ts";
 import { longTest } from "../permissions.ts";
 import { SCENARIOS } from "./clients.ts";
-import { transcript } from "./differential.ts";
+import { clusterFacts, transcript } from "./differential.ts";
 import { all, startConsul } from "./programs.ts";
 
 for (const { name, needs, run } of SCENARIOS) {
@@ -27,4 +27,5 @@ longTest("random requests get the same answers from paxos and from Consul", asyn
       for (const entries of actual) assertEquals(entries[at], entry, `seed ${seed}, request ${at}`);
     }
   }
+  for (const { urls } of [plain, master]) assertEquals(await clusterFacts(urls[0]), await clusterFacts(consul.url));
 }, { needs: ["consul"] });

@@ -46,7 +46,7 @@ systemTest("dot segments lead to no other prefix, lease, session or route", asyn
     ["DELETE /v1/kv/apps/%2e%2e/?recurse", 200],
     ["DELETE /v1/kv/.?recurse", 200],
     ["DELETE /values?prefix=db#2", 200],
-    ["GET /v1/kv/apps/../?keys", 404],
+    ["GET /v1/kv/apps/../?keys", 301],
     [`DELETE /leases/x/../${ID}`, 400],
     ["DELETE /leases/../values/db/password", 400],
     [`PUT /v1/session/destroy/x/../${ID}`, 400],

@@ -30,7 +30,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   server: [...CONSENSUS, ...SYSTEM, "storage", "version.ts"],
   client: ["paxos", ...NODE, "wire", "machine", "deprecated.ts", ...SYSTEM],
   http: [...CONSENSUS, ...SYSTEM, "server", "client", "version.ts"],
-  consul: [...NODE, "wire", "client", "http"],
+  consul: [...NODE, "wire", "net", "service", "client", "http", "version.ts"],
   sim: [...CONSENSUS, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
   check: [...CONSENSUS, "machine", "sim"],

@@ -1,0 +1,69 @@
+// `?stale`: linearizable while the node has a quorum, and from its own copy otherwise.
+import { RequestError } from "../http/requests.ts";
+import type { StoreOptions, Wait } from "../http/store.ts";
+
+/** With `local`, it reads this node's copy. */
+type Read = (wait: Wait | null, local: boolean) => Promise<Response>;
+
+/** Reads in the consistency mode that the query asks for. */
+export function readAs(
+  options: StoreOptions,
+  query: URLSearchParams,
+  wait: Wait | null,
+  read: Read,
+): Promise<Response> {
+  const mayBeStale = query.has("stale") && !query.has("consistent") && hasCopy(options);
+  return mayBeStale ? readStale(options, wait, read) : read(wait, false);
+}
+
+/** An empty node would report that no key exists, and an outvoted one has wrong values. Other nodes may answer for them. */
+function hasCopy({ node: { state, stateChecksums } }: StoreOptions): boolean {
+  return state.store !== null && !state.members.isFounding && stateChecksums.outvotedAt === undefined;
+}
+
+async function readStale(options: StoreOptions, wait: Wait | null, read: Read): Promise<Response> {
+  const deadlineMs = performance.now() + (wait?.timeoutMs ?? 0);
+  const abandoned = wait && new AbortController();
+  const firstWait = wait && { ...wait, signal: AbortSignal.any([wait.signal, abandoned!.signal]) };
+  const current = await whileInTouch(options, () => read(firstWait, false));
+  if (current !== null) return current;
+  abandoned?.abort();
+  const response = await read(wait && { ...wait, timeoutMs: Math.max(deadlineMs - performance.now(), 0) }, true);
+  // What ends a wait is usually the return of the quorum.
+  if (wait !== null && options.node.health.isInTouch) {
+    await response.body?.cancel();
+    return await readStale(options, null, read);
+  }
+  response.headers.set("x-consul-knownleader", "false");
+  response.headers.set("x-consul-lastcontact", `${lastContactMs(options)}`);
+  return response;
+}
+
+/** Runs a read that needs a quorum. Returns `null` as soon as the node has none, instead of waiting for the timeout. */
+export async function whileInTouch(
+  { node: { health }, quorum }: StoreOptions,
+  read: () => Promise<Response>,
+): Promise<Response | null> {
+  if (!health.isInTouch) return null;
+  const { promise: lost, resolve } = Promise.withResolvers<null>();
+  const unsubscribe = quorum.subscribe(() => health.isInTouch || resolve(null));
+  const reading = read();
+  try {
+    const response = await Promise.race([reading, lost]);
+    // A streamed list would keep its place until it times out.
+    if (response === null) reading.then(({ body }) => body?.cancel()).catch(() => {});
+    return response;
+  } catch (error) {
+    if (error instanceof RequestError && error.status === 500 && !health.isInTouch) return null;
+    throw error;
+  } finally {
+    unsubscribe();
+  }
+}
+
+/** The time since the node has heard from a majority, or since it started. */
+function lastContactMs({ node }: StoreOptions): number {
+  const { peers, uptimeMs } = node.health.status(null);
+  const silences = [0, ...peers.map(({ heardMs }) => heardMs ?? uptimeMs)].sort((a, b) => a - b);
+  return Math.ceil(silences[node.state.members.quorumSize - 1] ?? uptimeMs);
+}
