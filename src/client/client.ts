@@ -112,9 +112,7 @@ const KEY_HINT = " To use a key, pass { key }.";
  */
 export class PaxosClient extends ComposedCalls {
   readonly #router: Router;
-  readonly #rollCall: RollCall = new RollCall(async (node, timeoutMs) =>
-    await this.status(node, { timeoutMs }) !== null
-  );
+  readonly #rollCall: RollCall;
   /** Prefixes, transactions, expiring keys and binary values of the built-in store. */
   readonly kv: KvClient;
   /**
@@ -149,6 +147,10 @@ export class PaxosClient extends ComposedCalls {
     const outages = new OutageMonitor((node) => router.tracker.survey(node), maxOutageMs);
     super((giveUp) => outages.limit(undefined, giveUp));
     this.#router = router;
+    this.#rollCall = new RollCall(
+      router.exchange.timers,
+      async (node, timeoutMs) => await this.status(node, { timeoutMs }) !== null,
+    );
     this.outages = outages;
     this.kv = createKvClient({
       ask: (request, options, judge) => this.#read(request, options, judge),

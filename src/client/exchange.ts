@@ -8,6 +8,7 @@ import { fingerprintIn, PLAIN, type Protection } from "../security/message_secur
 import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../security/secret_file.ts";
 import { clientRequest } from "../wire/client_shapes.ts";
 import { decodeDatagram } from "../wire/datagram.ts";
+import { CallTimers } from "./call_timers.ts";
 import { legacyCauseOf } from "./legacy_causes.ts";
 import { isLongPoll, RetryTiming, workOf } from "./retry_timing.ts";
 import { type ExchangeOptions, type Pending, TCP_ID_SUFFIX, Transmitter } from "./transmitter.ts";
@@ -22,7 +23,8 @@ export type Question = ClientRequest extends infer R ? R extends ClientRequest ?
 
 export interface AskOptions {
   readonly timeoutMs: number;
-  readonly signal?: AbortSignal;
+  /** Receives a function that ends the request. An `AbortSignal` would cost more than a local node's answer. */
+  readonly cancels?: (() => void)[];
 }
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -30,6 +32,7 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 /** Matches responses to requests. Request IDs are random, so an off-path sender cannot forge a response. */
 export class Exchange {
   readonly timing: RetryTiming = new RetryTiming();
+  readonly timers: CallTimers = new CallTimers();
   #pending = new Map<string, Pending>();
   readonly #transmitter: Transmitter;
   /** The last authentication failure of each node that has not responded since. */
@@ -45,13 +48,17 @@ export class Exchange {
       sending: (batch) => this.#reloadSecrets(batch),
       received: (line, connection) => this.#receivedLine(line, connection),
       closed: (connection) => this.#resumeWatches(connection),
+      receivedLocally: (response) => {
+        const pending = this.#pending.get(response.requestId);
+        if (pending !== undefined && this.#accepts(pending, response)) pending.finish(response);
+      },
     });
     receiveAll(options.socket, (bytes, from) => this.#received(bytes, from, false)).catch(() => this.close());
   }
 
   /** Asks a node; returns `null` if there is no answer in time. All copies of the request have the same ID. */
-  ask(node: string, question: Question, { timeoutMs, signal }: AskOptions): Promise<ClientResponse | null> {
-    if (signal?.aborted || this.#closed) return Promise.resolve(null);
+  ask(node: string, question: Question, { timeoutMs, cancels }: AskOptions): Promise<ClientResponse | null> {
+    if (this.#closed) return Promise.resolve(null);
     const requestId = `${OPEN_ID}${crypto.randomUUID()}`;
     const request: ClientRequest = { ...question, requestId };
     // Requests share datagrams, and one invalid request would make a node discard them all.
@@ -73,7 +80,6 @@ export class Exchange {
       const finish = (response: ClientResponse | null) => {
         stopTimer();
         this.#pending.delete(requestId);
-        signal?.removeEventListener("abort", abort);
         if (response !== null) {
           this.timing.answered(node, work, response, performance.now() - beganMs, pending.sent > 1);
         }
@@ -86,7 +92,7 @@ export class Exchange {
         if (leftMs <= 0) return finish(null);
         pending.resume = undefined;
         if (isLongPoll(request) && pending.connection?.isClosed === false) {
-          stopTimer = platform.startTimer(leftMs, abort);
+          stopTimer = this.timers.start(leftMs, abort);
           pending.resume = () => {
             stopTimer();
             send();
@@ -100,9 +106,9 @@ export class Exchange {
         this.#transmitter.sendSoon(pending);
         // Cap the delay, so that even a slow node gets a retry before the deadline.
         const retryDelayMs = this.timing.retryDelayMs(node, work, pending.sent + 1, timeoutMs / 2);
-        stopTimer = platform.startTimer(Math.min(retryDelayMs, leftMs), send);
+        stopTimer = this.timers.start(Math.min(retryDelayMs, leftMs), send);
       };
-      signal?.addEventListener("abort", abort);
+      cancels?.push(abort);
       this.#pending.set(requestId, pending);
       send();
     });
@@ -134,6 +140,7 @@ export class Exchange {
     if (this.#closed) return;
     this.#closed = true;
     this.#stopSecretsTimer?.();
+    this.timers.close();
     this.options.socket.close();
     this.#transmitter.connections.close();
     for (const { finish } of [...this.#pending.values()]) finish(null);
@@ -204,11 +211,10 @@ export class Exchange {
       );
       if (pending === undefined || (sender !== null && sender !== pending.node)) continue;
       this.#authFailures.delete(pending.node);
-      if (!this.options.tracker.accepts(response)) {
+      if (!this.#accepts(pending, response)) {
         // Ignore the route too: the node of the right cluster may be at another address.
         pending.connection = null;
-        if (response.result === "status") pending.finish(response);
-        else if (isConnected) pending.resume?.();
+        if (isConnected && response.result !== "status") pending.resume?.();
         continue;
       }
       if (response.result === "refused" && (response.cause ?? legacyCauseOf(response)) === "use_tcp") {
@@ -218,5 +224,12 @@ export class Exchange {
       this.#transmitter.answered(pending.node, bytes, from, isConnected);
       pending.finish(response);
     }
+  }
+
+  /** Returns whether the response is from the tracked cluster. The status of another cluster ends its request anyway. */
+  #accepts(pending: Pending, response: ClientResponse): boolean {
+    const isAccepted = this.options.tracker.accepts(response);
+    if (!isAccepted && response.result === "status") pending.finish(response);
+    return isAccepted;
   }
 }

@@ -1,6 +1,5 @@
 // Hedged requests: tries one node after another while earlier requests stay open. The first final response wins.
 import type { ClientResponse, RedirectedResult } from "../node/requests.ts";
-import { platform } from "../platform/platform.ts";
 import type { Exchange, Question } from "./exchange.ts";
 import { isLongPoll, workOf } from "./retry_timing.ts";
 
@@ -36,6 +35,9 @@ export interface FailoverOptions {
   readonly redirected: (master: RedirectedResult) => void;
 }
 
+/** How far a node that was asked has got. One that has redirected may be asked again. */
+type NodeState = "in_flight" | "redirected" | "refused" | "answered";
+
 /** Returns the length of the values that a request writes. */
 function sizeOf(request: Question): number {
   if (request.operation !== "propose") return 0;
@@ -51,17 +53,17 @@ export function askWithFailover<T>(
   judge: (response: ClientResponse) => Verdict<T>,
 ): Promise<BestResponse<T> | null> {
   const deadlineMs = performance.now() + timeoutMs;
-  const done = new AbortController();
-  const asked = new Set<string>();
-  const inFlight = new Set<string>();
-  const refused = new Set<string>();
-  const answered = new Set<string>();
+  const cancels: (() => void)[] = [];
+  let isDone = false;
+  const states = new Map<string, NodeState>();
+  const hasAnswered = (node: string) => states.get(node) === "refused" || states.get(node) === "answered";
+  const allRefused = () => [...states.values()].every((state) => state === "refused");
   let best: BestResponse<T> | null = null;
   let stopNextTimer = () => {};
   let isScheduled = false;
   let stopGraceTimer: (() => void) | undefined;
   /** Nodes that have redirected the request since the last failover. */
-  const redirecting = new Set<string>();
+  let redirecting: string[] = [];
   let lastAsked = "";
 
   return new Promise((resolve, reject) => {
@@ -69,60 +71,58 @@ export function askWithFailover<T>(
       stopNextTimer();
       stopGraceTimer?.();
       signal?.removeEventListener("abort", finish);
-      resolve(best && { ...best, allRefused: refused.size === asked.size });
-      // Passing a reason avoids allocating a DOMException with a stack trace on every call.
-      done.abort("answered");
+      resolve(best && { ...best, allRefused: best.kind === "refusal" && allRefused() });
+      isDone = true;
+      for (const cancel of cancels) cancel();
     };
     const ask = (node: string) => {
-      if (inFlight.has(node) || answered.has(node)) return;
+      if ((states.get(node) ?? "redirected") !== "redirected") return;
       lastAsked = node;
-      asked.add(node);
-      inFlight.add(node);
-      exchange.ask(node, request, { timeoutMs: deadlineMs - performance.now(), signal: done.signal })
+      states.set(node, "in_flight");
+      exchange.ask(node, request, { timeoutMs: deadlineMs - performance.now(), cancels })
         .then((response) => onResponse(node, response)).catch((error) => {
           reject(error);
           finish();
         });
     };
     const onResponse = (node: string, response: ClientResponse | null) => {
-      inFlight.delete(node);
-      if (done.signal.aborted) return;
+      if (isDone) return;
       // All requests share one deadline, so one timeout ends the call.
       if (response === null) {
         // A watch is not answered while nothing changes.
         const isLate = !isLongPoll(request) && !signal?.aborted;
-        for (const name of isLate ? [node, ...inFlight] : []) exchange.timing.unanswered(name);
+        for (const [name, state] of states) if (isLate && state === "in_flight") exchange.timing.unanswered(name);
         return finish();
       }
-      if (response.result === "redirected" && !answered.has(response.master)) {
+      if (response.result === "redirected" && !hasAnswered(response.master)) {
+        states.set(node, "redirected");
         redirected(response);
-        redirecting.add(node);
+        redirecting.push(node);
         // If two nodes each name the other as master, do not ask them in a tight loop.
-        if (redirecting.has(response.master)) return isScheduled ? undefined : scheduleNext();
+        if (redirecting.includes(response.master)) return isScheduled ? undefined : scheduleNext();
         ask(response.master);
         return scheduleNext();
       }
       const found = { ...judge(response), node: response.node, allRefused: false };
-      answered.add(node);
-      if (found.kind === "refusal") refused.add(node);
+      states.set(node, found.kind === "refusal" ? "refused" : "answered");
       if (best === null || found.kind === "final" || (best.kind === "refusal" && found.kind === "inconclusive")) {
         best = found;
       }
-      if (found.kind === "final" || nodes.every((name) => answered.has(name))) return finish();
+      if (found.kind === "final" || nodes.every(hasAnswered)) return finish();
       // Asking a node that is down would turn this definite refusal into an unknown outcome.
-      if (found.isClusterWide && refused.size === asked.size) return finish();
+      if (found.isClusterWide && allRefused()) return finish();
       // Opening a session must leave time for its update.
       const graceMs = request.operation === "open" ? Math.min(GRACE_MS, timeoutMs / 4) : GRACE_MS;
       if (found.kind === "inconclusive" || found.graceMs !== undefined) {
-        stopGraceTimer ??= platform.startTimer(found.graceMs ?? graceMs, finish);
+        stopGraceTimer ??= exchange.timers.start(found.graceMs ?? graceMs, finish);
       }
       askNext();
     };
     /** Tries a new node, or else retries one that redirected, because the master may have changed. */
     const askNext = () => {
-      redirecting.clear();
-      const next = nodes.find((node) => !asked.has(node)) ??
-        nodes.find((node) => !inFlight.has(node) && !answered.has(node));
+      redirecting = [];
+      const next = nodes.find((node) => !states.has(node)) ??
+        nodes.find((node) => states.get(node) === "redirected");
       // With no node left to try, only a response can change anything.
       isScheduled = false;
       if (next === undefined) return stopNextTimer();
@@ -132,9 +132,9 @@ export function askWithFailover<T>(
     const scheduleNext = () => {
       stopNextTimer();
       isScheduled = true;
-      const work = inFlight.has(lastAsked) ? workOf(request) : "nothing";
+      const work = states.get(lastAsked) === "in_flight" ? workOf(request) : "nothing";
       const delayMs = exchange.timing.failoverDelayMs(lastAsked, work, deadlineMs - performance.now(), sizeOf(request));
-      stopNextTimer = platform.startTimer(delayMs, askNext);
+      stopNextTimer = exchange.timers.start(delayMs, askNext);
     };
     // Node.js 20.0 has no `AbortSignal.any`.
     signal?.addEventListener("abort", finish);

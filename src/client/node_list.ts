@@ -42,7 +42,7 @@ export class NodeList {
     const { names } = this;
     if (name === undefined) {
       const first = Math.max(names.indexOf(this.preferred), 0);
-      return [...names.slice(first), ...names.slice(0, first)];
+      return first === 0 ? names : [...names.slice(first), ...names.slice(0, first)];
     }
     if (this.has(name)) return [name];
     throw new ConfigurationError(`There is no node ${JSON.stringify(name)}: the nodes are ${names.join(", ")}.${hint}`);

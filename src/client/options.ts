@@ -1,5 +1,6 @@
 // The options of the client and its calls.
 import type { NodeAddress } from "../net/addresses.ts";
+import type { LocalNode } from "./local_node.ts";
 
 export const DEFAULT_TIMEOUT_MS = 5000;
 
@@ -18,6 +19,12 @@ export interface ClientOptions {
    * five seconds. By default they outlast any outage.
    */
   readonly maxOutageMs?: number;
+  /**
+   * The one of `nodes` that runs in this process.
+   *
+   * @internal
+   */
+  readonly localNode?: LocalNode;
 }
 
 /** The options of every call. */

@@ -1,12 +1,15 @@
-import { platform } from "../platform/platform.ts";
 import { noAnswer } from "./answers.ts";
+import type { CallTimers } from "./call_timers.ts";
 
 /** A node without a quorum leaves a read unanswered, like one that is down. Asking for its status tells them apart. */
 export class RollCall {
   /** Slow reads share one round of status requests. */
   #round = { untilMs: -Infinity, present: new Set<string>(), asked: new Set<string>() };
 
-  constructor(private readonly answers: (node: string, timeoutMs: number) => Promise<boolean>) {}
+  constructor(
+    private readonly timers: CallTimers,
+    private readonly answers: (node: string, timeoutMs: number) => Promise<boolean>,
+  ) {}
 
   /** Waits for a read. If it resolves with `null`, returns the reason for the timeout. */
   async explain<T extends object>(
@@ -15,7 +18,7 @@ export class RollCall {
     timeoutMs: number,
   ): Promise<T | string> {
     let present = new Set<string>();
-    const stopTimer = platform.startTimer(timeoutMs / 2, () => present = this.#call(nodes, timeoutMs / 2));
+    const stopTimer = this.timers.start(timeoutMs / 2, () => present = this.#call(nodes, timeoutMs / 2));
     const found = await read.finally(stopTimer);
     if (found !== null) return found;
     const silent = nodes.filter((node) => !present.has(node));

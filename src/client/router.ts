@@ -18,6 +18,8 @@ import type { ExchangeOptions } from "./transmitter.ts";
 
 /** How long to look for a node that is not in the configuration, in milliseconds. */
 const DISCOVERY_MS = 1000;
+/** How long another node that has answered is preferred to the local one. Each return to a slow node delays some calls. */
+const AWAY_MS = 2000;
 const STATUS: Question = { operation: "status", reach: false };
 const SURVEY: Question = { operation: "status", reach: true };
 
@@ -27,8 +29,9 @@ export class Router {
   readonly tracker: ClusterTracker;
   /** Discarded when the cluster is replaced. */
   readonly sessions: SessionPool = new SessionPool();
+  #returnAtMs = 0;
 
-  static async open({ cluster = ANY_CLUSTER, nodes, secretFile, locate }: FormerOptions): Promise<Router> {
+  static async open({ cluster = ANY_CLUSTER, nodes, secretFile, locate, localNode }: FormerOptions): Promise<Router> {
     const list = new NodeList(nodes);
     const { book, names } = list;
     for (const name of names) book.addressesOf(name);
@@ -42,7 +45,7 @@ export class Router {
       : await MessageSecurity.create(randomClientName(), await SecretFile.open(secretFile));
     book.from = localAddress(addresses);
     const socket = openSocket({ hostname: book.from, port: 0 });
-    return new Router(list, locate, { socket, cluster, book, security });
+    return new Router(list, locate, { socket, cluster, book, security, local: localNode });
   }
 
   constructor(readonly nodes: NodeList, locate: ClientOptions["locate"], options: Omit<ExchangeOptions, "tracker">) {
@@ -100,9 +103,20 @@ export class Router {
       ...(signal && { signal }),
     };
     const found = await askWithFailover(this.exchange, request, failover, judge);
-    if (found?.kind === "final" && this.nodes.has(found.node)) this.nodes.preferred = found.node;
+    if (found?.kind === "final" && this.nodes.has(found.node)) {
+      this.nodes.preferred = this.#nextChoice(found.node, nodes[0]);
+    }
     if (!isLongPoll(request) && found?.node !== nodes[0]) this.tracker.doubt();
     else this.tracker.refresh();
     return found;
+  }
+
+  /** Returns the node to ask first from now on: the one that has answered, unless it is time to return to the local node. */
+  #nextChoice(answered: string, askedFirst: string | undefined): string {
+    const { local } = this.exchange.options;
+    if (local === undefined || answered === local.name) return answered;
+    const nowMs = performance.now();
+    if (askedFirst === local.name) this.#returnAtMs = nowMs + AWAY_MS;
+    return nowMs >= this.#returnAtMs && local.isInTouch() ? local.name : answered;
   }
 }

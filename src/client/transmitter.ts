@@ -1,4 +1,4 @@
-// Sends a client's requests, over UDP first and then over TCP.
+// Sends a client's requests: directly to a node in this process, otherwise over UDP first and then over TCP.
 import type { ClientRequest, ClientResponse } from "../node/requests.ts";
 import type { AddressBook } from "../net/address_book.ts";
 import { isLoopback } from "../net/addresses.ts";
@@ -10,6 +10,7 @@ import { isNamed } from "../platform/errors.ts";
 import type { MessageSecurity } from "../security/message_security.ts";
 import { CipherNegotiation, type OutgoingMessage } from "../security/version_1_negotiation.ts";
 import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
+import type { LocalNode } from "./local_node.ts";
 import { isLongPoll } from "./retry_timing.ts";
 
 /** Number of unanswered datagrams before TCP is tried. */
@@ -38,6 +39,7 @@ export interface ExchangeOptions {
   readonly security: MessageSecurity | null;
   /** Distinguishes the cluster that the client follows from others with the same name. */
   readonly tracker: { readonly id: string | undefined; accepts(response: ClientResponse): boolean; doubt(): void };
+  readonly local?: LocalNode | undefined;
 }
 
 /** A request that waits for its response. */
@@ -86,6 +88,7 @@ interface Listener {
   sending(batch: readonly Pending[]): void;
   received(line: Uint8Array, connection: Connection): void;
   closed(connection: Connection): void;
+  receivedLocally(response: ClientResponse): void;
 }
 
 /** Batches requests, and chooses UDP or TCP for each transmission. */
@@ -96,14 +99,20 @@ export class Transmitter {
   #outbox = new Map<string, Pending[]>();
   /** Nodes whose datagrams probably do not get through. Requests to them use TCP immediately. */
   readonly #prefersTcp = new Set<string>();
+  readonly #sendLocally: ((request: ClientRequest) => void) | undefined;
 
   constructor(readonly options: ExchangeOptions, readonly listener: Listener) {
     this.connections = new Connections(listener.received, listener.closed);
     this.negotiation = options.security && new CipherNegotiation(options.security, SIGNED_MS);
+    this.#sendLocally = options.local?.connect(listener.receivedLocally);
   }
 
   /** Requests to the same node share a datagram. */
   sendSoon(pending: Pending): void {
+    if (pending.node === this.options.local?.name) {
+      pending.sent++;
+      return this.#sendLocally!(this.#withClusterId(asDatagram(pending)));
+    }
     const others = this.#outbox.get(pending.node);
     if (others !== undefined) return void others.push(pending);
     if (this.#outbox.size === 0) queueMicrotask(() => this.#sendAll());
@@ -181,14 +190,16 @@ export class Transmitter {
   }
 
   #encode(node: string, requests: readonly ClientRequest[], maxUnits: number): OutgoingMessage[] {
-    const { cluster, tracker: { id: clusterId } } = this.options;
-    const named = clusterId === undefined
-      ? requests
-      : requests.map((request) => request.operation === "status" ? request : { ...request, clusterId });
-    return encodeRequests(named, cluster, maxUnits).map((text) => {
+    const named = requests.map((request) => this.#withClusterId(request));
+    return encodeRequests(named, this.options.cluster, maxUnits).map((text) => {
       const bytes = encodeText(text);
       return this.negotiation?.write(node, bytes) ?? { bytes, question: null };
     });
+  }
+
+  #withClusterId(request: ClientRequest): ClientRequest {
+    const { id: clusterId } = this.options.tracker;
+    return clusterId === undefined || request.operation === "status" ? request : { ...request, clusterId };
   }
 
   #send(addresses: readonly Deno.NetAddr[], bytes: Uint8Array, batch: readonly Pending[]): void {

@@ -1,6 +1,6 @@
 import type { PeerMessage } from "../node/messages.ts";
 import type { ClientAddress, Input } from "../node/ports.ts";
-import type { ClientResponse, ProposedResult } from "../node/requests.ts";
+import type { ClientRequest, ClientResponse, ProposedResult } from "../node/requests.ts";
 import { encodePeerMessage } from "../wire/datagram.ts";
 import { encodeText } from "../platform/bytes.ts";
 import { InboundFilter, type InboundOptions } from "./inbound_filter.ts";
@@ -32,6 +32,10 @@ export class Messenger {
   readonly transport: Transport;
   readonly inbound: InboundFilter;
   readonly #responses: ResponseBatcher;
+  /** The inputs that wait to be delivered together. */
+  #burst: Input[] = [];
+  #requestDatagrams = 0;
+  #received: (inputs: readonly Input[]) => void = () => {};
 
   constructor(readonly options: InboundOptions) {
     this.transport = new Transport(options, this.traffic);
@@ -41,33 +45,43 @@ export class Messenger {
 
   /** Delivers valid messages until `close`, batching those that arrive together. */
   run(received: (inputs: readonly Input[]) => void): Promise<void> {
-    let burst: Input[] = [];
-    let datagrams = 0;
-    const deliver = () => {
-      if (datagrams >= OVERLOAD_DATAGRAMS) this.transport.tcpFallback.onOverload();
-      datagrams = 0;
-      const inputs = burst;
-      burst = [];
-      received(inputs);
-    };
+    this.#received = received;
     // Waiting one event loop turn lets queued datagrams share a save. That adds latency, so a lone datagram is delivered at once.
     const deliverSoon = async () => {
       const { received } = this.traffic;
       for (let step = 0; step < RECEIVE_TICKS; step++) await null;
-      if (this.traffic.received === received) deliver();
-      else setImmediate(deliver);
+      if (this.traffic.received === received) this.#deliver();
+      else setImmediate(this.#deliver);
     };
     return this.transport.run((bytes, from, connection) => {
       const inputs = this.inbound.accept(bytes, from, connection);
-      if (burst.length === 0 && inputs.length > 0) {
+      if (this.#burst.length === 0 && inputs.length > 0) {
         if (connection === null) deliverSoon();
-        else setImmediate(deliver);
+        else setImmediate(this.#deliver);
       }
-      if (connection === null && inputs[0]?.kind === "request") datagrams++;
-      burst.push(...inputs);
-      if (burst.length >= MAX_BURST) deliver();
+      if (connection === null && inputs[0]?.kind === "request") this.#requestDatagrams++;
+      if (this.#burst.push(...inputs) >= MAX_BURST) this.#deliver();
     }, (connection) => this.inbound.rejectOversized(connection));
   }
+
+  /** Connects a client in this process, whose messages need no encoding. Returns the function that sends its requests. */
+  connect(receive: (response: ClientResponse) => void): (request: ClientRequest) => void {
+    const { log } = this.options;
+    const from = this.#responses.addLocalClient(receive);
+    return (request) => {
+      if (log.showsMessages) log.received(from, request);
+      // The requests of one event loop turn share a save or a poll.
+      if (this.#burst.push({ kind: "request", from, request }) === 1) setImmediate(this.#deliver);
+    };
+  }
+
+  readonly #deliver = (): void => {
+    if (this.#requestDatagrams >= OVERLOAD_DATAGRAMS) this.transport.tcpFallback.onOverload();
+    this.#requestDatagrams = 0;
+    const inputs = this.#burst;
+    this.#burst = [];
+    this.#received(inputs);
+  };
 
   /** Sends a message to a peer, best effort. */
   send(to: string, message: PeerMessage): void {

@@ -15,8 +15,16 @@ const LARGE_BATCH = 65;
 export class ResponseBatcher {
   #responses = new Map<ClientAddress, ClientResponse[]>();
   #responseCount = 0;
+  readonly #localClients = new Map<ClientAddress, (response: ClientResponse) => void>();
 
   constructor(private readonly transport: Transport, private readonly cluster: string, private readonly log: NodeLog) {}
+
+  /** Returns the address of a new client in this process. */
+  addLocalClient(receive: (response: ClientResponse) => void): ClientAddress {
+    const address = this.#localClients.size === 0 ? "local" : `local${this.#localClients.size + 1}`;
+    this.#localClients.set(address, receive);
+    return address;
+  }
 
   add(to: ClientAddress, response: ClientResponse): void {
     if (this.#responses.size === 0) queueMicrotask(() => this.flush());
@@ -33,6 +41,14 @@ export class ResponseBatcher {
   flush(): void {
     const { cluster, log } = this;
     for (const [to, responses] of this.#responses) {
+      const receive = this.#localClients.get(to);
+      if (receive !== undefined) {
+        for (const response of responses) {
+          if (log.showsMessages) log.sent(to, response);
+          receive(response);
+        }
+        continue;
+      }
       const { address, isConnected } = parseClient(to);
       if (log.showsMessages) {
         const receiver = formatAddress(address);

@@ -2,6 +2,7 @@
 import { EffectLoop } from "../node/effect_loop.ts";
 import { isFetch } from "../node/messages.ts";
 import type { Announcement, Outside, Store } from "../node/ports.ts";
+import type { ClientRequest, ClientResponse } from "../node/requests.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { formatAddress } from "../net/addresses.ts";
 import { RESOLVE_INTERVAL_MS } from "../net/listener.ts";
@@ -74,6 +75,11 @@ export class Server {
 
   get traffic(): Readonly<Traffic> {
     return this.#parts.messenger.traffic;
+  }
+
+  /** Connects a client in this process. Returns the function that sends its requests. */
+  connect(receive: (response: ClientResponse) => void): (request: ClientRequest) => void {
+    return this.#parts.messenger.connect(receive);
   }
 
   #scheduleHealthCheck(): void {
