@@ -2,6 +2,7 @@ import { type Change, isKeyChange, type KeyChange, type StoredLease, weightOf } 
 import { Contents } from "./contents.ts";
 import type { History } from "./history.ts";
 import { type Listing, seekIn, type Selection, takeRows } from "./listing.ts";
+import { valueBytes } from "./sizes.ts";
 import type { Command } from "./state_machine.ts";
 import { instanceOf, type KeyAttributes, POSITIONS, revisionOf, type Row } from "./steps.ts";
 import type { Table } from "./table.ts";
@@ -120,6 +121,11 @@ export class Store {
   list(selection: Selection, maxBytes: number): Listing {
     const { key, prefix } = selection;
     const row = prefix ? undefined : this.rows.get(key);
+    // Most reads ask for one key, which needs none of the generators.
+    if (row !== undefined && selection.after === undefined) {
+      const found = selection.keysOnly ? row.with(1, "") as unknown as Row : row;
+      return { items: [found], bytes: valueBytes(found) + 1, next: undefined, revision: revisionOf(row) };
+    }
     const seek = prefix && this.contents.isSorted
       ? (start: string) => this.rows.from(start)
       : seekIn(prefix ? [...this.rows.withPrefix(key)] : row ? [row] : []);
