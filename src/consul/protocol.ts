@@ -25,10 +25,11 @@ export interface View {
 }
 
 /** Returns the parameters of a blocking query; `null` if the request is not one. */
-export function waitOf({ signal }: Request, query: URLSearchParams): Wait | null {
+export function waitOf(request: Request, query: URLSearchParams): Wait | null {
+  if (!query.has("index") && !query.has("wait")) return null;
   const after = parseNumber("?index", query.get("index") || "0");
   const timeoutMs = parseDuration("?wait", query.get("wait") || "0") || DEFAULT_WAIT_MS;
-  return after === 0 ? null : { after, timeoutMs: Math.min(timeoutMs, MAX_WAIT_MS), signal };
+  return after === 0 ? null : { after, timeoutMs: Math.min(timeoutMs, MAX_WAIT_MS), signal: request.signal };
 }
 
 /** Go's client retries a failed read several times before it gives up its lock, so each must fail fast. */

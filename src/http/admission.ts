@@ -1,5 +1,5 @@
 import { MAX_COMMAND_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
-import { text, TRY_AGAIN } from "./responses.ts";
+import { longBodyBytes, text, TRY_AGAIN } from "./responses.ts";
 
 /** Maximum number of requests in progress, including long polls. */
 export const MAX_HTTP_REQUESTS = 10_000;
@@ -16,30 +16,28 @@ export class Admission {
   readonly #uploads = new ByteSemaphore();
   readonly #downloads = new ByteSemaphore();
 
-  /** Only responses with a Content-Length header count as large. */
   async handle(
     request: Request,
     info: { readonly completed: Promise<void> },
-    handler: () => Promise<Response>,
+    handler: () => Response | Promise<Response>,
   ): Promise<Response> {
     if (this.#requests >= MAX_HTTP_REQUESTS) return busy(`has ${MAX_HTTP_REQUESTS} requests in progress`);
     this.#requests++;
     try {
+      const isGet = request.method === "GET";
+      const uploadBytes = isGet ? 0 : expectedBytes(request);
+      const response = await (uploadBytes > FREE_BYTES ? this.#upload(request, uploadBytes, handler) : handler());
+      const bytes = longBodyBytes(response);
       // Only a read's response may be replaced by a refusal, because a write has taken effect by then.
-      if (request.method === "GET") return await this.#download(await handler(), info);
-      const response = await this.#upload(request, handler);
       // Consul's read-only transactions use PUT. Like all its reads, they return an index.
-      return response.headers.has("x-consul-index") ? await this.#download(response, info) : response;
+      const mayWait = bytes > FREE_BYTES && (isGet || response.headers.has("x-consul-index"));
+      return mayWait ? await this.#download(response, bytes, info) : response;
     } finally {
       this.#requests--;
     }
   }
 
-  async #upload(request: Request, handler: () => Promise<Response>): Promise<Response> {
-    // Most bodies of unknown length are small. At the full limit, two of them would hold up all others.
-    const length = request.headers.get("content-length") ?? (request.body === null ? 0 : MAX_COMMAND_BYTES);
-    const bytes = Math.min(Number(length), MAX_UPDATE_BYTES);
-    if (!(bytes > FREE_BYTES)) return handler();
+  async #upload(request: Request, bytes: number, handler: () => Response | Promise<Response>): Promise<Response> {
     const [{ signal }, untilMs] = [request, performance.now() + STALL_MS];
     const isAdmitted = await this.#uploads.acquire(bytes);
     try {
@@ -51,14 +49,18 @@ export class Admission {
     }
   }
 
-  async #download(response: Response, info: { readonly completed: Promise<void> }): Promise<Response> {
-    const bytes = Number(response.headers.get("content-length"));
-    if (bytes <= FREE_BYTES) return response;
+  async #download(response: Response, bytes: number, info: { readonly completed: Promise<void> }): Promise<Response> {
     if (!await this.#downloads.acquire(bytes)) return busy("is sending too many large values");
     const release = () => this.#downloads.release(bytes);
     info.completed.then(release, release);
     return response;
   }
+}
+
+/** Most bodies of unknown length are small. At the full limit, two of them would hold up all others. */
+function expectedBytes(request: Request): number {
+  const length = request.headers.get("content-length") ?? (request.body === null ? 0 : MAX_COMMAND_BYTES);
+  return Math.min(Number(length), MAX_UPDATE_BYTES);
 }
 
 function busy(why: string): Response {

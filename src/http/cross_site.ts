@@ -1,16 +1,22 @@
 // Protection against CSRF and DNS rebinding: any web page can make a browser send requests to this service.
 
+/** Nearly all requests to one service name the same host, and checking it parses a URL. */
+const lastTrustedHost = new WeakMap<readonly string[], string>();
+
 /** Returns why the request is refused; `null` if it cannot come from a page of another site. */
 export function crossSiteRefusal(headers: Headers, ownHosts: readonly string[], url = ""): string | null {
   // HTTP/2 has no Host header. Its :authority is part of the URL.
   const host = headers.get("host") ?? URL.parse(url)?.host ?? null;
-  if (host !== null && !isTrustedHost(host, ownHosts)) {
-    return `the Host header names ${JSON.stringify(host)}, which could be a DNS rebinding attack: ` +
-      "allow the name with --http-host, or let the proxy send another one";
+  if (host !== null && lastTrustedHost.get(ownHosts) !== host) {
+    if (!isTrustedHost(host, ownHosts)) {
+      return `the Host header names ${JSON.stringify(host)}, which could be a DNS rebinding attack: ` +
+        "allow the name with --http-host, or let the proxy send another one";
+    }
+    lastTrustedHost.set(ownHosts, host);
   }
   const site = headers.get("sec-fetch-site");
   // The request comes from the address bar, or not from a browser.
-  const isDirect = !headers.has("origin") && (site === null || site === "none");
+  const isDirect = headers.get("origin") === null && (site === null || site === "none");
   return isDirect ? null : "requests from web pages are refused";
 }
 

@@ -13,6 +13,6 @@ export class Histogram {
   add(durationMs: number): void {
     this.count++;
     this.sumMs += durationMs;
-    for (const [index, boundMs] of this.boundsMs.entries()) if (durationMs <= boundMs) this.buckets[index]!++;
+    for (let index = this.boundsMs.length - 1; durationMs <= this.boundsMs[index]!; index--) this.buckets[index]!++;
   }
 }

@@ -1,4 +1,5 @@
 import type { PaxosClient } from "../client/client.ts";
+import type { LocalNode } from "../client/local_node.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { defaultKeyValue } from "../service/replies.ts";
 import type { StatusResult } from "../node/requests.ts";
@@ -10,6 +11,7 @@ import type { Traffic } from "../server/messenger.ts";
 import "./abort_warning.ts";
 import { type AccessRules, type Certificate, readRefusal, tokenRefusal, writeRefusal } from "./access.ts";
 import { changesRoute } from "./changes_route.ts";
+import { DirectReads } from "./direct_reads.ts";
 import type { EventFeed } from "./event_feed.ts";
 import { shownState } from "../server/shown_state.ts";
 import { stateFields } from "./event_json.ts";
@@ -28,7 +30,7 @@ import { Admission } from "./admission.ts";
 import { HttpListener } from "./listener.ts";
 import { type RequestTarget, targetOf } from "./request_target.ts";
 import { responseTo } from "./requests.ts";
-import type { StoreOptions } from "./store.ts";
+import { type StoreOptions, TIMEOUT_MS } from "./store.ts";
 import { leaseRoute, prefixRoute, type Route, transactionRoute } from "./store_routes.ts";
 
 /** Serves the store in another system's API, under `/v1/`. */
@@ -48,8 +50,8 @@ export interface HttpAddress {
   readonly port: number;
 }
 
-/** The part of `Server` that the HTTP service reads. */
-export interface ServerView {
+/** The part of `Server` that the HTTP service uses. */
+export interface ServerView extends Pick<LocalNode, "connect"> {
   readonly node: ReplicatedValue;
   readonly traffic: Readonly<Traffic>;
 }
@@ -94,22 +96,36 @@ export class HttpService {
 
   /** Starts the service. Rejects with a `NetworkError` if it cannot listen. */
   static async start(options: HttpOptions): Promise<HttpService> {
-    const client = await openOwnClient(options.configuration, options.name, options.feed.listensOn);
+    const { configuration, name, observed, feed } = options;
+    const localNode: LocalNode = {
+      name,
+      isInTouch: () => observed.node.health.isInTouch,
+      connect: (receive) => observed.connect(receive),
+    };
+    const client = await openOwnClient(configuration, localNode, feed.listensOn);
     try {
-      return new HttpService(options, client);
+      return new HttpService(options, client, localNode);
     } catch (error) {
       client.close();
       throw error;
     }
   }
 
-  private constructor(options: HttpOptions, readonly client: PaxosClient) {
+  private constructor(options: HttpOptions, readonly client: PaxosClient, localNode: LocalNode) {
     const { feed, observed: { node }, address: { host, port }, name, configuration, certificate, token } = options;
     this.#options = options;
     this.#hosts = [host, ...options.hosts ?? [], ...Array.from(configuration.nodes.values(), ({ host }) => host)];
     const stopping = this.#stopping.signal;
     const quorum = new QuorumMonitor(node, client, stopping);
-    this.#store = { client, name, node, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
+    this.#store = {
+      client,
+      reads: new DirectReads(localNode, client, TIMEOUT_MS),
+      name,
+      node,
+      polls: new LongPolls(node, quorum, stopping),
+      quorum,
+      stopping,
+    };
     this.#values = new ValueService(this.#store);
     this.#health = new Health(client, name);
     feed.extraFields = () => {
@@ -127,10 +143,7 @@ export class HttpService {
           onListen: () => {},
           onError: () => text(500, "this request has failed"),
         },
-        (request, info) => {
-          const url = targetOf(request);
-          return this.#requests.count(request.method, url, () => this.#handle(request, url, info));
-        },
+        (request, info) => this.#handle(request, info),
         options.warn ?? (() => {}),
       );
     } catch (error) {
@@ -159,21 +172,32 @@ export class HttpService {
     this.#pauseDetector.close();
     this.#options.feed.close();
     await this.#server.close();
+    this.#store.reads.close();
     this.client.close();
   }
 
-  #handle(request: Request, url: RequestTarget, info: Deno.ServeHandlerInfo): Promise<Response> {
+  #handle(request: Request, info: Deno.ServeHandlerInfo): Promise<Response> {
+    const [url, startedAtMs] = [targetOf(request), performance.now()];
     const adapter = url.pathname.startsWith("/v1/") ? this.#options.adapter : undefined;
-    const response = this.#admission.handle(request, info, () => this.#route(request, url, adapter)).catch(responseTo);
-    return adapter === undefined ? response : response.then(adapter.translate);
+    const finish = (given: Response) => {
+      const response = adapter?.translate(given) ?? given;
+      this.#requests.add(request.method, url, response.status, performance.now() - startedAtMs);
+      return response;
+    };
+    return this.#admission.handle(request, info, () => this.#route(request, url, adapter))
+      .then(finish, (error) => finish(responseTo(error)));
   }
 
-  async #route(request: Request, url: RequestTarget, adapter: Adapter | undefined): Promise<Response> {
+  #route(request: Request, url: RequestTarget, adapter: Adapter | undefined): Response | Promise<Response> {
     const refusal = crossSiteRefusal(request.headers, this.#hosts, request.url);
     if (refusal !== null) return text(403, refusal);
-    const { pathname } = url;
     const route = adapter?.route ?? this.#storeRoute(url);
-    if (route !== null) return this.#answer(route, request, url, adapter?.tokenOf(request.headers, url) ?? null);
+    if (route === null) return this.#monitor(request, url);
+    const token = this.#access.token === null ? null : adapter?.tokenOf(request.headers, url) ?? null;
+    return this.#answer(route, request, url, token);
+  }
+
+  async #monitor(request: Request, { pathname }: RequestTarget): Promise<Response> {
     if (request.method !== "GET" && request.method !== "HEAD" && PATHS.split(", ").includes(pathname)) {
       return text(405, `${pathname} is read-only: use GET`, { allow: "GET, HEAD" });
     }

@@ -99,7 +99,7 @@ export class LongPolls {
         mustRead = false;
         const result = await new Promise<T | null>((resolve, reject) => {
           interruptRead = () => resolve(null);
-          this.read(poll.readId, poll.read).then(resolve, reject);
+          this.#queueRead(poll.readId, poll.read).then(resolve, reject);
         });
         if (result !== null && poll.isNew(result, hasChanged)) return result;
       }
@@ -114,16 +114,33 @@ export class LongPolls {
 
   /** Shares a read among callers with the same ID. To stay linearizable, nobody joins a read that has already begun. */
   read<T>(id: string, read: () => Promise<T>): Promise<T> {
+    if (this.#queuedReads.size > 0 || !this.#mayStart(id)) return this.#queueRead(id, read);
+    this.#countActive(id, 1);
+    return this.#run(id, read);
+  }
+
+  /** Starts the read in a microtask at the earliest, so that all polls that one change has woken share it. */
+  #queueRead<T>(id: string, read: () => Promise<T>): Promise<T> {
     const queued = this.#queuedReads.get(id);
     if (queued !== undefined) return queued.result as Promise<T>;
     const { promise: started, resolve: start } = Promise.withResolvers<void>();
-    const result = started.then(read).finally(() => {
-      this.#countActive(id, -1);
-      this.#startReads();
-    });
+    const result = started.then(() => this.#run(id, read));
     this.#queuedReads.set(id, { start, result });
     queueMicrotask(() => this.#startReads());
     return result;
+  }
+
+  async #run<T>(id: string, read: () => Promise<T>): Promise<T> {
+    try {
+      return await read();
+    } finally {
+      this.#countActive(id, -1);
+      if (this.#queuedReads.size > 0) this.#startReads();
+    }
+  }
+
+  #mayStart(id: string): boolean {
+    return this.#activeCount < MAX_READS && this.#activeReads.get(id) !== MAX_SAME_READS;
   }
 
   #countActive(id: string, change: number): void {
@@ -136,7 +153,7 @@ export class LongPolls {
   #startReads(): void {
     for (const [id, { start }] of this.#queuedReads) {
       if (this.#activeCount >= MAX_READS) return;
-      if (this.#activeReads.get(id) === MAX_SAME_READS) continue;
+      if (!this.#mayStart(id)) continue;
       this.#queuedReads.delete(id);
       this.#countActive(id, 1);
       start();

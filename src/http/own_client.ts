@@ -1,4 +1,5 @@
 import { PaxosClient } from "../client/client.ts";
+import type { LocalNode } from "../client/local_node.ts";
 import { type ClusterConfiguration, nodeAddress } from "../config/configuration.ts";
 import { type NodeAddress, parseAddress, resolveAddress } from "../net/addresses.ts";
 import { ConfigurationError } from "../platform/errors.ts";
@@ -11,14 +12,15 @@ const LOOPBACK: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", "::
  */
 export async function openOwnClient(
   configuration: ClusterConfiguration,
-  name: string,
+  localNode: LocalNode,
   listensOn: string | null,
 ): Promise<PaxosClient> {
   const { cluster, nodes, secretFile } = configuration;
+  const { name } = localNode;
   const peers = Object.fromEntries([...nodes].filter(([peer]) => peer !== name));
   // Listing the local node first makes the client prefer it.
   const open = (own: NodeAddress) =>
-    PaxosClient.open({ cluster, nodes: { [name]: own, ...peers }, ...(secretFile !== undefined && { secretFile }) });
+    PaxosClient.open({ cluster, nodes: { [name]: own, ...peers }, secretFile, localNode });
   const configured = nodeAddress(configuration, name);
   try {
     await resolveAddress(configured);

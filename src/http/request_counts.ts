@@ -3,8 +3,10 @@ import type { RequestTarget } from "./request_target.ts";
 
 /** The upper bounds of the histograms, in milliseconds. */
 const BOUNDS_MS: readonly number[] = [1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000];
-const READS = ["GET", "HEAD"];
-const WRITES = ["PUT", "DELETE", "POST"];
+const KINDS = new Map<string, "read" | "write">([["GET", "read"], ["HEAD", "read"], ["PUT", "write"], [
+  "DELETE",
+  "write",
+], ["POST", "write"]]);
 
 /** Counts HTTP requests, for `/metrics`. */
 export class RequestCounts {
@@ -16,21 +18,14 @@ export class RequestCounts {
     write: new Histogram(BOUNDS_MS),
   };
 
-  /** Runs the handler and records its status and latency. */
-  async count(
-    method: string,
-    { pathname, searchParams }: RequestTarget,
-    handler: () => Promise<Response>,
-  ): Promise<Response> {
-    const startedAtMs = performance.now();
-    const response = await handler();
-    const isKnown = READS.includes(method) || WRITES.includes(method);
-    const key = `${isKnown ? method : "other"} ${response.status}`;
+  /** Records the status and latency of a request. */
+  add(method: string, { pathname, searchParams }: RequestTarget, status: number, tookMs: number): void {
+    const kind = KINDS.get(method);
+    const key = `${kind === undefined ? "other" : method} ${status}`;
     this.answers.set(key, (this.answers.get(key) ?? 0) + 1);
     const isLongPoll = searchParams.has("after") || searchParams.has("index");
-    if (isKnown && /^\/(value|txn|leases|v1\/)/.test(pathname) && !isLongPoll) {
-      this.durations[WRITES.includes(method) ? "write" : "read"].add(performance.now() - startedAtMs);
+    if (kind !== undefined && /^\/(value|txn|leases|v1\/)/.test(pathname) && !isLongPoll) {
+      this.durations[kind].add(tookMs);
     }
-    return response;
   }
 }

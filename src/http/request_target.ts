@@ -6,6 +6,26 @@ export type RequestTarget = Pick<URL, "host" | "pathname" | "searchParams">;
  * and `%2e%2e`, turns `\` into `/`, and cuts at `#`. Only a leading `/.` is dropped, because it is part of no key.
  */
 export function targetOf({ url }: Pick<Request, "url">): RequestTarget {
-  const [, host = "", path, query] = /^[^/]*\/\/([^/?]*)(?:\/\.(?=\/))*([^?]*)(.*)$/s.exec(url) ?? [];
-  return { host, pathname: path || "/", searchParams: new URLSearchParams(query) };
+  const [, host = "", path, query = ""] = /^[^/]*\/\/([^/?]*)(?:\/\.(?=\/))*([^?]*)(.*)$/s.exec(url) ?? [];
+  if (query !== lastQuery.text) lastQuery = new Query(query);
+  return { host, pathname: path || "/", searchParams: lastQuery };
 }
+
+/** Read-only parameters. A request looks up a dozen names, for which `URLSearchParams` is several times slower than a map. */
+class Query extends URLSearchParams {
+  readonly #firstValues = new Map([...this].reverse());
+
+  constructor(readonly text: string) {
+    super(text);
+  }
+
+  override has(name: string, value?: string): boolean {
+    return value === undefined ? this.#firstValues.has(name) : super.has(name, value);
+  }
+
+  override get(name: string): string | null {
+    return this.#firstValues.get(name) ?? null;
+  }
+}
+
+let lastQuery = new Query("");

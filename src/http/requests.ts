@@ -18,15 +18,38 @@ export function responseTo(error: unknown): Response {
 
 /** Reads the body, stopping once it exceeds the size limit. */
 export async function bodyOf(request: Request): Promise<Uint8Array> {
-  // Deno only starts to watch for a disconnect when the signal is first accessed.
-  const { headers, signal } = request;
-  if (headers.has("content-range")) throw new RequestError("Content-Range is not supported: send the whole value");
+  const { headers } = request;
+  if (headers.get("content-range") !== null) {
+    throw new RequestError("Content-Range is not supported: send the whole value");
+  }
   // Streaming costs far more time and memory, so it is used only for bodies that may exceed the limit.
-  const length = headers.has("transfer-encoding") ? Infinity : Number(headers.get("content-length") ?? Infinity);
-  const body = await (length <= MAX_UPDATE_BYTES ? request.bytes() : readStream(request));
-  // A proxy may have timed out and retried on another node. Applying this copy could overwrite a later write.
-  if (signal.aborted) throw new RequestError("the client disconnected", 503);
-  return body;
+  const length = headers.get("transfer-encoding") === null
+    ? Number(headers.get("content-length") ?? Infinity)
+    : Infinity;
+  const upload: Upload = { request, signal: null };
+  if (newUploads.push(upload) === 1) setImmediate(watchLateUploads);
+  try {
+    const body = await (length <= MAX_UPDATE_BYTES ? request.bytes() : readStream(request));
+    // A proxy may have timed out and retried on another node. Applying this copy could overwrite a later write.
+    if (upload.signal?.aborted) throw new RequestError("the client disconnected", 503);
+    return body;
+  } finally {
+    upload.request = null;
+  }
+}
+
+interface Upload {
+  /** `null` once the body is read. */
+  request: Request | null;
+  signal: AbortSignal | null;
+}
+
+/** The uploads that began in this turn of the event loop. */
+const newUploads: Upload[] = [];
+
+/** Deno starts to watch for a disconnect when the signal is first accessed. That costs as much as a whole read request. */
+function watchLateUploads(): void {
+  for (const upload of newUploads.splice(0)) upload.signal = upload.request?.signal ?? null;
 }
 
 async function readStream({ body }: Request): Promise<Uint8Array> {

@@ -24,8 +24,20 @@ export function withBody(status: number, body: Body, headers: Readonly<Record<st
       controller.close();
     },
   });
-  return new Response(stream, { status, headers: { ...HEADERS, ...headers, "content-length": `${bytes.length}` } });
+  const response = new Response(stream, {
+    status,
+    headers: { ...HEADERS, ...headers, "content-length": `${bytes.length}` },
+  });
+  longBodies.set(response, bytes.length);
+  return response;
 }
+
+/** Returns the size of a long body from `withBody`; otherwise 0. Deno sends a response more slowly once its headers were accessed. */
+export function longBodyBytes(response: Response): number {
+  return longBodies.get(response) ?? 0;
+}
+
+const longBodies = new WeakMap<Response, number>();
 
 /** The last long body. Long polls that wake together all send the same one. */
 let encoded = { body: "", bytes: new Uint8Array() };

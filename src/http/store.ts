@@ -1,10 +1,19 @@
 // What the routes of the key-value store share: reads that can wait for a change, and the status of each outcome.
 import { maySpanRecovery } from "../node/instance_numbers.ts";
-import type { GetOutcome, KvListOptions, KvPage, PaxosClient, ProposeOutcome, RefusalCause } from "../client/client.ts";
+import type {
+  GetOutcome,
+  KvListing,
+  KvListOptions,
+  KvPage,
+  PaxosClient,
+  ProposeOutcome,
+  RefusalCause,
+} from "../client/client.ts";
 import { type Span, spanOf } from "../client/kv/lists.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { excerptOf } from "../state/limits.ts";
 import { revisionAt } from "../state/steps.ts";
+import type { DirectReads } from "./direct_reads.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";
 import type { QuorumMonitor } from "./quorum_monitor.ts";
@@ -18,6 +27,7 @@ export const LONG_POLL_MS = 45_000;
 
 export interface StoreOptions {
   readonly client: PaxosClient;
+  readonly reads: DirectReads;
   /** The local node. */
   readonly name: string;
   readonly node: ReplicatedValue;
@@ -71,28 +81,20 @@ export function readKeys<View>(
   wait: Wait | null,
 ): Promise<Rendered<View> | ReadFailure | "timeout" | "busy">;
 export function readKeys<View>(
-  { client, name, polls }: StoreOptions,
-  { key, prefix, keysOnly = false, local = false, page, viewId, render, whenTooLarge }: KeyQuery<View>,
+  options: StoreOptions,
+  query: KeyQuery<View>,
   wait: Wait | null = null,
 ): Promise<Rendered<View> | ReadFailure | "timeout" | "busy"> {
-  const isScanned = wait !== null && whenTooLarge !== undefined;
-  const readId = JSON.stringify([key, prefix, keysOnly, local, page, isScanned, viewId]);
-  const options = { ...page, keysOnly, timeoutMs: TIMEOUT_MS, ...(local && { local, node: name }) };
-  const read = async (): Promise<Rendered<View> | ReadFailure> => {
-    const found = await (prefix ? client.kv.list(key, { ...options, atomic: true }) : client.kv.get(key, options));
-    if (found.outcome === "value") {
-      const { outcome, revision, nodeInstanceNumber } = found;
-      return { outcome, revision, nodeInstanceNumber, view: render(found) };
-    }
-    if (whenTooLarge === undefined || found.outcome !== "refused" || found.cause !== "too_large") return found;
-    // Only a wait needs the revision.
-    let span: Span | undefined;
-    for await (const page of isScanned ? client.kv.pages(key, { ...options, keysOnly: true }) : []) {
-      if (page.outcome !== "value") return page;
-      span = spanOf(span, page);
-    }
-    return { outcome: "value", revision: 0, nodeInstanceNumber: 0, ...span, view: whenTooLarge };
-  };
+  const { reads, polls } = options;
+  const { key, prefix, keysOnly = false, local = false, page, viewId } = query;
+  const isScanned = wait !== null && query.whenTooLarge !== undefined;
+  const readId = prefix
+    ? JSON.stringify([key, keysOnly, local, page, isScanned, viewId])
+    : `key ${keysOnly} ${local} ${viewId}\n${key}`;
+  const read = prefix
+    ? () => readPrefix(options, query, isScanned)
+    : () =>
+      reads.entry(key, local, keysOnly).then((found) => found.outcome === "value" ? rendered(query, found) : found);
   if (wait === null) return polls.read(readId, read);
   // A revision that this cluster has not reached is from another cluster. Waiting for it would hide every change.
   const isNew = (found: Rendered<View> | ReadFailure) =>
@@ -101,6 +103,33 @@ export function readKeys<View>(
     (found.revision !== wait.after && maySpanRecovery(wait.after / revisionAt(0), found.nodeInstanceNumber));
   return polls.until({ key, prefix, local, readId, read, isNew, ...wait })
     .then((found) => found === "cut_off" ? CUT_OFF : found);
+}
+
+function rendered<View>(
+  { render }: KeyQuery<View>,
+  found: KvListing & { outcome: "value"; revision: number },
+): Rendered<View> {
+  const { outcome, revision, nodeInstanceNumber } = found;
+  return { outcome, revision, nodeInstanceNumber, view: render(found) };
+}
+
+/** `isScanned`: a list that is too large must still yield its revision, for which a client waits. */
+async function readPrefix<View>(
+  { client, name }: StoreOptions,
+  query: KeyQuery<View>,
+  isScanned: boolean,
+): Promise<Rendered<View> | ReadFailure> {
+  const { key, keysOnly = false, local, page, whenTooLarge } = query;
+  const options = { ...page, keysOnly, timeoutMs: TIMEOUT_MS, ...(local && { local, node: name }) };
+  const found = await client.kv.list(key, { ...options, atomic: true });
+  if (found.outcome === "value") return rendered(query, found);
+  if (whenTooLarge === undefined || found.outcome !== "refused" || found.cause !== "too_large") return found;
+  let span: Span | undefined;
+  for await (const page of isScanned ? client.kv.pages(key, { ...options, keysOnly: true }) : []) {
+    if (page.outcome !== "value") return page;
+    span = spanOf(span, page);
+  }
+  return { outcome: "value", revision: 0, nodeInstanceNumber: 0, ...span, view: whenTooLarge };
 }
 
 /** `advice` says how to ask for less. */

@@ -31,7 +31,8 @@ export type Route = (
 ) => Response | Promise<Response>;
 
 /** Handles `/values?prefix=`. The ETag of a listing is its revision. */
-export const prefixRoute: Route = async (options, { method, headers, signal }, { searchParams: query }, refusal) => {
+export const prefixRoute: Route = async (options, request, { searchParams: query }, refusal) => {
+  const { method, headers } = request;
   allowOnly(
     query,
     "prefix",
@@ -55,7 +56,7 @@ export const prefixRoute: Route = async (options, { method, headers, signal }, {
       body: `${JSON.stringify(entries.map((entry) => keysOnly ? entry.key : entryToJson(entry)))}\n`,
       last: more ? entries.at(-1)!.key : null,
     }),
-  }, after === null ? null : { after, timeoutMs: LONG_POLL_MS, signal });
+  }, after === null ? null : { after, timeoutMs: LONG_POLL_MS, signal: request.signal });
   if (found === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
   if (found === "timeout") return notModified(tagOf(after!));
   if (found.outcome !== "value") return readFailureResponse(found, USE_PAGES);

@@ -129,14 +129,13 @@ export class ValueService {
   }
 
   async #get(key: string, format: Format, isLocal = false): Promise<Found> {
-    const { client, name } = this.options;
-    const options = { timeoutMs: TIMEOUT_MS, ...(isLocal && { local: true, node: name }) };
-    const asText = format === "text" ? await client.get({ key, ...options }) : null;
+    const { reads } = this.options;
+    const asText = format === "text" ? await reads.text(key, isLocal) : null;
     // The state machine refuses to read a binary value as text. Its instance still serves for conditions.
     if (asText !== null && (asText.outcome !== "refused" || asText.cause !== "refused")) return asText;
-    const found = await client.kv.get(key, options);
+    const found = await reads.entry(key, isLocal);
     if (found.outcome !== "value") return asText ?? found;
-    const { entry } = found;
+    const entry = found.entries[0] ?? null;
     const value = entry && (format === "json" ? `${JSON.stringify(entryToJson(entry))}\n` : entry.text ?? entry.bytes);
     return { ...found, value, instanceNumber: entry?.instanceNumber ?? null, revision: entry?.revision ?? 0 };
   }

@@ -32,10 +32,10 @@ const TRAFFIC = {
 const OPEN_METRICS = metricsType("application/openmetrics-text;version=1.0.0,text/plain;q=0.5");
 const CLASSIC = metricsType(null);
 
-async function metrics(status: StatusResult | null, type = OPEN_METRICS): Promise<string> {
+function metrics(status: StatusResult | null, type = OPEN_METRICS): string {
   const requests = new RequestCounts();
   const url = "http://localhost/values/x";
-  await requests.count("PUT", new URL(url), () => Promise.resolve(new Response(null, { status: 412 })));
+  requests.add("PUT", new URL(url), 412, 2);
   return metricsText({ name: "A", status, counts: counts(), traffic: TRAFFIC, requests }, type);
 }
 
@@ -55,8 +55,8 @@ function counts(): Counts {
   return counts;
 }
 
-Deno.test("metrics are valid OpenMetrics, with escaped labels and cumulative histogram buckets", async () => {
-  const samples = readMetrics(await metrics(STATUS));
+Deno.test("metrics are valid OpenMetrics, with escaped labels and cumulative histogram buckets", () => {
+  const samples = readMetrics(metrics(STATUS));
   const expected: Record<string, number> = {
     paxos_instance_number: 7,
     paxos_uptime_seconds: 1.5,
@@ -83,16 +83,16 @@ Deno.test("metrics are valid OpenMetrics, with escaped labels and cumulative his
   assertEquals([...SAVE_BOUNDS_MS].sort((a, b) => a - b), SAVE_BOUNDS_MS);
 });
 
-Deno.test("metrics omit gauges without a node status, and lease gauges without a master", async () => {
-  const silent = readMetrics(await metrics(null));
+Deno.test("metrics omit gauges without a node status, and lease gauges without a master", () => {
+  const silent = readMetrics(metrics(null));
   assertEquals(silent.get("paxos_instances_learned_total"), 5);
   assertEquals(silent.has("paxos_instance_number"), false);
-  const plain = readMetrics(await metrics({ ...STATUS, mode: "plain" }));
+  const plain = readMetrics(metrics({ ...STATUS, mode: "plain" }));
   assert(![...plain.keys()].some((name) => name.includes("lease")));
 });
 
-Deno.test("metrics default to the Prometheus text format, with _total in counter names", async () => {
-  const lines = (await metrics(STATUS, CLASSIC)).split("\n");
+Deno.test("metrics default to the Prometheus text format, with _total in counter names", () => {
+  const lines = (metrics(STATUS, CLASSIC)).split("\n");
   const at = lines.indexOf("# TYPE paxos_instances_learned_total counter");
   assertEquals(lines.slice(at - 1, at + 2), [
     "# HELP paxos_instances_learned_total Instances that this node has learned one by one.",
@@ -102,8 +102,8 @@ Deno.test("metrics default to the Prometheus text format, with _total in counter
   assert(!lines.some((line) => line.startsWith("# UNIT") || line === "# EOF"));
 });
 
-Deno.test("the test's OpenMetrics parser rejects malformed input", async () => {
-  const good = await metrics(STATUS);
+Deno.test("the test's OpenMetrics parser rejects malformed input", () => {
+  const good = metrics(STATUS);
   const broken = [
     good.replace("# EOF\n", ""),
     good.replace("paxos_instances_learned_total", "paxos_instances_learned"),

@@ -22,7 +22,8 @@ export function pollsOf(
 ): StoreOptions {
   const client = fake as PaxosClient;
   const quorum = new QuorumMonitor(node, client, stopping);
-  return { client, name: node.name, node, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
+  const reads = { entry: async (key: string) => await client.kv.get(key) } as never;
+  return { client, reads, name: node.name, node, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
 }
 
 /** Three nodes in this process, each with its HTTP service. */

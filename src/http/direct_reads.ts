@@ -1,0 +1,128 @@
+import { nodeTimeoutMs } from "../client/answers.ts";
+import type { GetOutcome, KvListing, KvReadOutcome, PaxosClient } from "../client/client.ts";
+import { entryOf } from "../client/kv/encoding.ts";
+import type { LocalNode } from "../client/local_node.ts";
+import type { ClientRequest, ClientResponse } from "../node/requests.ts";
+import { platform } from "../platform/platform.ts";
+
+/** A read is late at the second check after its start. */
+const CHECK_MS = 50;
+/** After a late read, reads go for at least this long through the client, which knows the faster nodes. */
+const AVOID_MS = 2000;
+
+interface Read {
+  /** The number of checks before it began. */
+  readonly checks: number;
+  /** Takes the node's response, or `null` if that is late. */
+  readonly settle: (response: ClientResponse | null) => void;
+}
+
+/**
+ * Reads single keys from the local node, at a third of the cost of the client's retransmission and failover. A read can be repeated
+ * freely, so the client takes over if the node is slow, or gives anything other than the value.
+ */
+export class DirectReads {
+  readonly #send: (request: ClientRequest) => void;
+  readonly #waiting = new Map<string, Read>();
+  /** A node takes requests with the same ID for copies, even if they come from different clients. */
+  readonly #idPrefix = crypto.randomUUID().slice(-12);
+  #count = 0;
+  #checks = 0;
+  #stopTimer: (() => void) | null = null;
+  #avoidUntilMs: number | null = null;
+
+  constructor(
+    private readonly node: LocalNode,
+    private readonly client: Pick<PaxosClient, "get" | "kv">,
+    private readonly timeoutMs: number,
+  ) {
+    this.#send = node.connect((response) => this.#waiting.get(response.requestId)?.settle(response));
+  }
+
+  /** Like `client.get`. */
+  text(key: string, local: boolean): Promise<GetOutcome> {
+    return this.#read<GetOutcome>(
+      { operation: "get", key, local, timeoutMs: nodeTimeoutMs(this.timeoutMs), requestId: this.#nextId() },
+      (response) => {
+        if (response.result !== "value") return null;
+        const { value, instanceNumber, nodeInstanceNumber, node, read } = response;
+        return { outcome: "value", value, instanceNumber, nodeInstanceNumber, node, read };
+      },
+      () => this.client.get({ key, ...this.#callOptions(local) }),
+    );
+  }
+
+  /** Like `client.kv.get`. */
+  entry(key: string, local: boolean, keysOnly = false): Promise<KvReadOutcome<KvListing>> {
+    return this.#read<KvReadOutcome<KvListing>>(
+      {
+        operation: "list",
+        key,
+        prefix: false,
+        keysOnly,
+        local,
+        timeoutMs: nodeTimeoutMs(this.timeoutMs),
+        requestId: this.#nextId(),
+      },
+      (response) => {
+        if (response.result !== "listed") return null;
+        const { rows, revision, nodeInstanceNumber, node } = response;
+        return { outcome: "value", entries: rows.map(entryOf), revision, nodeInstanceNumber, node };
+      },
+      () => this.client.kv.get(key, { keysOnly, ...this.#callOptions(local) }),
+    );
+  }
+
+  /** Hands the waiting reads to the client, which ends them when it closes. */
+  close(): void {
+    this.#avoidUntilMs = Infinity;
+    this.#stopTimer?.();
+    for (const read of this.#waiting.values()) read.settle(null);
+  }
+
+  #nextId(): string {
+    return `${this.#idPrefix}${this.#count++}`;
+  }
+
+  #callOptions(local: boolean): { timeoutMs: number; local?: true; node?: string } {
+    const { node, timeoutMs } = this;
+    return local ? { timeoutMs, local, node: node.name } : { timeoutMs };
+  }
+
+  #read<T>(
+    request: ClientRequest,
+    valueOf: (response: ClientResponse) => T | null,
+    askClient: () => Promise<T>,
+  ): Promise<T> {
+    if (this.#avoidUntilMs !== null) {
+      if (performance.now() < this.#avoidUntilMs || !this.node.isInTouch()) return askClient();
+      this.#avoidUntilMs = null;
+    }
+    return new Promise((resolve, reject) => {
+      const { requestId } = request;
+      let hasAskedClient = false;
+      const settle = (response: ClientResponse | null) => {
+        // On a slow network, a late response is still the first.
+        if (response !== null) this.#waiting.delete(requestId);
+        const value = response && valueOf(response);
+        if (value !== null) return resolve(value);
+        if (!hasAskedClient) askClient().then(resolve, reject).finally(() => this.#waiting.delete(requestId));
+        hasAskedClient = true;
+      };
+      this.#waiting.set(requestId, { checks: this.#checks, settle });
+      this.#stopTimer ??= platform.startTimer(CHECK_MS, () => this.#check());
+      this.#send(request);
+    });
+  }
+
+  /** Counting checks instead of time keeps a pause of this process from making all reads late. */
+  #check(): void {
+    for (const read of this.#waiting.values()) {
+      if (read.checks !== this.#checks - 1) continue;
+      this.#avoidUntilMs = performance.now() + AVOID_MS;
+      read.settle(null);
+    }
+    this.#checks++;
+    this.#stopTimer = this.#waiting.size === 0 ? null : platform.startTimer(CHECK_MS, () => this.#check());
+  }
+}
