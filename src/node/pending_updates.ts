@@ -186,23 +186,26 @@ export class PendingUpdates {
 
   /**
    * A conditional update is the last in its entry that touches its key. So each key's fencing tokens, which are instance numbers, rise
-   * strictly. Updates that must wait stay at the front of the queue. They count towards the size, which bounds the scan.
+   * strictly. Updates that only check a key may share an entry, so the writes that one lock guards are batched.
+   * Updates that must wait stay at the front of the queue. They count towards the size, which bounds the scan.
    */
   #fillEntry(): Update[] {
     const updates: Update[] = [];
     const closed = new Set<string>();
+    const closedToChecks = new Set<string>();
     let entryBytes = 0;
     for (const { update, bytes } of this.#updates.values()) {
       // One more for the comma.
       entryBytes += bytes + 1;
       if (updates.length > 0 && entryBytes > MAX_ENTRY_BYTES) break;
-      const { keys, prefixes, isConditional } = footprintOf(update);
-      if (keys.some((key) => closed.has(key))) continue;
+      const { keys, written, prefixes, isConditional } = footprintOf(update);
+      if (written.some((key) => closed.has(key)) || keys.some((key) => closedToChecks.has(key))) continue;
       if (prefixes.some((prefix) => [...closed].some((key) => key.startsWith(prefix)))) continue;
       updates.push(update);
       if (!isConditional) continue;
       if (!this.hasIndependentKeys || prefixes.length > 0) break;
       for (const key of keys) closed.add(key);
+      for (const key of written) closedToChecks.add(key);
     }
     return updates;
   }

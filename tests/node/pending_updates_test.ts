@@ -73,6 +73,18 @@ Deno.test("a conditional transaction closes all its keys, also against prefix de
   assertEquals(valuesOf(proposals), ["a", "e", "f"]);
 });
 
+Deno.test("transactions that only check the same key share an entry, but not with a write to that key", () => {
+  const guarded = (value: string, lock: string, key = value) =>
+    update(value, { steps: [{ op: "check", key: lock, ifLease: "l" }, { op: "set", key, value }] });
+  const proposals = waiting(
+    ...[guarded("a", "lock"), guarded("b", "lock"), guarded("same key", "lock", "a"), guarded("checks b", "b")],
+    ...[update("writes lock", { key: "lock" }), guarded("rewrites lock", "lock", "lock")],
+    update("deletes", { steps: [{ op: "delete", key: "lo", prefix: true }] }),
+    guarded("c", "lock"),
+  );
+  assertEquals(valuesOf(proposals), ["a", "b", "c"]);
+});
+
 Deno.test("an entry of the smallest updates has a revision for each of them", () => {
   const updates = Array.from({ length: POSITIONS }, (_, i) => update("", { session: [0, i.toString(36), 0] }));
   assert(valuesOf(waiting(...updates)).length < POSITIONS - 1);

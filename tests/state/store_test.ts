@@ -100,7 +100,7 @@ Deno.test("random transactions agree with the sequential model", () => {
     for (const [position, result] of replica.apply(commands, { expired }).entries()) {
       const after = afterUpdate(model, result.update, revisionAt(at, position));
       assertEquals(result.applied, after !== null, JSON.stringify(result));
-      const { keys, prefixes } = footprintOf(result.update);
+      const { written: keys, prefixes } = footprintOf(result.update);
       const outside = (state: typeof model) =>
         state.keys.filter(({ key }) => !keys.includes(key) && !prefixes.some((prefix) => key.startsWith(prefix)));
       assertEquals(outside(after ?? model), outside(model));
