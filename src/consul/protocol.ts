@@ -44,8 +44,8 @@ export async function read(
   wait: Wait | null = null,
   stream?: () => Promise<Response>,
 ): Promise<Response> {
-  if (!given.local) await requireQuorum(options);
-  const query: KeyQuery<View | null> = { ...given, ...(stream && { whenTooLarge: null }) };
+  if (!given.local && options.quorum.isCutOff) await requireQuorum(options);
+  const query: KeyQuery<View | null> = stream && given.prefix ? { ...given, whenTooLarge: null } : given;
   let found = await readKeys(options, query, wait);
   if (found === "busy") throw new RequestError(TOO_MANY_POLLS, 500);
   if (wait?.signal.aborted) throw new RequestError("the client disconnected", 500);
@@ -99,7 +99,8 @@ const { rawJSON } = JSON as unknown as { rawJSON: (text: string) => unknown };
 
 /** Flags have 64 bits, which a JavaScript number would round. */
 export function flagsToJson(flags = "0"): unknown {
-  return rawJSON(flags);
+  // `rawJSON` makes the whole `stringify` several times slower.
+  return flags === "0" ? 0 : rawJSON(flags);
 }
 
 /** What Consul shows of a key. */

@@ -22,7 +22,7 @@ import { openOwnClient } from "./own_client.ts";
 import { RequestCounts } from "./request_counts.ts";
 import { HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
 import { PauseDetector } from "./pause_detector.ts";
-import { crossSiteRefusal } from "./cross_site.ts";
+import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
 import { ValueService } from "./value_service.ts";
 import { LongPolls } from "./long_polls.ts";
 import { CHECK_INTERVAL_MS, QuorumMonitor } from "./quorum_monitor.ts";
@@ -181,6 +181,7 @@ export class HttpService {
     const adapter = url.pathname.startsWith("/v1/") ? this.#options.adapter : undefined;
     const finish = (given: Response) => {
       const response = adapter?.translate(given) ?? given;
+      protectInBrowser(request.headers, response);
       this.#requests.add(request.method, url, response.status, performance.now() - startedAtMs);
       return response;
     };

@@ -1,9 +1,5 @@
-/** Set on every response, to prevent caching, MIME sniffing and cross-origin reads. */
-export const HEADERS: Readonly<Record<string, string>> = {
-  "cache-control": "no-store",
-  "cross-origin-resource-policy": "same-origin",
-  "x-content-type-options": "nosniff",
-};
+/** Set on every response. */
+export const HEADERS: Readonly<Record<string, string>> = { "cache-control": "no-store" };
 
 /** For a failed request that had no effect and is safe to retry. */
 export const TRY_AGAIN: Readonly<Record<string, string>> = { "retry-after": "1" };

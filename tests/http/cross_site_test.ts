@@ -85,3 +85,15 @@ Deno.test("--http takes a port, or a host and a port", () => {
     assertThrows(() => parseHttpAddress(text), UsageError, "--http is");
   }
 });
+
+systemTest("no response may be cached, and a browser may neither sniff nor embed one", async () => {
+  await using http = await HttpCluster.start();
+  await http.ask("PUT", "/values/k", { body: "<script>" });
+  await http.ask("PUT", "/values/long", { body: "x".repeat(5000) });
+  const names = ["cache-control", "cross-origin-resource-policy", "x-content-type-options"];
+  for (const path of ["/values/k", "/values/long", "/v1/kv/k?raw", "/v1/kv/none", "/v1/kv/%ff", "/status", "/events"]) {
+    const { headers, body } = await fetch(http.url(path), { headers: { "user-agent": "Mozilla/5.0 (Macintosh)" } });
+    await body?.cancel();
+    assertEquals(names.map((name) => headers.get(name)), ["no-store", "same-origin", "nosniff"], path);
+  }
+});

@@ -22,7 +22,7 @@ export function pollsOf(
 ): StoreOptions {
   const client = fake as PaxosClient;
   const quorum = new QuorumMonitor(node, client, stopping);
-  const reads = { entry: async (key: string) => await client.kv.get(key) } as never;
+  const reads = { entry: async (key: string, local: boolean) => await client.kv.get(key, { local }) } as never;
   return { client, reads, name: node.name, node, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
 }
 
