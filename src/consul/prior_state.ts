@@ -37,7 +37,7 @@ export class PriorState {
     const { rows } = state.store!;
     [this.#instanceNumber, this.#clusterId] = [instanceNumber, state.clusterId];
     let room = MAX_LIST_BYTES;
-    for (const { verb, key } of operations) {
+    for (const [index, { verb, key }] of operations.entries()) {
       if (DELETES.includes(verb)) continue;
       const row = rows.get(key);
       this.#rows.set(key, row);
@@ -46,6 +46,10 @@ export class PriorState {
       const found = take(verb === "get-tree" ? rows.withPrefix(key) : row ? [row] : [], Infinity, room);
       if (found.next !== undefined || room < 0) throw resultsTooLarge();
       room -= found.bytes;
+      // It also returns what the transaction has written so far.
+      for (const earlier of operations.slice(0, index)) {
+        if (verb === "get-tree" ? earlier.key.startsWith(key) : earlier.key === key) room -= earlier.value.length;
+      }
       for (const row of found.items) this.#rows.set(row[0], row);
     }
   }

@@ -1,10 +1,13 @@
 // The results of a transaction, computed from the keys as they were before it.
+import { RequestError } from "../http/requests.ts";
 import { compareKeys } from "../state/key_order.ts";
 import { CHECKS, DELETES, GETS, type Operation, SETS } from "./operations.ts";
 import { flagsToJson, type Pair, pairOf, resultsTooLarge } from "./protocol.ts";
 
 /** Operations may repeat a key, so the limit on one read does not bound the results. */
 const MAX_RESULTS_LENGTH = 4_000_000;
+/** `PriorState` checks the size before a commit, but other writers may enlarge the keys meanwhile. */
+const MAX_COMMITTED_LENGTH = 8 * MAX_RESULTS_LENGTH;
 const NO_BYTES = new Uint8Array();
 
 interface Results {
@@ -35,8 +38,12 @@ export function resultsOf(operations: readonly Operation[], before: readonly Pai
       }
       const result = JSON.stringify({ KV: pairOf(GETS.includes(verb) ? pair : { ...pair, bytes: NO_BYTES }) });
       results.push(result);
-      // After a commit, 413 would claim that nothing was written. `PriorState` has checked the size before.
-      if ((length += result.length) > MAX_RESULTS_LENGTH && !commit) throw resultsTooLarge();
+      length += result.length;
+      if (!commit && length > MAX_RESULTS_LENGTH) throw resultsTooLarge();
+      // 413 would claim that nothing was written.
+      if (length > MAX_COMMITTED_LENGTH) {
+        throw new RequestError("the transaction was applied, but read too much to send", 500);
+      }
     }
   }
   return { status: 200, body: `{"Results":[${results.join()}],"Errors":null}` };

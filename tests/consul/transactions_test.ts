@@ -74,8 +74,10 @@ systemTest("a transaction that is too large says so in Consul's words, and write
   const [a] = http.urls;
   const Value = btoa("x".repeat(800_000));
   for (const Key of ["big/1", "big/2", "big/3"]) await transact(a, { Verb: "set", Key, Value });
-  for (const other of [{ Verb: "get-tree", Key: "big/" }, { Verb: "set", Key: "other", Value }]) {
-    const { status, text } = await ask(a, "PUT", "txn", [{ KV: { Verb: "set", Key: "new", Value } }, { KV: other }]);
+  const repeated = Array(9).fill({ Verb: "get", Key: "new" });
+  for (const others of [[{ Verb: "get-tree", Key: "big/" }], [{ Verb: "set", Key: "other", Value }], repeated]) {
+    const operations = [{ Verb: "set", Key: "new", Value }, ...others];
+    const { status, text } = await ask(a, "PUT", "txn", operations.map((KV) => ({ KV })));
     assertEquals(status, 413);
     assertStringIncludes(text, "is too large");
   }

@@ -74,6 +74,15 @@ Deno.test("transactions and lists are refused until every member supports them, 
   for (const text of refusals(custom)) assert(/^unsupported: .* custom state machine$/.test(text), text);
 });
 
+Deno.test("keepRevision is refused while a member would discard it", () => {
+  const cluster = new VirtualCluster({ version: 3, logsChanges: false });
+  cluster.crash("C");
+  cluster.start("C", { newestVersion: 3 });
+  cluster.run(10_000);
+  const steps = [{ op: "set", key: "k", value: "v", keepRevision: true }] as const;
+  assertEquals(expect(cluster, "refused", send(cluster, proposal({ value: null, steps }))).cause, "unsupported");
+});
+
 Deno.test("status shows how full the store is", () => {
   const cluster = new VirtualCluster({ logsChanges: false });
   register(cluster, 1000);

@@ -74,6 +74,7 @@ function randomCommand(random: Random, { store }: Replica): Command {
       set(key, "AA==", { binary: true, flags: random.pick(["0", "9"]), keepLease: true }),
       set(key, value, { lease, acquire: true }),
       set(key, value, { lease }),
+      set(key, value, { keepRevision: true, ...random.pick([{}, { keepLease: true }, { lease, acquire: true }]) }),
       { op: "grant", lease, ...options },
       { op: random.pick(["renew", "revoke"] as const), lease },
       { op: random.pick(["check", "delete"] as const), key, ...conditions },
