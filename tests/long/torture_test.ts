@@ -5,10 +5,10 @@ import { torture, type TortureOptions } from "../torture/torture.ts";
 
 const SHORT: TortureOptions = { seconds: 8, roundMs: 4000, seed: 1, nodes: 3, master: false };
 
-/** Tortures a faulty node until a violation is found, for at most a minute. */
+/** Tortures a faulty node until a violation is found, for at most three minutes. */
 async function findIn(file: string): Promise<string> {
   const nodeFile = fromFileUrl(new URL(`../torture/${file}`, import.meta.url));
-  const { violations } = await torture({ ...SHORT, seconds: 60, nodeFile });
+  const { violations } = await torture({ ...SHORT, seconds: 180, nodeFile });
   const text = violations.join("\n");
   for (const [file] of text.matchAll(/\S+\.jsonl/g)) Deno.removeSync(file);
   return text;
@@ -18,7 +18,9 @@ systemTest("a short torture run injects faults, completes operations and finds n
   const { violations, operations, instances, faults } = await torture(SHORT);
   assertEquals(violations, []);
   assert(instances > 10 && faults.kills > 0 && faults["packet faults"] > 0, JSON.stringify({ instances, faults }));
-  assert(operations["read ok"]! > 0 && operations["write chosen"]! > 0, JSON.stringify(operations));
+  for (const kind of ["library", "/values", "/v1/kv"]) {
+    assert(operations[`${kind} read ok`]! > 0 && operations[`${kind} write chosen`]! > 0, JSON.stringify(operations));
+  }
 });
 
 systemTest("torture detects stale local reads", async () => {

@@ -3,13 +3,13 @@ import type { PaxosClient } from "../../src/client/client.ts";
 import { DEFAULT_QUOTA_BYTES, MAX_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { pause } from "./nemesis.ts";
 
-const PREFIX = "ballast/";
+export const BALLAST_PREFIX = "ballast/";
 const KEY_BYTES = 2000;
 const KEYS_PER_TRANSACTION = 100;
 const WRITERS = 3;
 const TIMEOUT_MS = 120_000;
 
-const keyOf = (index: number) => PREFIX + String(index).padStart(7, "0");
+const keyOf = (index: number) => BALLAST_PREFIX + String(index).padStart(7, "0");
 const valueOf = (index: number) => "".padEnd(KEY_BYTES - keyOf(index).length, `${index} `);
 
 export class Ballast {
@@ -46,7 +46,7 @@ export class Ballast {
   /** Reads a node's own copy of the keys. Returns what is wrong with it, if anything. */
   async check(client: PaxosClient, node: string): Promise<string[]> {
     let index = 0;
-    for await (const page of client.kv.pages(PREFIX, { node, local: true, timeoutMs: TIMEOUT_MS })) {
+    for await (const page of client.kv.pages(BALLAST_PREFIX, { node, local: true, timeoutMs: TIMEOUT_MS })) {
       if (page.outcome !== "value") return [`node ${node} does not list its keys: ${page.reason}`];
       for (const { key, text } of page.entries) {
         if (key !== keyOf(index)) return [`node ${node} has ${key} in the place of ${keyOf(index)}`];

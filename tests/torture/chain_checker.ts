@@ -1,9 +1,16 @@
 // Checks agreement and exactly-once application from the nodes' logs and the clients' outcomes.
 import { ChainState } from "../../src/state/chain_state.ts";
-import type { Entry } from "../../src/state/entry.ts";
+import type { Entry, Update } from "../../src/state/entry.ts";
 import { Members } from "../../src/state/members.ts";
 import type { NodeState } from "../../src/node/node_state.ts";
 import type { OperationOutcome } from "../../src/sim/checkers/history.ts";
+import { BALLAST_PREFIX } from "./ballast.ts";
+
+/** Consul's API writes through steps. So does the ballast, whose values are left out because they repeat. */
+function valuesOf({ value, steps = [] }: Update): string[] {
+  if (value !== null) return [value];
+  return steps.flatMap((step) => step.op === "set" && !step.key.startsWith(BALLAST_PREFIX) ? [step.value] : []);
+}
 
 /** Replays the logged chain through the nodes' own state classes. Assumes that all proposed values are distinct. */
 export class ChainChecker {
@@ -35,10 +42,8 @@ export class ChainChecker {
   /** Applies the logged entries up to the first gap. */
   replay(): void {
     for (let known = this.#entries.get(this.next); known !== undefined; known = this.#entries.get(this.next)) {
-      for (
-        const { update: { value }, applied, isNew } of this.#state.apply(JSON.parse(known.text) as Entry, this.next)
-      ) {
-        if (!applied || !isNew || value === null) continue;
+      const results = this.#state.apply(JSON.parse(known.text) as Entry, this.next);
+      for (const value of results.flatMap(({ update, applied, isNew }) => applied && isNew ? valuesOf(update) : [])) {
         const instance = this.#appliedIn.get(value);
         if (instance !== undefined) {
           this.violations.push(`${value} was applied by instances ${instance} and ${this.next}`);
@@ -67,7 +72,9 @@ export class ChainChecker {
   /** Checks a client's outcome against the replayed chain. */
   compare(value: string, outcome: OperationOutcome): void {
     const instance = this.instanceOf(value);
-    if (outcome.type === "chosen" && instance !== outcome.instanceNumber) {
+    if (outcome.type === "chosen" && instance === null) {
+      this.violations.push(`${value} was reported chosen, but no instance has applied it`);
+    } else if (outcome.type === "chosen" && instance !== (outcome.instanceNumber ?? instance)) {
       this.violations.push(`${value} was reported chosen by instance ${outcome.instanceNumber}, not ${instance}`);
     }
     if (outcome.type === "not_chosen" && instance !== null) {

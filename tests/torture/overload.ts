@@ -1,6 +1,6 @@
 /**
  * Measures a cluster's sustained throughput, then offers a multiple of it as open-loop load. Checks the nodes' memory,
- * their refusals and their recovery time:
+ * their refusals and their recovery time. HTTP clients write meanwhile, and then overload one node by themselves:
  *
  *   deno task fault overload [--seconds N] [--times N] [--master]
  *
@@ -9,9 +9,14 @@
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
 import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/idle_sessions.ts";
+import { MAX_HTTP_REQUESTS } from "../../src/http/admission.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
 import { residentMiB } from "../fuzz/live_node.ts";
 import { Cluster } from "../support/cluster.ts";
+import { ReservedPorts } from "../support/ports.ts";
+import { CONSUL_API, NATIVE_API, outcomeOfWrite } from "./http_apis.ts";
+import { HttpConnection } from "./http_connection.ts";
+import { HttpCrowd } from "./http_crowd.ts";
 import { pause } from "./nemesis.ts";
 
 /** The number of responses of each kind. */
@@ -26,9 +31,22 @@ const ANSWER_MS = 1000;
 const RECOVERY_MS = OVERLOADED_IDLE_TIMEOUT_MS + ANSWER_MS;
 /** Maximum growth of a node's memory from the second quarter of the overload to the last. */
 const GROWTH_MIB = 64;
+/** The HTTP connections that write during the overload by datagrams. */
+const BYSTANDERS = 60;
+/** More connections than a node takes requests. */
+const HTTP_CONNECTIONS = MAX_HTTP_REQUESTS + 2000;
+/** The most that a connection with a request in progress may add to a node's memory. */
+const CONNECTION_KIB = 50;
+/** Shorter than the HTTP service's timeout. */
+const STALL_MS = 4000;
 
 async function overload(seconds: number, times: number, master: boolean) {
-  await using cluster = await Cluster.create({ serveArgs: ["--quiet", ...master ? ["--master"] : []] });
+  const names = ["A", "B", "C"];
+  using http = new ReservedPorts(names.length, "tcp");
+  const serveArgs = (
+    name: string,
+  ) => ["--quiet", `--http=${http.ports[names.indexOf(name)]}`, ...master ? ["--master"] : []];
+  await using cluster = await Cluster.create({ names, serveArgs });
   await cluster.start();
   await cluster.founded();
   const nodes = Object.entries(cluster.nodes).map(([name, { host, port }]): NodeAt => {
@@ -38,16 +56,13 @@ async function overload(seconds: number, times: number, master: boolean) {
   const rate = Math.ceil(sustained * times);
   console.error(`sustained: ${Math.round(sustained)} writes/s; offering ${rate} requests/s for ${seconds} s`);
 
-  const memory = () => Math.max(...[...cluster.running.values()].map(({ pid }) => residentMiB(pid)));
   const generators = Array.from(
     { length: PROCESSES },
     () => runGenerator(cluster.cluster, nodes, rate / PROCESSES, seconds),
   );
-  const quartersMiB: number[] = [];
-  for (let quarter = 0; quarter < 4; quarter++) {
-    await pause(seconds * 250);
-    quartersMiB.push(memory());
-  }
+  const bystanders = new HttpCrowd("bystanders/", http.ports, BYSTANDERS);
+  const bystanding = bystanders.run(seconds * 1000);
+  const quartersMiB = await memoryByQuarter(cluster, seconds);
   const responses: Record<string, number> = {};
   for (const [what, count] of (await Promise.all(generators)).flatMap((one) => Object.entries(one))) {
     responses[what] = (responses[what] ?? 0) + count;
@@ -63,9 +78,14 @@ async function overload(seconds: number, times: number, master: boolean) {
   const recoveryMs = performance.now() - beganMs;
   // Every save includes the overload's sessions until they become idle.
   await pause(Math.max(OVERLOADED_IDLE_TIMEOUT_MS - recoveryMs, 0));
+  await bystanding;
   const after = await measure(cluster.cluster, nodes);
 
-  const violations: string[] = [];
+  const violations = (await bystanders.check(cluster.client)).map((violation) => `HTTP bystanders: ${violation}`);
+  // Only the opening of a session is refused at once. With a master, HTTP writes time out as unknown instead.
+  if (!master && reportOf(bystanders).promptRefusals === 0) {
+    violations.push(`no HTTP request was refused within ${ANSWER_MS} ms`);
+  }
   if (outcome !== "chosen" || recoveryMs > RECOVERY_MS) violations.push(`a write is ${outcome} after ${recoveryMs} ms`);
   if (answerMs > ANSWER_MS) violations.push(`the first clear answer came after ${answerMs} ms`);
   if (after < sustained / 2) violations.push(`throughput recovered to only ${Math.round(after)} writes/s`);
@@ -74,7 +94,64 @@ async function overload(seconds: number, times: number, master: boolean) {
   if (!Object.keys(responses).some((what) => what.includes("too many"))) {
     violations.push("no request was refused for overload");
   }
-  return { seconds, times, master, sustained, rate, responses, quartersMiB, answerMs, recoveryMs, after, violations };
+  const { violations: httpViolations, ...httpReport } = await overloadHttp(cluster, http.ports[0]!, seconds);
+  return {
+    ...{ seconds, times, master, sustained, rate, responses, quartersMiB, answerMs, recoveryMs, after },
+    bystanders: reportOf(bystanders),
+    http: httpReport,
+    violations: [...violations, ...httpViolations.map((violation) => `HTTP: ${violation}`)],
+  };
+}
+
+/** Keeps more requests open on node A than it takes. */
+async function overloadHttp(cluster: Cluster, port: number, seconds: number) {
+  console.error(`writing through ${HTTP_CONNECTIONS} HTTP connections for ${seconds} s`);
+  const beforeMiB = residentMiB(cluster.running.get("A")!.pid);
+  const crowd = new HttpCrowd("crowd/", [port], HTTP_CONNECTIONS);
+  await crowd.open();
+  // With its peers stalled at first, the node reaches its limit even if it is faster than this process.
+  const signalPeers = (signal: Deno.Signal) => {
+    for (const name of ["B", "C"]) Deno.kill(cluster.running.get(name)!.pid, signal);
+  };
+  signalPeers("SIGSTOP");
+  const [quartersMiB] = await Promise.all([
+    memoryByQuarter(cluster, seconds),
+    crowd.run(seconds * 1000),
+    pause(STALL_MS).then(() => signalPeers("SIGCONT")),
+  ]);
+
+  const violations: string[] = [];
+  const beganMs = performance.now();
+  const connection = new HttpConnection(port);
+  for (const api of [NATIVE_API, CONSUL_API]) {
+    const put = async () => outcomeOfWrite(api, await connection.ask(api.put("after", api.name), RECOVERY_MS));
+    // A node that the load has held up refuses writes as stale for a moment.
+    while (await put() !== "chosen" && performance.now() - beganMs <= RECOVERY_MS) await pause(100);
+  }
+  connection.close();
+  const recoveryMs = performance.now() - beganMs;
+  if (recoveryMs > RECOVERY_MS) violations.push(`writes have not recovered within ${RECOVERY_MS} ms`);
+  const growthMiB = Math.max(...quartersMiB) - beforeMiB;
+  if (growthMiB > HTTP_CONNECTIONS * CONNECTION_KIB / 1024) violations.push(`memory has grown by ${growthMiB} MiB`);
+  if (!crowd.responses[`${NATIVE_API.name} 200`]) violations.push("nothing was chosen during the overload");
+  // How soon they come is only reported: on a busy host, requests wait for seconds before the node can read them.
+  if (crowd.refusalsMs.length === 0) violations.push("no request was refused for overload");
+  violations.push(...await crowd.check(cluster.client));
+  return { ...reportOf(crowd), beforeMiB, quartersMiB, recoveryMs, violations };
+}
+
+function reportOf({ responses, refusalsMs }: HttpCrowd) {
+  return { responses, promptRefusals: refusalsMs.filter((ms) => ms <= ANSWER_MS).length };
+}
+
+/** Returns the memory of the largest node after each quarter of the next seconds. */
+async function memoryByQuarter({ running }: Cluster, seconds: number): Promise<number[]> {
+  const quartersMiB: number[] = [];
+  for (let quarter = 0; quarter < 4; quarter++) {
+    await pause(seconds * 250);
+    quartersMiB.push(Math.max(...[...running.values()].map(({ pid }) => residentMiB(pid))));
+  }
+  return quartersMiB;
 }
 
 /** Returns the writes per second of 64 closed-loop clients. */

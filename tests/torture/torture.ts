@@ -1,6 +1,7 @@
 /**
  * Fault injection with real processes: packet loss, duplication, reordering, partitions, SIGKILL, SIGSTOP, tolerable
- * disk losses and membership changes, while clients write, read and compare-and-set:
+ * disk losses and membership changes, while clients write, read and compare-and-set through the library, the native
+ * HTTP API and Consul's:
  *
  *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master] [--preload MB]
  *
@@ -12,14 +13,17 @@
  *
  * @module
  */
-import { type GetOutcome, PaxosClient, type ProposeOutcome } from "../../src/client/client.ts";
+import { PaxosClient } from "../../src/client/client.ts";
 import { writeAddress } from "../../src/net/addresses.ts";
-import type { ClientOperation, OperationOutcome, RecordedOperation } from "../../src/sim/checkers/history.ts";
+import type { RecordedOperation } from "../../src/sim/checkers/history.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Cluster } from "../support/cluster.ts";
+import { ReservedPorts } from "../support/ports.ts";
 import { Ballast } from "./ballast.ts";
 import { ChainChecker } from "./chain_checker.ts";
+import { httpClient, libraryClient, type TortureClient } from "./clients.ts";
+import { CONSUL_API, NATIVE_API } from "./http_apis.ts";
 import { membersOf, wholeStateOf } from "./losses.ts";
 import { FAULTY_NODE } from "./node.ts";
 import { Nemesis, pause } from "./nemesis.ts";
@@ -42,7 +46,7 @@ export interface TortureOptions {
 
 export interface TortureReport extends TortureOptions {
   readonly rounds: number;
-  /** Operations of clients, by kind and outcome. */
+  /** Operations of clients, by interface, kind and outcome. */
   readonly operations: Readonly<Record<string, number>>;
   /** How many instances were chosen. */
   readonly instances: number;
@@ -50,12 +54,13 @@ export interface TortureReport extends TortureOptions {
   readonly violations: readonly string[];
 }
 
-const CLIENTS = 6;
+const LIBRARY_CLIENTS = 6;
+/** The API of each HTTP client. */
+const HTTP_CLIENTS = [NATIVE_API, NATIVE_API, CONSUL_API, CONSUL_API];
+const OPERATIONS = ["read", "read", "write", "compareAndSet", "compareAndSet"] as const;
 const ROUND_MS = 8_000;
 /** Maximum delay between a client's operations. */
 const THINK_MS = 40;
-/** Short enough that some outcomes are unknown, in milliseconds. */
-const TIMEOUT_MS = 700;
 /** Time allowed for an update to reach all members once faults end. Generous, because the host may be busy. */
 const RECOVERY_MS = 60_000;
 /** The shortest lease that a slow host can keep renewing, so that many leases expire during faults. */
@@ -71,10 +76,16 @@ export async function torture(
   const { roundMs = ROUND_MS, nodeFile } = options;
   const initialMembers = Array.from({ length: options.nodes }, (_, index) => String.fromCharCode(65 + index));
   const other = String.fromCharCode(65 + options.nodes);
+  const names = [...initialMembers, other];
+  using http = new ReservedPorts(names.length, "tcp");
   let checker: ChainChecker | null = null;
   await using cluster = await Cluster.create({
     ...{ names: initialMembers, others: [other], program: FAULTY_NODE },
-    serveArgs: [...options.master ? ["--master"] : [], ...nodeFile === undefined ? [] : ["--node", nodeFile]],
+    serveArgs: (name) => [
+      `--http=${http.ports[names.indexOf(name)]}`,
+      ...options.master ? ["--master"] : [],
+      ...nodeFile === undefined ? [] : ["--node", nodeFile],
+    ],
     settings: () => ({ leaseWindowMs: LEASE_WINDOW_MS }),
     printed: (name, line) => checker?.printed(name, line),
   });
@@ -87,9 +98,12 @@ export async function torture(
     await ballast.store(cluster.client);
     progress(`preloaded ${ballast.keys} keys`);
   }
-  const nemesis = new Nemesis(cluster, [...initialMembers, other], random);
+  const nemesis = new Nemesis(cluster, names, random);
   const { cluster: name, nodes } = cluster;
-  const clients = await Promise.all(Array.from({ length: CLIENTS }, () => PaxosClient.open({ cluster: name, nodes })));
+  const clients = HTTP_CLIENTS.map((api) => httpClient(api, http.ports, random));
+  for (let i = 0; i < LIBRARY_CLIENTS; i++) {
+    clients.push(libraryClient(await PaxosClient.open({ cluster: name, nodes }), random));
+  }
   const counts = new Map<string, number>();
   const violations = () => [...nemesis.violations, ...checker.violations];
   let rounds = 0;
@@ -102,8 +116,8 @@ export async function torture(
         const faults = nemesis.injectFaults(roundMs).finally(() => isOver = true);
         await Promise.all([faults, ballast.churn(cluster.client, () => isOver)]);
       });
-      for (const { operation, outcome } of round.history) {
-        const kind = `${operation.type} ${outcome.type}`;
+      for (const { client, operation, outcome } of round.history) {
+        const kind = `${clients[client]!.kind} ${operation.type} ${outcome.type}`;
         counts.set(kind, (counts.get(kind) ?? 0) + 1);
       }
       progress(
@@ -136,7 +150,7 @@ class Round {
     readonly name: string,
     readonly cluster: Cluster,
     readonly checker: ChainChecker,
-    readonly clients: readonly PaxosClient[],
+    readonly clients: readonly TortureClient[],
     readonly random: Random,
   ) {
     this.keys = [`${name}, a`, `${name}, b`];
@@ -144,45 +158,31 @@ class Round {
 
   async run(injectFaults: () => Promise<void>): Promise<void> {
     let isOver = false;
-    const work = async (client: PaxosClient, index: number) => {
-      const seen = new Map<string, string | null>();
+    const work = async (client: TortureClient, index: number) => {
       for (let count = 0; !isOver; count++) {
-        const key = this.random.pick(this.keys);
-        const operation = { ...this.#randomOperation(`${this.name}, ${index}.${count}`, seen.get(key) ?? null), key };
+        const [type, key] = [this.random.pick(OPERATIONS), this.random.pick(this.keys)];
         const call = this.#logicalTime++;
-        const outcome = await this.#perform(client, operation);
-        this.history.push({ client: index, call, return: this.#logicalTime++, operation, outcome });
-        if (outcome.type === "ok") seen.set(key, outcome.value);
-        if (outcome.type === "chosen" && operation.type !== "read") seen.set(key, operation.value);
+        const performed = await client.perform(type, key, `${this.name}, ${index}.${count}`);
+        this.history.push({ client: index, call, return: this.#logicalTime++, ...performed });
         await pause(this.random.unit() * THINK_MS);
       }
     };
-    const workers = this.clients.map(work);
+    const workers = this.clients.map((client, index) =>
+      work(client, index).catch((error) => this.checker.violations.push(`${this.name}: ${error}`))
+    );
     await injectFaults();
     isOver = true;
     await Promise.all(workers);
     if (await this.#settle()) this.#check();
   }
 
-  #randomOperation(value: string, seen: string | null): ClientOperation {
-    const kind = this.random.below(5);
-    if (kind < 2) return { type: "read" };
-    return kind === 2 ? { type: "write", value } : { type: "compareAndSet", expected: seen, value };
-  }
-
-  async #perform(client: PaxosClient, operation: ClientOperation & { key: string }): Promise<OperationOutcome> {
-    const node = this.random.chance(0.5) ? this.random.pick(client.nodes) : undefined;
-    const options = { key: operation.key, timeoutMs: TIMEOUT_MS, ...(node !== undefined && { node }) };
-    if (operation.type === "read") return ofRead(await client.get(options));
-    const expect = operation.type === "write" ? {} : { expect: operation.expected };
-    return ofUpdate(await client.propose(operation.value, { ...options, ...expect }));
-  }
-
   /** Commits a final update, waits for all members to learn it, and replays the chain. False if none is chosen. */
   async #settle(): Promise<boolean> {
-    const { cluster, checker, name: round, keys: [a, b] } = this;
-    await cluster.client.propose(null, { key: a!, timeoutMs: RECOVERY_MS });
-    const result = await cluster.client.propose(null, { key: b!, timeoutMs: RECOVERY_MS });
+    const { cluster, checker, name: round } = this;
+    // The round's keys stay as they are, because a node may still be working on a write that its client has given up.
+    const commit = () => cluster.client.propose(null, { key: `${round}, end`, timeoutMs: RECOVERY_MS });
+    await commit();
+    const result = await commit();
     if (result.outcome !== "chosen") {
       const all = await Promise.all(cluster.names.map((node) => cluster.client.status(node)));
       checker.violations.push(
@@ -233,17 +233,6 @@ class Round {
     Deno.writeTextFileSync(file, known.map((record) => `${JSON.stringify(record)}\n`).join(""));
     checker.violations.push(`${this.name}, its history in ${file}: ${explainLinearizability(checked)}`);
   }
-}
-
-function ofRead(result: GetOutcome): OperationOutcome {
-  if (result.outcome !== "value") return { type: "unknown" };
-  return { type: "ok", value: result.value, instanceNumber: result.instanceNumber };
-}
-
-function ofUpdate(result: ProposeOutcome): OperationOutcome {
-  return result.outcome === "chosen"
-    ? { type: "chosen", instanceNumber: result.instanceNumber }
-    : { type: result.outcome };
 }
 
 if (import.meta.main) {
