@@ -17,6 +17,6 @@ jobs:
         with:
           # The upgrade tests build past releases from their commits.
           fetch-depth: 0
-      # Becomes root with sudo. These runners lack micromamba, so the tests with Consul, Traefik and OpenTofu are skipped.
+      # Becomes root with sudo. These runners lack micromamba, so the tests with Consul, Traefik, OpenTofu and Vault are skipped.
       # Any other skipped test fails the run.
       - run: .ci/run

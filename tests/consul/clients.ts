@@ -1,6 +1,7 @@
 // Unmodified Consul clients. Each scenario takes the URLs of three nodes, and passes against Consul too.
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { ReservedPorts } from "../support/ports.ts";
+import { openTofu } from "./opentofu.ts";
 import { all, ask, Programs, until } from "./programs.ts";
 
 type Urls = readonly [string, string, string];
@@ -8,7 +9,7 @@ type Urls = readonly [string, string, string];
 export const SCENARIOS = [
   { name: "consul kv, lock and watch work", needs: ["consul"], run: consulCommand },
   { name: "Traefik follows its keys", needs: ["traefik"], run: traefik },
-  { name: "OpenTofu stores and locks its state", needs: ["tofu"], run: openTofu },
+  { name: "two runs of OpenTofu take turns on a state of 2 MB", needs: ["tofu"], run: openTofu },
   { name: "a session lasts twice its TTL, and its lock delay follows", needs: [], run: sessionExpiry },
 ];
 
@@ -95,44 +96,6 @@ async function traefik(urls: Urls): Promise<void> {
   await all([serves("/one", 404), serves("/two", 200), serves("/three", 200)]);
   await ask(urls[2], "DELETE", "kv/traefik/http/routers/a/?recurse");
   await serves("/two", 404);
-}
-
-async function openTofu(urls: Urls): Promise<void> {
-  await using programs = new Programs();
-  const line = (copy: number, command: string) => ["tofu", `-chdir=${copy}`, ...command.split(" ")];
-  const tofu = (copy: number, command: string) => programs.run(...line(copy, command));
-  for (const copy of [0, 1]) {
-    Deno.mkdirSync(`${programs.directory}/${copy}`);
-    // The built-in provider needs no download. Its provisioner holds the lock until the file `go` exists.
-    programs.write(
-      `${copy}/main.tf.json`,
-      JSON.stringify({
-        terraform: { backend: { consul: { address: new URL(urls[copy]!).host, path: "tofu/state", gzip: true } } },
-        variable: { text: {} },
-        output: { text: { value: "${var.text}" } },
-        resource: {
-          terraform_data: {
-            wait: {
-              provisioner: { "local-exec": { command: "touch ../locked; while [ -e ../locked ]; do sleep 0.1; done" } },
-            },
-          },
-        },
-      }),
-    );
-    await tofu(copy, "init");
-  }
-  const first = programs.start(line(0, "apply -auto-approve -var text=one"));
-  await until("OpenTofu holds the lock", () => programs.read("locked") === "");
-  const second = await programs.start(line(1, "apply -auto-approve -var text=two"));
-  assertStringIncludes(second.output, "Error acquiring the state lock");
-  Deno.removeSync(`${programs.directory}/locked`);
-  const { code, output } = await first;
-  assert(code === 0, output);
-  assertEquals(await tofu(1, "output -raw text"), "one");
-  await tofu(1, "apply -auto-approve -var text=two");
-  assertEquals(await tofu(0, "output -raw text"), "two");
-  await tofu(0, "workspace new other");
-  assertStringIncludes(await tofu(1, "workspace list"), "other");
 }
 
 /** The timing of sessions, on which Patroni's safety depends. Consul needs a TTL of at least 10 seconds. */

@@ -1,6 +1,15 @@
-// Runs third-party programs in a temporary directory, with update checks and proxies off.
+// Runs third-party programs in a temporary directory, with update checks, cloud detection and proxies off.
 import { assert } from "../assert.ts";
+import { blocksOf, read, sectionOf } from "../support/documents.ts";
 import { ReservedPorts } from "../support/ports.ts";
+
+const ENVIRONMENT = {
+  NO_COLOR: "1",
+  CHECKPOINT_DISABLE: "1",
+  // Vault links Snowflake's driver, which otherwise asks the metadata services of three clouds where it runs.
+  SNOWFLAKE_DISABLE_PLATFORM_DETECTION: "true",
+  AWS_EC2_METADATA_DISABLED: "true",
+};
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -27,6 +36,17 @@ export function range(seconds: number[]): string {
   return `${at(0).toFixed(1)} to ${at(seconds.length - 1).toFixed(1)} s, median ${median.toFixed(1)} s`;
 }
 
+/** Returns the HCL of a section of the Consul guide, with each key of `replacements` replaced by its value. */
+export function guideConfiguration(section: string, replacements: Readonly<Record<string, string>>): string {
+  const guide = read("src/docs/guides/consul.md");
+  const [block] = blocksOf({ ...guide, text: sectionOf(guide, section) }, "hcl");
+  return Object.entries(replacements).reduce((text, [from, to]) => {
+    // Otherwise the program would use an address that the test does not own.
+    assert(text.includes(from), `the guide's configuration for ${section} no longer contains ${from}`);
+    return text.replaceAll(from, to);
+  }, block!);
+}
+
 /** Disposal kills the programs and removes the directory. */
 export class Programs implements AsyncDisposable {
   readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-consul-" });
@@ -35,7 +55,7 @@ export class Programs implements AsyncDisposable {
   /** Resolves when the program exits. It is killed after `timeoutMs`. */
   async start(line: readonly string[], timeoutMs = 120_000): Promise<{ code: number; output: string }> {
     const [command, ...args] = line;
-    const env = { PATH: Deno.env.get("PATH")!, HOME: this.directory, CHECKPOINT_DISABLE: "1", NO_COLOR: "1" };
+    const env = { ...ENVIRONMENT, PATH: Deno.env.get("PATH")!, HOME: this.directory };
     const options = { args, env, clearEnv: true, cwd: this.directory };
     const child = new Deno.Command(command!, { ...options, stdin: "null", stdout: "piped", stderr: "piped" }).spawn();
     this.#running.add(child);
@@ -65,9 +85,13 @@ export class Programs implements AsyncDisposable {
     return Deno.readTextFileSync(`${this.directory}/${name}`);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async kill(): Promise<void> {
     for (const child of this.#running) child.kill("SIGKILL");
     await Promise.all(Array.from(this.#running, ({ status }) => status));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
     Deno.removeSync(this.directory, { recursive: true });
   }
 }
