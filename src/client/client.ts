@@ -168,6 +168,15 @@ export class PaxosClient extends ComposedCalls {
     return this.#router.tracker.id;
   }
 
+  /**
+   * The node that is asked first.
+   *
+   * @internal
+   */
+  get preferredNode(): string {
+    return this.#router.nodes.preferred;
+  }
+
   /** The nodes known so far. */
   override get nodes(): readonly string[] {
     return this.#router.nodes.names;

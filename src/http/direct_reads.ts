@@ -1,4 +1,4 @@
-import { nodeTimeoutMs } from "../client/answers.ts";
+import { judgeValue, nodeTimeoutMs } from "../client/answers.ts";
 import type { GetOutcome, KvListing, KvReadOutcome, PaxosClient } from "../client/client.ts";
 import { entryOf } from "../client/kv/encoding.ts";
 import type { LocalNode } from "../client/local_node.ts";
@@ -9,6 +9,8 @@ import { platform } from "../platform/platform.ts";
 const CHECK_MS = 50;
 /** After a late read, reads go for at least this long through the client, which knows the faster nodes. */
 const AVOID_MS = 2000;
+/** A late read takes two places in the node's table of reads, and other clients need room too. */
+const MAX_WAITING = 128;
 
 interface Read {
   /** The number of checks before it began. */
@@ -19,7 +21,8 @@ interface Read {
 
 /**
  * Reads single keys from the local node, at a third of the cost of the client's retransmission and failover. A read can be repeated
- * freely, so the client takes over if the node is slow, or gives anything other than the value.
+ * freely, so the client takes over if the node is slow, or gives anything other than the value. Each request names the cluster
+ * that the client follows, so that reads and writes never go to different ones.
  */
 export class DirectReads {
   readonly #send: (request: ClientRequest) => void;
@@ -33,7 +36,7 @@ export class DirectReads {
 
   constructor(
     private readonly node: LocalNode,
-    private readonly client: Pick<PaxosClient, "get" | "kv">,
+    private readonly client: Pick<PaxosClient, "get" | "kv" | "clusterId" | "preferredNode">,
     private readonly timeoutMs: number,
   ) {
     this.#send = node.connect((response) => this.#waiting.get(response.requestId)?.settle(response));
@@ -41,36 +44,30 @@ export class DirectReads {
 
   /** Like `client.get`. */
   text(key: string, local: boolean): Promise<GetOutcome> {
-    return this.#read<GetOutcome>(
-      { operation: "get", key, local, timeoutMs: nodeTimeoutMs(this.timeoutMs), requestId: this.#nextId() },
-      (response) => {
-        if (response.result !== "value") return null;
-        const { value, instanceNumber, nodeInstanceNumber, node, read } = response;
-        return { outcome: "value", value, instanceNumber, nodeInstanceNumber, node, read };
-      },
-      () => this.client.get({ key, ...this.#callOptions(local) }),
-    );
+    const askClient = () => this.client.get({ key, ...this.#callOptions(local) });
+    const { clusterId } = this.client;
+    if (clusterId === undefined || !this.#mayAskNode()) return askClient();
+    const [requestId, timeoutMs] = [this.#nextId(), nodeTimeoutMs(this.timeoutMs)];
+    return this.#read({ operation: "get", key, local, timeoutMs, requestId, clusterId }, textOf, askClient);
   }
 
   /** Like `client.kv.get`. */
   entry(key: string, local: boolean, keysOnly = false): Promise<KvReadOutcome<KvListing>> {
-    return this.#read<KvReadOutcome<KvListing>>(
-      {
-        operation: "list",
-        key,
-        prefix: false,
-        keysOnly,
-        local,
-        timeoutMs: nodeTimeoutMs(this.timeoutMs),
-        requestId: this.#nextId(),
-      },
-      (response) => {
-        if (response.result !== "listed") return null;
-        const { rows, revision, nodeInstanceNumber, node } = response;
-        return { outcome: "value", entries: rows.map(entryOf), revision, nodeInstanceNumber, node };
-      },
-      () => this.client.kv.get(key, { keysOnly, ...this.#callOptions(local) }),
-    );
+    const askClient = () => this.client.kv.get(key, { keysOnly, ...this.#callOptions(local) });
+    const { clusterId } = this.client;
+    if (clusterId === undefined || !this.#mayAskNode()) return askClient();
+    const [requestId, timeoutMs] = [this.#nextId(), nodeTimeoutMs(this.timeoutMs)];
+    const request = {
+      operation: "list",
+      key,
+      prefix: false,
+      keysOnly,
+      local,
+      timeoutMs,
+      requestId,
+      clusterId,
+    } as const;
+    return this.#read(request, listingOf, askClient);
   }
 
   /** Hands the waiting reads to the client, which ends them when it closes. */
@@ -78,6 +75,15 @@ export class DirectReads {
     this.#avoidUntilMs = Infinity;
     this.#stopTimer?.();
     for (const read of this.#waiting.values()) read.settle(null);
+  }
+
+  /** The client prefers a master after a write. That node needs no poll, and already has the value. */
+  #mayAskNode(): boolean {
+    if (this.client.preferredNode !== this.node.name || this.#waiting.size >= MAX_WAITING) return false;
+    if (this.#avoidUntilMs === null) return true;
+    if (performance.now() < this.#avoidUntilMs || !this.node.isInTouch()) return false;
+    this.#avoidUntilMs = null;
+    return true;
   }
 
   #nextId(): string {
@@ -94,18 +100,19 @@ export class DirectReads {
     valueOf: (response: ClientResponse) => T | null,
     askClient: () => Promise<T>,
   ): Promise<T> {
-    if (this.#avoidUntilMs !== null) {
-      if (performance.now() < this.#avoidUntilMs || !this.node.isInTouch()) return askClient();
-      this.#avoidUntilMs = null;
-    }
     return new Promise((resolve, reject) => {
       const { requestId } = request;
       let hasAskedClient = false;
       const settle = (response: ClientResponse | null) => {
         // On a slow network, a late response is still the first.
         if (response !== null) this.#waiting.delete(requestId);
-        const value = response && valueOf(response);
-        if (value !== null) return resolve(value);
+        try {
+          const value = response && valueOf(response);
+          if (value !== null) return resolve(value);
+        } catch (error) {
+          // The caller is the node's messenger, which must not fail with one request.
+          return reject(error);
+        }
         if (!hasAskedClient) askClient().then(resolve, reject).finally(() => this.#waiting.delete(requestId));
         hasAskedClient = true;
       };
@@ -125,4 +132,14 @@ export class DirectReads {
     this.#checks++;
     this.#stopTimer = this.#waiting.size === 0 ? null : platform.startTimer(CHECK_MS, () => this.#check());
   }
+}
+
+function textOf(response: ClientResponse): GetOutcome | null {
+  return response.result === "value" ? judgeValue(response).value : null;
+}
+
+function listingOf(response: ClientResponse): KvReadOutcome<KvListing> | null {
+  if (response.result !== "listed") return null;
+  const { rows, revision, nodeInstanceNumber } = response;
+  return { outcome: "value", entries: rows.map(entryOf), revision, nodeInstanceNumber, node: response.node };
 }

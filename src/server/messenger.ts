@@ -4,7 +4,7 @@ import type { ClientRequest, ClientResponse, ProposedResult } from "../node/requ
 import { encodePeerMessage } from "../wire/datagram.ts";
 import { encodeText } from "../platform/bytes.ts";
 import { InboundFilter, type InboundOptions } from "./inbound_filter.ts";
-import { ResponseBatcher } from "./response_batcher.ts";
+import { LOCAL, ResponseBatcher } from "./response_batcher.ts";
 import { type Counts, Transport } from "./transport.ts";
 
 /** The traffic since the start of the process. */
@@ -69,7 +69,7 @@ export class Messenger {
     const { log } = this.options;
     const from = this.#responses.addLocalClient(receive);
     return (request) => {
-      if (log.showsMessages) log.received(from, request);
+      if (log.showsMessages) log.received(LOCAL, request);
       // The requests of one event loop turn share a save or a poll.
       if (this.#burst.push({ kind: "request", from, request }) === 1) setImmediate(this.#deliver);
     };

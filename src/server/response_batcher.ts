@@ -11,6 +11,9 @@ import type { Transport } from "./transport.ts";
 /** Smallest batch that is sent ahead of a save. Smaller ones wait, so that their clients' next updates share a fuller entry. */
 const LARGE_BATCH = 65;
 
+/** The name of a client in this process, in the log. */
+export const LOCAL = "local";
+
 /** Packs the responses of one step into as few datagrams per client as possible. */
 export class ResponseBatcher {
   #responses = new Map<ClientAddress, ClientResponse[]>();
@@ -21,7 +24,7 @@ export class ResponseBatcher {
 
   /** Returns the address of a new client in this process. */
   addLocalClient(receive: (response: ClientResponse) => void): ClientAddress {
-    const address = this.#localClients.size === 0 ? "local" : `local${this.#localClients.size + 1}`;
+    const address = `${LOCAL} ${this.#localClients.size}`;
     this.#localClients.set(address, receive);
     return address;
   }
@@ -44,7 +47,7 @@ export class ResponseBatcher {
       const receive = this.#localClients.get(to);
       if (receive !== undefined) {
         for (const response of responses) {
-          if (log.showsMessages) log.sent(to, response);
+          if (log.showsMessages) log.sent(LOCAL, response);
           receive(response);
         }
         continue;

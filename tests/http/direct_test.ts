@@ -6,17 +6,22 @@ import { DirectReads } from "../../src/http/direct_reads.ts";
 import { targetOf } from "../../src/http/request_target.ts";
 import type { ClientRequest, ClientResult } from "../../src/node/requests.ts";
 import { platform } from "../../src/platform/platform.ts";
+import { MAX_READS } from "../../src/service/reads.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { type Script, VirtualNetwork } from "../client/virtual.ts";
 import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
 
+const inCluster = (result: ClientResult) => ({ ...result, clusterId: "c1" });
+
 /** A node whose value is its own name. */
-const healthy = (name: string): Script => (request): ClientResult | null => {
-  if (request.operation === "open") return { result: "opened", session: [1, "s"] };
-  if (request.operation === "propose") return { result: "proposed", outcome: "chosen", instanceNumber: 1, text: null };
-  if (request.operation !== "get") return null;
-  return { result: "value", value: name, instanceNumber: 1, nodeInstanceNumber: 2, read: "linearizable" };
+const healthy = (name: string): Script => ({ operation }) => {
+  if (operation === "open") return inCluster({ result: "opened", session: [1, "s"] });
+  if (operation === "propose") {
+    return inCluster({ result: "proposed", outcome: "chosen", instanceNumber: 1, text: null });
+  }
+  if (operation !== "get") return null;
+  return inCluster({ result: "value", value: name, instanceNumber: 1, nodeInstanceNumber: 2, read: "linearizable" });
 };
 
 /** Node A is in this process, and node B on the network. */
@@ -41,6 +46,9 @@ async function setUp(network: VirtualNetwork) {
     return [found.outcome === "value" ? found.value : found.outcome, network.nowMs - startMs];
   };
   const wait = (ms: number) => network.run(new Promise<void>((resolve) => platform.startTimer(ms, resolve)));
+  // The first read tells the client its cluster.
+  await read();
+  local.asked.length = 0;
   return { local, client, reads, read, wait, [Symbol.dispose]: () => (reads.close(), client.close()) };
 }
 
@@ -55,7 +63,7 @@ Deno.test("reads and writes reach the local node without a datagram", async () =
 });
 
 Deno.test("a redirect or a refusal of the local node leads to another node at once", async () => {
-  const redirected = { result: "redirected", master: "B", address: "127.0.0.1:2" } as const;
+  const redirected = inCluster({ result: "redirected", master: "B", address: "127.0.0.1:2" });
   for (const result of [redirected, { result: "refused", reason: "it is empty", cause: "busy" } as const]) {
     using network = twoNodes();
     using own = await setUp(network);
@@ -83,10 +91,43 @@ Deno.test("a silent local node delays one read, and is used again once it is in 
   assertEquals([await own.read(), await own.read()], [["B", 0], ["B", 0]]);
 
   Object.assign(own.local, { script: healthy("A"), isInTouch: true });
-  assertEquals(await own.read(), ["A", 0]);
+  // The update goes to the node of its session, and must not renew the preference for it.
   const write = async () => (await network.run(own.client.propose("x"))).node;
-  await write();
-  assertEquals(await write(), "A");
+  assertEquals([await write(), await write(), await own.read()], ["B", "A", ["A", 0]]);
+});
+
+Deno.test("after a write was redirected, reads go to the master too", async () => {
+  using network = twoNodes();
+  using own = await setUp(network);
+  const redirected = inCluster({ result: "redirected", master: "B", address: "127.0.0.1:2" });
+  own.local.script = (request) => request.operation === "propose" ? redirected : healthy("A")(request);
+  await network.run(own.client.propose("x"));
+  assertEquals(await own.read(), ["B", 0]);
+});
+
+Deno.test("every read names the client's cluster, so a local node of another one does not answer it", async () => {
+  using network = twoNodes();
+  using own = await setUp(network);
+  const refused = { result: "refused", reason: "it is for another cluster", cause: "other_cluster" } as const;
+  own.local.script = (request) => request.clusterId === "c1" ? refused : healthy("A")(request);
+  assertEquals((await own.read())[0], "B");
+});
+
+Deno.test("an answer that cannot be converted fails only its own read", async () => {
+  using network = twoNodes();
+  using own = await setUp(network);
+  const rows = [["k", "not base64!", 1, 0, 1, { binary: true }]] as const;
+  own.local.script = () => ({ result: "listed", rows, revision: 1, nodeInstanceNumber: 2, read: "linearizable" });
+  assert(await network.run(own.reads.entry("k", false).catch((error) => error)) instanceof SyntaxError);
+});
+
+Deno.test("late reads leave a third of the node's table to other clients", async () => {
+  using network = new VirtualNetwork({ A: () => null, B: () => null });
+  using own = await setUp(network);
+  own.local.script = () => null;
+  await network.run(Promise.all(Array.from({ length: 512 }, (_, index) => own.reads.text(`${index}`, false))));
+  const reads = own.local.asked.filter(({ operation }) => operation === "get");
+  assert(new Set(reads.map(({ requestId }) => requestId)).size < MAX_READS * 2 / 3);
 });
 
 Deno.test("on a slow network, the local node's late answer still counts", async () => {
