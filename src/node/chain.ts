@@ -3,12 +3,14 @@ import type { AcceptMessage } from "../paxos/messages.ts";
 import type { Entry } from "../state/entry.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { Components } from "./deprecated.ts";
+import { EntrySize } from "./entry_size.ts";
 import { reasonToDrop, route, screen, serve } from "./inbound.ts";
 import { instanceAfter } from "./instance_numbers.ts";
-import { largeUpdateBytes, SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS } from "./large_updates.ts";
+import { largeEntryBytes, SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS } from "./large_updates.ts";
 import * as lifecycle from "./lifecycle.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "./messages.ts";
 import type { NodeState } from "./node_state.ts";
+import { LinkProbes } from "./peers/link_probes.ts";
 import type { Input } from "./ports.ts";
 import { isPrematureSnapshot } from "./versions/protocol_v1.ts";
 import type { Typed } from "../chain/messages.ts";
@@ -19,6 +21,8 @@ export class Chain extends Components {
   override paxos: PaxosInstance<Entry> = this.createInstance();
   /** The results of the latest entry, on their way from `applyChosenEntry` to the clients. */
   #results: readonly UpdateResult[] = [];
+  readonly #probes = new LinkProbes(this, () => this.heartbeats);
+  readonly #entrySize = new EntrySize(this, () => this.heartbeats, this.#probes);
 
   // Answers.
 
@@ -44,7 +48,7 @@ export class Chain extends Components {
 
   /** Returns the next entry to propose; `null` if nothing is pending. */
   override nextEntry(): Entry | null {
-    const pending = this.memberChanges.addTo(this.proposals.nextEntry(this.state.members));
+    const pending = this.memberChanges.addTo(this.proposals.nextEntry(this.state.members, this.#entrySize.maxBytes));
     const entry = this.idleSessions.addTo(this.instanceSkip.replace(pending));
     return this.time.addTo(this.machines.addTo(this.identity.addTo(this.firstQuota.addTo(this.upgrade.addTo(entry)))));
   }
@@ -59,14 +63,16 @@ export class Chain extends Components {
     return this.quorumCheck.hasQuorum;
   }
 
-  /** The measured round trip to the nearest majority, plus the time that a large update usually takes. */
+  /** The measured round trip to the nearest majority, plus the time that a large entry usually takes. */
   override get roundTripMs(): number {
-    return this.heartbeats.roundTrips.quorumMs + largeUpdateBytes(this) / USUAL_BYTES_PER_MS;
+    const { quorumMs } = this.heartbeats.roundTrips;
+    return quorumMs + largeEntryBytes(this, quorumMs) / USUAL_BYTES_PER_MS;
   }
 
-  /** The retransmission timeout, which grows with the round trip and with a large update. */
+  /** The retransmission timeout, which grows with the round trip and with a large entry. */
   override get resendMs(): number {
-    return this.heartbeats.roundTrips.resendMs + largeUpdateBytes(this) / SLOWEST_BYTES_PER_MS;
+    const { quorumMs, resendMs } = this.heartbeats.roundTrips;
+    return resendMs + largeEntryBytes(this, quorumMs) / SLOWEST_BYTES_PER_MS;
   }
 
   /** Backs off, but never to less than `resendMs`. */
@@ -134,6 +140,8 @@ export class Chain extends Components {
       if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);
     }
+    if (message.type === "sync" && message.probe !== undefined) return this.#probes.receive(from, message.probe);
+    if (message.type === "sync" && message.hello !== undefined) this.#entrySize.heard(from, message.instanceNumber);
     if ("decidedId" in message) this.learnFromPeer(from, message);
     route(this, from, message);
   }
@@ -174,6 +182,7 @@ export class Chain extends Components {
     super.learn(entry);
     if (this.instanceNumber === instanceNumber + 1) this.clients.applied(this.#results);
     else this.clients.skipped();
+    this.#entrySize.learned();
     lifecycle.resumeWaitingWork(this);
   }
 

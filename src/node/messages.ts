@@ -38,6 +38,23 @@ export interface SyncMessage extends Typed<"sync">, Place {
    * @internal
    */
   readonly piece?: { readonly slice: Slice; readonly size: Digest };
+  /**
+   * Tests whether large messages pass. Since protocol version 4.
+   *
+   * @internal
+   */
+  readonly probe?: Probe;
+}
+
+/**
+ * A message that is too large for a datagram; or, without `padding`, the report that such messages have come from all live peers.
+ *
+ * @internal
+ */
+export interface Probe {
+  readonly padding?: string;
+  /** Whether the receiver should probe its own peers. */
+  readonly asks: boolean;
 }
 
 /** A heartbeat: the sender's versions and configuration. Receivers ignore unknown keys. */

@@ -1,10 +1,12 @@
 import type { Entry, Update } from "../state/entry.ts";
-import { MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "../state/limits.ts";
+import { OVERHEAD_BYTES } from "../state/changes.ts";
+import { FULL_INSTANCE_WEIGHT, MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "../state/limits.ts";
 import type { MemberChange, Members } from "../state/members.ts";
 import type { ClientAddress } from "./ports.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { footprintOf } from "../state/footprint.ts";
 import { updateBytes } from "../state/sizes.ts";
+import { POSITIONS } from "../state/steps.ts";
 
 /** The client to answer. */
 export interface Asker {
@@ -81,6 +83,15 @@ export class PendingUpdates {
   }
 
   /**
+   * Their total size as JSON.
+   *
+   * @internal
+   */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /**
    * The size of the update that is proposed next; 0 if there is none.
    *
    * @internal
@@ -151,24 +162,24 @@ export class PendingUpdates {
     this.#changes.clear();
   }
 
-  /** Returns an entry with as many updates as fit; `null` if nothing is pending. */
-  nextEntry(members: Members): Entry | null {
+  /** Returns an entry with as many updates as fit in `maxBytes`; `null` if nothing is pending. */
+  nextEntry(members: Members, maxBytes: number = MAX_ENTRY_BYTES): Entry | null {
     for (const [name, change] of this.#changes) if (!members.allows(change)) this.#changes.delete(name);
-    const entry = this.#updates.size === 0 ? null : { updates: this.#batch() };
+    const entry = this.#updates.size === 0 ? null : { updates: this.#batch(maxBytes) };
     return this.#changes.size === 0 ? entry : { members: [...this.#changes.values()], ...entry };
   }
 
   /** Selects the next batch, earliest deadline first if not all updates fit. */
-  #batch(): Update[] {
+  #batch(maxBytes: number): Update[] {
     // V8 retains a Map's deleted entries until the next major collection. Rebuilding the map releases them.
     if (this.#removed >= Math.max(this.size / 4, MIN_REMOVALS)) this.#rebuild(this.#updates);
-    const updates = this.#fillEntry();
+    const updates = this.#fillEntry(maxBytes);
     if (this.#isInOrder || updates.length === this.size) return updates;
     const sorted = [...this.#updates].sort((a, b) => a[1].deadlineMs - b[1].deadlineMs);
     this.#rebuild(sorted);
     this.#latestMs = sorted.at(-1)![1].deadlineMs;
     this.#isInOrder = true;
-    return this.#fillEntry();
+    return this.#fillEntry(maxBytes);
   }
 
   #rebuild(updates: Iterable<readonly [string, Proposal]>): void {
@@ -189,15 +200,19 @@ export class PendingUpdates {
    * strictly. Updates that only check a key may share an entry, so the writes that one lock guards are batched.
    * Updates that must wait stay at the front of the queue. They count towards the size, which bounds the scan.
    */
-  #fillEntry(): Update[] {
+  #fillEntry(maxBytes: number): Update[] {
     const updates: Update[] = [];
     const closed = new Set<string>();
     const closedToChecks = new Set<string>();
     let entryBytes = 0;
+    let weight = 0;
     for (const { update, bytes } of this.#updates.values()) {
       // One more for the comma.
       entryBytes += bytes + 1;
-      if (updates.length > 0 && entryBytes > MAX_ENTRY_BYTES) break;
+      weight += bytes + OVERHEAD_BYTES * (1 + (update.steps?.length ?? 1));
+      // An instance would leave further updates unapplied, and they would travel twice.
+      const isFull = weight > FULL_INSTANCE_WEIGHT || updates.length === POSITIONS - 1;
+      if (updates.length > 0 && (entryBytes > maxBytes || isFull)) break;
       const { keys, written, prefixes, isConditional } = footprintOf(update);
       if (written.some((key) => closed.has(key)) || keys.some((key) => closedToChecks.has(key))) continue;
       if (prefixes.some((prefix) => [...closed].some((key) => key.startsWith(prefix)))) continue;

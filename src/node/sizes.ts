@@ -1,9 +1,13 @@
+import { MAX_ENTRY_BYTES } from "../state/limits.ts";
+
 /**
- * The thresholds of the change log and of transfers, as weights: bytes of JSON, plus a flat rate per change.
+ * The thresholds of entries, the change log and transfers, as weights: bytes of JSON, plus a flat rate per change.
  *
  * @internal
  */
 export interface Sizes {
+  /** A batch of updates as JSON, unless a slow link makes it grow. */
+  readonly entry: number;
   /** The changes in one slice of a transfer, and also its page. Both and one large value fit in a message. */
   readonly slice: number;
   /** What a node sends to a peer that has not asked for a transfer. */
@@ -21,6 +25,7 @@ export interface Sizes {
 }
 
 export const DEFAULT_SIZES: Sizes = {
+  entry: MAX_ENTRY_BYTES,
   slice: 800_000,
   unasked: 30_000,
   segment: 400_000,

@@ -91,7 +91,7 @@ export class Messenger {
     if (this.#lastSent?.message !== message) {
       this.#lastSent = { message, bytes: encodeText(encodePeerMessage(message, sender)) };
     }
-    this.transport.toPeer(to, this.#lastSent.bytes);
+    this.transport.toPeer(to, this.#lastSent.bytes, message.type === "sync" && message.probe?.padding !== undefined);
   }
 
   /** Responds to a client, best effort. Responses from the same step share a datagram. */

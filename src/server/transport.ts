@@ -148,8 +148,11 @@ export class Transport {
     if (stale !== null && stale.usedAtMs > silentSinceMs) stale.close();
   }
 
-  /** Sends to a peer, best effort. Uses TCP if the message is too large for UDP, or in addition if UDP seems to fail. */
-  toPeer(peer: string, payload: Uint8Array): void {
+  /**
+   * Sends to a peer, best effort. Uses TCP if the message is too large for UDP, or in addition if UDP seems to fail. A probe of TCP has no
+   * fallback, which would make other messages wait for a blocked port again.
+   */
+  toPeer(peer: string, payload: Uint8Array, isProbe = false): void {
     const { book, drops } = this.options;
     const { bytes, question } = this.#negotiation?.write(peer, payload) ?? { bytes: payload, question: null };
     const datagram = question ?? bytes;
@@ -180,7 +183,7 @@ export class Transport {
     if (first === undefined && all().length === 0) return drops.count("a message to a node whose address is not known");
     this.#count(bytes);
     sendOverTcp(() => {
-      for (const address of large) this.#send(address, bytes, tooLarge);
+      for (const address of isProbe ? [] : large) this.#send(address, bytes, tooLarge);
     });
   }
 

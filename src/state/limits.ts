@@ -69,8 +69,11 @@ export const MAX_LEASE_BYTES = 150_000;
 /** The longest lifetime or lock delay of a key lease: a year. */
 export const MAX_LEASE_MS: number = 365 * 24 * 60 * 60 * 1000;
 
-/** Maximum JSON size of a batch of updates. A larger update gets its own entry. */
+/** Maximum JSON size of a batch of updates, unless it grows on a slow link. A larger update gets its own entry. */
 export const MAX_ENTRY_BYTES: number = MAX_DATAGRAM_BYTES - 10 * ENVELOPE_BYTES;
+
+/** How far a batch grows. The changes of two such entries fit in one slice of a transfer, so a lagging node gains on the leader. */
+export const MAX_GROWN_ENTRY_BYTES = 300_000;
 
 /** Maximum size of the result that a session caches for retries. */
 export const MAX_RESULT_BYTES = 1_000;

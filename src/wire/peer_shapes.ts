@@ -143,6 +143,7 @@ export const peerMessage: Shape = variant("type", {
       hello,
       fetch: openRecord({ of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }),
       piece: openRecord({ slice, size: digest }),
+      probe: openRecord({ asks: typed("boolean") }, { padding: text() }),
     }),
   snapshot: (type) =>
     message({ ...type, ...instance, snapshot: wholeOrHead, lease: leaseView, answers: orNull(name) }, {

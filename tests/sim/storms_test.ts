@@ -5,6 +5,7 @@ import { PLAIN, type Slip, WITH_CHURN, WITH_MASTER } from "../../src/sim/bugs/bu
 import { findBug } from "../../src/sim/bugs/index.ts";
 import { mixed } from "../../src/sim/bugs/modes.ts";
 import { MASTER_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
+import { jsonBytes } from "../../src/state/limits.ts";
 import { assert } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
@@ -75,6 +76,19 @@ Deno.test("storms exercise entries that batch several updates", () => {
   }
   assertStormsPass({ ...PLAIN, nodeClass: Counting }, 40);
   assert((sizes.get(2) ?? 0) > 40 && [...sizes.keys()].some((size) => size > 2), JSON.stringify([...sizes]));
+});
+
+longTest("storms exercise entries that grow on a slow network", () => {
+  let grown = 0;
+  class Counting extends FollowingNode {
+    override learn(entry: Entry): void {
+      const { updates = [] } = entry;
+      if (updates.length > 1 && jsonBytes(updates) > this.sizes.entry + 1) grown++;
+      super.learn(entry);
+    }
+  }
+  assertStormsPass({ nodeClass: Counting, faults: ["log"] }, 50);
+  assert(grown > 20, `${grown} grown entries were learned`);
 });
 
 longTest("transactions, prefix reads and expiry follow the sequential model in storms", () => {

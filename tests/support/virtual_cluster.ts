@@ -57,6 +57,8 @@ export class VirtualCluster {
   readonly retired: Map<string, string> = new Map();
   /** Called for every datagram; return true to drop it. */
   isLost: (from: string, to: string, message: PeerMessage) => boolean = () => false;
+  /** Returns how long a message of this size takes. */
+  delayMs: (from: string, to: string, bytes: number) => number = () => this.options.latencyMs ?? 1;
   /** Called for every client response. */
   answered: (response: ClientResponse) => void = () => {};
   /** Decides the outcome of each save. */
@@ -324,7 +326,7 @@ export class VirtualCluster {
     const isLost = this.isLost(from, to, message) || this.#cuts.has(`${from} ${to}`);
     this.#record(`${from} -> ${to} ${formatMessage(message)}${isLost ? " (lost)" : ""}`);
     if (isLost) return;
-    this.schedule(this.options.latencyMs ?? 1, () => {
+    this.schedule(this.delayMs(from, to, text.length), () => {
       for (const hosts of [this.#hosts, this.#zombies]) {
         hosts.get(to)?.loop.push({ kind: "message", from, message: datagram.message });
       }

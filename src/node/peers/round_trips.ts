@@ -10,6 +10,9 @@ const TIMEOUT_FACTOR = 1.25;
 /** How long a measured quorum response time stays valid. */
 const ANSWERED_MS = 5000;
 
+/** From this round trip on, the network limits the rate of commits more than disks and processors do. */
+export const SLOW_LINK_MS = 20;
+
 interface Peer {
   /** The peer's last timestamp minus the local time of its arrival. */
   readonly offsetMs: number;

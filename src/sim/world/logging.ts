@@ -6,6 +6,7 @@ import type { NodeState } from "../../node/node_state.ts";
 import type { Sizes } from "../../node/sizes.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import type { Contents } from "../../state/contents.ts";
+import { MAX_ENTRY_BYTES } from "../../state/limits.ts";
 import { type Head, MISSING } from "../../state/snapshot.ts";
 
 /**
@@ -27,6 +28,8 @@ export function drawLogging(random: Random, nodes: readonly string[]): Logging {
   const hasQuota = random.chance(0.8);
   return {
     sizes: {
+      // One update, so that any queue lets entries grow on a slow network.
+      entry: segment === 50 ? 40 : MAX_ENTRY_BYTES,
       slice: random.pick([200, 200, 400, 2000]),
       unasked: random.pick([0, 400, 2000]),
       segment,
