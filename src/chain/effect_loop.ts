@@ -132,9 +132,11 @@ export function sameDurableState(a: DurableState, b: DurableState): boolean {
     sameProposalId(a.acceptor.acceptedId, b.acceptor.acceptedId);
 }
 
-/** Whether the effect requires a save. An accept may be sent early, but still needs one for the proposer's own vote. */
+/** Whether the effect requires a save. An early sync does not, but an early accept needs one for the proposer's own vote. */
 function needsSave(effect: BaseEffect): boolean {
-  return effect.kind === "send" || ((effect.kind === "respond" || effect.kind === "chosen") && !effect.beforeSave);
+  const { kind, beforeSave, message } = effect as BaseEffect & { readonly message: { readonly type: string } };
+  if (kind === "send") return !beforeSave || message.type !== "sync";
+  return (kind === "respond" || kind === "chosen") && !beforeSave;
 }
 
 function isSafeBefore(effect: BaseEffect): boolean {

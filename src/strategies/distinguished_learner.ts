@@ -26,6 +26,8 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
     /** The last instance in which votes may have come to this node only. */
     #countsAt = -1;
     #isUnannounced = false;
+    /** Whether the announcement is made early, because somebody waits for it. */
+    #isUrgent = false;
     /** The latest accepts for instances that this node has not reached. */
     #early: (readonly [from: string, accept: ChainMessage])[] = [];
 
@@ -70,7 +72,9 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
 
     /** Expires the timer early. That reaches every strategy, so `super` is not called. */
     override announceDecision(): void {
+      this.#isUrgent = true;
       this.timerFired(ANNOUNCE);
+      this.#isUrgent = false;
     }
 
     override timerFired(name: string): void {
@@ -81,7 +85,9 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       if (this.paxos.proposer.accept !== null) return;
       this.#isUnannounced = false;
       this.out.cancelTimer(ANNOUNCE);
-      for (const peer of this.peers) this.out.send(peer, { type: "sync", instanceNumber, decidedId });
+      // Like an answer to a client, this needs no save unless the quorum may include an unsaved vote.
+      const message = { type: "sync", instanceNumber, decidedId } as const;
+      for (const peer of this.peers) this.out.send(peer, message, this.#isUrgent && !this.out.hasVoted);
     }
   };
 }

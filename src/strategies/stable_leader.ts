@@ -6,6 +6,7 @@ import { reasonToDrop } from "../node/inbound.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage, SyncMessage } from "../node/messages.ts";
 import type { Constructor } from "./constructor.ts";
 import { DistinguishedLearner } from "./distinguished_learner.ts";
+import { GroupCommit } from "./group_commit.ts";
 import type { Resolving } from "./resolution.ts";
 import { SingleRoundTrip, StableProposer } from "./single_round_trip.ts";
 
@@ -48,6 +49,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     #usualWaitMs = 0;
     /** Whether a peer's client waits for the latest decision. */
     #wasAwaited = false;
+    readonly #group = new GroupCommit(this);
 
     isUnderLoad(): boolean {
       const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
@@ -71,6 +73,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     override acceptLeaves(message: AcceptMessage<Entry>): void {
       super.acceptLeaves(message);
       this.#follow(null);
+      this.#group.proposed();
     }
 
     override offer(): void {
@@ -79,7 +82,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const { proposer } = this.paxos;
       const mayContinue = this.isUnderLoad() && this.mayVoteFor(this.name);
       if (!mayContinue && proposer instanceof StableProposer && proposer.continued) proposer.overtaken = true;
-      super.offer();
+      if (!this.#group.holdsBack()) super.offer();
       // If no accept has left to carry the decision, announce it now.
       if (this.#wasAwaited) this.announceDecision();
       this.#wasAwaited = false;
@@ -117,8 +120,10 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (updates.length === 0 && change === null) return;
       for (const update of updates) this.#forwardedAt.set(update, instanceNumber);
       if (change !== null) this.#changeForwardedAt = instanceNumber;
+      // The message reveals no vote. After a decision it is at most one instance ahead of the disk, as an early accept is.
+      const needsNoSave = !this.out.hasVoted && this.decidedId !== null;
       // With `decidedId`, the message passes between verified members of one cluster only.
-      this.out.send(leader, { type: "sync", instanceNumber, decidedId: null, updates, ...change });
+      this.out.send(leader, { type: "sync", instanceNumber, decidedId: null, updates, ...change }, needsNoSave);
       this.#wait();
     }
 
@@ -179,6 +184,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (entry.updates !== undefined) this.#countEntry();
       super.learn(entry);
       this.#wasAwaited ||= proposals.forwarded < forwarded;
+      this.#group.learned(entry.updates ?? [], proposals.forwarded < forwarded);
       // Decisions that contain nothing of this node's are no progress: its messages may not reach the leader.
       if (proposals.size < size || (size === 0 && this.#changeForwardedAt === null)) this.#stopWaiting();
     }
@@ -198,6 +204,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     override timerFired(name: string): void {
       super.timerFired(name);
+      this.#group.timerFired(name);
       if (name === "sync" && !this.isUnderLoad()) {
         this.proposals.dropForwarded();
         this.#usualWaitMs = 0;

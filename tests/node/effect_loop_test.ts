@@ -91,6 +91,12 @@ Deno.test("an effect marked beforeSave is performed once, before the save", () =
   assertEquals(log, ["send C", "save 1", "send B"]);
 });
 
+Deno.test("a sync marked beforeSave causes no save by itself", () => {
+  const { log, push } = scripted();
+  push("hurry, save");
+  assertEquals(log, ["send C"]);
+});
+
 Deno.test("inputs wait while a save is under way, and then share the next one", () => {
   const { node, log, push, saved } = scripted();
   push("save, send");

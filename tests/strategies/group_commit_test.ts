@@ -1,0 +1,70 @@
+// A leader waits for the next updates of its followers' clients, if that pays.
+import { FollowingNode } from "../../src/mod.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { ClosedLoop } from "../support/closed_loop.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
+
+function local(): VirtualCluster {
+  const cluster = new VirtualCluster({ nodeClass: FollowingNode, latencyMs: 0.1 });
+  cluster.saveMs = 2;
+  cluster.run(5000);
+  return cluster;
+}
+
+/** Runs for a while, and returns the number of entries, their mean number of updates, and how often something was traced per entry. */
+function observe(cluster: VirtualCluster, ms: number) {
+  const { size } = cluster.chain;
+  cluster.trace.length = 0;
+  cluster.run(ms);
+  const entries = [...cluster.chain.values()].slice(size);
+  return {
+    updates: entries.reduce((sum, { updates = [] }) => sum + updates.length, 0) / entries.length,
+    perEntry: (pattern: RegExp) => cluster.trace.filter((line) => pattern.test(line)).length / entries.length,
+  };
+}
+
+Deno.test("clients on all nodes share each entry, which every node saves once", () => {
+  const cluster = local();
+  new ClosedLoop(cluster, ["A", "B", "C"], 64);
+  cluster.run(100);
+  const { updates, perEntry } = observe(cluster, 100);
+  assert(updates >= 56, `${updates} updates per entry`);
+  assert(perEntry(/ saves /) < 3.1, `${perEntry(/ saves /)} saves per entry`);
+  assertEquals(perEntry(/prepare|wakes up to group commit/), 0);
+});
+
+Deno.test("a leader seldom waits for clients that pause between writes, and does again once they stop pausing", () => {
+  const cluster = local();
+  const clients = new ClosedLoop(cluster, ["A", "B", "C"], 64);
+  clients.pauseMs = () => 20 * cluster.random();
+  cluster.run(500);
+  // Without any wait, an instance takes 2.2 ms.
+  const { instanceNumber } = cluster.node("A");
+  cluster.run(440);
+  assert(cluster.node("A").instanceNumber - instanceNumber > 190);
+  clients.pauseMs = () => 0.1;
+  cluster.run(350);
+  assert(observe(cluster, 50).updates >= 56);
+});
+
+Deno.test("a leader stops waiting for clients that have left before a follower takes over", () => {
+  const cluster = local();
+  new ClosedLoop(cluster, ["A", "B", "C"], 64);
+  cluster.run(100);
+  cluster.answered = () => {};
+  cluster.trace.length = 0;
+  cluster.runUntil(() => cluster.nodes.every(({ proposals }) => proposals.size === 0));
+  const answers = cluster.propose(cluster.nodes.find(({ promisedEarlier }) => !promisedEarlier)!.name, "last");
+  assert(cluster.runUntil(() => answers.length > 0, 15));
+  const events = cluster.trace.flatMap((line) => /prepare|wakes up to group commit/.exec(line) ?? []);
+  assertEquals([...new Set(events)], ["wakes up to group commit"]);
+});
+
+Deno.test("a few clients never wait for each other", () => {
+  const cluster = local();
+  new ClosedLoop(cluster, ["A", "B", "C"], 6);
+  cluster.run(100);
+  const { instanceNumber } = cluster.node("A");
+  cluster.run(110);
+  assert(cluster.node("A").instanceNumber - instanceNumber >= 49);
+});
