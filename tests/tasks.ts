@@ -14,6 +14,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "cli": ["tests/bench/cli.ts", "One get and one put as whole processes, beside consul kv and etcdctl"],
     "crowd": ["tests/bench/crowd.ts", "Thousands of clients"],
     "round-trips": ["tests/network/table.ts", "High-latency networks (needs root)"],
+    "long-links": ["tests/network/throughput.ts", "Many writers on a high-latency network (needs root)"],
     "failover": ["tests/bench/failover.ts", "The outage after a master's crash"],
     "loss": ["tests/bench/loss.ts", "Commit latency when datagrams are lost"],
     "guards": ["tests/bench/guards.ts", "The cost of the state machine guards"],
