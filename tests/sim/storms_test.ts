@@ -88,7 +88,7 @@ longTest("storms exercise entries that grow on a slow network", () => {
     }
   }
   assertStormsPass({ nodeClass: Counting, faults: ["log"] }, 50);
-  assert(grown > 20, `${grown} grown entries were learned`);
+  assert(grown > 100, `${grown} grown entries were learned`);
 });
 
 longTest("transactions, prefix reads and expiry follow the sequential model in storms", () => {

@@ -4,6 +4,8 @@ import type { Plan, Span } from "./fault_profile.ts";
 
 const STREAMS = 2;
 const WRITES = 20;
+/** On a network with at least this latency, a further stream has this many writes. */
+const [SLOW_DELAY_MS, QUEUED_WRITES] = [10, 80];
 
 /** Returns the times of the writes, and the faults among them. `delayMs` is a typical latency. */
 export function drawRefills(
@@ -23,5 +25,11 @@ export function drawRefills(
       faults.push({ atMs: during(kind === "wipe" ? 0.5 : 1), fault });
     }
   }
+  if (delayMs < SLOW_DELAY_MS) return { writesAtMs, faults };
+  // Entries grow only after a queue has lasted for several round trips. The crash then hits a grown one.
+  const [beginMs, lastsMs] = [random.between(fromMs, (fromMs + stormMs) / 2), QUEUED_WRITES * delayMs];
+  for (let write = 0; write < QUEUED_WRITES; write++) writesAtMs.push(beginMs + random.between(0, lastsMs));
+  const fault = { kind: "crash", names: [random.pick(nodes)], forMs: 20 * delayMs } as const;
+  faults.push({ atMs: beginMs + random.between(0.5, 1) * lastsMs, fault });
   return { writesAtMs, faults };
 }
