@@ -1,7 +1,7 @@
 import { Random } from "../machine/random.ts";
 import type { Update } from "../state/entry.ts";
 import type { ClientRequest } from "../node/requests.ts";
-import { type KeyConditions, revisionAt, revisionOf, type Step } from "../state/steps.ts";
+import { type KeyConditions, revisionAt, revisionOf, type SetStep, type Step } from "../state/steps.ts";
 import type { Store } from "../state/store.ts";
 import type { Span } from "./faults/fault_profile.ts";
 import { NODE_TIMEOUT_MS } from "./world/client.ts";
@@ -90,7 +90,8 @@ export class StoreWorkload {
     if (random.chance(0.15)) return { key: random.pick(KEYS), value: random.chance(0.8) ? `w${this.#requests}` : null };
     // Random steps rarely succeed in changing two keys.
     if (random.chance(0.15)) {
-      return { value: null, steps: KEYS.map((key) => ({ op: "set", key, value: `m${this.#requests}` })) };
+      const steps = KEYS.map((key) => this.#maybeRewrite({ op: "set", key, value: `m${this.#requests}` }, store));
+      return { value: null, steps };
     }
     if (random.chance(0.6)) {
       return {
@@ -120,12 +121,18 @@ export class StoreWorkload {
     ]);
     return random.pick<Step>([
       { op: "set", key, value, ...conditions },
-      { op: "set", key, value, keepLease: true, flags: "7", ...conditions },
+      this.#maybeRewrite({ op: "set", key, value, keepLease: true, flags: "7", ...conditions }, store),
       { op: "set", key, value, lease, acquire: true },
       { op: "check", key, ...conditions },
       { op: "delete", key, ...conditions },
       random.pick<Step>([{ op: "delete", key: random.pick(PREFIXES), prefix: true }, { op: "revoke", lease }]),
     ]);
+  }
+
+  /** Every second request writes the current value again. The step may still change the flags or the lease. */
+  #maybeRewrite(step: SetStep, store: Store | null): SetStep {
+    const row = this.#requests % 2 === 0 ? store?.rows.get(step.key) : undefined;
+    return row === undefined ? step : { ...step, value: row[1], keepRevision: true };
   }
 
   #renewal(renews: NonNullable<StoreCall["renews"]>, atMs: number): Step {
