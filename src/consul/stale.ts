@@ -28,11 +28,14 @@ async function readStale(options: StoreOptions, wait: Wait | null, read: Read): 
   const current = await whileInTouch(options, () => read(firstWait, false));
   if (current !== null) return current;
   abandoned?.abort();
-  const response = await read(wait && { ...wait, timeoutMs: Math.max(deadlineMs - performance.now(), 0) }, true);
+  const remaining = () => wait && { ...wait, timeoutMs: Math.max(deadlineMs - performance.now(), 0) };
+  // A node also loses touch by being outvoted, which can happen during either wait.
+  if (!hasCopy(options)) return await read(remaining(), false);
+  const response = await read(remaining(), true);
   // What ends a wait is usually the return of the quorum.
-  if (wait !== null && options.node.health.isInTouch) {
+  if (!hasCopy(options) || (wait !== null && options.node.health.isInTouch)) {
     await response.body?.cancel();
-    return await readStale(options, null, read);
+    return await (hasCopy(options) ? readStale(options, null, read) : read(null, false));
   }
   response.headers.set("x-consul-knownleader", "false");
   response.headers.set("x-consul-lastcontact", `${lastContactMs(options)}`);

@@ -1,6 +1,7 @@
 // The routes that describe the cluster, stale reads, unclean paths and tenants.
 import { CONSUL_API } from "../../src/consul/api.ts";
 import { redirectToCleanPath } from "../../src/consul/paths.ts";
+import { readAs } from "../../src/consul/stale.ts";
 import { targetOf } from "../../src/http/request_target.ts";
 import { responseTo } from "../../src/http/requests.ts";
 import { assert, assertEquals } from "../assert.ts";
@@ -75,6 +76,27 @@ Deno.test("a node without data never answers a stale read from its own copy", as
   const url = new URL("http://localhost/v1/kv/k?stale");
   const reading = Promise.try(CONSUL_API.route, pollsOf(node, { kv: { get } }), new Request(url), url, null);
   assertEquals((await reading.catch(responseTo)).status, 500);
+});
+
+Deno.test("a node that is outvoted while a stale query waits does not answer from its own copy", async () => {
+  for (const isInTouch of [true, false]) {
+    const health = { isInTouch, status: () => ({ peers: [], uptimeMs: 1 }) };
+    const stateChecksums: { outvotedAt?: number } = {};
+    const node = { health, stateChecksums, state: { store: {}, members: { quorumSize: 2 } } };
+    const silence = () => Promise.resolve(null);
+    const options = pollsOf(node as never, { status: silence, kv: { get: silence } });
+    const wait = { after: 1, timeoutMs: 60_000, signal: new AbortController().signal };
+    const response = await readAs(options, new URLSearchParams("stale"), wait, async (_, local) => {
+      if (stateChecksums.outvotedAt === undefined) {
+        [health.isInTouch, stateChecksums.outvotedAt] = [false, 1];
+        options.quorum.check();
+        // The first wait for a quorum never ends.
+        if (!local) await new Promise(() => {});
+      }
+      return new Response(local ? "own copy" : "other nodes");
+    });
+    assertEquals(await response.text(), "other nodes");
+  }
 });
 
 Deno.test("an unclean path leads to the clean one, but never out of the API", () => {
