@@ -2,6 +2,7 @@
 import type { KvStep } from "../client/client.ts";
 import type { StoreOptions } from "../http/store.ts";
 import type { Draft } from "../state/draft.ts";
+import { MAX_KEY_UNITS } from "../state/limits.ts";
 import { commit, type Committed } from "./protocol.ts";
 
 export interface Operation {
@@ -17,6 +18,18 @@ export const GETS: readonly string[] = ["get", "get-or-empty", "get-tree"];
 export const CHECKS: readonly string[] = ["check-index", "check-session", "check-not-exists"];
 export const SETS: readonly string[] = ["set", "cas", "lock", "unlock"];
 export const DELETES: readonly string[] = ["delete", "delete-cas", "delete-tree"];
+
+/** Bounds the search for a common prefix. A shorter one only reads more of a store without a quota. */
+const MAX_PREFIX_LENGTH = 100;
+
+/** One read of these parts of their common prefix sees all keys of the operations at the same point in time. */
+export function selectionOf(operations: readonly Operation[]): { key: string; within: (readonly [string, boolean])[] } {
+  const common = [...operations[0]?.key ?? ""].slice(0, MAX_PREFIX_LENGTH);
+  while (!operations.every(({ key }) => key.startsWith(common.join("")))) common.pop();
+  const within = operations.filter(({ key }) => key.length <= MAX_KEY_UNITS)
+    .map(({ verb, key }) => [key, verb === "get-tree"] as const);
+  return { key: common.join(""), within };
+}
 
 function stepOf({ verb, key, value, flags, index, session }: Operation, keepRevision: boolean): KvStep {
   const set: Draft<Extract<KvStep, { op: "set" }>> = { op: "set", key, value };

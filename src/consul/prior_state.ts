@@ -1,41 +1,64 @@
-// Finds the keys of a transaction as they were just before it, without a read or a condition that could make it retry.
+// Finds the keys of a transaction as they were just before it, without a condition that could make it retry.
+import type { KvEntry } from "../client/client.ts";
 import { entryOf } from "../client/kv/encoding.ts";
+import { RequestError } from "../http/requests.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
-import { isKeyChange } from "../state/changes.ts";
+import { type Change, isKeyChange } from "../state/changes.ts";
+import { Contents } from "../state/contents.ts";
+import type { Draft } from "../state/draft.ts";
 import { MAX_LIST_BYTES, take } from "../state/listing.ts";
-import { instanceOf, revisionOf, type Row } from "../state/steps.ts";
-import { DELETES, GETS, type Operation } from "./operations.ts";
-import { type Pair, resultsTooLarge } from "./protocol.ts";
+import { instanceOf, type KeyAttributes, POSITIONS, revisionAt, revisionOf, type Row } from "../state/steps.ts";
+import type { Table } from "../state/table.ts";
+import { DELETES, GETS, type Operation, selectionOf } from "./operations.ts";
+import { resultsTooLarge } from "./protocol.ts";
+
+/** How long to wait for the local node before asking the others, whose history is limited too. */
+const CATCH_UP_MS = 500;
+/** Leaves time for another node if one is down. */
+const PEER_TIMEOUT_MS = 2000;
 
 /**
- * Notes the local node's rows before the transaction is proposed. However old they are, the node's history of changes
- * brings them up to the revision that the transaction gets.
+ * Notes the rows before the transaction is proposed. However old they are, any node's history of changes brings them up
+ * to the revision that the transaction gets.
  */
 export class PriorState {
   readonly #rows = new Map<string, Row | undefined>();
   readonly #prefixes: string[] = [];
-  readonly #instanceNumber: number;
   readonly #clusterId: string | undefined;
+  /** The revision up to which the rows are current. */
+  #through: number;
 
-  /** A node that is out of touch may never learn of the transaction, although its client reaches other nodes. */
-  static isAvailable({ node }: StoreOptions): boolean {
-    return node.state.store !== null && node.health.isInTouch;
+  /** Starts from the local copy; `null` if that may be far behind. Throws if the operations read too much. */
+  static fromCopy(options: StoreOptions, operations: readonly Operation[]): PriorState | null {
+    const { state: { store }, health, instanceNumber } = options.node;
+    return store !== null && health.isInTouch ? new PriorState(options, operations, store.rows, instanceNumber) : null;
   }
 
-  /** Waits until the local node has applied everything that is chosen, or the time is up. */
-  static async catchUp({ client, name }: StoreOptions): Promise<void> {
-    await client.kv.get("", { keysOnly: true, node: name, timeoutMs: TIMEOUT_MS });
+  /** Starts from a read that any node can answer. Throws if that fails, or the operations read too much. */
+  static async fromRead(options: StoreOptions, operations: readonly Operation[]): Promise<PriorState> {
+    const { client } = options;
+    const { key, within } = selectionOf(operations.filter(({ verb }) => !DELETES.includes(verb)));
+    const found = await client.kv.list(key, { within, atomic: true, timeoutMs: TIMEOUT_MS });
+    if (found.outcome === "refused" && found.cause === "too_large") throw resultsTooLarge();
+    if (found.outcome !== "value") throw notApplied(found.reason);
+    const { entries, node, nodeInstanceNumber } = found;
+    // Earlier releases serve no changes. After the commit, it would be too late to find that out.
+    const after = revisionAt(nodeInstanceNumber) - 1;
+    const probe = await client.changes({ key: "", prefix: false, after, node, timeoutMs: PEER_TIMEOUT_MS });
+    if (probe.outcome !== "value") throw notApplied(`node ${node} does not report changes`);
+    const { rows } = new Contents();
+    rows.load(entries.map(rowOf));
+    return new PriorState(options, operations, rows, nodeInstanceNumber);
   }
 
-  /** Call this before proposing the operations. Throws if they read too much. */
-  static track(options: StoreOptions, operations: readonly Operation[]): PriorState | null {
-    return PriorState.isAvailable(options) ? new PriorState(options, operations) : null;
-  }
-
-  private constructor(private readonly options: StoreOptions, operations: readonly Operation[]) {
-    const { state, instanceNumber } = options.node;
-    const { rows } = state.store!;
-    [this.#instanceNumber, this.#clusterId] = [instanceNumber, state.clusterId];
+  private constructor(
+    private readonly options: StoreOptions,
+    private readonly operations: readonly Operation[],
+    rows: Table<Row>,
+    instanceNumber: number,
+  ) {
+    this.#through = revisionAt(instanceNumber) - 1;
+    this.#clusterId = options.node.state.clusterId;
     let room = MAX_LIST_BYTES;
     for (const [index, { verb, key }] of operations.entries()) {
       if (DELETES.includes(verb)) continue;
@@ -54,25 +77,72 @@ export class PriorState {
     }
   }
 
-  /** Returns the keys before this revision; `null` if the local node has not reached it, or lacks a part of the history. */
-  async before(revision: number): Promise<Pair[] | null> {
-    const { node } = this.options;
-    const last = instanceOf(revision);
-    if (node.instanceNumber <= last) await PriorState.catchUp(this.options);
-    const { store, clusterId } = node.state;
-    if (store === null || clusterId !== this.#clusterId || node.instanceNumber <= last) return null;
-    if (last < this.#instanceNumber || store.history.from(node.instanceNumber) > this.#instanceNumber) return null;
-    for (const [[instanceNumber, changes]] of store.history.since(this.#instanceNumber)) {
+  /** Returns the keys before this revision, which node `reporter` has applied; `null` if no node has all the changes. */
+  async before(revision: number, reporter: string | null): Promise<KvEntry[] | null> {
+    const { client, name, node } = this.options;
+    if (node.instanceNumber <= instanceOf(revision) && node.health.isInTouch) {
+      // A linearizable read waits until the node has applied everything that is chosen.
+      await client.kv.get("", { keysOnly: true, node: name, timeoutMs: CATCH_UP_MS });
+    }
+    if (!this.#followOwnHistory(revision) && !await this.#followPeers(revision, reporter)) return null;
+    return [...this.#rows.values()].filter((row) => row !== undefined).map(entryOf);
+  }
+
+  #followOwnHistory(revision: number): boolean {
+    const { instanceNumber, stateChecksums, state: { store, clusterId } } = this.options.node;
+    const [first, last] = [instanceOf(this.#through + 1), instanceOf(revision)];
+    if (store === null || clusterId !== this.#clusterId || stateChecksums.outvotedAt !== undefined) return false;
+    if (last < first || instanceNumber <= last || store.history.from(instanceNumber) > first) return false;
+    for (const [[instanceNumber, changes]] of store.history.since(first)) {
       if (instanceNumber > last) break;
-      for (const change of changes) {
-        if (!isKeyChange(change) || revisionOf(change) >= revision || !this.#covers(change[0])) continue;
-        this.#rows.set(change[0], change[1] === null ? undefined : change);
+      this.#apply(changes, revision);
+    }
+    return true;
+  }
+
+  /** For a node that lags, or has caught up by a snapshot and so has a gap in its history. */
+  async #followPeers(revision: number, reporter: string | null): Promise<boolean> {
+    const { client, name, node: { peers } } = this.options;
+    // The cluster was re-created meanwhile.
+    if (revision <= this.#through) return false;
+    const { key } = selectionOf(this.operations);
+    const deadlineMs = performance.now() + TIMEOUT_MS;
+    for (const node of new Set(reporter === null || reporter === name ? peers : [reporter, ...peers])) {
+      while (this.#through < revision - 1 && performance.now() < deadlineMs) {
+        const request = { key, prefix: true, after: this.#through };
+        // The client throws for a member whose address it lacks.
+        const found = await client.changes({ ...request, node, timeoutMs: PEER_TIMEOUT_MS }).catch(() => null);
+        if (found?.outcome !== "value" || found.through <= this.#through) break;
+        this.#apply(found.changes, revision);
+        this.#through = found.through;
       }
     }
-    return [...this.#rows.values()].filter((row) => row !== undefined).map(entryOf);
+    return this.#through >= revision - 1;
+  }
+
+  #apply(changes: readonly Change[], before: number): void {
+    for (const change of changes) {
+      if (!isKeyChange(change) || revisionOf(change) >= before || !this.#covers(change[0])) continue;
+      this.#rows.set(change[0], change[1] === null ? undefined : change);
+    }
   }
 
   #covers(key: string): boolean {
     return this.#rows.has(key) || this.#prefixes.some((prefix) => key.startsWith(prefix));
   }
+}
+
+function notApplied(reason: string): RequestError {
+  const what = "the transaction was not applied, because this node cannot read its keys";
+  return new RequestError(`${what} (${reason}): try again, or ask another node`, 500);
+}
+
+/** The inverse of `entryOf`. */
+function rowOf({ key, text, bytes, revision, createRevision, flags, lease, lockIndex }: KvEntry): Row {
+  const attributes: Draft<KeyAttributes> = {};
+  if (text === null) attributes.binary = true;
+  if (flags !== undefined) attributes.flags = flags;
+  if (lease !== undefined) attributes.lease = lease;
+  if (lockIndex !== undefined) attributes.lockIndex = lockIndex;
+  return [key, text ?? bytes.toBase64(), instanceOf(revision), revision % POSITIONS, createRevision, attributes];
 }

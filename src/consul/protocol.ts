@@ -104,7 +104,9 @@ export function flagsToJson(flags = "0"): unknown {
 }
 
 /** What Consul shows of a key. */
-export type Pair = Pick<KvEntry, "key" | "bytes" | "flags" | "lease" | "lockIndex" | "createRevision" | "revision">;
+export type Pair =
+  & Pick<KvEntry, "key" | "bytes" | "flags" | "lease" | "lockIndex" | "createRevision" | "revision">
+  & Partial<Pick<KvEntry, "text">>;
 
 export function pairOf({ key, bytes, flags, lease, lockIndex = 0, createRevision, revision }: Pair): object {
   return {

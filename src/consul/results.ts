@@ -1,4 +1,5 @@
 // The results of a transaction, computed from the keys as they were before it.
+import { encodeValue } from "../client/kv/encoding.ts";
 import { RequestError } from "../http/requests.ts";
 import { compareKeys } from "../state/key_order.ts";
 import { CHECKS, DELETES, GETS, type Operation, SETS } from "./operations.ts";
@@ -79,8 +80,7 @@ function select({ verb, key, flags, index, session }: Operation, pairs: Readonly
 /** Mirrors the store's `set` step. */
 function written({ verb, key, value, flags, session }: Operation, old: Pair | undefined, commit: Commit): Pair {
   const lease = verb === "lock" ? session : verb === "unlock" ? undefined : old?.lease;
-  const isSame = old !== undefined && old.lease === lease && (old.flags ?? "0") === flags &&
-    old.bytes.length === value.length && old.bytes.every((byte, at) => byte === value[at]);
+  const isSame = old !== undefined && old.lease === lease && (old.flags ?? "0") === flags && hasValue(old, value);
   if (isSame && commit.keepsRevisions) return old;
   return {
     key,
@@ -91,6 +91,13 @@ function written({ verb, key, value, flags, session }: Operation, old: Pair | un
     createRevision: old?.createRevision ?? commit.revision,
     revision: commit.revision,
   };
+}
+
+/** The store compares the stored form, and a native client can store the same bytes in another one. */
+function hasValue({ bytes, text }: Pair, value: Uint8Array): boolean {
+  if (bytes.length !== value.length || !bytes.every((byte, at) => byte === value[at])) return false;
+  const stored = encodeValue(value);
+  return text === undefined || text === (stored.binary ? null : stored.value);
 }
 
 function problemOf({ verb, index, session }: Operation, pair: Pair | undefined): string | null {

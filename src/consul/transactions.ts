@@ -3,19 +3,16 @@ import { bodyOf, RequestError, validate } from "../http/requests.ts";
 import { notAllowed, text as textResponse } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
 import type { Route } from "../http/store_routes.ts";
-import { MAX_KEY_UNITS } from "../state/limits.ts";
 import { isCustomized } from "../state/values.ts";
 import { anything, listOf, oneOf, record, text } from "../wire/shapes.ts";
-import { revision } from "../wire/store_shapes.ts";
-import { CHECKS, DELETES, execute, GETS, type Operation, SETS } from "./operations.ts";
+import { flags, revision } from "../wire/store_shapes.ts";
+import { CHECKS, DELETES, execute, GETS, type Operation, selectionOf, SETS } from "./operations.ts";
 import { PriorState } from "./prior_state.ts";
 import { parseBody, read } from "./protocol.ts";
 import { failedAt, partialResultsOf, resultsOf } from "./results.ts";
 import { readAs } from "./stale.ts";
 
 const MAX_OPERATIONS = 128;
-/** Bounds the search for a common prefix. A shorter one only reads more of a store without a quota. */
-const MAX_PREFIX_LENGTH = 100;
 
 const FIELDS = record(
   { verb: oneOf(...GETS, ...CHECKS, ...SETS, ...DELETES) },
@@ -50,20 +47,18 @@ async function writeAll(options: StoreOptions, operations: readonly Operation[])
   if (hasGets && isOpaque) {
     throw new RequestError("with a custom state machine, a transaction cannot both get and write: split it", 501);
   }
-  if (hasGets && !PriorState.isAvailable(options)) await PriorState.catchUp(options);
-  const prior = isOpaque ? null : PriorState.track(options, operations);
-  if (hasGets && prior === null) {
-    throw new RequestError("this node has no current copy of the store: try again, or ask another node", 500);
-  }
+  const prior = isOpaque
+    ? null
+    : PriorState.fromCopy(options, operations) ?? (hasGets ? await PriorState.fromRead(options, operations) : null);
   // Partial results give every written key the new index.
   const keepsRevisions = prior !== null && state.rules.keepsRevisions;
   const outcome = await execute(options, operations, keepsRevisions);
   if (outcome.outcome === "not_chosen") return failedAt(outcome.failedStep!, outcome.reason);
   const revision = outcome.revision!;
-  const entries = await prior?.before(revision);
+  const entries = await prior?.before(revision, outcome.node);
   if (entries) return resultsOf(operations, entries, { revision, keepsRevisions });
   if (!hasGets) return partialResultsOf(operations, revision);
-  throw new RequestError("the transaction was applied, but this node fell behind and cannot tell what it read", 500);
+  throw new RequestError("the transaction was applied, but no node can tell any more what it read", 500);
 }
 
 function operationsOf(body: unknown): Operation[] {
@@ -76,6 +71,8 @@ function operationsOf(body: unknown): Operation[] {
       throw new RequestError("paxos supports only KV operations in transactions", 501);
     }
     if (kv === undefined || (!kv.key && !kv.verb.endsWith("-tree"))) throw new RequestError("Must provide key");
+    // The results may echo these flags, and must not fail after the commit.
+    if (kv.verb === "get-or-empty") validate("Flags", flags, kv.flags ?? "0");
     try {
       return { key: "", flags: "0", index: 0, session: "", ...kv, value: Uint8Array.fromBase64(kv.value ?? "") };
     } catch {
@@ -84,15 +81,11 @@ function operationsOf(body: unknown): Operation[] {
   });
 }
 
-/** One read of these parts of their common prefix sees all keys at the same point in time. */
 function readAll(options: StoreOptions, operations: readonly Operation[], local: boolean): Promise<Response> {
-  const common = [...operations[0]?.key ?? ""].slice(0, MAX_PREFIX_LENGTH);
-  while (!operations.every(({ key }) => key.startsWith(common.join("")))) common.pop();
+  const { key, within } = selectionOf(operations);
   const viewId = JSON.stringify(operations.map(({ value: _, ...fields }) => fields));
-  const within = operations.filter(({ key }) => key.length <= MAX_KEY_UNITS)
-    .map(({ verb, key }) => [key, verb === "get-tree"] as const);
   return read(options, {
-    key: common.join(""),
+    key,
     prefix: true,
     keysOnly: operations.every(({ verb }) => CHECKS.includes(verb)),
     local,

@@ -11,7 +11,7 @@ function matching(isValid: (text: string) => boolean, description: string): Shap
 }
 
 export const leaseId: Shape = matching((id) => /^[\w-]{1,40}$/.test(id), "1 to 40 letters, digits, - or _");
-const flags = matching(
+export const flags: Shape = matching(
   (digits) => /^(0|[1-9]\d{0,19})$/.test(digits) && BigInt(digits) < 2n ** 64n,
   "an unsigned 64-bit number, as decimal text",
 );

@@ -1,7 +1,11 @@
 // Transactions that read and write, and writes that change nothing.
+import { transactionRoute } from "../../src/consul/transactions.ts";
+import { responseTo } from "../../src/http/requests.ts";
+import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { HttpCluster } from "../http/service.ts";
+import { HttpCluster, pollsOf } from "../http/service.ts";
 import { systemTest } from "../permissions.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ask } from "./programs.ts";
 
 async function transact(url: string, ...operations: object[]) {
@@ -68,6 +72,79 @@ for (const master of [false, true]) {
     );
   });
 }
+
+/** Sends a transaction to the route of a node that is not the one that the client reaches. */
+async function transactAt(node: ReplicatedValue, client: object, ...operations: object[]): Promise<Response> {
+  const url = new URL("http://localhost/v1/txn");
+  const request = new Request(url, { method: "PUT", body: JSON.stringify(operations.map((KV) => ({ KV }))) });
+  return await Promise.try(transactionRoute, pollsOf(node, client), request, url, null).catch(responseTo);
+}
+
+function emptyNode(): ReplicatedValue {
+  const cluster = new VirtualCluster({ founded: false });
+  cluster.start("A");
+  return cluster.node("A");
+}
+
+for (const condition of ["empty", "lagging"]) {
+  systemTest(`the other nodes tell a node that is ${condition} what its transaction has read`, async () => {
+    await using http = await HttpCluster.start();
+    const [a] = http.urls;
+    const { json: { ID } } = await ask(a, "PUT", "session/create");
+    await ask(a, "PUT", `kv/t/lock?acquire=${ID}&flags=7`, new Uint8Array([0xff]));
+    for (const key of ["t/changed", "t/deleted"]) await ask(a, "PUT", `kv/${key}`, "old");
+    const { json: [, , lock] } = await ask(a, "GET", "kv/t/?recurse");
+    const { name, peers, state, stateChecksums, instanceNumber } = http.servers.running.get("A")!.node;
+    const lagging = { name, peers, state, stateChecksums, instanceNumber, health: { isInTouch: true } };
+    const client = await http.servers.client();
+    // Other writes come just before and after the transaction. The large ones need several answers.
+    const txn: typeof client.kv.txn = async (...call) => {
+      for (let count = 0; count < 3; count++) await client.kv.put("t/deleted", `${count}`.repeat(600_000));
+      await client.kv.txn([{ op: "set", key: "t/changed", value: "new" }, { op: "delete", key: "t/deleted" }]);
+      const outcome = await client.kv.txn(...call);
+      await client.kv.put("t/later", "");
+      return outcome;
+    };
+    const response = await transactAt(
+      condition === "empty" ? emptyNode() : lagging as unknown as ReplicatedValue,
+      { kv: { ...client.kv, txn }, changes: client.changes.bind(client) },
+      { Verb: "set", Key: "t/own" },
+      { Verb: "get-tree", Key: "t/" },
+    );
+    assertEquals(response.status, 200);
+    const { json: [changed, , , own] } = await ask(a, "GET", "kv/t/?recurse");
+    assertEquals((await response.json()).Results, [own, changed, lock, own].map((KV) => ({ KV })));
+  });
+}
+
+Deno.test("an empty node proposes no transaction with a get if the others cannot tell it the results", async () => {
+  const unknown = () => Promise.resolve({ outcome: "unknown", reason: "no answer" });
+  const found = () => Promise.resolve({ outcome: "value", entries: [], node: "B", nodeInstanceNumber: 1 });
+  for (const list of [unknown, found]) {
+    const client = { kv: { list }, changes: unknown };
+    const response = await transactAt(emptyNode(), client, { Verb: "set", Key: "k" }, { Verb: "get", Key: "k" });
+    assertEquals(response.status, 500);
+    assertStringIncludes(await response.text(), "was not applied");
+  }
+});
+
+systemTest("flags that the results could not echo are refused before the transaction writes", async () => {
+  await using http = await HttpCluster.start();
+  const [a] = http.urls;
+  const operations = [{ Verb: "set", Key: "k" }, { Verb: "get-or-empty", Key: "absent", Flags: "abc" }];
+  assertEquals((await ask(a, "PUT", "txn", operations.map((KV) => ({ KV })))).status, 400);
+  assertEquals((await ask(a, "GET", "kv/k")).status, 404);
+});
+
+systemTest("a transaction reports the new index when it stores the same bytes in another form", async () => {
+  await using http = await HttpCluster.start();
+  const [a] = http.urls;
+  const client = await http.servers.client();
+  const binary = { op: "set", key: "k", value: btoa("same"), binary: true } as const;
+  assertEquals((await client.kv.txn([binary])).outcome, "chosen");
+  const [{ ModifyIndex }] = await transact(a, { Verb: "set", Key: "k", Value: btoa("same") });
+  assertEquals(ModifyIndex, (await ask(a, "GET", "kv/k")).index);
+});
 
 systemTest("a transaction that is too large says so in Consul's words, and writes nothing", async () => {
   await using http = await HttpCluster.start();
