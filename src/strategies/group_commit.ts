@@ -14,6 +14,8 @@ const ENOUGH = 31 / 32;
 const MAX_MISSED = 1 / 16;
 /** The longest wait, in commits, on top of `backoffMinMs`. It must end before a follower's wait for the leader does. */
 const MAX_WAIT_COMMITS = 2;
+/** The same in retransmission timeouts, because a commit may have included a pause of any length. */
+const MAX_WAIT_RESENDS = 4;
 /** Maximum number of decisions between two useless waits. */
 const MAX_PAUSE = 128;
 
@@ -61,7 +63,8 @@ export class GroupCommit {
     if (this.#outcome !== null) this.#judgeWait(Math.max(group - updates.length, this.node.proposals.size) / group);
     if (this.#pauseLeft > 0 || group < MIN_GROUP || group > MAX_GROUP) return;
     this.#target = ENOUGH * group;
-    out.setTimer(TIMER, settings.backoffMinMs + MAX_WAIT_COMMITS * (env.now() - proposedAtMs));
+    const waitMs = settings.backoffMinMs + MAX_WAIT_COMMITS * (env.now() - proposedAtMs);
+    out.setTimer(TIMER, Math.min(waitMs, MAX_WAIT_RESENDS * heartbeats.roundTrips.resendMs));
   }
 
   /** The queue would not tell: followers forward the updates that have missed an entry only after their vote on it. */

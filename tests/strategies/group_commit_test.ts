@@ -68,3 +68,25 @@ Deno.test("a few clients never wait for each other", () => {
   cluster.run(110);
   assert(cluster.node("A").instanceNumber - instanceNumber >= 49);
 });
+
+Deno.test("a leader whose disk has stalled during a commit does not hold later writes back for twice as long", () => {
+  const cluster = local();
+  new ClosedLoop(cluster, ["A", "B", "C"], 64);
+  cluster.run(100);
+  const leader = cluster.nodes.find(({ promisedEarlier }) => promisedEarlier)!;
+  cluster.runUntil(() => leader.paxos.proposer.accept === null);
+  cluster.saveFate = (name) => (cluster.saveMs = name === leader.name ? 5000 : 2, "done");
+  cluster.runUntil(() => leader.paxos.proposer.accept !== null);
+  cluster.saveFate = () => (cluster.saveMs = 2, "done");
+  // The votes arrive. The leader misses what follows, and learns it from a snapshot.
+  cluster.run(3);
+  cluster.isolate(leader.name);
+  cluster.answered = () => {};
+  cluster.run(100);
+  cluster.propose(leader.peers[0]!, "meanwhile");
+  cluster.run(4800);
+  cluster.heal();
+  cluster.run(2000);
+  const answers = cluster.propose(leader.name, "next");
+  assert(cluster.runUntil(() => answers.length > 0, 100));
+});
