@@ -79,7 +79,9 @@ export class EntrySize {
     this.#queuedAtMs = env.now();
     this.#roundTripMs = Math.min(this.#roundTripMs, quorumMs);
     if (this.#sample !== null) return;
-    const updates = proposals.nextEntry(state.members, this.maxBytes)!.updates!;
+    const updates = proposals.nextEntry(state.members, this.maxBytes)?.updates ?? [];
+    // A subclass of the queue may hold updates back.
+    if (updates.length === 0) return;
     this.#sample = {
       last: updates.at(-1)!,
       count: updates.length,

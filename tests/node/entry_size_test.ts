@@ -150,3 +150,26 @@ Deno.test("a restarted node catches up while entries are at their largest, even 
     assert(cluster.runUntil(() => hasVoted, limitMs), `at ${latencyMs} ms`);
   }
 });
+
+Deno.test("writes resume when TCP opens again after it was blocked under a grown entry, in both modes", () => {
+  for (const nodeClass of [FollowingNode, MasterNode]) {
+    const cluster = distant({ nodeClass });
+    const clients = new ClosedLoop(cluster, [cluster.masters[0] ?? "A"], 60, VALUE);
+    cluster.run(2500);
+    assert(largestEntry(cluster) > MAX_DATAGRAM_BYTES);
+    cluster.isLost = (_from, _to, message) => jsonBytes(message) > MAX_DATAGRAM_BYTES;
+    cluster.run(5000);
+    cluster.heal();
+    assert(clients.rate(5000) > 0);
+  }
+});
+
+Deno.test("a node survives a decision on a slow link while a subclass of its queue holds all updates back", () => {
+  const cluster = distant();
+  cluster.node("B").proposals.nextEntry = () => null;
+  new ClosedLoop(cluster, ["B"], 20, VALUE);
+  cluster.answered = () => {};
+  const answers = cluster.propose("A", "x");
+  cluster.run(1000);
+  assertEquals([answers.length, cluster.node("B").instanceNumber], [1, cluster.node("A").instanceNumber]);
+});
