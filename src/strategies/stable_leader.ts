@@ -120,7 +120,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (updates.length === 0 && change === null) return;
       for (const update of updates) this.#forwardedAt.set(update, instanceNumber);
       if (change !== null) this.#changeForwardedAt = instanceNumber;
-      // The message reveals no vote. After a decision it is at most one instance ahead of the disk, as an early accept is.
+      // The message reveals no vote, and no peer records its instance as this node's progress.
       const needsNoSave = !this.out.hasVoted && this.decidedId !== null;
       // With `decidedId`, the message passes between verified members of one cluster only.
       this.out.send(leader, { type: "sync", instanceNumber, decidedId: null, updates, ...change }, needsNoSave);
