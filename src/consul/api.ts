@@ -1,11 +1,11 @@
 // Consul's key, session and transaction API, as an adapter over the native store. The node knows nothing about it.
 import type { Adapter } from "../http/http_service.ts";
-import { RequestError } from "../http/requests.ts";
 import { notAllowed, text } from "../http/responses.ts";
 import type { Route } from "../http/store_routes.ts";
 import { CLUSTER_ROUTES, DATACENTER } from "./cluster.ts";
 import { keyRoute } from "./keys.ts";
 import { redirectToCleanPath } from "./paths.ts";
+import { refuseTenant } from "./protocol.ts";
 import { sessionRoute } from "./sessions.ts";
 import { transactionRoute } from "./transactions.ts";
 
@@ -29,13 +29,6 @@ const route: Route = (options, request, url, refusal) => {
       "but no services, health checks, ACLs or DNS: turn those off in the client",
   );
 };
-
-/** Ignoring a namespace or partition would mix the keys of different tenants. */
-function refuseTenant(source: string, tenant: string | null): void {
-  if (tenant && tenant !== "default") {
-    throw new RequestError(`paxos does not support ${source}: use a key prefix instead`);
-  }
-}
 
 export const CONSUL_API: Adapter = {
   route,

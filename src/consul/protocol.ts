@@ -56,6 +56,13 @@ export async function read(
   return found.view === null ? await stream!() : respond(found.view, found.revision);
 }
 
+/** Ignoring a namespace or partition would mix the keys of different tenants. */
+export function refuseTenant(source: string, tenant: unknown): void {
+  if (tenant && tenant !== "default") {
+    throw new RequestError(`paxos does not support ${source}: use a key prefix instead`);
+  }
+}
+
 export function resultsTooLarge(): RequestError {
   return new RequestError("the results are too large: read fewer keys at once, or use /v1/kv with ?recurse", 413);
 }
@@ -123,6 +130,7 @@ export function pairOf({ key, bytes, flags, lease, lockIndex = 0, createRevision
 /** Parses JSON as Go does: names in any case, and `null` as absent. Names become lower case, and flags become text. */
 export function parseBody(body: Uint8Array): unknown {
   return parseJson(body, (name: string, value: unknown, context?: { source?: string }) => {
+    if (/^(namespace|partition)$/i.test(name)) refuseTenant(name, value);
     if (typeof value === "number" && name.toLowerCase() === "flags") return context!.source;
     if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
     const fields = Object.entries(value).filter(([, field]) => field !== null);

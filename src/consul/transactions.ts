@@ -53,7 +53,9 @@ async function writeAll(options: StoreOptions, operations: readonly Operation[])
   // Partial results give every written key the new index.
   const keepsRevisions = prior !== null && state.rules.keepsRevisions;
   const outcome = await execute(options, operations, keepsRevisions);
-  if (outcome.outcome === "not_chosen") return failedAt(outcome.failedStep!, outcome.reason);
+  if (outcome.outcome === "not_chosen") {
+    return failedAt(outcome.failedStep!, outcome.reason.replace(/^steps\[\d+\] failed \(\w+\): /, ""));
+  }
   const revision = outcome.revision!;
   const entries = await prior?.before(revision, outcome.node);
   if (entries) return resultsOf(operations, entries, { revision, keepsRevisions });

@@ -68,6 +68,7 @@ export function parseJson(body: Uint8Array, reviver?: Parameters<typeof JSON.par
   try {
     return JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(body), reviver);
   } catch (error) {
+    if (error instanceof RequestError) throw error;
     throw new RequestError(`the body is not valid JSON: ${(error as Error).message}`);
   }
 }

@@ -130,10 +130,20 @@ systemTest("a read of a//b finds a/b unless that very key exists, and a write is
   assertEquals(await read("kv/?keys"), '["a/b"]');
 });
 
-systemTest("a header that names another namespace or partition is refused", async () => {
+systemTest("a header or body that names another namespace or partition is refused", async () => {
   await using http = await HttpCluster.start();
   for (const header of ["x-consul-namespace", "x-consul-partition"]) {
     assertEquals((await http.ask("PUT", "/v1/kv/k", { [header]: "team" }))[0], 400);
     assertEquals((await http.ask("GET", "/v1/kv/k", { [header]: "default" }))[0], 404);
+  }
+  for (
+    const [tenant, status] of [[{ Namespace: "team" }, 400], [{ partition: "p" }, 400], [
+      { Namespace: "" },
+      200,
+    ]] as const
+  ) {
+    const body = JSON.stringify([{ KV: { Verb: "set", Key: "k", ...tenant } }]);
+    assertEquals((await http.ask("PUT", "/v1/txn", { body }))[0], status);
+    assertEquals((await http.ask("PUT", "/v1/session/create", { body: JSON.stringify(tenant) }))[0], status);
   }
 });
