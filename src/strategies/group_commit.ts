@@ -1,6 +1,8 @@
+import type { AcceptMessage } from "../paxos/messages.ts";
 import type { Chain } from "../node/chain.ts";
 import { SLOW_LINK_MS } from "../node/peers/round_trips.ts";
-import type { Update } from "../state/entry.ts";
+import type { Entry, Update } from "../state/entry.ts";
+import type { Constructor } from "./constructor.ts";
 
 const TIMER = "group commit";
 
@@ -22,85 +24,95 @@ const MAX_PAUSE = 128;
 /**
  * Delays a leader's next entry until the clients of the last one have sent their next updates.
  *
- * A follower answers its clients only when it hears of the decision. If the next accept left at once, their updates would miss it and the
- * one after it. The clients would split into three groups, and each group would cost a save on every node.
+ * If the next accept left at once, their updates would miss it, and those that a follower forwards also the one after it. The clients would
+ * split into two or three groups, and each group would cost a save on every node.
  *
  * Waiting is useless if clients pause between writes, or write without awaiting answers. It is then tried exponentially less often.
+ * Nothing is delayed while `isUrgent` holds.
  */
-export class GroupCommit {
-  #proposedAtMs: number | null = null;
-  /** The updates of the latest entries. */
-  #recent: (readonly Update[])[] = [];
-  /** The number of pending updates that ends the wait; 0 while there is none. */
-  #target = 0;
-  /** How the wait for the current entry has ended; `null` if there was none. */
-  #outcome: "gathered" | "timed out" | null = null;
-  /** The number of decisions without a wait: after the next useless one, and from now on. */
-  #pause = 0;
-  #pauseLeft = 0;
+export function GroupCommit<B extends Constructor<Chain>>(
+  Base: B,
+  isUrgent: (node: InstanceType<B>) => boolean = () => false,
+): B {
+  return class GroupCommit extends Base {
+    #proposedAtMs: number | null = null;
+    /** The updates of the latest entries. */
+    #recent: (readonly Update[])[] = [];
+    /** The number of pending updates that ends the wait; 0 while there is none. */
+    #target = 0;
+    /** How the wait for the current entry has ended; `null` if there was none. */
+    #outcome: "gathered" | "timed out" | null = null;
+    /** The number of decisions without a wait: after the next useless one, and from now on. */
+    #pause = 0;
+    #pauseLeft = 0;
 
-  constructor(private readonly node: Chain) {}
+    override acceptLeaves(message: AcceptMessage<Entry>): void {
+      super.acceptLeaves(message);
+      this.#proposedAtMs = this.env.now();
+      this.#endWait();
+    }
 
-  /** Call this when an accept leaves. */
-  proposed(): void {
-    this.#proposedAtMs = this.node.env.now();
-    this.#endWait();
-  }
+    override learn(entry: Entry): void {
+      super.learn(entry);
+      const { updates = [] } = entry;
+      const { env, out, heartbeats, promisedEarlier, settings } = this;
+      const proposedAtMs = this.#proposedAtMs;
+      this.#proposedAtMs = null;
+      this.#endWait();
+      this.#recent = [updates, ...this.#recent.slice(0, CYCLE_ENTRIES - 1)];
+      const mayWait = proposedAtMs !== null && promisedEarlier && updates.length <= MAX_GROUP;
+      if (!mayWait) this.#outcome = null;
+      // On a slow link, the wait takes about as long as the commits that it saves.
+      if (!mayWait || heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS) return;
+      if (this.#pauseLeft > 0) return void this.#pauseLeft--;
+      const group = this.#countClients();
+      if (this.#outcome !== null) this.#judgeWait(Math.max(group - updates.length, this.proposals.size) / group);
+      if (this.#pauseLeft > 0 || group < MIN_GROUP || group > MAX_GROUP) return;
+      this.#target = ENOUGH * group;
+      const waitMs = settings.backoffMinMs + MAX_WAIT_COMMITS * (env.now() - proposedAtMs);
+      out.setTimer(TIMER, Math.min(waitMs, MAX_WAIT_RESENDS * heartbeats.roundTrips.resendMs));
+    }
 
-  /** Call this after a decision, with its updates, and whether a peer's client waits for it. */
-  learned(updates: readonly Update[], isAwaited: boolean): void {
-    const { env, out, heartbeats, promisedEarlier, settings } = this.node;
-    const proposedAtMs = this.#proposedAtMs;
-    this.#proposedAtMs = null;
-    this.#endWait();
-    this.#recent = [updates, ...this.#recent.slice(0, CYCLE_ENTRIES - 1)];
-    const mayWait = proposedAtMs !== null && promisedEarlier && isAwaited && updates.length <= MAX_GROUP;
-    if (!mayWait) this.#outcome = null;
-    // On a slow link, the wait takes about as long as the commits that it saves.
-    if (!mayWait || heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS) return;
-    if (this.#pauseLeft > 0) return void this.#pauseLeft--;
-    const group = this.#countClients();
-    if (this.#outcome !== null) this.#judgeWait(Math.max(group - updates.length, this.node.proposals.size) / group);
-    if (this.#pauseLeft > 0 || group < MIN_GROUP || group > MAX_GROUP) return;
-    this.#target = ENOUGH * group;
-    const waitMs = settings.backoffMinMs + MAX_WAIT_COMMITS * (env.now() - proposedAtMs);
-    out.setTimer(TIMER, Math.min(waitMs, MAX_WAIT_RESENDS * heartbeats.roundTrips.resendMs));
-  }
+    /** The queue would not tell: followers forward the updates that have missed an entry only after their vote on it. */
+    #countClients(): number {
+      const sessions = new Set<string>();
+      for (const updates of this.#recent) for (const { session } of updates) sessions.add(session[1]);
+      return sessions.size;
+    }
 
-  /** The queue would not tell: followers forward the updates that have missed an entry only after their vote on it. */
-  #countClients(): number {
-    const sessions = new Set<string>();
-    for (const updates of this.#recent) for (const { session } of updates) sessions.add(session[1]);
-    return sessions.size;
-  }
+    override offer(): void {
+      if (!this.#holdsBack()) super.offer();
+    }
 
-  /** Returns whether the next entry should wait for more updates. */
-  holdsBack(): boolean {
-    if (this.#target === 0) return false;
-    const { proposals, sizes } = this.node;
-    if (proposals.size < this.#target && proposals.bytes < sizes.entry) return true;
-    this.#outcome = "gathered";
-    this.#endWait();
-    return false;
-  }
+    /** Returns whether the next entry should wait for more updates. */
+    #holdsBack(): boolean {
+      if (this.#target === 0 || isUrgent(this as InstanceType<B>)) return false;
+      const { proposals, sizes } = this;
+      if (proposals.size < this.#target && proposals.bytes < sizes.entry) return true;
+      this.#outcome = "gathered";
+      this.#endWait();
+      return false;
+    }
 
-  timerFired(name: string): void {
-    if (name !== TIMER || this.#target === 0) return;
-    this.#target = 0;
-    this.#outcome = "timed out";
-    this.node.offerSoon();
-  }
+    override timerFired(name: string): void {
+      super.timerFired(name);
+      if (name !== TIMER || this.#target === 0) return;
+      this.#target = 0;
+      this.#outcome = "timed out";
+      this.offerSoon();
+    }
 
-  #judgeWait(missedShare: number): void {
-    const wasUseful = this.#outcome === "gathered" && missedShare <= MAX_MISSED;
-    this.#outcome = null;
-    this.#pauseLeft = wasUseful ? 0 : this.#pause;
-    this.#pause = wasUseful ? this.#pause >> 1 : Math.min(2 * this.#pause + 1, MAX_PAUSE);
-  }
+    #judgeWait(missedShare: number): void {
+      const wasUseful = this.#outcome === "gathered" && missedShare <= MAX_MISSED;
+      this.#outcome = null;
+      this.#pauseLeft = wasUseful ? 0 : this.#pause;
+      this.#pause = wasUseful ? this.#pause >> 1 : Math.min(2 * this.#pause + 1, MAX_PAUSE);
+    }
 
-  #endWait(): void {
-    if (this.#target === 0) return;
-    this.#target = 0;
-    this.node.out.cancelTimer(TIMER);
-  }
+    #endWait(): void {
+      if (this.#target === 0) return;
+      this.#target = 0;
+      this.out.cancelTimer(TIMER);
+    }
+  };
 }

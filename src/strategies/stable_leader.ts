@@ -36,7 +36,7 @@ const TAKEOVER_RESENDS = 8;
  * Source: Lamport, *Paxos Made Simple*, sections 2.4 and 3.
  */
 export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B): B & Constructor<Leading> {
-  return class StableLeader extends DistinguishedLearner(SingleRoundTrip(Base), true) implements Leading {
+  return class StableLeader extends GroupCommit(DistinguishedLearner(SingleRoundTrip(Base), true)) implements Leading {
     #chosenAtMs: number[] = new Array(LOAD_ENTRIES).fill(-Infinity);
     /** The peer that has proposed most recently; `null` if that is this node, or if the peer took too long. */
     #leader: string | null = null;
@@ -49,7 +49,6 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     #usualWaitMs = 0;
     /** Whether a peer's client waits for the latest decision. */
     #wasAwaited = false;
-    readonly #group = new GroupCommit(this);
 
     isUnderLoad(): boolean {
       const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
@@ -73,7 +72,6 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     override acceptLeaves(message: AcceptMessage<Entry>): void {
       super.acceptLeaves(message);
       this.#follow(null);
-      this.#group.proposed();
     }
 
     override offer(): void {
@@ -82,7 +80,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const { proposer } = this.paxos;
       const mayContinue = this.isUnderLoad() && this.mayVoteFor(this.name);
       if (!mayContinue && proposer instanceof StableProposer && proposer.continued) proposer.overtaken = true;
-      if (!this.#group.holdsBack()) super.offer();
+      super.offer();
       // If no accept has left to carry the decision, announce it now.
       if (this.#wasAwaited) this.announceDecision();
       this.#wasAwaited = false;
@@ -184,7 +182,6 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (entry.updates !== undefined) this.#countEntry();
       super.learn(entry);
       this.#wasAwaited ||= proposals.forwarded < forwarded;
-      this.#group.learned(entry.updates ?? [], proposals.forwarded < forwarded);
       // Decisions that contain nothing of this node's are no progress: its messages may not reach the leader.
       if (proposals.size < size || (size === 0 && this.#changeForwardedAt === null)) this.#stopWaiting();
     }
@@ -204,7 +201,6 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     override timerFired(name: string): void {
       super.timerFired(name);
-      this.#group.timerFired(name);
       if (name === "sync" && !this.isUnderLoad()) {
         this.proposals.dropForwarded();
         this.#usualWaitMs = 0;

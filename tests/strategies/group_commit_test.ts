@@ -1,11 +1,11 @@
-// A leader waits for the next updates of its followers' clients, if that pays.
-import { FollowingNode } from "../../src/mod.ts";
+// A leader waits for the next updates of its clients, if that pays.
+import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { ClosedLoop } from "../support/closed_loop.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 
-function local(): VirtualCluster {
-  const cluster = new VirtualCluster({ nodeClass: FollowingNode, latencyMs: 0.1 });
+function local(nodeClass: typeof FollowingNode | typeof MasterNode = FollowingNode): VirtualCluster {
+  const cluster = new VirtualCluster({ nodeClass, latencyMs: 0.1 });
   cluster.saveMs = 2;
   cluster.run(5000);
   return cluster;
@@ -31,6 +31,27 @@ Deno.test("clients on all nodes share each entry, which every node saves once", 
   assert(updates >= 56, `${updates} updates per entry`);
   assert(perEntry(/ saves /) < 3.1, `${perEntry(/ saves /)} saves per entry`);
   assertEquals(perEntry(/prepare|wakes up to group commit/), 0);
+});
+
+for (const nodeClass of [FollowingNode, MasterNode]) {
+  Deno.test(`clients of the leader share each entry although they answer one by one (${nodeClass.name})`, () => {
+    const cluster = local(nodeClass);
+    const leader = cluster.nodes.find(({ isMaster }) => isMaster)?.name ?? "A";
+    new ClosedLoop(cluster, [leader], 64).pauseMs = () => cluster.random();
+    cluster.run(100);
+    const { updates } = observe(cluster, 100);
+    assert(updates >= 56, `${updates} updates per entry`);
+  });
+}
+
+Deno.test("a master keeps a short lease while it waits for clients", () => {
+  const settings = { leaseWindowMs: 100, backoffMinMs: 90 };
+  const cluster = new VirtualCluster({ nodeClass: MasterNode, latencyMs: 0.1, settings });
+  cluster.saveMs = 2;
+  cluster.run(5000);
+  const master = cluster.nodes.find(({ isMaster }) => isMaster)!;
+  new ClosedLoop(cluster, [master.name], 64).pauseMs = () => 200 * cluster.random() ** 8;
+  assert(!cluster.runUntil(() => !master.isMaster, 3000));
 });
 
 Deno.test("a leader seldom waits for clients that pause between writes, and does again once they stop pausing", () => {

@@ -7,6 +7,7 @@ import type { Chain } from "../../node/chain.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Constructor } from "../constructor.ts";
 import { DistinguishedLearner } from "../distinguished_learner.ts";
+import { GroupCommit } from "../group_commit.ts";
 import type { Lease } from "./lease.ts";
 import { LeaseTracking } from "./lease_tracking.ts";
 import { SingleRoundTrip } from "../single_round_trip.ts";
@@ -34,7 +35,9 @@ const CANDIDACY_ROUND_TRIPS = 3;
  * itself. The chain is safe even if clocks are wrong. Only reads and the question who is master need clocks that are accurate to 2.5 %.
  */
 export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Constructor<Leasing> {
-  return class MasterLease extends LeaseTracking(DistinguishedLearner(SingleRoundTrip(Base))) implements Leasing {
+  const Tracking = LeaseTracking(DistinguishedLearner(SingleRoundTrip(Base)));
+  return class MasterLease extends GroupCommit(Tracking, ({ lease, env }) => lease.isRenewalDue(env.now()))
+    implements Leasing {
     #wasMaster = false;
     #lastHolder: Holder | null = null;
     #isCandidate = false;
