@@ -5,8 +5,10 @@ import { assert, assertEquals } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { VirtualClient } from "./virtual_client.ts";
 
-const ROUND_TRIPS_MS = [0.1, 1, 20, 45, 80, 200, 300];
+const ROUND_TRIPS_MS = [0.1, 1, 20, 45, 80, 100, 200, 300];
 const COMMITS = 60;
+/** Without it, a distant node that learns a decision answers in the same instant as the local one that proposed it. */
+const TIE_BREAK_MS = 0.001;
 
 function stableCluster(hasMaster: boolean, roundTripMs: number, seed = 1): VirtualCluster {
   const cluster = new VirtualCluster({
@@ -26,7 +28,7 @@ for (const hasMaster of [false, true]) {
       for (const roundTripMs of ROUND_TRIPS_MS) {
         const cluster = stableCluster(hasMaster, roundTripMs);
         const near = isNear ? cluster.masters[0] ?? "A" : null;
-        using client = new VirtualClient(cluster, (node) => node === near ? 0 : roundTripMs / 2);
+        using client = new VirtualClient(cluster, (node) => node === near ? 0 : roundTripMs / 2 + TIE_BREAK_MS);
         const minimumMs = ((hasMaster ? 1 : 2) + (isNear ? 0 : 1)) * roundTripMs;
         // The first commit also opens a session, and finds the master.
         const [, ...timesMs] = await client.commit(1 + COMMITS);
