@@ -82,11 +82,12 @@ Deno.test("an update with an early deadline is proposed before those with later 
 
 longTest("an overloaded node shortens its queue so that some updates meet their deadline", () => {
   const cluster = new VirtualCluster({ latencyMs: 25 });
+  // The values are large enough to overload the node even after its entries have grown.
   const offer = (ticks: number) =>
     tally(
       Array.from({ length: ticks }, () => {
         cluster.run(100);
-        return Array.from({ length: 500 }, () => cluster.propose("A", "x".repeat(400), {}, 1500));
+        return Array.from({ length: 500 }, () => cluster.propose("A", "x".repeat(2400), {}, 1500));
       }).flat(),
     );
   offer(35);

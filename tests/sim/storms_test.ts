@@ -5,8 +5,9 @@ import { PLAIN, type Slip, WITH_CHURN, WITH_MASTER } from "../../src/sim/bugs/bu
 import { findBug } from "../../src/sim/bugs/index.ts";
 import { mixed } from "../../src/sim/bugs/modes.ts";
 import { MASTER_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
+import { Storm } from "../../src/sim/storm.ts";
 import { jsonBytes } from "../../src/state/limits.ts";
-import { assert } from "../assert.ts";
+import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
 import { assertStormsPass } from "./storms.ts";
@@ -87,7 +88,11 @@ longTest("storms exercise entries that grow on a slow network", () => {
       super.learn(entry);
     }
   }
-  assertStormsPass({ nodeClass: Counting, faults: ["log"] }, 50);
+  // The search would fork a few storms, so that the count depended on whether those are slow.
+  for (let seed = 0; seed < 1000 && grown <= 100; seed++) {
+    const { violation } = new Storm({ seed, forks: [] }, { nodeClass: Counting, faults: ["log"] }).run();
+    assertEquals(violation, null, `storm ${seed}`);
+  }
   assert(grown > 100, `${grown} grown entries were learned`);
 });
 
