@@ -64,7 +64,7 @@ function cutOff(reports: readonly NodeReport[], ...names: string[]): NodeReport[
   return reports.map((report) => names.includes(report.name) ? { name: report.name, status: null } : report);
 }
 
-Deno.test("the reports of the members decide the quorum, even if the client is cut off", () => {
+Deno.test("the reports of the members decide the quorum, even if the client is cut off (A4)", () => {
   const cluster = new VirtualCluster();
   const yes = "quorum: yes, 3 of 3 members vote and 2 are needed";
   assertEquals(summaryOf(cutOff(ask(cluster), "B", "C")), [yes]);

@@ -44,7 +44,7 @@ Deno.test("advancing keeps the promise and clears the accepted proposal (S4)", (
   assertEquals(answers(node, "C", prepare("4.C")), ["C: nack 4.C @2, promised 5.B"]);
 });
 
-Deno.test("a snapshot only moves a node forward, and keeps its promise (S4)", () => {
+Deno.test("a snapshot only moves a node forward, and keeps its promise (S4, A1)", () => {
   const [node, ahead] = [begin(ReplicatedValue), begin(ReplicatedValue)];
   const old = {
     type: "snapshot",

@@ -22,7 +22,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
   });
 }
 
-Deno.test("a skip is refused while a member lacks protocol version 3, and beyond the limit", () => {
+Deno.test("a skip is refused while a member lacks protocol version 3, and beyond the limit (M15)", () => {
   const cluster = new VirtualCluster({ version: 2 });
   cluster.crash("C");
   cluster.start("C", { newestVersion: 2 });

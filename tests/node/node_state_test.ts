@@ -32,7 +32,7 @@ Deno.test("a state whose promise is below what it has accepted is neither saved 
   assertThrows(() => decodeState(text, OWNER), StateDamage, "promise is below what it has accepted");
 });
 
-Deno.test("a state file from another node, cluster or newer program is refused, but not reported as damaged (S6)", () => {
+Deno.test("a state file from another node, cluster or newer program is refused, but not reported as damaged (S6, M1)", () => {
   const text = encodeState(state(), OWNER);
   const kindOf = (text: string, owner = OWNER) => assertThrows(() => decodeState(text, owner), StateDamage).kind;
   assertEquals(kindOf(text, { ...OWNER, name: "B" }), "foreign");

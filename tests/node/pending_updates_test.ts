@@ -48,7 +48,7 @@ Deno.test("pending updates are batched into one entry and stay queued until they
   assertEquals(valuesOf(proposals), ["b"]);
 });
 
-Deno.test("a conditional update closes its key for the entry, so that the instance number is a fencing token", () => {
+Deno.test("a conditional update closes its key for the entry, so that the instance number is a fencing token (C5)", () => {
   const proposals = waiting(
     ...[update("a"), update("b", { expect: null }), update("c", { expectInstance: 1 }), update("d", { key: "" })],
     ...[

@@ -149,7 +149,7 @@ Deno.test("two wiped members do not bootstrap a new cluster while they wait for 
   assert(cluster.runUntil(() => cluster.node("B").state.store?.rows.size === KEYS));
 });
 
-Deno.test("a receiver that is slower than the writes says so, and finishes once they slow down", () => {
+Deno.test("a receiver that is slower than the writes says so, and finishes once they slow down (A2)", () => {
   const cluster = filled();
   cluster.wipe("C");
   let isOpen = false;

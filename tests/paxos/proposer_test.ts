@@ -18,7 +18,7 @@ Deno.test("a proposer uses its own value when no promise in the quorum reports o
   assert(proposer.free);
 });
 
-Deno.test("a proposer adopts the value with the highest accepted ID regardless of promise order", () => {
+Deno.test("a proposer adopts the value with the highest accepted ID regardless of promise order (P2c)", () => {
   const reports = [promise("9.A", "3.C", "low"), promise("9.A", "5.B", "high"), promise("9.A")];
   for (const order of [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]]) {
     const proposer = new Proposer("A", 3);

@@ -1,79 +1,48 @@
-// Checks that each rule in safety.md links to existing code, tests and planted bugs.
+// Checks that each rule in safety.md has code, a test and a planted bug, and that no test or bug names another rule.
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
-import { linksOf, read } from "../support/documents.ts";
+import { read } from "../support/documents.ts";
 
 const PATH = "src/docs/internals/safety.md";
+const LABEL = /P2c|[SMLAC]\d+/g;
 
-interface Rule {
-  readonly title: string;
-  readonly text: string;
+/** Returns the text of each rule by its label. */
+function rules(): Map<string, string> {
+  const items = [...read(PATH).text.matchAll(/^- \*\*(\w+): .*(?:\n {2}.*)*/gm)];
+  const found = new Map(items.map(([text, label]) => [label!, text]));
+  assert(found.size > 50 && found.size === items.length, `${items.length} rules have ${found.size} labels`);
+  return found;
 }
 
-/** The sections that list code, tests and bugs. */
-function rules(): Rule[] {
-  return read(PATH).text.split(/^##+ /m).filter((text) => text.includes("- Code: ")).map((text) => ({
-    title: text.split("\n")[0]!,
-    text,
-  }));
-}
-
-/** Returns the links in a rule's list items that start with `word:`. */
-function linked({ text }: Rule, word: string): { label: string; target: string; title: string | undefined }[] {
-  const items = text.split(/^- /m).filter((item) => item.startsWith(`${word}:`));
-  return items.flatMap((item) =>
-    [...item.matchAll(/\[([^\]]+)\]\(([^)\s]+)(?: "([^"]+)")?\)/g)].map(([, label, target, title]) => ({
-      label: label!.replace(/\s+/g, " "),
-      title,
-      target: new URL(target!, `file:///${PATH}`).pathname.slice(1),
-    }))
+function testFilesIn(folder: string): string[] {
+  return [...Deno.readDirSync(new URL(`../../${folder}/`, import.meta.url))].flatMap(({ name, isDirectory }) =>
+    isDirectory ? testFilesIn(`${folder}/${name}`) : name.endsWith("_test.ts") ? [`${folder}/${name}`] : []
   );
 }
 
+const sorted = (labels: Iterable<string>): string[] => [...new Set(labels)].sort();
+
 systemTest("every safety rule links to identifiers that exist in the linked file", () => {
-  assert(rules().length > 12);
-  for (const rule of rules()) {
-    const code = linked(rule, "Code");
-    assert(code.length > 0, rule.title);
-    for (const { label, target } of code) {
-      const names = label.replaceAll("`", "").split(".");
-      for (const name of names) assertStringIncludes(read(target).text, name, `${rule.title}: ${target}`);
+  for (const [label, text] of rules()) {
+    const links = [...text.matchAll(/\[`([\w.]+)`\]\(\.\.\/\.\.\/(\S+\.ts)\)/g)];
+    assert(links.length > 0, label);
+    for (const [, names, file] of links) {
+      for (const name of names!.split(".")) assertStringIncludes(read(`src/${file}`).text, name, `${label}: ${file}`);
     }
   }
 });
 
-systemTest("every safety rule links to an existing test by its title or the rule's label", () => {
-  for (const rule of rules()) {
-    const tests = linked(rule, "Test");
-    assert(tests.length > 0, rule.title);
-    const labelled = new RegExp(`\\((\\w+, )*${rule.title.split(":")[0]}(, \\w+)*\\)"`);
-    for (const { target, title } of tests) {
-      if (title === undefined) assert(labelled.test(read(target).text), `${target} has no test for ${rule.title}`);
-      else assertStringIncludes(read(target).text, `"${title}"`, rule.title);
-    }
-  }
+systemTest("the labels at the end of test titles are exactly those of the safety rules", () => {
+  const ending = new RegExp(` \\((?:(?:${LABEL.source})(?:, )?)+\\)["\`],`, "g");
+  const endings = testFilesIn("tests").flatMap((path) => read(path).text.match(ending) ?? []);
+  assertEquals(sorted(endings.flatMap((text) => text.match(LABEL)!)), sorted(rules().keys()));
 });
 
-systemTest("safety.md lists every planted bug under the rule that it breaks", () => {
-  const found = new Map<string, string>();
-  for (const rule of rules()) {
-    const bugs = linked(rule, "Bugs");
-    assert(bugs.length > 0 || rule.text.includes("- Bugs: none"), rule.title);
-    for (const { label, target } of bugs) {
-      found.set(label, rule.title);
-      assertStringIncludes(read(target).text, `name: "${label}"`, rule.title);
-    }
-  }
-  assertEquals([...found.keys()].sort(), BUGS.map(({ name }) => name).sort());
-  // `paxos sim --list-bugs` says where to read about the rule.
-  const sections = read(PATH).text.split(/^## /m);
-  for (const { name, ruleRef } of BUGS) {
-    const [, number] = /^section (\d)$/.exec(ruleRef) ?? [];
-    const isThere = number === undefined
-      ? found.get(name)!.startsWith(`${ruleRef}: `)
-      : sections.find((section) => section.startsWith(`${number}. `))?.includes(`### ${found.get(name)}\n`);
-    assert(isThere, `${name} is about ${ruleRef}`);
-  }
-  assert(linksOf(read(PATH)).length > 60);
+systemTest("every planted bug names a safety rule, and safety.md names the rules without one", () => {
+  const labels = [...rules().keys()];
+  assertEquals(BUGS.filter(({ ruleRef }) => !labels.includes(ruleRef)).map(({ name }) => name), []);
+  const [exceptions] = /^.* have no planted bug/m.exec(read(PATH).text)!;
+  const without = labels.filter((label) => BUGS.every(({ ruleRef }) => ruleRef !== label));
+  assertEquals(sorted(without), sorted(exceptions.match(LABEL)!));
 });

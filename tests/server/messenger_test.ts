@@ -101,7 +101,7 @@ Deno.test("the messenger identifies peers by name and clients by address, and ba
   assertEquals(fixture.socket.sent.map(([, port]) => port), [77, 3], "replies go to B's source address");
 });
 
-Deno.test("messages from another cluster, mode or lease window are dropped, and both sides can report the mismatch", async () => {
+Deno.test("messages from another cluster, mode or lease window are dropped, and both sides can report the mismatch (M9)", async () => {
   const fixture = new Fixture([
     [from("B", sync, "bank"), 2],
     [from("B", join, "bank"), 2],

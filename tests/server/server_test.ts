@@ -169,7 +169,7 @@ systemTest(
 );
 
 systemTest(
-  "a node refuses to start if its state file or port is in use, or if it would be exposed without a secret",
+  "a node refuses to start if its state file or port is in use, or if it would be exposed without a secret (S7)",
   async () => {
     await using servers = new Servers();
     await servers.start("A");

@@ -84,7 +84,7 @@ Deno.test("watchers beyond the answer budget keep their position, and get the ch
   assertEquals(summary(ask(cluster, through)), [["p/a=x"]]);
 });
 
-Deno.test("the oldest deletion in the history is delivered, and anything older is a gap", () => {
+Deno.test("the oldest deletion in the history is delivered, and anything older is a gap (C10)", () => {
   const cluster = clusterOf(0);
   const before = now(cluster);
   transact(cluster, set("p/a"));

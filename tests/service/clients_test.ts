@@ -36,7 +36,7 @@ Deno.test("an update retried on any node is applied once and gets the same respo
   assertEquals(cluster.node("A").state.machine.read(""), "y");
 });
 
-Deno.test("an update that times out without a quorum is unknown, and may still be chosen", () => {
+Deno.test("an update that times out without a quorum is unknown, and may still be chosen (C3)", () => {
   const cluster = new VirtualCluster();
   cluster.isLost = (_from, _to, { type }) => type === "accepted";
   const responses = cluster.propose("A", "x", {}, 300);

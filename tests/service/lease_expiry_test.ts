@@ -6,7 +6,7 @@ import { clusters, expect, register, send, timeoutMs, transact } from "./store_r
 
 const HOUR_MS = 3_600_000;
 
-Deno.test("a renewed key stays, and expires once renewals stop", () => {
+Deno.test("a renewed key stays, and expires once renewals stop (C6)", () => {
   for (const cluster of clusters()) {
     const isGone = register(cluster, 1000);
     for (let renewal = 0; renewal < 5; renewal++) {
@@ -59,7 +59,7 @@ Deno.test("before protocol version 4, holders get that time too", () => {
   assert([...cluster.chain.values()].every(({ leaseClockMs }) => leaseClockMs === undefined));
 });
 
-Deno.test("a key expires although every node restarts several times in its lifetime", () => {
+Deno.test("a key expires although every node restarts several times in its lifetime (C7)", () => {
   for (const together of [false, true]) {
     for (const cluster of clusters()) {
       const isGone = register(cluster, 60_000);

@@ -19,7 +19,7 @@ function apply(state: ChainState, instanceNumber: number, update: Update): strin
   return `${result.applied ? "applied" : "rejected"} ${result.instanceNumber}`;
 }
 
-Deno.test("an update chosen in several instances is applied once", () => {
+Deno.test("an update chosen in several instances is applied once (C1)", () => {
   const state = new ChainState(new Members([]));
   assertEquals(apply(state, 1, update("x", 1)), "applied 1");
   assertEquals(apply(state, 2, update("y", 1, 0, "other")), "applied 2");
@@ -27,7 +27,7 @@ Deno.test("an update chosen in several instances is applied once", () => {
   assertEquals(state.machine.read(""), "y");
 });
 
-Deno.test("a retry of a failed conditional update fails even if the condition now holds", () => {
+Deno.test("a retry of a failed conditional update fails even if the condition now holds (C2)", () => {
   const state = new ChainState(new Members([]));
   const conditional = { ...update("x", 1), expect: "right" };
   assertEquals(apply(state, 1, conditional), "rejected 1");

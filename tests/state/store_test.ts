@@ -89,7 +89,7 @@ function randomCommand(random: Random, { store }: Replica): Command {
   };
 }
 
-Deno.test("random transactions agree with the sequential model", () => {
+Deno.test("random transactions agree with the sequential model (C4)", () => {
   const random = new Random(48);
   const [replica, restarted] = [new Replica(), new Replica()];
   let model = modelOf(replica.state.save());
@@ -252,7 +252,7 @@ function peakBytes(version: number, seed: number): number {
   return peak;
 }
 
-Deno.test("keys in their lock delay cannot grow the store without limit, as they could under protocol version 3", () => {
+Deno.test("keys in their lock delay cannot grow the store without limit, as they could under protocol version 3 (C8)", () => {
   const maxBytes = 2 * (MAX_STATE_BYTES + LEASED_RESERVE_BYTES);
   for (let seed = 0; seed < 4; seed++) assert(peakBytes(NEWEST_VERSION, seed) < maxBytes, `seed ${seed}`);
   assert(peakBytes(3, 0) > maxBytes);

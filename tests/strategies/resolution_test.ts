@@ -24,7 +24,7 @@ Deno.test("a proposal is driven at once, and chosen after two round trips", () =
   assertEquals([cluster.nowMs, told.map(formatResult)], [40, ["chosen 1"]]);
 });
 
-Deno.test("dueling proposers converge, and every value is chosen", () => {
+Deno.test("dueling proposers converge, and every value is chosen (A5)", () => {
   for (let seed = 1; seed <= 30; seed++) {
     const cluster = new VirtualCluster({ latencyMs: 2 * seed, seed });
     const told = ["A", "B", "C"].map((name) => cluster.propose(name, name, {}, 60_000));

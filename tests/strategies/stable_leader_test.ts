@@ -172,7 +172,7 @@ Deno.test("a busy leader does not starve a node whose forwarded skip is lost", (
   assert(formatResult(answers[0]!).startsWith("chosen"));
 });
 
-Deno.test("followers learn a write within a second if the busy leader crashes after acknowledging it", () => {
+Deno.test("followers learn a write within a second if the busy leader crashes after acknowledging it (C9)", () => {
   const { cluster } = loaded();
   write(cluster, "A", "last");
   cluster.crash("A");

@@ -19,7 +19,7 @@ export interface Bug {
   readonly name: string;
   /** The missing rule, as a sentence about the real node. */
   readonly rule: string;
-  /** The name of the rule or the section in `src/docs/internals/safety.md`. */
+  /** The label of the rule, such as `S3`, in `src/docs/internals/safety.md`. */
   readonly ruleRef: string;
   /** A reference for the rule, or for a real system that had this bug. */
   readonly source: string;

@@ -126,7 +126,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
     // A and B are at instance 100. A delayed snapshot rolls B back to 65. A crashes, and B and C decide 66 again.
     name: "snapshot-goes-back",
     rule: "a snapshot never moves its receiver back",
-    ruleRef: "section 4",
+    ruleRef: "A1",
     source: "https://github.com/camunda/camunda/issues/6092",
     ...withMixin(installsOldSnapshot, ["chain", "exactly-once"]),
     kinds: ["agreement"],
@@ -153,7 +153,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
   {
     name: "drop-when-busy",
     rule: "an update that comes in while another is in flight waits for its turn",
-    ruleRef: "section 4",
+    ruleRef: "A5",
     source: SOURCES.example,
     ...withChange({ nodeClass: DropWhenBusyNode }),
     kinds: ["liveness"],
@@ -162,7 +162,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
     // A prepares 1.A, C prepares 2.C, A's accept is refused and A prepares 3.A, C's accept is refused, and so on.
     name: "duel",
     rule: "a proposer that is refused waits for a random time before it tries a higher ID",
-    ruleRef: "section 4",
+    ruleRef: "A5",
     source: "Lamport, Paxos Made Simple, section 2.4",
     ...withChange({ nodeClass: NoBackoffNode }),
     kinds: ["liveness"],
@@ -170,7 +170,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
   {
     name: "lost-accept-is-final",
     rule: "a message that is not answered is sent again",
-    ruleRef: "section 4",
+    ruleRef: "A5",
     source: SOURCES.example,
     ...withChange({ nodeClass: NoRetransmitNode }),
     kinds: ["liveness"],
@@ -178,7 +178,7 @@ export const CHAIN_BUGS: readonly Bug[] = [
   {
     name: "shared-fencing-token",
     rule: "a conditional write is the last write to its key in its instance",
-    ruleRef: "section 4",
+    ruleRef: "C5",
     source: SOURCES.safety,
     ...withChange({ nodeClass: SharesFencingTokenNode }),
     kinds: ["validity"],

@@ -40,7 +40,7 @@ export const CONNECTION_BUGS: readonly Bug[] = [
     // invalidates the promises that A has collected.
     name: "prepares-without-majority",
     rule: "a node that no majority answers sends no prepare, and leaves its clients to one that a majority answers",
-    ruleRef: "section 4",
+    ruleRef: "A3",
     source: "Ng, Haridi and Carbone, Omni-Paxos, EuroSys 2023, section 2",
     ...withChange({ nodeClass: NoQuorumCheckNode }, { ...PLAIN, nodes: 5 }),
     kinds: ["liveness"],
@@ -49,7 +49,7 @@ export const CONNECTION_BUGS: readonly Bug[] = [
     // All three nodes run and answer the operator, but A and B cannot reach each other.
     name: "status-counts-unreached",
     rule: "the status of a node counts only members that have answered this node",
-    ruleRef: "section 4",
+    ruleRef: "A4",
     source: SOURCES.safety,
     ...withChange({ nodeClass: CountsUnreachableNode }),
     kinds: ["liveness"],

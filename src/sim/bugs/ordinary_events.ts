@@ -80,19 +80,21 @@ class LateTakeoverNode extends FollowingNode {
   }
 }
 
-const COMMON = { ruleRef: "section 6", source: SOURCES.safety, kinds: ["liveness"] } as const;
+const COMMON = { source: SOURCES.safety, kinds: ["liveness"] } as const;
 
 export const ORDINARY_EVENT_BUGS: readonly Bug[] = [
   {
     ...COMMON,
     name: "restart-resets-lease",
     rule: "the chain records the age of key leases, so that a restart does not reset it",
+    ruleRef: "C7",
     ...withChange({ nodeClass: withRecordedAge(() => 0) }, WITH_STORE),
   },
   {
     ...COMMON,
     name: "renewal-keeps-age",
     rule: "the recorded age of a key lease begins at its latest revision",
+    ruleRef: "C7",
     ...withChange({ nodeClass: withRecordedAge(({ leaseClock }) => leaseClock.nowMs) }, WITH_STORE),
     kinds: ["linearizability", "liveness"],
   },
@@ -100,24 +102,28 @@ export const ORDINARY_EVENT_BUGS: readonly Bug[] = [
     ...COMMON,
     name: "pause-ends-lease",
     rule: "an outage does not count against key leases, even if no request has failed",
+    ruleRef: "C7",
     ...withChange({ nodeClass: CountsPauseNode }, WITH_STORE),
   },
   {
     ...COMMON,
     name: "lock-delay-is-free",
     rule: "a key that may enter a lock delay counts as growth of the store",
+    ruleRef: "C8",
     ...withChange({ nodeClass: FreeLockDelayNode, tolerates: ["chain"] }, WITH_STORE),
   },
   {
     ...COMMON,
     name: "refusal-ignores-renewal",
     rule: "a full session table refuses only a session's first update for good",
+    ruleRef: "C3",
     ...withChange({ nodeClass: RefusesLaterUpdatesNode }, { ...WITH_STORE, crowded: true }),
   },
   {
     ...COMMON,
     name: "acknowledged-write-waits",
     rule: "a follower soon finishes an instance whose votes only a silent leader has counted",
+    ruleRef: "C9",
     ...withChange({ nodeClass: LateTakeoverNode }, WITH_STORE),
   },
   {

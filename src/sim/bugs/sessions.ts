@@ -99,7 +99,7 @@ export const SESSION_BUGS: readonly Bug[] = [
     // A decides the client's write in instance 5 and dies before it answers. The client asks B again, and instance 6 has the same write.
     name: "retry-applies-twice",
     rule: "an update is applied once, however many entries carry it",
-    ruleRef: "section 6",
+    ruleRef: "C1",
     source: "https://github.com/etcd-io/etcd/issues/18424",
     ...withChange({ nodeClass: nodeWithSessions(NoDeduplicationSessions), tolerates: ["chain"] }),
     kinds: ["exactly-once", "linearizability"],
@@ -108,7 +108,7 @@ export const SESSION_BUGS: readonly Bug[] = [
     // A write is applied in instance 5, but the response is lost. Its session is evicted, and the client retries.
     name: "session-table-forgets",
     rule: "a session that was dropped from the table is expired, never new: the watermark tells them apart",
-    ruleRef: "section 6",
+    ruleRef: "C1",
     source: "Ongaro, Consensus: Bridging Theory and Practice, section 6.3",
     ...withChange({ nodeClass: nodeWithSessions(NoWatermarkSessions), tolerates: ["chain"] }),
     kinds: ["exactly-once", "linearizability"],
@@ -116,7 +116,7 @@ export const SESSION_BUGS: readonly Bug[] = [
   {
     name: "catchup-loses-sessions",
     rule: "a snapshot carries the sessions with the value",
-    ruleRef: "section 6",
+    ruleRef: "C1",
     source: "Ongaro, Consensus: Bridging Theory and Practice, section 6.3",
     ...withChange({ nodeClass: DropsSnapshotSessionsNode, tolerates: ["chain"] }),
     kinds: ["exactly-once", "linearizability"],
@@ -125,7 +125,7 @@ export const SESSION_BUGS: readonly Bug[] = [
     // A client's write is applied in instance 1, and its session is dropped from the table. It asks again and is told "not chosen".
     name: "expired-is-not-chosen",
     rule: 'an expired session is answered "unknown": nobody can tell any more whether its update was applied',
-    ruleRef: "section 6",
+    ruleRef: "C3",
     source: SOURCES.safety,
     ...withChange({ nodeClass: nodeWithWrites(ExpiredAsNotChosenWrites) }),
     kinds: ["linearizability"],
@@ -134,7 +134,7 @@ export const SESSION_BUGS: readonly Bug[] = [
     // A node checks the condition against a stale value and reports "not chosen". A retry at another node is applied.
     name: "condition-checked-early",
     rule: "a condition is checked when the entry is applied, never earlier",
-    ruleRef: "section 6",
+    ruleRef: "C2",
     source: SOURCES.safety,
     ...withChange({ nodeClass: nodeWithWrites(EarlyConditionWrites) }),
     kinds: ["linearizability"],
@@ -143,7 +143,7 @@ export const SESSION_BUGS: readonly Bug[] = [
     // The default key holds x, and key a is unset. A write to a that expects no value is wrongly rejected.
     name: "condition-on-another-key",
     rule: "a condition is checked against the update's own key",
-    ruleRef: "section 6",
+    ruleRef: "C2",
     source: SOURCES.safety,
     ...withChange({ nodeClass: nodeWithSessions(Sessions, WrongKeyConditionValues), tolerates: ["chain"] }),
     kinds: ["linearizability"],
@@ -152,7 +152,7 @@ export const SESSION_BUGS: readonly Bug[] = [
     // x is accepted at A alone, and A's client is told that it has failed. B reads and finds nothing. Then A and B complete x.
     name: "failed-then-succeeds",
     rule: '"not chosen" is never said of a value that may still be chosen: a node that does not know says so',
-    ruleRef: "section 6",
+    ruleRef: "C3",
     source: "https://github.com/scylladb/scylladb/issues/6299",
     // Nodes try for 5 s, which is longer than a usual storm.
     ...withChange({ nodeClass: nodeWithWrites(TimeoutAsNotChosenWrites) }, { nodes: 3 }),

@@ -64,31 +64,35 @@ function withStore(subject: Subject): Subject {
   return { ...subject, faults: ["store"] };
 }
 
-const COMMON = { ruleRef: "section 6", source: SOURCES.safety, kinds: ["linearizability", "liveness"] } as const;
+const COMMON = { source: SOURCES.safety, kinds: ["linearizability", "liveness"] } as const;
 
 export const STORE_BUGS: readonly Bug[] = [
   {
     ...COMMON,
     name: "half-transaction",
     rule: "a transaction that fails changes nothing",
+    ruleRef: "C4",
     ...withState(NoRollbackState),
   },
   {
     ...COMMON,
     name: "shared-revision",
     rule: "every write has a revision of its own, also within one instance",
+    ruleRef: "C4",
     ...withState(SharedRevisionState),
   },
   {
     ...COMMON,
     name: "expiry-ignores-renewal",
     rule: "a key lease expires only at the revision that was timed",
+    ruleRef: "C6",
     ...withState(UnconditionalExpiryState),
   },
   {
     ...COMMON,
     name: "early-expiry",
     rule: "a node waits longer than a key lease lasts, because clocks drift",
+    ruleRef: "C6",
     source: SOURCES.leases,
     ...withChange({ nodeClass: NoDriftExpiryNode }, withStore(WITH_MASTER)),
   },

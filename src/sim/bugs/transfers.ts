@@ -172,7 +172,7 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     name: "changes-only-at-the-end",
     rule: "every slice carries changes, so the history need not span a whole transfer",
     ...planted({ Donor: SendsChangesLast }, UNDER_LOAD),
-    ruleRef: "section 4",
+    ruleRef: "A2",
     source: "https://github.com/hashicorp/consul/issues/9609",
     kinds: ["liveness"],
   },
@@ -181,7 +181,7 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     name: "page-smaller-than-changes",
     rule: "a page is as large as the changes of a slice, so the pages outrun new keys",
     ...planted({ Donor: SendsHalfPages }, UNDER_LOAD),
-    ruleRef: "section 4",
+    ruleRef: "A2",
     kinds: ["liveness"],
   },
 ];

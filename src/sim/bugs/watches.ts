@@ -35,7 +35,7 @@ function withReader(Reader: typeof ChangeReader): Omit<Bug, "name" | "rule" | "s
     override readonly watchers: Watchers = Object.assign(new Watchers(this), { reader: new Reader(this) });
   };
   return {
-    ruleRef: "section 6",
+    ruleRef: "C10",
     kinds: ["linearizability"],
     ...withChange({ nodeClass }, { ...PLAIN, faults: ["log", "store"] }),
   };

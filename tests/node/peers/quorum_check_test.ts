@@ -10,7 +10,7 @@ function leaveOnly(hub: string, cluster: VirtualCluster): void {
   for (const a of NODES) for (const b of NODES) if (a < b && a !== hub && b !== hub) cluster.cut(a, b);
 }
 
-Deno.test("in a star partition only the hub proposes, and the other nodes redirect clients to it", () => {
+Deno.test("in a star partition only the hub proposes, and the other nodes redirect clients to it (A3)", () => {
   const cluster = new VirtualCluster({ nodes: NODES });
   cluster.run(3000);
   leaveOnly("A", cluster);

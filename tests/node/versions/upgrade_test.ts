@@ -16,7 +16,7 @@ function upgrading(...old: string[]): VirtualCluster {
 
 const formats = (cluster: VirtualCluster) => [...cluster.disks.values()].map((text) => JSON.parse(text).format);
 
-Deno.test("the next update carries the protocol upgrade once all members support it", () => {
+Deno.test("the next update carries the protocol upgrade once all members support it (M11)", () => {
   const cluster = upgrading();
   cluster.run(100);
   assertEquals(cluster.node("A").upgrade.report, { version: 1, next: 2, lacking: [] });
@@ -93,7 +93,7 @@ Deno.test("a protocol version 1 node is not admitted after the upgrade", () => {
   assertEquals(cluster.node("A").state.members.find("C")!.memory, cluster.node("C").voter.storageId);
 });
 
-Deno.test("a node ignores a chain with an unsupported protocol version, and reports what to install", () => {
+Deno.test("a node ignores a chain with an unsupported protocol version, and reports what to install (M11)", () => {
   const cluster = new VirtualCluster();
   const node = cluster.node("A");
   const { snapshot } = bootstrappedStates(["A", "B", "C"]).get("A")!;
