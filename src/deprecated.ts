@@ -1,4 +1,4 @@
-// Former names of public types. Released programs import them, so they stay.
+// Former names of public types. Programs for 0.1 to 0.3 import them, so they stay.
 import type { BaseHooks } from "./chain/hooks.ts";
 import type { Bootstrap, Components, Heartbeats, QuorumCheck, RollbackDetector, Voter } from "./node/deprecated.ts";
 import type { Diagnostic, DiagnosticKind } from "./node/diagnostic.ts";

@@ -8,7 +8,7 @@ import type { BestResponse, Verdict } from "./failover.ts";
 /** Maximum margin by which a node times out before its client, so that the node's reason still arrives. */
 const MAX_ANSWER_MARGIN_MS = 100;
 
-/** Released nodes refuse a long key as a malformed request. */
+/** Nodes before 0.4 refuse a long key as a malformed request. */
 const LONG_KEY = /^the datagram\S*\.key (must be a text of 0 to 200 |is invalid: .*, and 200 is the limit)/;
 const USE_SHORTER_KEY = "the key has more than 200 UTF-16 code units: use a shorter one, or upgrade all nodes";
 

@@ -49,7 +49,7 @@ export class ClusterTracker {
     const provesNothing = result === "status" || result === "refused" || (result === "opened" && response.stale);
     if (!provesNothing) this.id ??= clusterId;
     if (result === "refused") {
-      // Older nodes refuse the key itself, as an invalid request.
+      // Nodes of 0.1 and 0.2 refuse the key itself, as an invalid request.
       const isUnknownKey = clusterId === undefined && response.reason.includes("clusterId");
       if (response.cause !== "other_cluster" && !isUnknownKey) return true;
     } else if (this.id === undefined || clusterId === this.id) return true;

@@ -2,7 +2,7 @@ import type { ClientResponse } from "../node/requests.ts";
 import { causeOfResult } from "../state/result_causes.ts";
 import { ASK_OVER_TCP } from "../wire/large_answers.ts";
 
-/** Infers the error code from the wording of a response, for older nodes that send no `cause`. */
+/** Infers the error code from the wording of a response, for nodes of 0.1 and 0.2, which send no `cause`. */
 export function legacyCauseOf(response: ClientResponse): string | undefined {
   if (response.result === "proposed") {
     return response.text?.startsWith("too many clients are at work ") ? "busy" : causeOfResult(response.text ?? "");

@@ -19,7 +19,7 @@ export type ProposeOutcome =
     readonly revision?: number;
     /** Whether a later write in the same instance replaced the value. Only `revision` is a safe condition then. */
     readonly replaced?: boolean;
-    /** How many keys a transaction with a `delete` or `revoke` step has deleted. Absent if the node is older, or has no history of the write. */
+    /** How many keys a transaction with a `delete` or `revoke` step has deleted. Absent if the node runs 0.3, or has no history of the write. */
     readonly deletedCount?: number;
     /** The state machine's result; `null` if there is none, as with the built-in key-value store. */
     readonly result: string | null;

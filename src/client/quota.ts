@@ -47,7 +47,7 @@ export async function setQuota(router: Router, bytes: number, options: CallOptio
   }
   const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const outcome = await proposeUpdate(router, null, { timeoutMs, ...(node !== undefined && { node }) }, [], bytes);
-  // Older nodes refuse the request as malformed.
+  // Nodes before 0.4 refuse the request as malformed.
   const isOld = outcome.outcome === "not_chosen" && /^the datagram\b/.test(outcome.reason);
   return isOld ? { ...outcome, reason: OLD_NODE, cause: "refused", unsupported: true } : outcome;
 }

@@ -58,7 +58,7 @@ export async function proposeUpdate(
       if ("outcome" in tag) return allRefused ? tag : { ...tag, cause: "busy" };
       session = [...tag, 1];
     }
-    // The first release cannot receive so large a request, so it could not refuse it either.
+    // A node of 0.1 cannot receive so large a request, so it could not refuse it either.
     if (bytes > MAX_COMMAND_BYTES && router.tracker.id === undefined && await isFirstRelease(router, nodes, untilMs)) {
       return { outcome: "not_chosen", reason: tooLarge(bytes, MAX_COMMAND_BYTES)!, cause: "too_large", node: null };
     }

@@ -42,7 +42,7 @@ export class PriorState {
     if (found.outcome === "refused" && found.cause === "too_large") throw resultsTooLarge();
     if (found.outcome !== "value") throw notApplied(found.reason);
     const { entries, node, nodeInstanceNumber } = found;
-    // Earlier releases serve no changes. After the commit, it would be too late to find that out.
+    // Nodes of 0.3 serve no changes. After the commit, it would be too late to find that out.
     const after = revisionAt(nodeInstanceNumber) - 1;
     const probe = await client.changes({ key: "", prefix: false, after, node, timeoutMs: PEER_TIMEOUT_MS });
     if (probe.outcome !== "value") throw notApplied(`node ${node} does not report changes`);

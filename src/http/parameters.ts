@@ -24,7 +24,7 @@ export function allowOnly(query: URLSearchParams, ...allowed: string[]): void {
   }
 }
 
-/** Refuses only what asks for a feature that the route lacks. Released programs may send any other parameter. */
+/** Refuses only what asks for a feature that the route lacks. Programs for 0.1 to 0.3 may send any other parameter. */
 export function allowHarmless(query: URLSearchParams, access: "read" | "write", ...allowed: string[]): void {
   for (const [name, value] of query) {
     const word = name.toLowerCase().replace(/[-_]/g, "");

@@ -34,7 +34,7 @@ export interface Decision {
   readonly proposalId: ProposalId;
   /** The entry as `describeEntry` words it. Long ones are cut off. */
   readonly text: string;
-  /** The entry for people, with its conditions and the updates that had no effect. Absent if it equals `text`, and from older nodes. */
+  /** The entry for people, with its conditions and the updates that had no effect. Absent if it equals `text`, and from nodes before 0.4. */
   readonly description?: string;
   /** The acceptors whose votes this node had seen when it learned the decision. Perhaps only the proposer has seen a quorum. */
   readonly acceptedBy: readonly string[];

@@ -1,4 +1,4 @@
-// What programs written for earlier releases expect of a node: the former names of its parts, a way from each part to all others, and that
+// What programs written for 0.1 to 0.3 expect of a node: the former names of its parts, a way from each part to all others, and that
 // a subclass can replace a part by overriding its field.
 import { Bootstrap as BootstrapPart } from "./membership/bootstrap.ts";
 import { ClusterTime as ClusterTimePart } from "./cluster_time.ts";
@@ -121,7 +121,7 @@ const WIRED_PARTS = [
   "voter",
 ] as const;
 
-/** Lets a part be constructed from the node alone, as in earlier releases. It takes the collaborators of the part in the named field. */
+/** Lets a part be constructed from the node alone, as before 0.4. It takes the collaborators of the part in the named field. */
 function fromNodeAlone<Class>(Part: Class, field: keyof Parts): Class {
   return class extends (Part as new (...given: unknown[]) => Fields) {
     constructor(node: Parts, ...collaborators: unknown[]) {
@@ -148,7 +148,7 @@ const RELEASED_CLASSES: PartClasses = {
   Voter: fromNodeAlone(VoterPart, "voter"),
 };
 
-// The public types of the parts. Their `node` is the whole node, as it always was at run time.
+// The public types of the parts. Their `node` is the whole node.
 
 /** Keeps clusters apart that were bootstrapped under one name with different initial members. */
 export declare class Bootstrap extends BootstrapPart {

@@ -146,7 +146,7 @@ export type LeaseView = Holder | "none" | "unknown";
 export interface SnapshotMessage extends Typed<"snapshot"> {
   /** The current instance of the sender. */
   readonly instanceNumber: number;
-  /** The replicated state before that instance. */
+  /** The replicated state before that instance. Only a store without a quota, or a custom state machine, travels whole. */
   readonly snapshot: Snapshot;
   /** What the sender knows of the lease. */
   readonly lease: LeaseView;

@@ -34,11 +34,11 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   readonly log?: LogState;
 }
 
-/** The file format under protocol version 1. Keeping it allows a downgrade. */
+/** The file format under protocol version 1. Keeping it allows a downgrade to 0.1. */
 export const STATE_FORMAT = 2;
-/** The file format from protocol version 2, which older programs refuse. */
+/** The file format under protocol version 2, which release 0.1 refuses. */
 const LATER_FORMAT = 3;
-/** The file format from protocol version 3: a checkpoint and a log of changes. */
+/** The file format under protocol version 3, as in release 0.3: a checkpoint and a log of patches. */
 export const LOG_FORMAT = 4;
 /** The file format from protocol version 4: the same layout. Under a quota, the keys are in a change log. */
 const NEWEST_FORMAT = 5;

@@ -15,7 +15,7 @@ export interface Request<Operation extends string> {
   readonly requestId: string;
   /**
    * The cluster that the request is for. A node of another cluster refuses it with the cause `other_cluster`, unless it asks for the status.
-   * Older nodes refuse this key, so send it only after a response has carried it.
+   * Nodes of 0.1 and 0.2 refuse this key, so send it only after a response has carried it.
    */
   readonly clusterId?: string;
 }
@@ -54,7 +54,7 @@ export interface ListRequest extends Request<"list"> {
   readonly keysOnly?: boolean;
   /**
    * Asks for a page of at most this many keys. It also ends at about 500 kB, but has at least one key. Without it, a list above 2 MB is
-   * refused as `too_large`. Older nodes refuse this key and the next three; no member of a store with a quota does.
+   * refused as `too_large`. Nodes of 0.3 refuse this key and the next three; no member of a store with a quota does.
    */
   readonly limit?: number;
   /** Lists only the keys after this one. */
@@ -73,7 +73,7 @@ export interface ListRequest extends Request<"list"> {
 export interface LeasesRequest extends Request<"leases"> {
   /** The ID of the only lease of interest. */
   readonly lease?: string;
-  /** Asks for a page of at most this many leases, ordered by ID. Sizes and older nodes are as for `list`. */
+  /** Asks for a page of at most this many leases, ordered by ID. Sizes and nodes of 0.3 are as for `list`. */
   readonly limit?: number;
   /** Lists only the leases after this ID. */
   readonly after?: string;
@@ -97,7 +97,7 @@ export interface WatchRequest extends Request<"watch"> {
 
 /**
  * Asks for the changes of a key or prefix in the built-in store, from the node's own history. Send it from protocol version 4 on, because
- * older nodes discard its whole datagram.
+ * nodes before 0.4 discard its whole datagram.
  */
 export interface ChangesRequest extends Request<"changes"> {
   /** The key or prefix. */

@@ -42,7 +42,7 @@ export interface ProposedResult extends Result<"proposed"> {
   readonly instanceNumber: number | null;
   /** The result from the state machine, or the reason for the outcome. */
   readonly text: string | null;
-  /** The error code of `not_chosen`. Older nodes omit it, and newer ones may add codes. */
+  /** The error code of `not_chosen`. Nodes of 0.1 and 0.2 omit it, and later releases may add codes. */
   readonly cause?: string;
   /** The revision of a chosen update, also after a retry. Absent before protocol version 3 and for custom state machines. */
   readonly revision?: number;
@@ -188,7 +188,7 @@ export interface RefusedResult extends Result<"refused"> {
   /** The problem, and what to do. */
   readonly reason: string;
   /**
-   * The error code, if the refusal has one. Older nodes omit it, and newer ones may add codes. `unsupported` means that
+   * The error code, if the refusal has one. Nodes of 0.1 and 0.2 omit it, and later releases may add codes. `unsupported` means that
    * the operation needs a newer protocol version or the built-in store.
    */
   readonly cause?: string;

@@ -9,7 +9,7 @@ export interface OutgoingMessage {
 const EMPTY = new Uint8Array();
 
 /**
- * Compatibility with nodes of protocol version 1, which read only signed plaintext. A node gets plaintext only after its authenticated
+ * Compatibility with nodes of 0.1 (protocol version 1), which read only signed plaintext. A node gets plaintext only after its authenticated
  * refusal of a fresh probe, so dropping or replaying messages cannot force a downgrade.
  */
 export class CipherNegotiation {
@@ -58,7 +58,7 @@ export class CipherNegotiation {
     return true;
   }
 
-  /** Resumes probing a silent node, which may have been rolled back to an older release. */
+  /** Resumes probing a silent node, which may have been rolled back to 0.1. */
   doubt(node: string): void {
     this.#encrypting.delete(node);
   }

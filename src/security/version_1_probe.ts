@@ -1,4 +1,4 @@
-// Detects nodes of protocol version 1. A probe wraps an encrypted message in a malformed request: those nodes refuse the request, while
+// Detects nodes of 0.1 (protocol version 1). A probe wraps an encrypted message in a malformed request: those nodes refuse the request, while
 // newer ones unwrap the message and never send a refusal.
 
 const encoder = new TextEncoder();

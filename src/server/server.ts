@@ -169,7 +169,7 @@ export class Server {
           monitor.saved(saveMs);
           log.event(savedEvent(node.state, state, saveMs));
           done(null);
-          // Only releases limited to protocol version 1 need the extra copy. It is written after sending, off the critical path.
+          // Only a downgrade to 0.1 needs the extra copy. It is written after sending, off the critical path.
           if (!this.#isStopped && state.snapshot.version === undefined) this.#step(() => store.copy());
         });
       },

@@ -1,4 +1,4 @@
-// Recognizes the clients of `ed101d4` and `cc7f528`, which send one removal to all nodes.
+// Recognizes the clients of 0.1 and 0.2, which send one removal to all nodes.
 import type { ClientAddress } from "../node/ports.ts";
 import type { RemoveRequest } from "../node/requests.ts";
 

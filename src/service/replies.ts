@@ -23,7 +23,7 @@ function withinBudget(node: ChainView, result: ClientResult): ClientResult {
   return result;
 }
 
-/** Refuses a request with an error code. Older clients match the wording of `reason` instead, so keep it stable. */
+/** Refuses a request with an error code. Clients of 0.1 and 0.2 match the wording of `reason` instead, so keep it stable. */
 export function refuse(
   node: ChainView,
   asker: Asker,

@@ -15,10 +15,10 @@ import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
 import { RecentWrites, updatesOf } from "./watch/recent_writes.ts";
 import { Subscriptions, type Target } from "./watch/subscriptions.ts";
 
-/** The number of instances that released nodes remember. A watcher that is half as far behind is told its new position. */
+/** The number of instances that nodes before 0.4 remember. A watcher that is half as far behind gets its new position. */
 export const MAX_RECENT = 1024;
 
-/** The total length of the values that released nodes remember, in UTF-16 units. */
+/** The total length of the values that nodes before 0.4 remember, in UTF-16 units. It remains only as an export. */
 export const MAX_RECENT_UNITS = 100_000;
 
 /** Maximum number of pending watch requests per node. Further ones are refused. */

@@ -75,9 +75,9 @@ export class Writes {
       const refusal = quotaRefusal(node, update.quota);
       if (refusal !== null) return refuse(node, asker, "unsupported", refusal);
     }
-    // Older members would ignore the steps, and apply the update as a plain deletion.
+    // Members of 0.1 and 0.2 would ignore the steps, and apply the update as a plain deletion.
     if (steps && node.state.store === null) return refuseWithoutStore(node, asker);
-    // Older members would discard the whole entry.
+    // Members of 0.3 would discard the whole entry.
     if (!node.state.rules.keepsRevisions && steps?.some((step) => "keepRevision" in step)) {
       return refuse(node, asker, "unsupported", "keepRevision needs protocol version 4: omit it, or see paxos status");
     }

@@ -52,7 +52,7 @@ export class ChainState {
 
   /** `machine` applies the commands. `maxSessions` must be the same on all nodes, and is only changed in simulations. */
   constructor(readonly members: Members, machine: StateMachine | Sessions = new Values(), maxSessions?: number) {
-    // Earlier releases passed the machine inside the sessions.
+    // Programs for 0.1 to 0.3 pass the machine inside the sessions.
     this.machine = machine instanceof Sessions ? machine.machine : machine;
     this.sessions = machine instanceof Sessions ? machine.attachTo(this) : new Sessions(this, maxSessions);
     this.runner = new MachineRunner(this.machine);
@@ -187,7 +187,10 @@ export class ChainState {
     return this.#storeRunner!.list(selection, maxBytes, { instanceNumber, position: 0, now: this.now });
   }
 
-  /** Returns a snapshot, which is cached until the next `apply`. */
+  /**
+   * Returns a snapshot with all keys, which is cached until the next `apply`. Nodes save and send it only without a quota: under protocol
+   * versions 1 to 3, or with a state machine that saves its own state. So does a host with its own `Store`.
+   */
   save(): Snapshot {
     return this.#saved ??= this.#snapshotOf(this.saveContent());
   }

@@ -1,4 +1,4 @@
-// Members that `Sessions` had in earlier releases. They forward to `ChainState`, which owns the machine, the rules and the time.
+// Members that `Sessions` had before 0.4. They forward to `ChainState`, which owns the machine, the rules and the time.
 import type { Update } from "./entry.ts";
 import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
@@ -33,7 +33,7 @@ export class DeprecatedSessionMembers {
   /** The methods of the state itself, without the redirection that `attachTo` sets up. */
   #direct: Pick<SessionOwner, "applyUpdates" | "read" | "saveContent" | "restoreContent">;
 
-  /** Earlier releases passed the state machine. It waits here until the sessions are given to a `ChainState`. */
+  /** Programs for 0.1 to 0.3 pass the state machine. It waits here until the sessions are given to a `ChainState`. */
   constructor(state: SessionOwner | StateMachine) {
     this.#direct = this.#state = "saveContent" in state ? state : { machine: state } as SessionOwner;
   }
@@ -43,7 +43,7 @@ export class DeprecatedSessionMembers {
   }
 
   /**
-   * Completes `new ChainState(members, sessions)`, the form of earlier releases. The state then calls `apply`, `read`, `save`, `restore`
+   * Completes `new ChainState(members, sessions)`, the form before 0.4. The state then calls `apply`, `read`, `save`, `restore`
    * and `revisionAt` here, where a subclass may have overridden them.
    */
   attachTo(state: SessionOwner): this {

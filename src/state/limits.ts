@@ -1,4 +1,7 @@
 // Size limits. An entry must fit in one message, which in protocol version 1 is one datagram. So must a snapshot, unless the store has a quota.
+//
+// A store has no quota under protocol versions 1 to 3 (releases 0.1 to 0.3), nor does a custom state machine. Their whole state is saved
+// and sent at once, so the small limits still apply to them.
 import type { Step } from "./steps.ts";
 
 /** The largest datagram that a node sends, in bytes. */
@@ -28,7 +31,7 @@ export const MAX_STATE_BYTES = 300_000;
 /** The largest command as JSON, in bytes, unless the store has a quota. */
 export const MAX_COMMAND_BYTES = 300_000;
 
-/** The largest transaction as JSON. It can write a full store of the shortest keys, with a condition on each. */
+/** The largest transaction as JSON, unless the store has a quota. It can write a full store of the shortest keys, with a condition on each. */
 export const MAX_TRANSACTION_BYTES = 1_300_000;
 
 /** The quota that a cluster starts with, and the limits of any other. */
@@ -60,10 +63,10 @@ export const MIN_HISTORY_BYTES = 8_000_000;
 /** Maximum number of prefix deletions in a transaction. Without a quota, each scans all keys. */
 export const MAX_PREFIX_DELETIONS = 128;
 
-/** Room beyond `MAX_STATE_BYTES` for keys with a lease, so that a full store does not block locks. */
+/** Room beyond the quota or `MAX_STATE_BYTES` for keys with a lease, so that a full store does not block locks. */
 export const LEASED_RESERVE_BYTES = 20_000;
 
-/** Maximum size of all key leases as JSON. They do not count towards `MAX_STATE_BYTES`. */
+/** Maximum size of all key leases as JSON, unless the store has a quota. They do not count towards `MAX_STATE_BYTES`. */
 export const MAX_LEASE_BYTES = 150_000;
 
 /** The longest lifetime or lock delay of a key lease: a year. */
@@ -81,7 +84,7 @@ export const MAX_RESULT_BYTES = 1_000;
 /** Maximum JSON size of a result in a response. It fits in a datagram, so UDP-only clients learn the outcome too. */
 export const MAX_ANSWER_BYTES: number = MAX_DATAGRAM_BYTES - ENVELOPE_BYTES;
 
-/** Maximum JSON size of a read result. Reading all values escapes them twice, which can double their size. */
+/** Maximum JSON size of a read result, unless the store has a quota. Reading all values escapes them twice, which can double their size. */
 export const MAX_READ_BYTES: number = 2 * MAX_STATE_BYTES;
 
 /** Returns the UTF-8 length of a string without encoding it. */
@@ -147,7 +150,7 @@ export function stateTooLarge(bytes: number, maxBytes: number, what: "values" | 
 /** Maximum length of a key in UTF-16 units. */
 export const MAX_KEY_UNITS = 1024;
 
-/** The same without a quota. Released nodes drop entries with longer keys. */
+/** The same without a quota. Nodes before 0.4 drop entries with longer keys. */
 export const MAX_SHORT_KEY_UNITS = 200;
 
 /** A reserved key. Reading it returns all non-empty keys and their values as a JSON object, oldest first. */

@@ -26,11 +26,14 @@ type Call = readonly [command: Command, place: CommandPlace];
  *
  * The machine is restored from a JSON checkpoint after each entry, as it is after a restart. Long-running and restarted
  * nodes therefore agree even if `save` omits a field or JSON alters a value.
+ *
+ * A checkpoint costs time in proportion to the whole state. From protocol version 4 on, only a custom state machine or a subclass of
+ * `Values` with its own `save` or `restore` needs one. `StoreRunner` applies all other updates without it.
  */
 export class MachineRunner {
   /** The state after the last entry, as JSON. */
   #checkpoint: string;
-  /** Replaces the JSON checkpoint for the built-in `Values`, whose saved tuples are immutable. */
+  /** Replaces the JSON checkpoint for the built-in `Values`, whose saved tuples are immutable. Not used after protocol version 3. */
   #values: MeasuredList | null = null;
   /** Commands applied since the checkpoint, kept for replay. */
   #calls: Call[] = [];

@@ -62,7 +62,7 @@ export interface Rules {
   readonly defaultQuota: number;
 }
 
-/** Protocol version 1. */
+/** Protocol version 1, from release 0.1. Every new cluster also starts with it. */
 const VERSION_1: Rules = {
   maxSessions: MAX_SESSIONS,
   maxSessionBytes: MAX_SESSION_BYTES,
@@ -90,7 +90,7 @@ const VERSION_1: Rules = {
   defaultQuota: 0,
 };
 
-/** Protocol version 2. */
+/** Protocol version 2, from release 0.2. */
 const VERSION_2: Rules = {
   ...VERSION_1,
   maxSessionsAtWork: MAX_ACTIVE_SESSIONS,
@@ -105,7 +105,7 @@ const VERSION_2: Rules = {
   sealsMessages: true,
 };
 
-/** Protocol version 3. Its state is saved in format 4. */
+/** Protocol version 3, from release 0.3. Its state is saved in format 4. */
 const VERSION_3: Rules = {
   ...VERSION_2,
   hasClusterId: true,
@@ -115,7 +115,7 @@ const VERSION_3: Rules = {
   forwardsUpdates: true,
 };
 
-/** Protocol version 4. Its state is saved in format 5. */
+/** Protocol version 4, from release 0.4. Its state is saved in format 5. */
 const VERSION_4: Rules = {
   ...VERSION_3,
   checksumsWholeState: true,

@@ -49,7 +49,10 @@ export interface MeasuredList {
   readonly bytes: number;
 }
 
-/** Measures a list incrementally, skipping elements that `earlier` has at the same index. */
+/**
+ * Measures a list incrementally, skipping elements that `earlier` has at the same index. It serves `Values` without transactions, as in
+ * 0.1 and 0.2, whose limit applies to the JSON of all rows.
+ */
 export function measureList(list: readonly unknown[], earlier: MeasuredList | null): MeasuredList {
   if (earlier === null || earlier.list.length === 0 || list.length < earlier.list.length) {
     return { list, bytes: jsonBytes(list) };

@@ -78,7 +78,7 @@ export class Store {
     return this.#committedWeight;
   }
 
-  /** The keys that the current entry has written. */
+  /** The keys that the current entry has written. Only `sessions.changes` of 0.3 needs them. */
   get entryChanges(): KeyChange[] {
     return [...this.#committed.filter(isKeyChange), ...this.#announced];
   }

@@ -148,7 +148,7 @@ export class SortedTable<Item> extends Table<Item> {
   }
 }
 
-/** A table in insertion order, for a store without a quota. Older releases hash that order, and a subclass of `Values` can observe it. */
+/** A table in insertion order, for a store without a quota. Nodes of 0.2 and 0.3 hash that order, and a subclass of `Values` can observe it. */
 export class InsertionOrderTable<Item> extends Table<Item> {
   /** A deleted item keeps its place as `undefined` until the commit, so that a rollback preserves the order. */
   #items = new Map<string, Item | undefined>();

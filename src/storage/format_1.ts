@@ -1,4 +1,4 @@
-// Migrates state files of format 1 (commit 8854041). They are directly in the state directory, because clusters had no names.
+// Migrates state files of format 1, which predates release 0.1. They are directly in the state directory, because clusters had no names.
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import type { Entry, SessionTag } from "../state/entry.ts";

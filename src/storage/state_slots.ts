@@ -1,11 +1,11 @@
 // The state file's layout: four slots of equal size, each holding a complete state. This module does no I/O.
 //
 // A slot is a header line, `{"save":NUMBER,"bytes":LENGTH,"checksum":"..."}`, the state as JSON, padding spaces and a newline.
-// In format 4, the header covers only a stub, which makes older releases report a newer format instead of damage. The stub is followed by
+// In formats 4 and 5, the header covers only a stub, which makes 0.1 and 0.2 report a newer format instead of damage. The stub is followed by
 // a checkpoint, one patch per line, and a trailer that has the shape of a header and covers everything before it.
 // `state_copies.ts` decides which slots a save overwrites and which one recovery uses.
 //
-// Older releases write two slots and read only the first slot of each half, so the layouts are compatible in both directions.
+// Release 0.1 writes two slots and reads only the first slot of each half, so the layouts are compatible in both directions.
 import { crc32 } from "node:zlib";
 import { COPIES, newestSave } from "../node/state_copies.ts";
 import { applyPatch } from "./json_patch.ts";
@@ -23,7 +23,7 @@ const encoder = new TextEncoder();
 export const MAX_HEADER_BYTES = 80;
 const HEADER = /^\{"save":(\d{1,16}),"bytes":(\d{1,9}),"checksum":"[0-9a-f]{8}"\}/;
 
-/** Encodes slots of one size into a reused buffer. */
+/** Encodes slots of one size into a reused buffer. Only formats 2 and 3 (protocol versions 1 and 2) write whole slots. */
 export class SlotBuffer {
   /** The last encoded slot. */
   readonly bytes: Uint8Array;
@@ -57,7 +57,7 @@ export class SlotBuffer {
   }
 }
 
-/** Returns the content of a new file. All slots contain save 0, and are as small as possible. */
+/** Returns the content of a new file of format 2 or 3. All slots contain save 0, and are as small as possible. */
 export function encodeSlots(text: string): Uint8Array {
   for (let slotBytes = SMALLEST_SLOT_BYTES;; slotBytes *= 2) {
     const slot = new SlotBuffer(slotBytes);
@@ -68,7 +68,7 @@ export function encodeSlots(text: string): Uint8Array {
   }
 }
 
-/** Returns the lines before the checkpoint in a slot of format 4. */
+/** Returns the lines before the checkpoint in a slot of format 4 or 5. */
 export function logPreamble(slotBytes: number): string {
   const stub = JSON.stringify({ format: 4, slotBytes });
   return `${headerOf(0, encoder.encode(stub))}\n${stub}\n`;

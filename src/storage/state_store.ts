@@ -22,7 +22,7 @@ import { StateLog } from "./state_log.ts";
 import { encodeSlots, newestSlot, newestText, SlotBuffer } from "./state_slots.ts";
 import { quoted } from "../platform/shell.ts";
 
-/** The content of a file in which every save is a whole state. */
+/** The content of a file in which every save is a whole state: formats 2 and 3, which 0.1 and 0.2 can read. */
 interface WholeStates {
   readonly slot: SlotBuffer;
   /** The unpadded length of each slot. */
@@ -149,7 +149,7 @@ export class StateStore {
     this.#replace(log, () => writeAtomically(this.machine, this.path, bytes, PAGE_BYTES));
   }
 
-  /** Saves a whole encoded state durably. Call `copy` later. */
+  /** Saves a whole encoded state durably, under protocol version 1 or 2. Call `copy` later. */
   save(text: string): void {
     const content = this.#content;
     this.#content = null;
@@ -166,7 +166,7 @@ export class StateStore {
   }
 
   /**
-   * Mirrors the last save into the other half of the file, for rollbacks to older releases. They read only the first slot of each half,
+   * Mirrors the last save into the other half of the file, for a downgrade to 0.1. That release reads only the first slot of each half,
    * and would load a stale state if the newer slot were corrupt.
    */
   copy(): void {

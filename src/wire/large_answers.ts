@@ -2,7 +2,7 @@
 import type { ClientResponse } from "../node/requests.ts";
 import { truncatedV1Status } from "./protocol_v1.ts";
 
-/** Asks the client to retry over TCP. Older clients match this exact text. */
+/** Asks the client to retry over TCP. Clients of 0.2 match this exact text. */
 export const ASK_OVER_TCP = "the answer is too large for a datagram: ask over TCP";
 
 /** Returns a substitute that fits in a datagram; `null` if any substitute would misreport the outcome. */

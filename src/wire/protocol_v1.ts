@@ -1,4 +1,4 @@
-// Responses for protocol version 1 clients, which reject unknown keys and cannot use TCP.
+// Responses for clients of 0.1 (protocol version 1), which reject unknown keys and cannot use TCP.
 import { type ClientResponse, OPEN_ID } from "../node/requests.ts";
 import { excerptOf } from "../state/limits.ts";
 

@@ -7,7 +7,7 @@ import type { StoredItem } from "./store_contents.ts";
 /** Consul's clients set these on the key that lists a semaphore's holders, which has no session itself. */
 const SEMAPHORE_FLAGS = String(0xe0f69a2baa414de0n);
 
-/** The jobs of earlier releases have no flags, but their values tell. */
+/** The jobs of releases before 0.4 have no flags, but their values tell. */
 export function isHeld({ value, flags, lease, lockIndex }: StoredItem): boolean {
   if (flags === ELECTION_FLAGS || flags === SEMAPHORE_FLAGS) return true;
   return (lease !== undefined && lockIndex !== undefined) || !!parseRecord(value)?.run;

@@ -30,7 +30,7 @@ const USE_IMPORT = "values are strings, so put it in double quotes, or use paxos
 
 /**
  * Reads and checks the whole input. Also accepts a flat JSON object, such as the output of `paxos get --all --json`.
- * Notes and repeated keys only cause a warning, because earlier releases restored such files.
+ * Notes and repeated keys only cause a warning, because releases before 0.4 restored such files.
  */
 export function readBackup(scanner: JsonScanner, { warn, onProgress }: ReadOptions): Backup {
   using owned = new DisposableStack();

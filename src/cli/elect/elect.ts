@@ -96,7 +96,7 @@ export const elect: Command = command({
     const contender: Contender = isJob
       ? new Job({
         ...options,
-        // Older versions take over after 10 s unless --ttl is set, so renew often enough for them.
+        // Release 0.1 takes over after 10 s unless --ttl is set, so renew often enough for it.
         renewMs: (given.ttl === undefined ? TTL_MS.usual : ttlMs) / 3,
         onceMs,
         retries: !given["no-retry"],

@@ -7,7 +7,7 @@ export interface JobRecord {
   /** How long `paxos elect` has been running on the holder, in milliseconds. */
   readonly ageMs: number;
   readonly name: string;
-  /** `null` if written by an older version, which records no due time. */
+  /** `null` if written by release 0.1, which records no due time. */
   readonly run: RunId | null;
 }
 

@@ -5,7 +5,7 @@ import { formatRecord, type JobRecord, parseRecord, type RunId } from "./record.
 /** Delay before retrying a read or write that timed out. */
 const RETRY_MS = 1000;
 /**
- * Older versions only see that a job is done from a write made after they start. After a short run, the holder keeps
+ * Release 0.1 only sees that a job is done from a write made after it starts. After a short run, the holder keeps
  * writing until this long after its own start, for hosts that start late.
  */
 const LATE_STARTS_MS = 10_000;

@@ -54,7 +54,7 @@ export class RunClassifier {
     return wallMs > this.dueMs + this.options.onceMs ? Math.ceil(wallMs / 1000) * 1000 : this.dueMs;
   }
 
-  /** Older versions record the holder's uptime instead of a due time, which is only usable in a fresh record. */
+  /** Release 0.1 records the holder's uptime instead of a due time, which is only usable in a fresh record. */
   #classifyLegacy({ state, ageMs }: JobRecord, isFresh: boolean, nowMs: number): RunStatus {
     if (state === "running") return { kind: "busy", isOurs: true };
     if (state === "failed") return { kind: "free", dueMs: null };

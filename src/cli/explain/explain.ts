@@ -79,7 +79,7 @@ async function askAll(client: PaxosClient, number: number): Promise<Found> {
 /** Merges the acceptors that the nodes report for the chosen proposal. */
 function mergeAcceptors(best: Decision, decisions: readonly Decision[]): Decision {
   const same = decisions.filter(({ proposalId }) => sameProposalId(proposalId, best.proposalId));
-  // An older node has no description.
+  // A node before 0.4 has no description.
   const description = decisions.find(({ description }) => description !== undefined)?.description;
   const acceptedBy = [...new Set(same.flatMap(({ acceptedBy }) => acceptedBy))].sort();
   return { ...best, ...(description !== undefined && { description }), acceptedBy };

@@ -37,7 +37,7 @@ export const list: Command = command({
     const pages = client.kv.leasePages(options);
     let page = (await explainWait(client, configuration, terminal, pages.next())).value!;
     if (page.outcome !== "value") return reportFailedRead(page, terminal);
-    // Older nodes have so few leases that they fit in one page.
+    // Nodes of 0.3 have so few leases that they fit in one page.
     if (page.leases.some(lacksRemainingTime)) terminal.note(NO_ESTIMATE);
     let count = 0;
     while (true) {

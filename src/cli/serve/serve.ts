@@ -132,7 +132,7 @@ async function runNode(
     stateDir: stateDirectory(given["state-dir"], configuration, terminal),
     join: given.join,
     listenOn: given.listen,
-    // Older releases used only UDP, so existing setups may serve HTTP on the node's own port number.
+    // Release 0.1 used only UDP, so existing setups may serve HTTP on the node's own port number.
     withoutTcp: httpAddress?.port === configuration.nodes.get(name)?.port,
     insecure: given.insecure,
     composition: await loadComposition(nodeFile, given.master),

@@ -82,7 +82,7 @@ function separate(
   return { named, values, tail: [] };
 }
 
-/** `--` cannot do this, because released versions read standard input for a `-` after it. */
+/** `--` cannot do this, because releases before 0.4 read standard input for a `-` after it. */
 export const LITERAL = { literal: "store VALUE as it is, even if it is `-`" } as const;
 
 const UNIT_SECONDS: Readonly<Record<string, number>> = { "": 1, ms: 0.001, s: 1, m: 60, h: 3600, d: 86_400 };

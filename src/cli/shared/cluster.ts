@@ -41,7 +41,7 @@ export async function withClient<T>(
 
 /** The value of `--timeout`, in milliseconds: at least 1. */
 export function timeoutMs(time: string = "5"): number {
-  // Released versions round less than a millisecond up.
+  // Releases before 0.4 round less than a millisecond up.
   const isTiny = /^0*\.000\d*[1-9]\d*$/.test(time);
   return isTiny ? 1 : duration("--timeout", time, 0.001, MAX_TIMEOUT_SECONDS);
 }

@@ -79,7 +79,7 @@ export function createKvClient(transport: Transport): KvClient {
   );
   const leases = new LeaseLists(lists);
 
-  /** Older nodes ignore the new requests, so sending one would end as "unknown" instead of a clear refusal. */
+  /** Nodes of 0.1 and 0.2 ignore the requests of the store, so sending one would end as "unknown" instead of a clear refusal. */
   async function ifSupported<T>(
     options: Kv.KvReadOptions,
     call: (timeoutMs: number) => Promise<T>,

@@ -15,7 +15,7 @@ import {
 } from "./lists.ts";
 import type * as Kv from "./types.ts";
 
-/** From this protocol version on, all members know `maxKeys`. An older node would discard the whole datagram. */
+/** From this protocol version on, all members know `maxKeys`. A node of 0.3 would discard the whole datagram. */
 const DETAILS_VERSION = 4;
 
 type Found = Answer<LeasesResult> | Failure;
@@ -80,7 +80,7 @@ export class LeaseLists {
         const leases = found.leases.map((lease) => ({ ...lease, keys: lease.keys!.toSorted(compareKeys) }));
         return { ...found, leases };
       }
-      // An older cluster may have replaced this one.
+      // A cluster of 0.3 may have replaced this one.
       if (!found.reason.includes(".maxKeys is unknown")) return found;
     }
     const found = await this.#ask(selection, options);
@@ -107,7 +107,7 @@ export class LeaseLists {
     });
   }
 
-  /** Older nodes tell only the lease of each key, but their whole store is small. They cannot tell the remaining time. */
+  /** For protocol version 3: nodes of 0.3 tell only the lease of each key, but their whole store is small. They cannot tell the remaining time. */
   async #withScannedKeys(found: Answer<LeasesResult>, maxKeys: number, options: Kv.KvLeaseOptions): Promise<Found> {
     if (found.leases.length === 0) return found;
     const keysById = new Map<string | undefined, string[]>(found.leases.map(({ id }) => [id, []]));

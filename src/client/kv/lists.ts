@@ -29,7 +29,7 @@ export const MAX_LIMIT = 1_000_000_000;
 /** The pause before busy nodes are asked again. They limit their large answers in windows of 50 ms. */
 const BUSY_MS = 25;
 
-/** The node's reason is meant for older clients. */
+/** The node's reason is meant for clients of 0.3, which cannot read in pages. */
 const TOO_LARGE: Failure = {
   outcome: "refused",
   cause: "too_large",
@@ -44,7 +44,7 @@ export const REPLACED: Failure = {
 
 export class Lists {
   /**
-   * Whether the store has a quota, which means that all members take requests for pages. An older node discards such a request together
+   * Whether the store has a quota, which means that all members take requests for pages. A node of 0.3 discards such a request together
    * with the others in its datagram. A store without a quota fits in one answer, from which the client cuts the page.
    */
   hasQuota = false;
@@ -136,7 +136,7 @@ export class Lists {
         return isPartial && !isPaged ? { ...found, ...cut(found) } : found;
       }
       if (found.outcome === "unknown") return found;
-      // The store has got a quota since the last answer, or an older cluster has replaced this one.
+      // The store has got a quota since the last answer, or a cluster of 0.3 has replaced this one.
       if (isPartial && !hasSwitched && (isPaged ? /\.\w+ is unknown/.test(found.reason) : isTooLarge(found))) {
         [this.hasQuota, hasSwitched] = [!isPaged, true];
       } else if (found.cause === "busy" && this.hasQuota && untilMs - performance.now() > 4 * BUSY_MS) {

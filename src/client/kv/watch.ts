@@ -16,7 +16,7 @@ import type * as Kv from "./types.ts";
 const RETRY_MS = 100;
 /** How often a watcher asks while no node has room for it to wait. */
 const POLL_MS = 1000;
-/** Without `from`, a loop that has fallen this far behind skips to the latest state, as programs for earlier releases expect. */
+/** Without `from`, a loop that has fallen this far behind skips to the latest state, as programs for 0.3 expect. */
 const MAX_LAG_MS = 1000;
 
 type Failure = Exclude<GetOutcome, { outcome: "value" }>;
@@ -93,7 +93,7 @@ export class KvWatch {
           if (!(error instanceof WatchGapError || error instanceof ChangesRefusedError)) throw error;
           hasGap = error instanceof WatchGapError;
         }
-        // Released nodes only tell that something has changed.
+        // Without changes to follow, as on nodes of 0.3, wait until something has changed, and list again.
         if (!hasGap) await events.next();
         await events.return();
       }

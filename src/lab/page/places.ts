@@ -8,7 +8,7 @@ import { finished } from "./progress.ts";
 
 export const PUZZLE_COUNT: number = PUZZLE_NAMES.length;
 
-/** Addresses of earlier releases, each with the place that has the same subject now. */
+/** Addresses of releases before 0.4, each with the place that has the same subject now. */
 export const MOVED: ReadonlyMap<string, string> = new Map([
   ["#lesson-7", "#lesson-chain"],
   ["#lesson-8", "#lesson-leases"],

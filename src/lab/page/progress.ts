@@ -32,7 +32,7 @@ function stored(what: string): string[] {
   return recall(`${what}s-done`)?.split(" ") ?? [];
 }
 
-/** A puzzle is stored by name, or by its number in an earlier release. Returns 0 for a puzzle that is gone. */
+/** A puzzle is stored by name, or by its number in a release before 0.4. Returns 0 for a puzzle that is gone. */
 function puzzleNumberOf(word: string): number {
   const name = NUMBERED_PUZZLES.find((name) => NUMBERED_PUZZLES.indexOf(name) + 1 === Number(word)) ?? word;
   return PUZZLE_NAMES.indexOf(name) + 1;

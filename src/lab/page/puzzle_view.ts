@@ -17,7 +17,7 @@ import { scene, type View } from "./view.ts";
 /** How long the search runs before it yields to the browser. */
 const SEARCH_MS = 12;
 
-/** A puzzle from a link. Earlier releases let users make these. */
+/** A puzzle from a link. Releases before 0.4 let users make these. */
 export interface OwnPuzzle {
   /** The planted bug. */
   readonly bug: string;

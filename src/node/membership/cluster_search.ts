@@ -8,7 +8,7 @@ import { storageIdsOf } from "./bootstrap.ts";
  * Finds the live cluster for a node that has followed a dead one, if either has no cluster ID. A cluster has none until all its members
  * have run with protocol version 3, so one that was created again while a member was off is such a case.
  *
- * Nodes without an ID ignore messages that carry one, and older releases do not check whether they hear a majority. So the probes carry no
+ * Nodes without an ID ignore messages that carry one, and those of 0.1 and 0.2 do not check whether they hear a majority. So the probes carry no
  * ID, and the searching node counts the answers itself.
  *
  * @internal

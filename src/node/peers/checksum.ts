@@ -11,7 +11,7 @@ export function comparedState(state: ChainState): Snapshot {
   return { ...head, machine, ...(head.store && { store: store.save(true)! }), digest: store.contents.digest };
 }
 
-/** Returns the text to hash. Before protocol version 4, peers hash only the state machine. */
+/** Returns the text to hash. Under protocol versions 2 and 3 (releases 0.2 and 0.3), peers hash only the state machine. */
 export function checksumText(
   { machine, members, sessions, ...rest }: Snapshot,
   { checksumsWholeState }: Rules,

@@ -224,7 +224,7 @@ export class StateChecksums {
       }
       if (hello === null || difference === undefined || this.#awaitsVerdict(difference)) return [];
       const { instanceNumber, isOutvoted } = difference;
-      // An older release never withdraws by itself.
+      // A node of 0.2 or 0.3 never withdraws by itself.
       if (isOutvoted) return [{ kind: "other", about: name, text: describeOutvoted(name, instanceNumber, false) }];
       const text = `${[self, name].sort().join(" and ")} have different states after instance ${instanceNumber}: ` +
         `stop the node that differs from the majority, and move its state file away. ${MACHINE_ADVICE}`;

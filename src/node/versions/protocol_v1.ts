@@ -1,4 +1,4 @@
-// Workarounds for peers that only speak protocol version 1. They send no `hello`, and log and drop every one they receive.
+// Workarounds for peers of 0.1, which only speak protocol version 1. They send no `hello`, and log and drop every one they receive.
 import type { PeerMessage } from "../messages.ts";
 
 /** Version 1 peers never answer a rollback check, so it times out after this multiple of `foundingMs`. */

@@ -1,4 +1,5 @@
 // Answers `watch`, which every state machine and protocol version has, and which also reports writes that change no row.
+// It serves `client.watch`, and `kv.watch` in clients of 0.3. Watches by revision use `change_reader.ts`.
 import type { UpdatesResult } from "../../node/requests.ts";
 import { type InstanceChanges, isKeyChange, isSkip, type KeyChange, weightOf } from "../../state/changes.ts";
 import { History } from "../../state/history.ts";
