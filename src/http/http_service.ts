@@ -8,7 +8,6 @@ import type { ClusterConfiguration } from "../config/configuration.ts";
 import { BACKLOG } from "../net/connection_listener.ts";
 import { NetworkError, osReason } from "../platform/errors.ts";
 import type { Traffic } from "../server/messenger.ts";
-import "./abort_warning.ts";
 import { type AccessRules, type Certificate, readRefusal, tokenRefusal, writeRefusal } from "./access.ts";
 import { changesRoute } from "./changes_route.ts";
 import { DirectReads } from "./direct_reads.ts";

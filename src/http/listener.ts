@@ -1,8 +1,7 @@
 import { closeServer } from "./responses.ts";
+import { serve, type ServeOptions } from "./serve.ts";
 
 const RESTART_MS = 250;
-
-type ServeOptions = Deno.ServeTcpOptions & Partial<Deno.TlsCertifiedKeyPem>;
 
 /** An HTTP server that outlives a failed accept. `Deno.serve` gives up when the process runs out of file descriptors. */
 export class HttpListener {
@@ -27,7 +26,7 @@ export class HttpListener {
 
   #serve(options: ServeOptions): Deno.HttpServer<Deno.NetAddr> {
     const connections = new AbortController();
-    const server = Deno.serve({ ...options, signal: connections.signal }, this.handler);
+    const server = serve({ ...options, signal: connections.signal }, this.handler);
     server.finished.catch((error) => {
       this.warn(`HTTP drops its connections and restarts: ${error.message}. Raise the open-file limit (LimitNOFILE=)`);
       connections.abort();

@@ -1,4 +1,5 @@
 // Proxies the event streams of real nodes, because the page may connect only to its own origin.
+import { isLoopback } from "../../net/addresses.ts";
 import { UsageError } from "../../platform/errors.ts";
 
 /** The delay before an unreachable node is tried again, in milliseconds. */
@@ -37,7 +38,8 @@ async function follow(
   const gone = '\n\ndata: {"event":"gone"}\n\n';
   while (!signal.aborted) {
     try {
-      const response = await fetch(`${origin}/events`, { signal, headers: { accept: "text/event-stream" } });
+      using client = clientFor(new URL(origin));
+      const response = await fetch(`${origin}/events`, { signal, client, headers: { accept: "text/event-stream" } });
       if (response.ok && response.body !== null) {
         for await (const bytes of response.body) stream.enqueue(bytes);
       } else await response.body?.cancel();
@@ -53,4 +55,10 @@ async function follow(
     }
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
+}
+
+/** `fetch` would send even loopback requests to HTTP_PROXY, which cannot reach the nodes on this host. */
+function clientFor({ hostname, port }: URL): Deno.HttpClient {
+  const isLocal = hostname === "localhost" || isLoopback(hostname.replace(/^\[|\]$/g, ""));
+  return Deno.createHttpClient(isLocal ? { proxy: { transport: "tcp", hostname, port: Number(port || 80) } } : {});
 }

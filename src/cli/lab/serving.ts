@@ -1,4 +1,5 @@
 import { closeServer } from "../../http/responses.ts";
+import { serve } from "../../http/serve.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { loadPage } from "./page.ts";
 import { answer } from "./server.ts";
@@ -18,7 +19,7 @@ export async function serveLab(port: number, attached: readonly string[]): Promi
   };
   let server: Deno.HttpServer;
   try {
-    server = Deno.serve(
+    server = serve(
       { hostname: "127.0.0.1", port, onListen: () => {} },
       (request) => answer(request, files, isOwnHost, attached),
     );
