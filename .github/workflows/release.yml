@@ -77,7 +77,9 @@ jobs:
         with:
           name: dist
           path: dist
-      - run: npx -y deno@2.9.6 publish
+      - name: Fill in the commit for `paxos --version`
+        run: git archive HEAD src/version.ts | tar -x
+      - run: npx -y deno@2.9.6 publish --allow-dirty
       - name: Publish the executables, with the section of the changelog
         env:
           GH_TOKEN: ${{ github.token }}

@@ -7,20 +7,22 @@ export const version: Command = command({
   help: ["Prints the version, its commit, the platform, and the version of Deno that runs it."],
   examples: { "paxos --version": "for a bug report" },
 }, (_given, terminal) => {
-  terminal.print(`paxos ${VERSION} (${[...commit(), Deno.build.target, `Deno ${Deno.version.deno}`].join(", ")})`);
+  const commit = currentCommit();
+  const details = [...commit === null ? [] : [`commit ${commit}`], Deno.build.target, `Deno ${Deno.version.deno}`];
+  terminal.print(`paxos ${VERSION} (${details.join(", ")})`);
   return EXIT.done;
 });
 
 /** Returns the commit embedded in a release, or asks Git in a checkout. */
-function commit(): string[] {
-  if (!COMMIT.startsWith("$")) return [`commit ${COMMIT}`];
+export function currentCommit(): string | null {
+  if (!COMMIT.startsWith("$")) return COMMIT;
   const cwd = new URL("../../", import.meta.url);
-  if (Deno.build.standalone || cwd.protocol !== "file:") return [];
+  if (Deno.build.standalone || cwd.protocol !== "file:") return null;
   try {
     const args = ["--git-dir=.git", "describe", "--always", "--dirty", "--exclude=*"];
     const { success, stdout } = new Deno.Command("git", { args, cwd, stderr: "null" }).outputSync();
-    return success ? [`commit ${new TextDecoder().decode(stdout).trim()}`] : [];
+    return success ? new TextDecoder().decode(stdout).trim() : null;
   } catch {
-    return [];
+    return null;
   }
 }

@@ -1,7 +1,10 @@
 // Builds executables in dist/. `deno task compile` builds dist/paxos for this platform. `deno task release [NAME...]`
 // builds the named ones, by default all five, and their checksums.
+import { cpSync } from "node:fs";
 import { bundlePage } from "../cli/lab/page.ts";
 import { ENVIRONMENT, HEAP_FLAG, HOST_LIMITS } from "../cli/shared/self.ts";
+import { currentCommit } from "../cli/version.ts";
+import { COMMIT } from "../version.ts";
 
 /** Target triples by the file name of the released executable. */
 export const TARGETS: Readonly<Record<string, string>> = {
@@ -12,6 +15,15 @@ export const TARGETS: Readonly<Record<string, string>> = {
   "paxos-windows-x64.exe": "x86_64-pc-windows-msvc",
 };
 
+/** Copies the program to a folder and fills in its commit there, so that the checkout stays unchanged. */
+function copySource(folder: string): void {
+  for (const path of ["deno.json", "package.json", "main.ts", "src", "dist/lab"]) {
+    cpSync(path, `${folder}/${path}`, { recursive: true });
+  }
+  const stamped = Deno.readTextFileSync("src/version.ts").replace(COMMIT, () => currentCommit() ?? COMMIT);
+  Deno.writeTextFileSync(`${folder}/src/version.ts`, stamped);
+}
+
 /** Compiles without the npm import map, which would embed the whole standard library. */
 async function compile(name: string, target: string): Promise<void> {
   const entryPoints: string[] = Object.values(JSON.parse(Deno.readTextFileSync("deno.json")).exports);
@@ -21,7 +33,7 @@ async function compile(name: string, target: string): Promise<void> {
     "compile",
     "--quiet",
     `--target=${target}`,
-    `--output=dist/${name}`,
+    `--output=${Deno.cwd()}/dist/${name}`,
     "--exclude-unused-npm",
     // The cache has a predictable name in the shared temp folder, where another user could plant bytecode.
     "--no-code-cache",
@@ -40,7 +52,14 @@ async function compile(name: string, target: string): Promise<void> {
     ...included.map((path) => `--include=${path}`),
     "main.ts",
   ];
-  const { code } = await new Deno.Command(Deno.execPath(), { args }).spawn().status;
+  const cwd = Deno.makeTempDirSync({ prefix: "paxos-compile-" });
+  let code: number;
+  try {
+    copySource(cwd);
+    ({ code } = await new Deno.Command(Deno.execPath(), { args, cwd }).spawn().status);
+  } finally {
+    Deno.removeSync(cwd, { recursive: true });
+  }
   if (code !== 0) {
     console.error(`error: cannot build dist/${name}. If a download failed, install with npm instead (see the README).`);
     Deno.exit(code);

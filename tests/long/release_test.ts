@@ -5,7 +5,7 @@ import { bundlePage } from "../../src/cli/lab/page.ts";
 import { ENVIRONMENT } from "../../src/cli/shared/self.ts";
 import { PAGE_FILES } from "../../src/lab/files.ts";
 import { TARGETS } from "../../src/release/build.ts";
-import { assert, assertEquals } from "../assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
 import { tokensOf } from "../support/source.ts";
@@ -53,7 +53,9 @@ systemTest("the compile and release tasks build a complete executable", async (t
   // Build in a copy, so that a real executable in dist/ is not overwritten.
   const source = `${folder}/my paxos`;
   Deno.mkdirSync(source);
-  await output("cp", ["-R", "deno.json", "package.json", "main.ts", "src", source], {});
+  await output("cp", ["-R", "deno.json", "package.json", "main.ts", "src", ".gitignore", source], {});
+  const git = (...args: string[]) => output("git", ["-c", "user.name=t", "-c", "user.email=t@t", ...args], {}, source);
+  for (const args of [["init"], ["add", "."], ["commit", "--message=all"]]) await git(...args);
   // Deno itself takes the place of the compile runtime. The result can be unpacked, but not executed.
   const env = { ...registry.env, DENORT_BIN: Deno.execPath() };
   await output(Deno.execPath(), ["task", "compile"], env, source);
@@ -75,8 +77,16 @@ systemTest("the compile and release tasks build a complete executable", async (t
     assertEquals(others, [...PAGE, "package.json", "src/cli/check/worker.ts", "src/cli/sim/worker.ts"].sort());
   });
 
+  const standIn = installStandIn(executable, `${folder}/unpacked`);
   await t.step("its files pass the smoke test under its permissions", async () => {
-    await output("bash", [SMOKE, installStandIn(executable, `${folder}/unpacked`)], registry.env, folder);
+    await output("bash", [SMOKE, standIn], registry.env, folder);
+  });
+
+  await t.step("it prints its version and commit, and the checkout is unchanged", async () => {
+    const commit = (await git("rev-parse", "--short", "HEAD")).trim();
+    const printed = await output(standIn, ["--version"], registry.env, folder);
+    assertStringIncludes(printed, `paxos ${deno.version} (commit ${commit}, `);
+    assertEquals(await git("status", "--porcelain"), "");
   });
 
   await t.step("sha256sum verifies the checksums of a release", async () => {
@@ -84,7 +94,7 @@ systemTest("the compile and release tasks build a complete executable", async (t
     await output(Deno.execPath(), ["task", "release", name], env, source);
     assertEquals(await output("sha256sum", ["-c", "SHA256SUMS"], { LC_ALL: "C" }, `${source}/dist`), `${name}: OK\n`);
   });
-}, { needs: ["curl", "node", "sha256sum"] });
+}, { needs: ["curl", "git", "node", "sha256sum"] });
 
 /** The built page of the lab. */
 const PAGE = [...PAGE_FILES.keys()].map((name) => `dist/lab/${name}`);
