@@ -21,6 +21,12 @@ output "text" {
 }
 `;
 
+/**
+ * A race in OpenTofu itself. After each one-second attempt, it reads the holder's `.lockinfo` key. If the holder has
+ * deleted that key in between, OpenTofu gives up with an empty message. No error of the server is reported this way.
+ */
+const LOCK_INFO_RACE = /Error acquiring the state lock\s+Error message: *\n\n/;
+
 function randomText(seed: number): string {
   const random = new Random(seed, 0);
   return Uint8Array.from({ length: STATE_BYTES / 4 * 3 }, () => random.below(256)).toBase64();
@@ -54,8 +60,15 @@ export async function openTofu(urls: readonly [string, string, string]): Promise
 
     const earlier = new Set((await get("session/list")).map(({ ID = "" }) => ID));
     const isWaiting = async () => (await get("session/list")).some(({ ID = "" }) => !earlier.has(ID));
+    const waitAndApply = async () => {
+      const command = `${apply("second")} -lock-timeout=60s`;
+      const { code, output } = await programs.start(line(1, command));
+      if (LOCK_INFO_RACE.test(output)) return await tofu(1, command);
+      assertEquals(code, 0, output);
+      return output;
+    };
     const [output] = await all<unknown>([
-      tofu(1, `${apply("second")} -lock-timeout=60s`),
+      waitAndApply(),
       until("the second run asks for the lock", isWaiting).then(() => Deno.removeSync(`${programs.directory}/held`)),
     ]);
     assertStringIncludes(output as string, '"first" -> "second"', "the second run starts from the first one's state");
