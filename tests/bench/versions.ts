@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { resolve, toFileUrl } from "@std/path";
 import { HEAP_FLAG } from "../../src/cli/shared/self.ts";
-import { checkOut } from "../torture/upgrade.ts";
-import { formatRatio, median, printTable } from "./table.ts";
+import { checkOut } from "../support/releases.ts";
+import { median, printTable } from "./table.ts";
 
 /** One figure per round, for this checkout and for the other version. */
 interface Comparison {
@@ -18,7 +18,7 @@ export function passHeapFlagToPrograms(): void {
   Deno.env.set("DENO_V8_FLAGS", HEAP_FLAG.replace("--v8-flags=", ""));
 }
 
-/** Returns the URL of `main.ts` in a checkout, or in a copy of a commit that is removed with `stack`. */
+/** Returns the URL of `main.ts` in a checkout, or in a copy of a release or commit that is removed with `stack`. */
 export async function programOf(version: string, stack: AsyncDisposableStack): Promise<string> {
   // Tasks run in the repository root, but the user means a path from where they are.
   const path = resolve(Deno.env.get("INIT_CWD") ?? ".", version, "main.ts");
@@ -35,7 +35,7 @@ export function printComparisons(other: string, comparisons: readonly Comparison
     ...comparisons.map(({ title, mode, ours, theirs }) => {
       const ratios = ours.map((figure, round) => figure / theirs[round]!);
       const range = [median(ratios), Math.min(...ratios), Math.max(...ratios)];
-      return [title, mode, median(ours), median(theirs), ...range.map(formatRatio)];
+      return [title, mode, median(ours), median(theirs), ...range.map((ratio) => ratio.toFixed(2))];
     }),
   ]);
 }

@@ -1,22 +1,24 @@
 /**
- * Starts a rolling upgrade from an earlier commit, rolls it back halfway, then completes it, while clients of both
+ * Starts a rolling upgrade from an earlier release, rolls it back halfway, then completes it, while clients of both
  * versions write, read and watch:
  *
- *   deno task fault upgrade [--from COMMIT] [--master] [--secret]
+ *   deno task fault upgrade [--from VERSION] [--master] [--secret] [--grow MB]
  *
- * COMMIT is ed101d4 (the default) or a later one, such as cc7f528.
+ * VERSION is 0.1 (the default), 0.2, 0.3 or a commit.
  *
- * Fails if the client history is not linearizable, if a client or watcher is left behind, or if writes stall for longer than an election takes.
- * Afterwards the store must have its quota and its old keys, grow past the old limit, and survive a restart and a wiped node.
+ * Fails if the client history is not linearizable, if a client or watcher is left behind, or if writes stall for longer
+ * than an election takes. The store must then get its quota and grow by MB megabytes (2 by default) under the same
+ * load. Finally all nodes are killed and one is wiped, and each must return every old and new key.
  *
  * @module
  */
-import { toFileUrl } from "@std/path";
+import { parseArgs } from "@std/cli/parse-args";
 import { PaxosClient } from "../../src/client/client.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Cluster } from "../support/cluster.ts";
+import { checkOut } from "../support/releases.ts";
 import { Ballast } from "./ballast.ts";
 import { SteadyLoad } from "./steady_load.ts";
 import { pause } from "./nemesis.ts";
@@ -43,11 +45,9 @@ const STEP_MS = 1500;
 const TIMEOUT_MS = 30_000;
 /** Keys that the old release writes, not in key order. */
 const OLD_KEYS = ["old/z", "old/é", "old/a", "old/\u{1f600}"];
-/** Enough for several segments, and for a transfer of several slices. */
-const GROWTH_BYTES = 2_000_000;
 
 /** Runs the rolling upgrade, starting from the checkout at `old`. */
-export async function upgrade(old: URL, master: boolean, secret: boolean): Promise<UpgradeReport> {
+export async function upgrade(old: URL, master: boolean, secret: boolean, growthBytes: number): Promise<UpgradeReport> {
   const programs = new Map<string, "old" | "new">();
   await using cluster = await Cluster.create({
     secret,
@@ -91,7 +91,12 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
   for (const name of cluster.names) {
     await cluster.until(name, "the upgrade is complete", ({ rules }) => rules?.version === NEWEST_VERSION, TIMEOUT_MS);
   }
+  await cluster.until("A", "it has the quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES, TIMEOUT_MS);
+  const ballast = new Ballast(growthBytes);
+  load.longestGapMs = 0;
+  await ballast.store(cluster.client);
   await pause(STEP_MS);
+  gapsMs[`growth by ${growthBytes / 1e6} MB`] = Math.round(load.longestGapMs);
   const history = await load.end();
   for (const [index, client] of clients.entries()) {
     const { outcome } = await client.propose(`client ${index} is done`, { timeoutMs: TIMEOUT_MS });
@@ -104,7 +109,7 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
     break;
   }
   for (const client of clients) client.close();
-  violations.push(...await grow(cluster));
+  violations.push(...await restartAndCheck(cluster, ballast));
   const checked = checkLinearizability(history, 1_000_000);
   if (checked.verdict !== "LINEARIZABLE") violations.push(explainLinearizability(checked));
   const kinds = Map.groupBy(history, ({ operation, outcome }) => `${operation.type} ${outcome.type}`);
@@ -112,12 +117,9 @@ export async function upgrade(old: URL, master: boolean, secret: boolean): Promi
   return { operations, gapsMs, violations };
 }
 
-/** Fills the upgraded store, kills all nodes, and restarts one of them without its files. Returns the violations. */
-async function grow(cluster: Cluster): Promise<string[]> {
+/** Kills all nodes, and restarts one of them without its files. Returns the violations. */
+async function restartAndCheck(cluster: Cluster, ballast: Ballast): Promise<string[]> {
   const { client, names } = cluster;
-  await cluster.until("A", "it has the quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES, TIMEOUT_MS);
-  const ballast = new Ballast(GROWTH_BYTES);
-  await ballast.store(client);
   await cluster.kill();
   cluster.wipe("C");
   await cluster.start();
@@ -134,22 +136,16 @@ async function grow(cluster: Cluster): Promise<string[]> {
   return violations;
 }
 
-/** Writes the files of a commit to a directory. */
-export async function checkOut(commit: string, directory: string): Promise<URL> {
-  const archive = new Deno.Command("git", { args: ["archive", "--format=tar", commit], stdout: "piped" }).spawn();
-  const tar = new Deno.Command("tar", { args: ["-x", "-C", directory], stdin: "piped" }).spawn();
-  await archive.stdout.pipeTo(tar.stdin);
-  const codes = [(await archive.status).code, (await tar.status).code];
-  if (codes.some((code) => code !== 0)) throw new Error(`the files of commit ${commit} cannot be read: see above`);
-  return toFileUrl(`${directory}/`);
-}
-
 if (import.meta.main) {
-  const at = Deno.args.indexOf("--from");
+  const { from, grow, master, secret } = parseArgs(Deno.args, {
+    string: ["from", "grow"],
+    boolean: ["master", "secret"],
+    default: { from: "0.1", grow: "2" },
+  });
+  if (!(Number(grow) > 0)) throw new Error(`--grow takes a number of megabytes, not ${grow}`);
   const directory = await Deno.makeTempDir({ prefix: "paxos-upgrade-" });
   try {
-    const old = await checkOut(at < 0 ? "ed101d4" : Deno.args[at + 1]!, directory);
-    const report = await upgrade(old, Deno.args.includes("--master"), Deno.args.includes("--secret"));
+    const report = await upgrade(await checkOut(from, directory), master, secret, Number(grow) * 1e6);
     console.log(JSON.stringify(report, null, 2));
     Deno.exitCode = report.violations.length === 0 ? 0 : 1;
   } finally {
