@@ -9,7 +9,7 @@ import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { startConsul } from "../consul/programs.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { hasProgram } from "./systems.ts";
-import { median, printTable } from "./table.ts";
+import { median, printTable, withRatio } from "./table.ts";
 
 /** The first run of a command fills Deno's caches, and makes the npm launcher bypass Node.js. */
 const WARM_UP_ROUNDS = 2;
@@ -103,13 +103,12 @@ async function main(): Promise<void> {
   const medians = await measure(contestants.flatMap(({ put, get }) => [put, get]), options.rounds);
   const ms = (line: Line) => medians.get(line)!;
   printTable([
-    ["Command", "get, ms", "put, ms", "get / Consul", "put / Consul"],
-    ...contestants.map(({ name, get, put }) => [
-      name,
-      ms(get),
-      ms(put),
-      (ms(get) / ms(consul.get)).toFixed(2),
-      (ms(put) / ms(consul.put)).toFixed(2),
+    ["Command", "get, ms", "put, ms"],
+    ...contestants.map((each) => [
+      each.name,
+      ...(["get", "put"] as const).map((line) =>
+        withRatio(ms(each[line]), each === consul ? NaN : ms(consul[line]), "lower")
+      ),
     ]),
   ]);
 }

@@ -2,7 +2,7 @@
 // on the PATH.
 //
 //   deno task bench http [--rounds 5] [--seconds 1] [--write]
-//   deno task bench http [--rounds 5] [--seconds 1] [--only REGEXP] [--systems REGEXP] [--against COMMIT|CHECKOUT]
+//   deno task bench http [--rounds 5] [--seconds 1] [--only REGEXP] [--systems REGEXP] [--against VERSION|CHECKOUT]
 //
 // `--only` selects rows by their title, and `--systems` columns: consul, default, master, default+secret and
 // master+secret. `--write` puts the table into the documents. `--against` needs no Consul.
@@ -11,7 +11,7 @@ import { fromFileUrl } from "@std/path";
 import { all } from "../consul/programs.ts";
 import { startConsulCluster } from "./consul_cluster.ts";
 import { cpuMsOf, hasProgram, leaderOf, startPaxos } from "./systems.ts";
-import { figure, formatRatio, formatTable, median, writeTable } from "./table.ts";
+import { formatTable, median, rounded, withRatio, writeTable } from "./table.ts";
 import { passHeapFlagToPrograms, printComparisons, programOf } from "./versions.ts";
 
 const KEYS = Array.from({ length: 64 }, (_, i) => `k${i}`);
@@ -203,10 +203,8 @@ function formatResults(systems: readonly System[], results: Results): string {
   const cell = (workload: Workload, system: System) => {
     const perSecond = medianOf(workload, system, "perSecond");
     if (Number.isNaN(perSecond)) return "";
-    const ratio = perSecond / medianOf({ ...workload, native: false }, consul, "perSecond");
-    const times = ratio < 1 ? `**${formatRatio(ratio)}×**` : `${formatRatio(ratio)}×`;
-    const comparison = system === consul || Number.isNaN(ratio) ? "" : ` (${times})`;
-    return `${figure(perSecond)}${comparison}, ${figure(medianOf(workload, system, "cpuUs"))} µs`;
+    const peers = system === consul ? NaN : medianOf({ ...workload, native: false }, consul, "perSecond");
+    return `${withRatio(perSecond, peers, "higher")}, ${rounded(medianOf(workload, system, "cpuUs"))} µs`;
   };
   return formatTable([
     ["Workload", ...systems.map(({ heading }) => heading)],

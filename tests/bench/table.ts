@@ -26,8 +26,22 @@ export function writeTable(heading: string, table: string): void {
   Deno.writeTextFileSync(page, text.slice(0, at) + text.slice(at).replace(/(^\|.*\n)+/m, () => `${table}\n`));
 }
 
+/** Rounds vary by more than a tenth, so a second decimal would be noise. */
 export function formatRatio(ratio: number): string {
-  return Number.isNaN(ratio) ? "" : ratio.toFixed(2).replace("Infinity", "∞");
+  if (Number.isNaN(ratio)) return "";
+  return ratio < 0.095 ? ratio.toPrecision(1) : ratio.toFixed(1);
+}
+
+/** Formats our figure with its ratio to a peer's, which is bold if the peer wins by a visible margin. */
+export function withRatio(ours: number, peers: number, better: "higher" | "lower"): string {
+  const ratio = formatRatio(ours / peers);
+  const loses = ratio !== "1.0" && (better === "higher" ? ours < peers : ours > peers);
+  return ratio === "" || peers === 0 ? rounded(ours) : `${rounded(ours)} (${loses ? `**${ratio}×**` : `${ratio}×`})`;
+}
+
+/** Formats a measurement to two significant digits. */
+export function rounded(value: number): string {
+  return Number.isNaN(value) ? "" : value.toLocaleString("en", { maximumSignificantDigits: 2 });
 }
 
 export function figure(value: number): string {

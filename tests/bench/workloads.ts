@@ -2,7 +2,7 @@
 // (TMPDIR). Linux only.
 //
 //   deno task workloads [--rounds 5] [--seconds 1] [--only REGEXP] [--etcd PATH] [--write | --profile]
-//   deno task workloads [--rounds 5] [--seconds 1] [--only REGEXP] --against COMMIT|CHECKOUT
+//   deno task workloads [--rounds 5] [--seconds 1] [--only REGEXP] --against VERSION|CHECKOUT
 //
 // `--write` puts the table and the chart into the documents. `--profile` prints where the nodes spend their time in each
 // workload, which slows them down. `--against` needs no etcd.
@@ -13,7 +13,7 @@ import { drawRatios } from "../pictures/ratios.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
 import { Profile } from "./profile.ts";
 import { cpuMsOf } from "./systems.ts";
-import { formatRatio, formatTable, median, writeTable } from "./table.ts";
+import { formatTable, median, rounded, withRatio, writeTable } from "./table.ts";
 import { passHeapFlagToPrograms, printComparisons, programOf } from "./versions.ts";
 
 function parseOptions() {
@@ -179,7 +179,7 @@ await race("put, 64 clients on all nodes", { clients: 64, operations: ["put"], s
 await race("compare-and-set, 64 clients", { clients: 64, operations: ["compareAndSet"] });
 await race("a quarter compare-and-set", { clients: 64, operations: ["compareAndSet", "put", "put", "put"] });
 await race("get, 1 client", { clients: 1, operations: ["get"] });
-await race("get, 64 clients on all nodes", { clients: 64, operations: ["get"], spread: true });
+await race("get, 64 clients on all nodes", { clients: 64, operations: ["get"], spread: true, reportsCpu: true });
 if (!isVersion1) {
   for (const system of systems) {
     const client = await system.client(await system.leader());
@@ -215,13 +215,11 @@ function reportEtcd(): void {
   const { stdout } = new Deno.Command(options.etcd, { args: ["--version"] }).outputSync();
   const etcd = `etcd ${/[\d.]+/.exec(new TextDecoder().decode(stdout))}`;
   const table = formatTable([
-    ["Workload", "Default", "`--master`", etcd, "Default / etcd", "`--master` / etcd"],
-    ...results.map(({ title, medians, ratios }) => [
+    ["Workload", etcd, "Default", "`--master`"],
+    ...results.map(({ title, medians }) => [
       title,
-      ...medians,
-      ...ratios.map((ratio) =>
-        (isRate(title) ? ratio < 1 : ratio > 1) ? `**${formatRatio(ratio)}**` : formatRatio(ratio)
-      ),
+      rounded(medians[2]!),
+      ...medians.slice(0, 2).map((ours) => withRatio(ours, medians[2]!, isRate(title) ? "higher" : "lower")),
     ]),
   ]);
   console.log(table);

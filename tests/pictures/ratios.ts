@@ -30,7 +30,7 @@ export function drawRatios(
         text(LEFT - 10, y + BAR + 4, name, "end"),
         ...ratios.flatMap((ratio, index) => [
           bar(LEFT, y + index * BAR, ratio * unit, index),
-          text(LEFT + Math.max(ratio, 1) * unit + 6, y + index * BAR + 12, ratio.toFixed(2)),
+          text(LEFT + Math.max(ratio, 1) * unit + 6, y + index * BAR + 12, ratio.toFixed(1)),
         ]),
       ];
     }),
