@@ -1,5 +1,11 @@
 # A tag such as v1.2.3 publishes the package, the executables and the lab. A manual run builds and tests everything but
-# publishes nothing. The one-time setup is in src/docs/internals/contributing.md.
+# publishes nothing. Before publishing for the first time:
+#
+# 1. Make the repository public on GitHub, and link its releases from the README and the install guide.
+# 2. Create @paxos/paxos on JSR, and link it to the repository. If the scope is taken, rename it everywhere.
+# 3. Set the Pages source to "GitHub Actions", and let v* tags deploy to github-pages.
+# 4. Link https://OWNER.github.io/REPO/#lesson-1 from the README.
+# 5. Start this workflow manually for a dry run.
 name: release
 
 on:

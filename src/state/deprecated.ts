@@ -1,4 +1,5 @@
 // Members that `Sessions` had before 0.4. They forward to `ChainState`, which owns the machine, the rules and the time.
+// A `Sessions` that a program constructs itself works only inside a `ChainState`, which never asks it about the machine.
 import type { Update } from "./entry.ts";
 import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
