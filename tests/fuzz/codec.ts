@@ -7,6 +7,7 @@ import {
   encodeRequests,
   encodeResponses,
 } from "../../src/wire/datagram.ts";
+import { withoutLaterKeys } from "../../src/wire/protocol_v1.ts";
 import { exampleDatagrams, Mutator } from "./mutation.ts";
 
 export interface CodecReport {
@@ -53,6 +54,8 @@ function encode(decoded: Exclude<Decoded, { kind: "bad" }>): string[] {
 function contentOf(all: readonly Decoded[]): string {
   return JSON.stringify(all.flatMap((one): readonly unknown[] => {
     if (one.kind === "requests") return one.requests;
-    return one.kind === "responses" ? one.responses : Object.entries(one).sort(([a], [b]) => a < b ? -1 : 1);
+    // Encoding leaves out the fields that the client of such a request ID would refuse.
+    if (one.kind === "responses") return one.responses.map(withoutLaterKeys);
+    return Object.entries(one).sort(([a], [b]) => a < b ? -1 : 1);
   }));
 }

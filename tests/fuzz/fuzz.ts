@@ -1,4 +1,5 @@
-// Fuzzes the codec and running nodes with mutated datagrams. Exits with code 1 on a violation:
+// Fuzzes the codec and running nodes with random and mutated datagrams. No node may crash, lower its promise or its instance,
+// or answer an unauthenticated sender. Exits with code 1 on a violation:
 //
 //   deno task fault fuzz [CODEC DATAGRAMS] [NODE DATAGRAMS] [SEED]
 import { fuzzCodec } from "./codec.ts";
@@ -9,10 +10,12 @@ const seed = Number(Deno.args[2] ?? Math.floor(Math.random() * 2 ** 31));
 console.log(`seed ${seed}: deno task fault fuzz ${codecCount} ${nodeCount} ${seed}`);
 const codec = fuzzCodec(seed, codecCount);
 console.log(`codec: ${JSON.stringify(codec)}`);
-const half = Math.ceil(nodeCount / 2);
-const unauthenticated = await fuzzNode(seed, half, true);
+const third = Math.ceil(nodeCount / 3);
+const unauthenticated = await fuzzNode(seed, third, true);
 console.log(`node with a secret that the sender lacks: ${JSON.stringify(unauthenticated)}`);
-const peers = await fuzzNode(seed, half, false);
+const peers = await fuzzNode(seed, third, false);
 console.log(`node without a secret: ${JSON.stringify(peers)}`);
-const failures = [codec, unauthenticated, peers].flatMap(({ violations }) => violations);
+const old = await fuzzNode(seed, third, false, true);
+console.log(`the same at protocol version 1: ${JSON.stringify(old)}`);
+const failures = [codec, unauthenticated, peers, old].flatMap(({ violations }) => violations);
 Deno.exit(failures.length === 0 ? 0 : 1);

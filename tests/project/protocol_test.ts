@@ -1,4 +1,4 @@
-// Sends the example datagrams of protocol.md to a real node, and expects the documented replies.
+// Plays the example conversation, which protocol.md quotes, with a real node, and runs the programs on that page.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
@@ -12,6 +12,7 @@ import { Servers } from "../support/servers.ts";
 import { blocksOf, read } from "../support/documents.ts";
 
 const PAGE = "src/docs/internals/protocol.md";
+const CONVERSATION = "tests/wire/conversation.txt";
 
 /** One datagram of an example exchange. */
 interface Line {
@@ -21,7 +22,7 @@ interface Line {
 }
 
 function conversations(): Line[][] {
-  return blocksOf(read(PAGE), "text").map((block) =>
+  return read(CONVERSATION).text.split("\n\n").map((block) =>
     [...block.matchAll(/^(\w+) → (\w+): (\{.*\})$/gm)].map(([, from, to, text]) => ({
       from: from!,
       to: to!,
@@ -30,15 +31,18 @@ function conversations(): Line[][] {
   ).filter((lines) => lines.length > 0);
 }
 
-/** Blanks the fields that vary between runs: process ID, version and durations. */
+/** Blanks the fields that vary between runs: process ID, version, durations and the host's capacity. */
 const comparable = (text: string): string =>
-  text.replace(/"(pid|uptimeMs|heardMs|stampMs)":[\d.]+/g, '"$1":0').replace(/"program":"[^"]*"/, '"program":""');
+  text.replace(/"(pid|uptimeMs|heardMs|stampMs|runsForMs)":[\d.]+/g, '"$1":0')
+    .replace(/"program":"[^"]*"/, '"program":""').replace(/,"capacity":\[.*?\]/, "");
 
 /** Builds the peer's reply to A's rollback check, reporting no newer state. */
 function confirm(from: string, question: string): string {
-  const { cluster, leaseWindowMs, message: { instanceNumber, hello: { memory } } } = JSON.parse(question);
-  const hello = { version: 1, memory: `${from.toLowerCase()}1`, asks: false, recalls: { memory, progress: null } };
-  return JSON.stringify({ cluster, from, leaseWindowMs, message: { type: "sync", instanceNumber, hello } });
+  const { cluster, leaseWindowMs, message } = JSON.parse(question);
+  const { memory, check: answersCheck, version } = message.hello;
+  const recalls = { memory, progress: null };
+  const hello = { version, memory: `${from.toLowerCase()}1`, asks: false, recalls, answersCheck };
+  return JSON.stringify({ cluster, from, leaseWindowMs, message: { ...message, hello } });
 }
 
 /** Runs node A from the documented state file. The test plays the client and both peers. */
@@ -147,7 +151,7 @@ async function play(blocks: readonly (readonly Line[])[], master: boolean): Prom
 }
 
 systemTest(
-  "a real node answers every example datagram as protocol.md shows",
+  "a real node answers every datagram of the example conversation as shown",
   async () => {
     const { random } = Math;
     // The examples contain randomly generated IDs.
@@ -193,6 +197,13 @@ systemTest(
     }
   },
 );
+
+systemTest("protocol.md quotes only datagrams of the example conversation", () => {
+  const quoted = read(PAGE).text.match(/^\w+ → .*$/gm)!;
+  const played = read(CONVERSATION).text.split("\n");
+  assert(quoted.length > 10);
+  assertEquals(quoted.filter((line) => !played.includes(line)), []);
+});
 
 const SECRET = "0123456789abcdef0123456789abcdef";
 
