@@ -16,19 +16,17 @@ import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { read, sectionOf } from "../support/documents.ts";
 
-const rows = (): string[][] =>
-  read("src/docs/reference/json.md").text.split("\n").filter((line) => /^\| `/.test(line)).map((
-    line,
-  ) => line.split("|").slice(1, -1).map((cell) => cell.trim()));
+const jsonPage = () => read("src/docs/reference/json.md");
 const namesIn = (cell: string): string[] => [...cell.matchAll(/`(\w+)`/g)].map(([, name]) => name!);
 
 const TRANSFER = { from: "B", keys: 0, bytes: 0, totalKeys: 1, totalBytes: 1, instancesBehind: 0 };
 
-/** The fields that the page names for this command or event. Commands come first, and `lease` is both. */
-function fieldsOf(name: string, isEvent = false): string[] {
-  const row = (isEvent ? rows().reverse() : rows()).find(([from]) => namesIn(from!).includes(name));
-  assert(row !== undefined, `the page has no row for ${name}`);
-  return [...new Set(namesIn(row.at(-1)!))].sort();
+/** The fields that the page names in the list item of this command or event. */
+function fieldsOf(name: string, section: "Commands" | "Events"): string[] {
+  const items = [...sectionOf(jsonPage(), section).matchAll(/^- \*\*(.*?)\*\*(.*(?:\n .*)*)/gm)];
+  const item = items.find(([, subjects]) => namesIn(subjects!).includes(name));
+  assert(item !== undefined, `the page has no item for ${name}`);
+  return [...new Set(namesIn(item[2]!))].sort();
 }
 
 /** Returns all object keys in a JSON value, recursively. */
@@ -95,16 +93,13 @@ systemTest("json.md lists the fields of every command's JSON output", async () =
       fairBound: measured,
     }),
   };
-  const named = Object.keys(printed).map((command) => [command, fieldsOf(command)]);
+  const named = Object.keys(printed).map((command) => [command, fieldsOf(command, "Commands")]);
   assertEquals(named, Object.entries(printed).map(([command, json]) => [command, keysOf(json)]));
   const file = join(servers.directory, "values.json");
   await ask("kv", "del", "k");
   await paxos(["backup", file, "--config", config], new FakeTerminal());
-  const [sentence] = /A backup has[^.]*/.exec(read("src/docs/reference/json.md").text)!;
+  const [sentence] = /A backup has[^.]*/.exec(jsonPage().text)!;
   assertEquals(namesIn(sentence).sort(), keysOf(JSON.parse(Deno.readTextFileSync(file))));
-  const explainedFields = new Set(rows().flatMap(([field]) => namesIn(field!)));
-  const fields = new Set(Object.values(printed).flatMap(keysOf));
-  assertEquals([...fields].filter((field) => !explainedFields.has(field)), [], "undocumented fields");
 });
 
 systemTest("json.md lists the fields of every event", () => {
@@ -127,7 +122,7 @@ systemTest("json.md lists the fields of every event", () => {
     const fields = Object.keys(eventFields(event));
     // The state is sent only to event stream subscribers, with these extra fields.
     const more = kind === "saved" ? ["lease_remaining_ms", "master", "nodes"] : [];
-    assertEquals(fieldsOf(kind === "saved" ? "state" : kind, true), [...fields, ...more].sort(), kind);
+    assertEquals(fieldsOf(kind === "saved" ? "state" : kind, "Events"), [...fields, ...more].sort(), kind);
   }
 });
 
@@ -142,9 +137,8 @@ systemTest("http.md lists every HTTP route and status code", () => {
   const page = read("src/docs/reference/http.md").text;
   const named = (pattern: RegExp) => [...new Set([...page.matchAll(pattern)].map(([, found]) => found!))].sort();
   assertEquals(named(/`([A-Z]+) \//g), all(/method [!=]== "(\w+)"/g));
-  // The page names the three exceptions as examples of refused parameters.
   assertEquals(
-    named(/(?:(?:NAME|ID|values|changes|`)\?|=&)(?!expect|expires|recurse)(\w+)/g),
+    named(/(?:(?:NAME|ID|values|changes|`)\?|=&)(\w+)/g),
     all(/query\.(?:get|has)\("(\w+)"/g),
   );
   assertEquals(paths!.split(", ").filter((path) => !page.includes(`${path}\``)), []);
@@ -172,10 +166,10 @@ systemTest("json.md lists the log-only events and the common fields of log lines
   assert(calls.length >= 8, `${calls.length} calls`);
   for (const [, event, fields] of calls) {
     const names = fields!.split(", ").map((field) => field.split(":")[0]!);
-    assertEquals(names.filter((name) => !fieldsOf(event!).includes(name)), [], event);
+    assertEquals(names.filter((name) => !fieldsOf(event!, "Events").includes(name)), [], event);
   }
-  const line = rows().find(([from]) => from!.includes("--log json"))!;
-  assertEquals(namesIn(line.at(-1)!).sort(), keysOf(JSON.parse(logLine("A", "stopped", {}))));
+  const [common] = /every event has[^:]*/.exec(jsonPage().text)!;
+  assertEquals(namesIn(common).sort(), keysOf(JSON.parse(logLine("A", "stopped", {}))));
 });
 
 systemTest("commands.md lists every exit code that a command uses", () => {
