@@ -72,6 +72,9 @@ const KEY_HINT = " To use a key, pass { key }.";
  * answered last, and then the others. Each update has a session and sequence number, so it is applied only once, even if several
  * nodes receive it. At most 64 updates can be outstanding; others wait.
  *
+ * It learns new addresses from the members, or else from `locate`. It follows a recovered or re-created cluster once a quorum has the new
+ * `clusterId`; pending writes then end as `unknown`.
+ *
  * This example turns on a feature flag, unless somebody has changed it in the meantime, and then watches it:
  *
  * ```ts

@@ -38,7 +38,11 @@ export const transactionRoute: Route = async (options, request, { searchParams: 
   }
 };
 
-/** The store decides the outcome and returns only a revision. The results follow from the state just before that. */
+/**
+ * The store decides the outcome and returns only a revision. The results follow from the state just before that, which comes from the
+ * history of changes. They lack `CreateIndex` and `LockIndex` if the history is overrun meanwhile, or if this node has no quorum of its own
+ * or is receiving the store. A transaction with a `get` verb gets full results even then, or a 500 that says whether it was applied.
+ */
 async function writeAll(options: StoreOptions, operations: readonly Operation[]) {
   const hasGets = operations.some(({ verb }) => GETS.includes(verb));
   const { state } = options.node;

@@ -15,12 +15,15 @@ export interface Moment {
   random(): number;
 }
 
-/** Functions that mutate the state. If one throws, its changes are rolled back and the client gets the error message. */
+/**
+ * Functions that mutate the state. If one throws, its changes are rolled back and the client gets the error message. A command is also
+ * refused if it is `async`, exceeds a limit, or gets an argument with a property such as `constructor`.
+ */
 export type Commands<State> = Readonly<
   Record<string, (state: State, argument: never, moment: Moment) => unknown>
 >;
 
-/** Functions that read the state. They see the time of the last command. */
+/** Functions that read the state. They see the time of the last command. If one throws, the read is refused; a mutation is undone. */
 export type Queries<State> = Readonly<
   Record<string, (state: State, argument: never, moment: Pick<Moment, "now">) => unknown>
 >;
@@ -49,7 +52,7 @@ export interface Definition<State, Calls extends Commands<State>, Asks extends Q
   readonly commands: Calls;
   /** The functions that read the state. */
   readonly queries?: Asks;
-  /** Migrates the previous version's state. By default the state is kept as is. */
+  /** Migrates the previous version's state. By default the state is kept as is. If it throws, the previous version stays. */
   upgrade?(old: never): State;
   /** Throws if the state violates an invariant. `paxos sim` calls it after each command. */
   check?(state: State): void;

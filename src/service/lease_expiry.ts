@@ -29,6 +29,8 @@ const MIN_INTERVAL_ROUND_TRIPS = 16;
  *
  * Nodes regularly add the time that has passed to the replicated lease clock, so a restart resets no lease. A working cluster therefore
  * never goes long without a decision. Such a gap is an outage, whatever its cause, and leases run on **service time**, which leaves it out.
+ * An outage thus ages a lease by at most two intervals of the lease clock. Afterwards the holder has at least as long as the outage lasted,
+ * half the lifetime or 30 seconds, whichever is least. A lease still ends if there is a quorum and some node stays up for two intervals.
  */
 export class LeaseExpiry {
   readonly #countdowns = new Countdowns();
@@ -146,7 +148,10 @@ export class LeaseExpiry {
     return this.node.state.leaseClock.ageOf(revision);
   }
 
-  /** Estimates what is left of a lease's TTL. The drift allowance and any grace are margins, which a holder must not plan with. */
+  /**
+   * Estimates what is left of a lease's TTL. The drift allowance and any grace are margins, which a holder must not plan with. After a
+   * restart only the recorded age is known, so the estimate can be too high by two intervals and an eighth of the age.
+   */
   remainingMsOf({ id, revision, ttlMs }: StoredLease): number | undefined {
     if (ttlMs === undefined) return undefined;
     const ageMs = Math.max(this.#countdowns.ageOf(id, revision, this.#serviceMs), this.recordedAgeOf(revision));

@@ -46,7 +46,10 @@ export class Values implements StateMachine {
     return { applied: true };
   }
 
-  /** The value under the key. Throws if it is binary. */
+  /**
+   * The value under the key. Throws if it is binary. It also answers `expect` and `ifValue`. Lists and backups show what `read("*")`
+   * returns: a JSON object of all keys and values. Binary values, and the changes that `paxos watch` reports, bypass an override.
+   */
   read(key: string): string | null {
     const { rows, contents } = this.#store;
     if (key === ALL_VALUES) {
@@ -65,7 +68,10 @@ export class Values implements StateMachine {
     return this.#store.rows.get(key)?.[2] ?? null;
   }
 
-  /** Returns why a write is refused, or `null`. */
+  /**
+   * Returns why a write is refused, or `null`. A refused step fails its transaction, which rolls back the store and whatever `save`
+   * returns. A key whose expiry is refused stays, without a lease.
+   */
   protected refusal(command: Command): string | null {
     const { key = "", expect, expectInstance } = command;
     if (key === ALL_VALUES) return `no value can be called ${quote(key)}`;
@@ -81,7 +87,12 @@ export class Values implements StateMachine {
     return `${actual}, not instance ${expectInstance}`;
   }
 
-  /** Returns all values. Unchanged ones keep their identity, so that saving can skip them. */
+  /**
+   * Returns all values. Unchanged ones keep their identity, so that saving can skip them.
+   *
+   * An override may add its own state, which backups omit. It must keep each array whole, because that also holds the key's revision,
+   * lease and flags. The store then has no quota, so it is limited to 300 kB, and every transaction copies it.
+   */
   save(): readonly NamedValue[] {
     const { list } = this.#store.rows;
     // A subclass may modify the array.

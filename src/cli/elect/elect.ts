@@ -47,7 +47,8 @@ export const elect: Command = command({
     "Run the same command line on every host that may run COMMAND. One of them runs it, and the others stand by. " +
     "NAME identifies this host (default: the host name).",
     "A service runs until it is stopped. If its host dies or is cut off, another one starts it. With --once, COMMAND is a job " +
-    "that cron starts on all hosts: one of them runs it, and if it fails, another one tries.",
+    "that cron starts on all hosts: one of them runs it, and if it fails, another one tries. If the next run falls due while a " +
+    "job waits to start, one run serves both.",
     "Times are in seconds, or have a unit: 10m, 1h, 1d. `paxos get --all` shows the holder of each job and service.",
     "COMMAND gets these environment variables: PAXOS_KEY, PAXOS_NAME, PAXOS_RUN (when the job was due; unchanged on a retry) and PAXOS_FENCE, " +
     "a fencing token that increases with each new holder. Your storage should reject tokens below the highest it has seen.",

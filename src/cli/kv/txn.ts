@@ -20,10 +20,12 @@ export const txn: Command = command({
     '  {"op": "delete", "key": KEY}       "prefix": true deletes a prefix\n' +
     '  {"op": "check", "key": KEY}',
     'Each may have the conditions "ifValue", "ifRevision" and "ifExists". If one fails, nothing changes.',
-    'A "set" with "lease": ID attaches its key to a lease. These steps manage leases:\n' +
-    '  {"op": "grant", "lease": ID, "ttlMs": 30000}   you choose the ID\n' +
+    'A "set" with "keepRevision": true wakes no watcher if it changes nothing. With "lease": ID it attaches its key to a lease, and ' +
+    'with "keepLease": true it keeps the present one. These steps manage leases:\n' +
+    '  {"op": "grant", "lease": ID, "ttlMs": 30000}   choose a new random ID\n' +
     '  {"op": "renew", "lease": ID}\n' +
     '  {"op": "revoke", "lease": ID}',
+    'An ID has up to 40 letters, digits, - and _. A lease without "ttlMs" never expires. "renew" and "revoke" fail if it has ended.',
   ],
   examples: { "paxos kv txn switch.json": "run the steps in switch.json" },
 }, async (given, terminal) => {

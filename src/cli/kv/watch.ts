@@ -31,7 +31,7 @@ export const watch: Command = command({
   },
   help: [
     "Prints `put KEY VALUE` or `del KEY`, first for the existing keys and then for each change. It may skip a value, but never the latest.",
-    "With --from it skips nothing, and ends each transaction with a line `rev REVISION`, from which you can resume. It exits with code 4 if the history no longer reaches back that far, as after `paxos recover`.",
+    "With --from it skips nothing, and ends each transaction with a line `rev REVISION`, from which you can resume. It exits with code 4 if the history no longer reaches back that far, as after `paxos recover`. To watch after a listing, pass the `resume_revision` of `paxos kv list --json`.",
     "COMMAND runs now and whenever the values differ, as with `paxos watch`. With --prefix, its input is the output of `paxos kv list --json`. If it fails, the watch says so and exits with its code, which may also be 4.",
     "COMMAND gets PAXOS_KEY, PAXOS_INSTANCE and PAXOS_REVISION, and PAXOS_DELETED=1 if there is no such key. The revision is a position for --from, which a key that never existed also has.",
   ],

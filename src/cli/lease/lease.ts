@@ -25,7 +25,7 @@ export const lease: Command = {
   examples: { "paxos lease list": "each lease with its remaining time and keys" },
   help: [
     "When a lease ends, its keys are deleted. `paxos kv put --ttl` and Consul's sessions create such leases too; " +
-    "`paxos elect` does not. `paxos help lease grant` explains a command.",
+    "`paxos elect` does not. A session's TTL here is twice the one that it asked for. `paxos help lease grant` explains a command.",
   ],
   subcommands,
   run([word = ""]) {

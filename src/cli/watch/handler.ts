@@ -26,7 +26,10 @@ export interface HandlerOptions {
   readonly scope?: Scope;
 }
 
-/** What a stop reaches: the handler's own process group, its descendants in this process's group, or only itself. */
+/**
+ * What a stop reaches: the handler's own process group, its descendants in this process's group, or only itself. A step escapes if it
+ * leaves the group or belongs to another user, and from a tree also if it loses its parent between two scans.
+ */
 export type Scope = "group" | "tree" | "child";
 
 /**

@@ -32,7 +32,8 @@ export const watch: Command = command({
     "one COMMAND runs at a time, and always for the newest value. If the value changes several times in the meantime, it runs once more.",
     "COMMAND gets PAXOS_KEY and PAXOS_INSTANCE in its environment, and PAXOS_DELETED=1 if there is no value. With --from, a value chosen before " +
     "that instance does not start COMMAND. If COMMAND fails, watch exits with its code, so that a service manager can restart it.",
-    "When watch is stopped, COMMAND and the processes that it has started get SIGTERM. Those that outlive COMMAND by 5 s get SIGKILL.",
+    "When watch is stopped, COMMAND and the processes that it has started get SIGTERM. Those that outlive COMMAND by 5 s get SIGKILL. " +
+    "A daemon from a finished run stays. On Windows, or on a terminal without `ps` or /proc, only COMMAND is stopped.",
   ],
   examples: {
     "paxos watch": "print each change from now on",

@@ -23,7 +23,12 @@ const USE_CONDITIONS = `the conditions are ${CONDITIONS.join(", ")}`;
 
 type Failure = Exclude<GetOutcome, { outcome: "value" }>;
 
-/** The methods of `client.kv`. They are refused as `unsupported` until all members run protocol version 3. */
+/**
+ * The methods of `client.kv`. They are refused as `unsupported` until all members run protocol version 3.
+ *
+ * `put`, `delete` and `grant` return `not_chosen` for an option that they do not know. An `undefined` option counts as absent, but is
+ * refused if it is a condition or the `ttlMs` of a grant. A lease that never expires takes `grant({})`.
+ */
 export interface KvClient {
   /** Writes a key. Without `ttlMs`, `lease` or `keepLease`, it no longer expires. */
   put(key: string, value: string | Uint8Array, options?: Kv.KvPutOptions): Promise<Kv.KvWriteOutcome>;
@@ -48,7 +53,8 @@ export interface KvClient {
   txn(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome>;
   /**
    * Yields every transaction above the revision `from`, in order; for 0, first the keys that exist. To resume, pass the last `revision`.
-   * Throws a `WatchGapError` if the history does not reach back that far. Needs protocol version 4.
+   * Throws a `WatchGapError` if the history does not reach back that far. Needs protocol version 4, and a store whose
+   * subclass does not override `read`.
    */
   watch(key: string, options: Kv.KvWatchOptions & { readonly from: number }): AsyncGenerator<Kv.KvUpdate, void, void>;
   /**

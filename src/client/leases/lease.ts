@@ -22,9 +22,9 @@ export interface HeldLease {
   readonly signal: AbortSignal;
   /** Lets the next contender take over at once, so stop the work first. If the cluster does not answer, contenders wait for the ttl. */
   release(): Promise<void>;
-  /** Releases the lease at the end of a block with `await using`. */
+  /** Releases the lease at the end of a block with `await using`, which Node.js has from version 24. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** A lease could not be acquired, or has ended. */
+/** A lease has ended, or could not be acquired, as when its value cannot be stored or three claims in a row are too slow for `ttlMs`. */
 export class LeaseError extends ReportedError {}

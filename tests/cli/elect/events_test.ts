@@ -1,4 +1,4 @@
-// The table of events in src/docs/guides/elect.md, row by row.
+// What `paxos elect` does in each failure. src/docs/guides/elect.md has the table.
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { Hosts, type Run } from "./hosts.ts";
