@@ -7,7 +7,7 @@ import { longTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
 
 function documentedCounts(model: string): string[] | undefined {
-  const rows = read("src/docs/internals/testing.md").text.matchAll(/^\| `([\w-]+)` +\|.*\| ([\d,]+) +\| (\d+) +\|$/gm);
+  const rows = read("src/docs/internals/testing.md").text.matchAll(/^\| `([\w-]+)` +\| ([\d,]+) +\| (\d+) +\|$/gm);
   return rows.find(([, name]) => name === model)?.slice(2);
 }
 

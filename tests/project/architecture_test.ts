@@ -36,8 +36,9 @@ systemTest("a proposal calls the methods that architecture.md lists, in that ord
 });
 
 systemTest("the reading order lists every layer after the layers that it imports", () => {
-  const rows = sectionOf(page(), "Layers").split("\n").filter((line) => /^\| +\d+ /.test(line));
-  const layers = rows.map((row) => /\]\(\.\.\/\.\.\/([\w.]+)\)/.exec(row)![1]!);
+  const layers = [...sectionOf(page(), "Layers").matchAll(/^\| \[([\w.]+)\]\(\.\.\/\.\.\/\1/gm)].map(([, name]) =>
+    name!
+  );
   const source = [...Deno.readDirSync(new URL("../../src/", import.meta.url))];
   const folders = source.filter(({ isDirectory }) => isDirectory).map(({ name }) => name);
   assertEquals([...layers, "docs"].sort(), [...folders, "mod.ts"].sort());

@@ -9,7 +9,7 @@ import { STANDARD } from "../../src/check/models.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { hasLines } from "../support/doc_steps.ts";
-import { anchorsOf, blocksOf, documents, exists, linksOf, read } from "../support/documents.ts";
+import { anchorsOf, blocksOf, documents, exists, linksOf, read, sectionOf } from "../support/documents.ts";
 
 const root = new URL("../../", import.meta.url);
 
@@ -114,10 +114,11 @@ systemTest("every picture is used by a document", () => {
   assertEquals(pictures.filter((name) => !shown.has(`src/docs/pictures/${name}`)), []);
 });
 
-systemTest("CI runs every fault kind, and testing.md lists them all", () => {
+systemTest("CI runs every fault kind, and the help of sim explains them all", () => {
   const [, kinds] = /^ {2}for faults in (.+); do$/m.exec(read(".ci/run").text)!;
+  const help = sectionOf(read("src/docs/reference/commands.md"), "sim").replace(/\s+/g, " ");
   for (const kind of EXTRA_FAULTS) {
     assert(kinds!.split(" ").includes(kind), kind);
-    assertStringIncludes(read("src/docs/internals/testing.md").text, `| \`${kind}\` `);
+    assertStringIncludes(help, ` ${kind} (`);
   }
 });

@@ -4,6 +4,9 @@
  *
  *   deno task fault overload [--seconds N] [--times N] [--master]
  *
+ * Every HTTP request must be answered, and the store must hold every acknowledged write and no refused one. The last phase opens 12,000
+ * connections, so it needs an open-file limit above that.
+ *
  * @module
  */
 import { linesOf } from "../../src/cli/shared/lines.ts";
