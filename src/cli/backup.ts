@@ -14,6 +14,8 @@ export const backup: Command = command({
   help: [
     "Writes all values, except expiring keys, as JSON to FILE (`-` for standard output). They are those of one " +
     "instance, even while writes go on. It replaces the file only when the backup is complete and on the disk.",
+    "A new file has mode 0600. A replaced one keeps its owner and its group's access, unless everybody could read it. " +
+    "Above 4 MB, this command, `restore` and `recover` need room for all values in $TMPDIR.",
     "Exit codes: 0 saved, 1 the file cannot be written, 3 no majority of the nodes answered in time.",
   ],
   examples: {

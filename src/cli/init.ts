@@ -31,9 +31,9 @@ const TIMES: { readonly [K in keyof Settings]: string } = {
   backoffMinMs: "initial limit of a rejected proposer's random backoff; doubles with each attempt",
   backoffMaxMs: "maximum backoff",
   takeoverMs: "delay before another node finishes an instance that its proposer left undecided",
-  syncIntervalMs: "how often a node sends its instance number to a random peer",
+  syncIntervalMs: "how often a node sends its instance number to a peer; also paces heartbeats and copy detection",
   joinIntervalMs: "initial interval between a node's requests to be admitted; doubles up to syncIntervalMs",
-  foundingMs: "how long bootstrap waits for all initial members before a majority is enough",
+  foundingMs: "how long bootstrap and the rollback check wait for all members before a majority is enough",
 };
 
 const TIME_ROWS = Object.entries(TIMES).map(([key, text]) => [

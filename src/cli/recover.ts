@@ -31,6 +31,8 @@ export const recover: Command = command(
     help: [
       'Stop all nodes, set "join": true in the configuration of every host, and run this on one host only. It makes NODE ' +
       "the first member of a new cluster with the surviving data. The other nodes then join with empty disks.",
+      "A state file from another host needs its directory NODE.ID.log beside it. From a backup, the cluster takes the " +
+      "recorded quota, or a larger one if the data needs it. As root, it keeps the owner of the state directory.",
       "Writes after the surviving copy are lost. Old state files are kept. Fencing tokens and ETags continue above the old ones.",
       "Exit codes: 0 prepared, 1 a node is still running or a file cannot be written, 2 nothing to recover from.",
     ],

@@ -24,7 +24,9 @@ const main = command({
   },
   help: [
     "Without EXERCISE, lists the five exercises. With a number or a name, writes its starter file, or grades the file " +
-    "if it exists. `all` grades your answers together. Exits with code 1 if a goal is missed.",
+    "if it exists. `all` grades your answers together. Types are not checked, and what you print with console.log " +
+    "appears in the story of a failure. To start over, delete the file.",
+    "Exits with code 1 if a goal is missed, and with 2 if the file has a mistake such as a thrown error, or a goal takes over 30 s.",
   ],
   examples: {
     "paxos exercise 1": "write the first starter file; the next time, grade it",

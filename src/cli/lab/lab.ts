@@ -19,7 +19,8 @@ export const lab: Command = command({
     "url URL": "with --build, the public URL of the page, used for link previews",
   },
   help: [
-    "The page has lessons, puzzles and a cluster to play with. It runs the real node code and connects only to this host.",
+    "The page has lessons, puzzles and a cluster to play with. It runs the real node code and connects only to this host. " +
+    "For a course, --build makes a static site, whose lessons you can link or embed, as in lab/#lesson-4.",
   ],
   examples: {
     "paxos lab": "open the page",

@@ -24,8 +24,8 @@ export const secret: Command = command({
   options: { force: "run the step even if it locks out a node or a client", ...CONFIG },
   help: [
     "Each step rewrites the secret file. Run the step on one host, and copy the file to all nodes and clients before the next step. " +
-    "They reload it automatically. The same steps give a running cluster its first secret.",
-    "Without a step, it shows the fingerprints of this file and of the nodes. It never prints a secret.",
+    "They reload it automatically, and keep their secrets if it is invalid. The same steps give a running cluster its first secret.",
+    "Without a step, it shows the fingerprints of this file and of the nodes, and the clients that lately used another secret than the first. It never prints a secret.",
     "Exit codes: 0 success, 1 the step was refused, for example because a node lacks the previous step's file.",
   ],
   tables: { "Steps:": STEPS },

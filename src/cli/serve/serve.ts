@@ -53,7 +53,8 @@ const DESCRIPTION = {
   help: [
     "Start one node on each host, with the same configuration file. The nodes keep the same values. Three nodes keep working when one of them " +
     "is down, and five when two are. `paxos init` writes a configuration. Without one, nodes A, B and C run on this host.",
-    "The node runs until Ctrl+C or SIGTERM, and prints messages and chosen values. This log is rate-limited. " +
+    "The node runs until Ctrl+C or SIGTERM, or on a terminal without `nohup` until SIGHUP. It prints messages and " +
+    "chosen values. This log is rate-limited. " +
     "After a restart, the node resumes from its saved state. If that is lost, the other nodes readmit it automatically.",
   ],
   examples: {
