@@ -11,12 +11,16 @@ import { elect } from "../support/masters.ts";
 import { formatResult } from "../support/story.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 
-/** Returns the methods in the guide's table, each with the class or strategy that it comes from. */
+/** Returns the methods that the guide lists, each with the class or strategy that it comes from. */
 function listedMethods(): Map<string, string> {
   const section = sectionOf(read("src/docs/guides/strategies.md"), "Methods to override");
-  const rows = [...section.matchAll(/^\| (`.*?) \|.*\| `(\w+)` +\|$/gm)];
-  assert(rows.length > 20, section);
-  return new Map(rows.flatMap(([, names, from]) => names!.match(/\w+/g)!.map((name) => [name, from!] as const)));
+  const groups = section.split(/^(?:These come from|On top of) /m).slice(1);
+  const methods = new Map(groups.flatMap((group) => {
+    const from = /^`(\w+)`/.exec(group)![1]!;
+    return [...group.matchAll(/`([a-z]\w*)`/g)].map(([, name]) => [name!, from] as const);
+  }));
+  assert(methods.size > 40, section);
+  return methods;
 }
 
 function methodsOf(prototype: object): string[] {
