@@ -37,7 +37,9 @@ export function allowHarmless(query: URLSearchParams, access: "read" | "write", 
 }
 
 function refuse(name: string, allowed: readonly string[], meant?: string): never {
-  const advice = meant === "prefix" && !allowed.includes(meant)
+  const advice = /^keys[-_]?(only)?$/i.test(name) && meant === "prefix"
+    ? "to list only the keys, use /values?keys&prefix=PREFIX, with an empty prefix for all"
+    : meant === "prefix" && !allowed.includes(meant)
     ? "for several keys, use /values?prefix=PREFIX"
     : meant === "cas" && allowed.includes(meant)
     ? "for a condition, use ?cas=REVISION, If-Match or /txn"

@@ -156,6 +156,8 @@ systemTest("misplaced parameters and malformed transactions are refused, never i
     assertEquals((await http.ask(method!, path.join(" "), more))[0], status, request);
   }
   assertEquals((await call(http, "GET", "/values")).json, { k: "kept" });
+  const advised = /use (\S+)PREFIX/.exec((await http.ask("GET", "/values?keys"))[2]!)?.[1];
+  assertEquals((await call(http, "GET", `${advised}`)).json, ["k"]);
 });
 
 systemTest("parameters that ask for no condition, expiry or filter are ignored", async () => {
@@ -169,7 +171,7 @@ systemTest("parameters that ask for no condition, expiry or filter are ignored",
     const { status, json } = await call(http, "GET", `/values/k?${query}`);
     assertEquals([status, json], [200, "on"], query);
   }
-  for (const query of ["json", "json&json", "binary", "recurse", "recursive=true"]) {
+  for (const query of ["json", "json&json", "binary", "recurse", "recursive=true", "limit=0"]) {
     assertEquals((await call(http, "GET", `/values?${query}`)).json, { k: "on" }, query);
   }
   assertEquals((await call(http, "GET", "/values?prefix=k&keys&json")).json, ["k"]);
