@@ -73,7 +73,10 @@ export function describeParts(entry: Entry, updates: readonly string[]): string 
   const parts = members.map(({ kind, name }) => `${kind} ${name}`);
   if (lease) parts.push(`lease for ${lease.node}`);
   for (const update of updates) parts.push(update);
-  for (const [id] of expired.slice(0, MAX_STEPS)) parts.push(`expiry of lease ${id} unless it was renewed`);
+  // The entry does not say whether the lease has ended already, so that only its lock delay remains.
+  for (const [id, revision] of expired.slice(0, MAX_STEPS)) {
+    parts.push(`expiry of lease ${id} or its lock delay if it has revision ${revision}`);
+  }
   if (expired.length > MAX_STEPS) parts.push(`and ${expired.length - MAX_STEPS} more expiries`);
   if (version) parts.push(`version ${version}`);
   if (machineVersion) parts.push(`version ${machineVersion} of the state machine`);

@@ -7,7 +7,7 @@ const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
   status: ["rules", "memory", "secrets", "machine", "voters", "usage", "outvoted", "noQuota", "capacity", "transfer"],
   opened: ["stale"],
   explained: ["members"],
-  proposed: ["cause", "revision", "replaced", "failedStep", "failure"],
+  proposed: ["cause", "revision", "replaced", "deletedCount", "failedStep", "failure"],
   refused: ["cause"],
 };
 

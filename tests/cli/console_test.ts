@@ -174,7 +174,7 @@ Deno.test("the description of a transaction has the conditions of its steps", ()
   assertEquals(
     describeApplied({ updates: [{ value: null, steps, session: [0, "s", 1] }], expired: [["M", 1]] }, []),
     "transaction (check a if it has revision 7 and lease L holds it; set b if lease L can lock it; " +
-      'set c with lease L if it is absent; delete d if it is "x"), expiry of lease M unless it was renewed',
+      'set c with lease L if it is absent; delete d if it is "x"), expiry of lease M or its lock delay if it has revision 1',
   );
 });
 
@@ -331,4 +331,10 @@ Deno.test("a client of protocol version 1 gets a decision without the descriptio
   const decision = { instanceNumber: 1, proposalId, text: "b", acceptedBy: [], promises: null, promisedEarlier: false };
   const response = { result: "explained", requestId: "1", node: "A", nodeInstanceNumber: 2, decision } as const;
   assertEquals(withoutLaterKeys({ ...response, decision: { ...decision, description: "b if" } }), response);
+});
+
+Deno.test("a client that rejects unknown keys gets no count of deleted keys", () => {
+  const outcome = { result: "proposed", outcome: "chosen", instanceNumber: 1, text: null } as const;
+  const response = { ...outcome, requestId: "1", node: "A" };
+  assertEquals(withoutLaterKeys({ ...response, revision: 4096, deletedCount: 2 }), response);
 });
