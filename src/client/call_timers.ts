@@ -54,3 +54,7 @@ export class CallTimers {
     }
   }
 }
+
+export function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => platform.startTimer(ms, resolve));
+}

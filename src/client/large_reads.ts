@@ -1,8 +1,8 @@
 import type { ClientResponse } from "../node/requests.ts";
 import { OVER_BUDGET } from "../node/responses.ts";
-import { platform } from "../platform/platform.ts";
 import type { Question } from "./exchange.ts";
 import type { BestResponse, Verdict } from "./failover.ts";
+import { pause } from "./call_timers.ts";
 import type { Router } from "./router.ts";
 
 /** A node renews its budget for large answers this often. */
@@ -26,6 +26,6 @@ export async function askWithinBudget<T>(
       return { ...judge(response), graceMs: 2 * PAUSE_MS };
     }, signal);
     if (!isPutOff || found?.kind !== "refusal" || untilMs - performance.now() < 4 * PAUSE_MS) return found;
-    await new Promise<void>((resolve) => platform.startTimer(PAUSE_MS * (1 + Math.random()), resolve));
+    await pause(PAUSE_MS * (1 + Math.random()));
   }
 }

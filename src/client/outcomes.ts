@@ -91,6 +91,9 @@ export type GetOutcome =
     readonly reason: string;
   };
 
+/** A read that was refused or not answered. */
+export type ReadFailure = Exclude<GetOutcome, { outcome: "value" }>;
+
 /** The result of `quota`. */
 export type QuotaOutcome =
   /** The limit was read. */

@@ -47,7 +47,7 @@ export function parseTags(header: string | null): Tags | null | undefined {
 }
 
 /** Returns whether the header's tags match. `tag` is `null` if the key has no value. */
-export function matches(tags: Tags, tag: string | null): boolean {
+function matches(tags: Tags, tag: string | null): boolean {
   return tag !== null && (tags === "*" || tags.has(tag));
 }
 

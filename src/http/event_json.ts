@@ -68,7 +68,7 @@ function summaryOf({ since, upTo, changes, page }: Slice): Record<string, number
 }
 
 /** Cuts the texts that a store without a quota could not hold. Programs may rely on shorter ones being whole. */
-export function shortened<T>(json: T): T {
+function shortened<T>(json: T): T {
   if (typeof json === "string") return json.length > MAX_COMMAND_BYTES ? excerptOf(json) as T : json;
   if (typeof json !== "object" || json === null) return json;
   if (Array.isArray(json)) return json.map(shortened) as T;

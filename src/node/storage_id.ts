@@ -1,6 +1,6 @@
 import type { Env } from "./ports.ts";
 
-/** Returns a random storage ID or cluster ID. */
+/** Returns a random storage ID, cluster ID or session ID. */
 export function randomId(env: Pick<Env, "random">): string {
   return Math.floor(env.random() * 2 ** 52).toString(36);
 }

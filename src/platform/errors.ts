@@ -50,3 +50,8 @@ export function osReason(error: unknown): string {
 export function isOutOfDescriptors(error: unknown, os: string = Deno.build.os): boolean {
   return (os === "windows" ? /\(os error (4|10024)\)/ : /\(os error 2[34]\)/).test(String(error));
 }
+
+/** Wraps whatever was thrown, unless it is an `Error` already. */
+export function asError(error: unknown): Error {
+  return error instanceof Error ? error : new Error(String(error), { cause: error });
+}

@@ -6,7 +6,7 @@ import type { ClientRequest, ClientResponse } from "../node/requests.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { formatAddress } from "../net/addresses.ts";
 import { RESOLVE_INTERVAL_MS } from "../net/listener.ts";
-import { ConfigurationError, isOutOfDescriptors } from "../platform/errors.ts";
+import { asError, ConfigurationError, isOutOfDescriptors } from "../platform/errors.ts";
 import { adviceFor } from "../storage/state_store.ts";
 import { LEAVE } from "../strategies/lease/leadership_transfer.ts";
 import { assemble, type ServerOptions, type ServerParts } from "./assembly.ts";
@@ -205,8 +205,4 @@ export class Server {
     // The port is free only once the receive loop has exited.
     Promise.all([this.#receiving, released]).then(() => this.#finish(error));
   }
-}
-
-function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error), { cause: error });
 }

@@ -4,6 +4,7 @@ import type { Store } from "../node/ports.ts";
 import { savedState } from "../storage/saved_state.ts";
 import { SegmentStore } from "../storage/segment_files.ts";
 import type { StateStore } from "../storage/state_store.ts";
+import { asError } from "../platform/errors.ts";
 
 /** Saves the state of a node in its state file and its segments. */
 export class StateSaver implements Store {
@@ -26,7 +27,7 @@ export class StateSaver implements Store {
         try {
           store.saveState(state, owner);
         } catch (error) {
-          return done(error instanceof Error ? error : new Error(String(error)));
+          return done(asError(error));
         }
         done(null);
       },

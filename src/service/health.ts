@@ -1,4 +1,4 @@
-import { excerptOf, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES, MAX_QUOTA_LEASE_BYTES } from "../state/limits.ts";
+import { excerptOf, MAX_DATAGRAM_BYTES, maxLeaseBytesOf } from "../state/limits.ts";
 import type { Poll } from "../node/peers/polls.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { PeerReport, StatusResult, StoreUsage } from "../node/requests.ts";
@@ -136,7 +136,7 @@ export class Health {
       keys: store?.rows.size ?? 0,
       leases: store?.contents.liveLeases ?? 0,
       leaseBytes: store?.leases.bytes ?? 0,
-      maxLeaseBytes: quota === undefined ? MAX_LEASE_BYTES : MAX_QUOTA_LEASE_BYTES,
+      maxLeaseBytes: maxLeaseBytesOf(quota),
     };
   }
 

@@ -1,4 +1,5 @@
 // Recognizes the clients of 0.1 and 0.2, which send one removal to all nodes.
+import { setBounded } from "../node/bounded_map.ts";
 import type { ClientAddress } from "../node/ports.ts";
 import type { RemoveRequest } from "../node/requests.ts";
 
@@ -16,11 +17,7 @@ export class HedgingClients {
   readonly #hasAskedReach = new Map<ClientAddress, boolean>();
 
   sawStatusRequest(address: ClientAddress, reach: boolean): void {
-    const known = this.#hasAskedReach;
-    const hasAsked = reach || known.get(address) === true;
-    known.delete(address);
-    known.set(address, hasAsked);
-    if (known.size > MAX_ADDRESSES) known.delete(known.keys().next().value!);
+    setBounded(this.#hasAskedReach, address, reach || this.#hasAskedReach.get(address) === true, MAX_ADDRESSES);
   }
 
   hasSent(address: ClientAddress, { clusterId }: RemoveRequest): boolean {

@@ -20,6 +20,7 @@ import { quotaRefusal, withAdvice } from "./quota.ts";
 import { redirection, refuse, respond } from "./replies.ts";
 import { refuseUntilReceived, refuseWithoutStore } from "./store_replies.ts";
 import { sizeError } from "./update_limits.ts";
+import { randomId } from "../node/storage_id.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 const SESSIONS_FULL =
@@ -48,7 +49,7 @@ export class Writes {
     const { node } = this;
     if (!renews && !node.idleSessions.hasRoom) return refuse(node, asker, "busy", SESSIONS_FULL);
     if (!renews && node.proposals.isCrowded) return refuse(node, asker, "busy", this.#queueFullReason);
-    const id = Math.floor(node.env.random() * 2 ** 52).toString(36);
+    const id = randomId(node.env);
     respond(node, asker, { result: "opened", session: [node.instanceNumber, id], ...(isStale && { stale: true }) });
   }
 

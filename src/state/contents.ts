@@ -13,7 +13,7 @@ import {
 import { leaseHash, rowHash } from "./digest.ts";
 import { Groups } from "./groups.ts";
 import { History } from "./history.ts";
-import { MIN_HISTORY_BYTES } from "./limits.ts";
+import { historyWeightOf } from "./limits.ts";
 import { leaseBytes, storedBytes, valueBytes } from "./sizes.ts";
 import type { Row } from "./steps.ts";
 import { InsertionOrderTable, SortedTable, type Table } from "./table.ts";
@@ -91,7 +91,7 @@ export class Contents {
   /** Adds changes that have been made to the history, which keeps a quarter of the store's size. */
   record(record: InstanceChanges, weight: number = weightOf(record[1])): void {
     this.history.add(record, weight);
-    this.history.trim(Math.max(this.bytes / 4, MIN_HISTORY_BYTES));
+    this.history.trim(historyWeightOf(this.bytes));
   }
 
   /** Makes changes that another node or an earlier process has recorded. */

@@ -1,3 +1,4 @@
+import { partitionPoint } from "./key_order.ts";
 import type { InstanceChanges } from "./changes.ts";
 
 /** The changes of the most recent instances. Instances that changed nothing take no room. */
@@ -62,13 +63,7 @@ export class History {
   }
 
   #indexOf(instanceNumber: number): number {
-    let low = this.#first;
-    for (let high = this.#records.length; low < high;) {
-      const middle = (low + high) >> 1;
-      if (this.#records[middle]![0] < instanceNumber) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#records, (record) => record[0] < instanceNumber, this.#first);
   }
 }
 

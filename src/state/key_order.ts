@@ -1,4 +1,4 @@
-// The order of keys: that of their UTF-8 bytes, extended to lone surrogates.
+// The order of keys: that of their UTF-8 bytes, extended to lone surrogates. Also searches in sorted lists.
 
 /** `<` compares UTF-16 units, which gives the same order unless both keys contain one of these. */
 const HIGH_UNIT = /[\ud800-\uffff]/;
@@ -18,13 +18,23 @@ export function isBefore(a: string, b: string): boolean {
   return HIGH_UNIT.test(b) ? compareKeys(a, b) < 0 : a < b;
 }
 
-/** Returns how many of the sorted keys are at or before this one. */
+/** Returns how many of the sorted keys are at or before this one. Every write calls it, so it avoids the closure of `partitionPoint`. */
 export function countUpTo(keys: readonly string[], key: string): number {
   const isPlain = !HIGH_UNIT.test(key);
   let low = 0;
   for (let high = keys.length; low < high;) {
     const middle = (low + high) >> 1;
     if (isPlain ? keys[middle]! <= key : compareKeys(keys[middle]!, key) <= 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Returns the first index from `low` on whose item fails the test, or the length. Items that pass it must come first. */
+export function partitionPoint<Item>(items: readonly Item[], passes: (item: Item) => boolean, low = 0): number {
+  for (let high = items.length; low < high;) {
+    const middle = (low + high) >> 1;
+    if (passes(items[middle]!)) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -1,3 +1,4 @@
+import { partitionPoint } from "./key_order.ts";
 import type { KeyLease } from "./steps.ts";
 import type { Table } from "./table.ts";
 
@@ -55,13 +56,7 @@ export class LeaseClock {
 
   #markOf(revision: number): Mark | undefined {
     const { marks } = this.#state;
-    let [low, high] = [0, marks.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (marks[middle]![0] < revision) low = middle + 1;
-      else high = middle;
-    }
-    return marks[low];
+    return marks[partitionPoint(marks, (mark) => mark[0] < revision)];
   }
 
   /** Returns `undefined` while the clock has never advanced. */

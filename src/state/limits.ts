@@ -46,10 +46,10 @@ export const MAX_KEYS = 2_000_000;
 export const MAX_UPDATE_BYTES = 2_000_000;
 
 /** The largest transaction under a quota. It can write any stored key again, with flags and a condition, as `restore` does. */
-export const MAX_QUOTA_TRANSACTION_BYTES: number = MAX_UPDATE_BYTES + ENVELOPE_BYTES;
+const MAX_QUOTA_TRANSACTION_BYTES: number = MAX_UPDATE_BYTES + ENVELOPE_BYTES;
 
 /** Maximum size of all key leases under a quota: 100,000 with 400 bytes each. */
-export const MAX_QUOTA_LEASE_BYTES = 40_000_000;
+const MAX_QUOTA_LEASE_BYTES = 40_000_000;
 
 /** Maximum size of what one update or the end of one lease changes, because the changes of an instance travel in one message. */
 export const MAX_CHANGE_BYTES = 2_200_000;
@@ -60,6 +60,11 @@ export const FULL_INSTANCE_WEIGHT = 500_000;
 /** The history of changes keeps at least this weight. */
 export const MIN_HISTORY_BYTES = 8_000_000;
 
+/** Returns the weight that the history keeps for a store of this size. */
+export function historyWeightOf(storeBytes: number): number {
+  return Math.max(storeBytes / 4, MIN_HISTORY_BYTES);
+}
+
 /** Maximum number of prefix deletions in a transaction. Without a quota, each scans all keys. */
 export const MAX_PREFIX_DELETIONS = 128;
 
@@ -68,6 +73,11 @@ export const LEASED_RESERVE_BYTES = 20_000;
 
 /** Maximum size of all key leases as JSON, unless the store has a quota. They do not count towards `MAX_STATE_BYTES`. */
 export const MAX_LEASE_BYTES = 150_000;
+
+/** Returns the maximum size of all key leases in a store with this quota, or with none. */
+export function maxLeaseBytesOf(quota: number | undefined): number {
+  return quota === undefined ? MAX_LEASE_BYTES : MAX_QUOTA_LEASE_BYTES;
+}
 
 /** The longest lifetime or lock delay of a key lease: a year. */
 export const MAX_LEASE_MS: number = 365 * 24 * 60 * 60 * 1000;

@@ -7,8 +7,7 @@ import {
   LEASED_RESERVE_BYTES,
   MAX_CHANGE_BYTES,
   MAX_KEYS,
-  MAX_LEASE_BYTES,
-  MAX_QUOTA_LEASE_BYTES,
+  maxLeaseBytesOf,
   stateTooLarge,
 } from "./limits.ts";
 import { refusalOf } from "./machine_errors.ts";
@@ -102,7 +101,7 @@ function excess(
 ): string | null {
   const { rows, leases } = store;
   const maxBytes = quota ?? rules.maxStateBytes;
-  const maxLeaseBytes = quota === undefined ? MAX_LEASE_BYTES : MAX_QUOTA_LEASE_BYTES;
+  const maxLeaseBytes = maxLeaseBytesOf(quota);
   const hasLease = steps?.some(usesLease) ?? false;
   const isFull = store.bytes > maxBytes + (hasLease ? LEASED_RESERVE_BYTES : 0);
   if (isFull && (rows.bytes > before.rowBytes || (rules.limitsLockDelays && store.mayDelayMoreKeys()))) {

@@ -82,6 +82,16 @@ export function absentAsNull<T>(run: () => T): T | null {
   }
 }
 
+/** Returns the content of a file; `null` if it does not exist. Throws a `StateError`. */
+export function readIfExists({ files }: Machine, path: string): Uint8Array | null {
+  return step("read", path, () => absentAsNull(() => files.readFileSync(path)));
+}
+
+/** Deletes a file, if it exists. Throws a `StateError`. */
+export function removeIfExists({ files }: Machine, path: string): void {
+  step("remove", path, () => absentAsNull(() => files.removeSync(path)));
+}
+
 export function temporaryPath(path: string): string {
   return `${path}.tmp`;
 }

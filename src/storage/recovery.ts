@@ -6,10 +6,10 @@ import { type LogState, type Segment, segmentName } from "../node/log/segment.ts
 import { rulesOf } from "../state/rules.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import {
-  absentAsNull,
   exists,
   type Machine,
   makeDirectory,
+  removeIfExists,
   step,
   syncDirectory,
   temporaryPath,
@@ -107,7 +107,7 @@ export function installState(state: NodeState, files: StateFiles, segments: Iter
   if (exists(machine, own.path)) {
     const copy = keep(own.path);
     // An interrupted recovery may have left it.
-    step("remove", temporaryPath(copy), () => absentAsNull(() => machine.files.removeSync(temporaryPath(copy))));
+    removeIfExists(machine, temporaryPath(copy));
     writeAtomically(machine, copy, step("read", own.path, () => machine.files.readFileSync(own.path)));
   }
   if (state.log !== undefined) {

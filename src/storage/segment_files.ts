@@ -12,6 +12,7 @@ import {
   type OpenedFile,
   readAt,
   reading,
+  removeIfExists,
   step,
   syncDirectory,
   temporaryPath,
@@ -196,7 +197,7 @@ export class SegmentStore implements SegmentFiles {
       this.#reserve?.close();
       this.#reserve = null;
       this.#makeDirectory(dirname(path));
-      step("remove", temporaryPath(path), () => absentAsNull(() => machine.files.removeSync(temporaryPath(path))));
+      removeIfExists(machine, temporaryPath(path));
       writeAtomically(machine, path, encode());
       this.reserveDescriptor();
     }

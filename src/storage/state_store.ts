@@ -1,10 +1,11 @@
 import {
-  absentAsNull,
   inheritOwner,
   type Machine,
   makeDirectory,
   type OpenedFile,
+  readIfExists,
   reading,
+  removeIfExists,
   step,
   syncDirectory,
   syncFile,
@@ -78,7 +79,7 @@ export class StateStore {
         );
       }
       for (const remains of [temporaryPath(path), sparePath(path)]) {
-        step("remove", remains, () => absentAsNull(() => machine.files.removeSync(remains)));
+        removeIfExists(machine, remains);
       }
       return new StateStore(path, machine, lock);
     } catch (error) {
@@ -90,7 +91,7 @@ export class StateStore {
   /** Returns the saved text; `null` if there is none. Throws a `StateError` if the file is damaged or cannot be read. */
   load(): string | null {
     const { path, machine } = this;
-    const bytes = step("read", path, () => absentAsNull(() => machine.files.readFileSync(path)));
+    const bytes = readIfExists(machine, path);
     if (bytes === null) return null;
     // An earlier process may have crashed before a sync. Make its data durable first.
     syncFile(machine, path);
@@ -189,7 +190,7 @@ export class StateStore {
         this.#isDegraded ? hasSave(file, content, this.#lastSave) : this.#scrubber.findsNothing(file, content);
       if (reading(machine, path, isAsKnown)) return;
     }
-    const bytes = step("read", path, () => absentAsNull(() => machine.files.readFileSync(path)));
+    const bytes = readIfExists(machine, path);
     if (bytes === null) {
       throw new StateError(
         `The state file ${path} is gone: it was deleted, or its disk was unmounted. ` +

@@ -2,16 +2,28 @@
 // responses, for forward compatibility.
 import { MAX_SKIP_TO } from "../node/instance_numbers.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
-import { anything, listOf, oneOf, orNull, record, type Shape, text, tuple, typed, variant, whole } from "./shapes.ts";
+import {
+  anything,
+  flag,
+  type Keys,
+  listOf,
+  oneOf,
+  openRecord,
+  orNull,
+  record,
+  type Shape,
+  text,
+  tuple,
+  typed,
+  variant,
+  whole,
+} from "./shapes.ts";
 import { member, name, proposalId, update } from "./peer_shapes.ts";
 import { detailedLease, keyChange, leaseId, revision, row } from "./store_shapes.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const timeoutMs = whole(0, DAY_MS);
 const requestId = text(64, 1);
-const flag = typed("boolean");
-
-type Keys = Readonly<Record<string, Shape>>;
 
 const request = (fields: Keys, optional?: Keys) => (operation: Keys): Shape =>
   record({ ...operation, requestId, ...fields }, { ...optional, clusterId: name });
@@ -26,10 +38,10 @@ const plainOrTransaction: Shape = (json) =>
   plain(json) ?? ("steps" in (json as object) || "quota" in (json as object) ? transaction(json) : null);
 
 export const clientRequest: Shape = variant("operation", {
-  open: request({}, { renews: typed("boolean") }),
+  open: request({}, { renews: flag }),
   propose: request({ update: plainOrTransaction, timeoutMs }),
   // The key limit is higher here, because a state machine query encodes its argument in the key.
-  get: request({ local: typed("boolean"), timeoutMs }, { key: text(4000) }),
+  get: request({ local: flag, timeoutMs }, { key: text(4000) }),
   list: request({ key: text(MAX_KEY_UNITS), prefix: flag, local: flag, timeoutMs }, {
     keysOnly: flag,
     limit: whole(1),
@@ -40,22 +52,21 @@ export const clientRequest: Shape = variant("operation", {
   leases: request({ timeoutMs }, { lease: leaseId, limit: whole(1), after: leaseId, maxKeys: whole() }),
   watch: request({ from: orNull(whole()), timeoutMs }, { key: text(MAX_KEY_UNITS), prefix: flag }),
   changes: request({ key: text(MAX_KEY_UNITS), prefix: flag, after: revision, timeoutMs }),
-  status: request({ reach: typed("boolean") }),
+  status: request({ reach: flag }),
   explain: request({ instanceNumber: whole() }),
   remove: request({ member: name, memory: orNull(name), timeoutMs }, { force: flag }),
   advance: request({ instanceNumber: whole(0, MAX_SKIP_TO), timeoutMs }),
 });
 
-const openRecord = (keys: Keys, optional?: Keys): Shape => record(keys, optional, "remove");
 const decision = openRecord({
   instanceNumber: whole(),
   proposalId,
   text: text(),
   acceptedBy: listOf(name),
   promises: orNull(listOf(openRecord({ acceptor: name, acceptedId: orNull(proposalId) }))),
-  promisedEarlier: typed("boolean"),
+  promisedEarlier: flag,
 }, { description: text() });
-const peer = openRecord({ name, heardMs: orNull(typed("number")), answers: orNull(typed("boolean")) });
+const peer = openRecord({ name, heardMs: orNull(typed("number")), answers: orNull(flag) });
 const diagnostic = openRecord({ kind: text(), about: orNull(name), text: text() });
 
 const versions = { version: whole(1), next: orNull(whole()), lacking: listOf(name) };
@@ -64,12 +75,12 @@ const machine = openRecord({ name: text(100), ...versions });
 const staleKeyClient = openRecord({
   host: text(),
   fingerprint: text(),
-  signs: typed("boolean"),
+  signs: flag,
   heardMs: typed("number"),
 });
 const secrets = openRecord({
   fingerprints: listOf(text()),
-  allowsSigned: typed("boolean"),
+  allowsSigned: flag,
   stragglers: listOf(staleKeyClient),
 });
 const usage = openRecord({
@@ -102,7 +113,7 @@ const maybeText = orNull(text());
 const maybeWhole = orNull(whole());
 
 export const clientResponse: Shape = variant("result", {
-  opened: response({ session: tuple([whole(), text(16)]) }, { stale: typed("boolean") }),
+  opened: response({ session: tuple([whole(), text(16)]) }, { stale: flag }),
   proposed: response({
     outcome: oneOf("chosen", "not_chosen", "unknown"),
     instanceNumber: maybeWhole,
@@ -135,7 +146,7 @@ export const clientResponse: Shape = variant("result", {
     mode: oneOf("plain", "master"),
     pid: whole(),
     uptimeMs: typed("number"),
-    votes: typed("boolean"),
+    votes: flag,
     members: listOf(member("remove")),
     peers: listOf(peer),
     troubles: listOf(diagnostic),
@@ -145,7 +156,7 @@ export const clientResponse: Shape = variant("result", {
     secrets,
     machine,
     voters: listOf(name),
-    outvoted: typed("boolean"),
+    outvoted: flag,
     usage,
     noQuota: text(),
     capacity,

@@ -3,8 +3,11 @@ import { MAX_SKIP_TO } from "../node/instance_numbers.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
 import {
   anything,
+  flag,
+  type Keys,
   listOf,
   oneOf,
+  openRecord,
   orNull,
   record,
   type Shape,
@@ -17,10 +20,6 @@ import {
 } from "./shapes.ts";
 import { cursor, digest, leaseId, quota, revision, slice, steps, storeState } from "./store_shapes.ts";
 
-type Keys = Readonly<Record<string, Shape>>;
-
-/** An object whose unknown keys are stripped. */
-const openRecord = (required: Keys, optional?: Keys): Shape => record(required, optional, "remove");
 /** An object whose unknown keys are preserved, because every node must forward replicated data unchanged. */
 const replicatedRecord = (required: Keys, optional?: Keys): Shape => record(required, optional, "keep");
 
@@ -65,7 +64,7 @@ const resultOrPosition: Shape = (json) => typeof json === "number" ? position(js
 const snapshot = replicatedRecord(
   {
     members: replicatedRecord({ members: listOf(member("keep"), 64), removed: listOf(member("keep"), 64) }),
-    sessions: listOf(tuple([whole(), text(16), whole(), whole(), typed("boolean"), resultOrPosition], 5)),
+    sessions: listOf(tuple([whole(), text(16), whole(), whole(), flag, resultOrPosition], 5)),
     watermark: whole(-1),
     machine: anything,
   },
@@ -78,7 +77,7 @@ const snapshot = replicatedRecord(
     quota,
     digest,
     leaseClock: replicatedRecord({ nowMs: whole(), marks: listOf(tuple([revision, whole()])) }),
-    customValues: typed("boolean"),
+    customValues: flag,
     clusterId: name,
     runs: replicatedRecord({ name: text(100), version: whole(1) }),
   },
@@ -96,7 +95,7 @@ const progress = openRecord({
 /** A monotonic clock has an arbitrary origin, so readings may be negative. */
 const clockReading = typed("number");
 const hello = openRecord(
-  { version: whole(1), memory: name, asks: typed("boolean") },
+  { version: whole(1), memory: name, asks: flag },
   {
     program: text(64),
     founders: listOf(name),
@@ -112,8 +111,8 @@ const hello = openRecord(
     earlierChecksums: listOf(tuple([whole(), whole()]), 64),
     outvotedAt: whole(),
     machine: openRecord({ name: text(100), oldest: whole(1), newest: whole(1) }),
-    customValues: typed("boolean"),
-    holdsQuota: typed("boolean"),
+    customValues: flag,
+    holdsQuota: flag,
     progress,
     recalls: openRecord({ memory: name, progress: orNull(progress) }),
     address: text(300),
@@ -138,12 +137,12 @@ export const peerMessage: Shape = variant("type", {
     message({ ...type, ...instance }, {
       ...decided,
       updates: listOf(update("keep")),
-      removal: openRecord({ name, instead: text(100), force: typed("boolean") }),
+      removal: openRecord({ name, instead: text(100), force: flag }),
       skipTo: whole(0, MAX_SKIP_TO),
       hello,
       fetch: openRecord({ of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }),
       piece: openRecord({ slice, size: digest }),
-      probe: openRecord({ asks: typed("boolean") }, { padding: text() }),
+      probe: openRecord({ asks: flag }, { padding: text() }),
     }),
   snapshot: (type) =>
     message({ ...type, ...instance, snapshot: wholeOrHead, lease: leaseView, answers: orNull(name) }, {
@@ -155,11 +154,11 @@ export const peerMessage: Shape = variant("type", {
       { ...type, memory: name, address: text(300), instead: orNull(text(100)) },
       { ...instance, for: openRecord({ name, version: whole(1) }) },
     ),
-  position_request: (type) => message({ ...type, poll: whole() }, { wantsTicket: typed("boolean") }),
+  position_request: (type) => message({ ...type, poll: whole() }, { wantsTicket: flag }),
   position: (type) =>
     message(
-      { ...type, ...instance, poll: whole(), voter: orNull(name), hasAccepted: typed("boolean") },
-      { hasQuorum: typed("boolean"), ticket: whole() },
+      { ...type, ...instance, poll: whole(), voter: orNull(name), hasAccepted: flag },
+      { hasQuorum: flag, ticket: whole() },
     ),
 });
 

@@ -3,6 +3,9 @@
 /** Returns the path and description of the first error in a value; `null` if it is valid. */
 export type Shape = (json: unknown) => string | null;
 
+/** The shapes of an object's values. */
+export type Keys = Readonly<Record<string, Shape>>;
+
 /** The highest allowed number. All integers up to it are exact. */
 const MAX_NUMBER = 2 ** 52;
 
@@ -30,6 +33,8 @@ export function typed(type: "number" | "boolean"): Shape {
     return isValid ? null : ` must be a ${type}`;
   };
 }
+
+export const flag: Shape = typed("boolean");
 
 export function oneOf(...texts: readonly string[]): Shape {
   return (json) => texts.includes(json as string) ? null : ` must be ${texts.map((text) => `"${text}"`).join(" or ")}`;
@@ -76,8 +81,8 @@ export type UnknownKeys = "refuse" | "remove" | "keep";
 
 /** An object with the required keys and any of the optional ones. */
 export function record(
-  required: Readonly<Record<string, Shape>>,
-  optional: Readonly<Record<string, Shape>> = {},
+  required: Keys,
+  optional: Keys = {},
   unknownKeys: UnknownKeys = "refuse",
 ): Shape {
   const shapes = new Map(Object.entries({ ...required, ...optional }));
@@ -108,6 +113,11 @@ export function record(
     lastShapes = lastNames.map((name) => shapes.get(name)!);
     return null;
   };
+}
+
+/** An object whose unknown keys are stripped. */
+export function openRecord(required: Keys, optional?: Keys): Shape {
+  return record(required, optional, "remove");
 }
 
 /** A union discriminated by `key`. Each factory receives the discriminator's shape to include in its record. */

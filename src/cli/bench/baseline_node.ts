@@ -11,7 +11,7 @@ import { ChainState } from "../../state/chain_state.ts";
 import { Members } from "../../state/members.ts";
 
 /** Each level includes the guarantees of the previous ones. `fair` adds the complete state file. */
-export const LEVELS = ["bare", "checks", "sessions", "fair"] as const;
+const LEVELS = ["bare", "checks", "sessions", "fair"] as const;
 export type Level = typeof LEVELS[number];
 
 export const CLUSTER = "bound";

@@ -10,10 +10,9 @@ const BAR_WIDTH = 20;
 
 /** Shows progress on standard error if that is a terminal. */
 export class Progress {
+  readonly isShown: boolean = Deno.stderr.isTerminal();
   #shownAtMs = -Infinity;
   #shown = false;
-
-  constructor(readonly isShown: boolean = Deno.stderr.isTerminal()) {}
 
   show(line: string): void {
     const nowMs = performance.now();

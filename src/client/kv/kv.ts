@@ -1,27 +1,23 @@
 import type { ClientResponse } from "../../node/requests.ts";
 import type { KeyLeaseOptions } from "../../state/steps.ts";
-import { platform } from "../../platform/platform.ts";
 import { refusedRead } from "../answers.ts";
 import type { Verdict } from "../failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../options.ts";
-import type { GetOutcome } from "../outcomes.ts";
+import type { ReadFailure } from "../outcomes.ts";
+import { pause } from "../call_timers.ts";
 import { encodeValue } from "./encoding.ts";
 import { LeaseLists } from "./lease_lists.ts";
 import { Lists } from "./lists.ts";
 import { deleteInBatches } from "./prefix_deletion.ts";
-import type { Transport } from "./transport.ts";
+import { RETRY_MS, type Transport } from "./transport.ts";
 import type * as Kv from "./types.ts";
 import { KvWatch } from "./watch.ts";
 
 /** The protocol version that introduced transactions and listings. */
 const MIN_VERSION = 3;
-/** The pause before a starting cluster or a busy node is asked again. */
-const RETRY_MS = 100;
 
 const CONDITIONS = ["ifRevision", "ifValue", "ifExists", "ifLease"];
 const USE_CONDITIONS = `the conditions are ${CONDITIONS.join(", ")}`;
-
-type Failure = Exclude<GetOutcome, { outcome: "value" }>;
 
 /**
  * The methods of `client.kv`. They are refused as `unsupported` until all members run protocol version 3.
@@ -89,7 +85,7 @@ export function createKvClient(transport: Transport): KvClient {
   async function ifSupported<T>(
     options: Kv.KvReadOptions,
     call: (timeoutMs: number) => Promise<T>,
-  ): Promise<T | Failure> {
+  ): Promise<T | ReadFailure> {
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
     const untilMs = performance.now() + timeoutMs;
     let leftMs = timeoutMs;
@@ -210,7 +206,7 @@ function withoutUndefined<Fields extends object>(fields: Fields): Fields {
 }
 
 /** Returns `null` if the cluster supports the store's operations, and the cause `busy` if it may soon. */
-function judgeSupport(response: ClientResponse, isLocal: boolean): Verdict<Failure | null> {
+function judgeSupport(response: ClientResponse, isLocal: boolean): Verdict<ReadFailure | null> {
   if (response.result !== "status") return refusedRead(response);
   const { node, votes, usage, rules: { version, lacking } = { version: 1, lacking: [] } } = response;
   if (version >= MIN_VERSION) return { kind: "final", value: null };
@@ -228,8 +224,4 @@ function judgeSupport(response: ClientResponse, isLocal: boolean): Verdict<Failu
     : { cause: "busy" } as const;
   // A node without a vote may not have the cluster's state yet.
   return { kind: votes ? "final" : "refusal", value: { outcome: "refused", reason, ...cause } };
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => platform.startTimer(ms, resolve));
 }

@@ -2,10 +2,10 @@
 import type { LeasesResult } from "../../node/requests.ts";
 import { compareKeys } from "../../state/key_order.ts";
 import { refusedRead } from "../answers.ts";
+import type { ReadFailure } from "../outcomes.ts";
 import {
   type Answer,
   checkCount,
-  type Failure,
   isReplaced,
   isTooLarge,
   type Lists,
@@ -18,7 +18,7 @@ import type * as Kv from "./types.ts";
 /** From this protocol version on, all members know `maxKeys`. A node of 0.3 would discard the whole datagram. */
 const DETAILS_VERSION = 4;
 
-type Found = Answer<LeasesResult> | Failure;
+type Found = Answer<LeasesResult> | ReadFailure;
 
 interface Selection {
   readonly lease?: string;
@@ -96,8 +96,8 @@ export class LeaseLists {
     });
   }
 
-  #hasDetails(options: Kv.KvLeaseOptions): Promise<boolean | Failure> {
-    return this.lists.ask<boolean | Failure>(() => ({ operation: "status", reach: false }), options, (response) => {
+  #hasDetails(options: Kv.KvLeaseOptions): Promise<boolean | ReadFailure> {
+    return this.lists.ask<boolean | ReadFailure>(() => ({ operation: "status", reach: false }), options, (response) => {
       if (response.result !== "status") return refusedRead(response);
       // A node without a vote may not have the cluster's state yet.
       return {

@@ -3,16 +3,15 @@ import type { ClientResponse, LeasesResult, ListedResult } from "../../node/requ
 import { MAX_KEY_UNITS } from "../../state/limits.ts";
 import { MAX_LIST_BYTES, seekIn, type Selection, takeRows } from "../../state/listing.ts";
 import { revisionAt } from "../../state/steps.ts";
-import { platform } from "../../platform/platform.ts";
 import { nodeTimeoutMs, refusedRead } from "../answers.ts";
 import type { Question } from "../exchange.ts";
 import type { Verdict } from "../failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../options.ts";
-import type { GetOutcome } from "../outcomes.ts";
+import type { ReadFailure } from "../outcomes.ts";
+import { pause } from "../call_timers.ts";
 import { entryOf } from "./encoding.ts";
 import type * as Kv from "./types.ts";
 
-export type Failure = Exclude<GetOutcome, { outcome: "value" }>;
 type Options = Kv.KvReadOptions & { readonly signal?: AbortSignal };
 export type Answer<Result> = Result & Pick<ClientResponse, "node" | "clusterId"> & { readonly outcome: "value" };
 type Page = Kv.KvReadOutcome<Kv.KvPage>;
@@ -22,7 +21,7 @@ export type Ask = <T>(
   request: (timeoutMs: number) => Question,
   options: Options,
   judge: (response: ClientResponse) => Verdict<T>,
-) => Promise<T | Failure>;
+) => Promise<T | ReadFailure>;
 
 /** More than any store has. As the limit of a request, it leaves the size of the page to the node. */
 export const MAX_LIMIT = 1_000_000_000;
@@ -30,13 +29,13 @@ export const MAX_LIMIT = 1_000_000_000;
 const BUSY_MS = 25;
 
 /** The node's reason is meant for clients of 0.3, which cannot read in pages. */
-const TOO_LARGE: Failure = {
+const TOO_LARGE: ReadFailure = {
   outcome: "refused",
   cause: "too_large",
   reason: `the list takes more than ${MAX_LIST_BYTES} bytes, which is the limit of one answer: read it in pages`,
 };
 
-export const REPLACED: Failure = {
+export const REPLACED: ReadFailure = {
   outcome: "refused",
   cause: "busy",
   reason: "the cluster was recovered or re-created between two pages: list again",
@@ -91,7 +90,7 @@ export class Lists {
     return all!;
   }
 
-  #rows(selection: Selection, options: Options): Promise<Answer<ListedResult> | Failure> {
+  #rows(selection: Selection, options: Options): Promise<Answer<ListedResult> | ReadFailure> {
     const { key, prefix, ...page } = selection;
     const { local = false, keysOnly = false } = options;
     return this.page<ListedResult>(
@@ -113,7 +112,7 @@ export class Lists {
     page: object,
     options: Options,
     cut: (all: Result) => Partial<Result>,
-  ): Promise<Answer<Result> | Failure> {
+  ): Promise<Answer<Result> | ReadFailure> {
     const isPartial = Object.keys(page).length > 0;
     const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     let [isPaged, hasSwitched] = [false, false];
@@ -121,7 +120,7 @@ export class Lists {
       isPaged = isPartial && this.hasQuota;
       return { ...request, ...(isPaged && page), timeoutMs: nodeTimeoutMs(timeoutMs) } as Question;
     };
-    const judge = (response: ClientResponse): Verdict<Answer<Result> | Failure> => {
+    const judge = (response: ClientResponse): Verdict<Answer<Result> | ReadFailure> => {
       if (response.result === result) {
         return { kind: "final", value: { ...response, outcome: "value" } as unknown as Answer<Result> };
       }
@@ -140,7 +139,7 @@ export class Lists {
       if (isPartial && !hasSwitched && (isPaged ? /\.\w+ is unknown/.test(found.reason) : isTooLarge(found))) {
         [this.hasQuota, hasSwitched] = [!isPaged, true];
       } else if (found.cause === "busy" && this.hasQuota && untilMs - performance.now() > 4 * BUSY_MS) {
-        await new Promise<void>((resolve) => platform.startTimer(BUSY_MS, resolve));
+        await pause(BUSY_MS);
       } else return found;
     }
   }
@@ -206,7 +205,7 @@ export function isReplaced(
   return last?.clusterId !== undefined && last.clusterId !== page.clusterId;
 }
 
-function pageOf(found: Answer<ListedResult> | Failure): Page {
+function pageOf(found: Answer<ListedResult> | ReadFailure): Page {
   if (found.outcome !== "value") return found;
   const { outcome, rows, revision, nodeInstanceNumber, node, more = false } = found;
   const resumeRevision = revisionAt(nodeInstanceNumber) - 1;

@@ -1,5 +1,5 @@
 // A watcher's copy of the watched keys.
-import { compareKeys } from "../../state/key_order.ts";
+import { compareKeys, partitionPoint } from "../../state/key_order.ts";
 import type { KvEntry, KvUpdate } from "./types.ts";
 
 export type Difference = Pick<KvUpdate, "written" | "deleted">;
@@ -41,13 +41,8 @@ function merge(entries: readonly KvEntry[], changes: readonly (KvEntry | string)
   const merged: KvEntry[] = [];
   let at = 0;
   for (const key of [...latest.keys()].sort(compareKeys)) {
-    let low = at;
-    for (let high = entries.length; low < high;) {
-      const middle = (low + high) >> 1;
-      if (compareKeys(entries[middle]!.key, key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    while (at < low) merged.push(entries[at++]!);
+    const end = partitionPoint(entries, (entry) => compareKeys(entry.key, key) < 0, at);
+    while (at < end) merged.push(entries[at++]!);
     if (entries[at]?.key === key) at++;
     const change = latest.get(key)!;
     if (typeof change !== "string") merged.push(change);

@@ -5,10 +5,11 @@ import type { Question } from "../exchange.ts";
 import type { Verdict } from "../failover.ts";
 import type { CallOptions, WatchOptions } from "../options.ts";
 import type { OutageMonitor } from "../outages.ts";
-import type { GetOutcome, ProposeOutcome, WatchEvent } from "../outcomes.ts";
+import type { ProposeOutcome, ReadFailure, WatchEvent } from "../outcomes.ts";
 import type { ChangesOptions, ChangesOutcome } from "./changes.ts";
 
-type Failure = Exclude<GetOutcome, { outcome: "value" }>;
+/** The pause before a starting cluster or a busy node is asked again. */
+export const RETRY_MS = 100;
 
 /** What the store's methods need from a client. */
 export interface Transport {
@@ -17,7 +18,7 @@ export interface Transport {
     request: Question,
     options: CallOptions & WatchOptions,
     judge: (response: ClientResponse) => Verdict<T>,
-  ): Promise<T | Failure>;
+  ): Promise<T | ReadFailure>;
   propose(steps: readonly Step[], options: CallOptions): Promise<ProposeOutcome>;
   watch(options: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   changes(options: ChangesOptions): Promise<ChangesOutcome>;

@@ -1,25 +1,21 @@
 // `kv.watch`: lists once, and then follows the changes of the store.
 import type { ClientResponse } from "../../node/requests.ts";
-import { platform } from "../../platform/platform.ts";
 import { instanceOf, revisionAt } from "../../state/steps.ts";
 import { refusedRead } from "../answers.ts";
 import type { Verdict } from "../failover.ts";
-import { type GetOutcome, WatchGapError, WatchRefusedError } from "../outcomes.ts";
+import { type ReadFailure, WatchGapError, WatchRefusedError } from "../outcomes.ts";
+import { pause } from "../call_timers.ts";
 import { WATCH_MS } from "../watching.ts";
 import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, updatesOf } from "./changes.ts";
-import type { Transport } from "./transport.ts";
+import { RETRY_MS, type Transport } from "./transport.ts";
 import type { Lists } from "./lists.ts";
 import { difference, Mirror } from "./mirror.ts";
 import type * as Kv from "./types.ts";
 
-/** The pause before a starting cluster or a busy node is asked again. */
-const RETRY_MS = 100;
 /** How often a watcher asks while no node has room for it to wait. */
 const POLL_MS = 1000;
 /** Without `from`, a loop that has fallen this far behind skips to the latest state, as programs for 0.3 expect. */
 const MAX_LAG_MS = 1000;
-
-type Failure = Exclude<GetOutcome, { outcome: "value" }>;
 
 /** Ends the generators once the watch is cancelled. */
 class Ended {}
@@ -159,7 +155,7 @@ export class KvWatch {
   }
 
   /** The changes since the first page make the pages consistent. They are read after each page, before they leave the history. */
-  async #readPages(): Promise<Mirror | Failure> {
+  async #readPages(): Promise<Mirror | ReadFailure> {
     const { key, lists } = this;
     this.#epoch = this.transport.tracker.epoch;
     const pages: (readonly Kv.KvEntry[])[] = [];
@@ -191,7 +187,7 @@ export class KvWatch {
 
   /** A node that is behind may not know the version yet, so the others are asked too. */
   #hasChanges(): Promise<boolean> {
-    const judge = (response: ClientResponse): Verdict<boolean | Failure> => {
+    const judge = (response: ClientResponse): Verdict<boolean | ReadFailure> => {
       if (response.result !== "status") return refusedRead(response);
       const value = (response.rules?.version ?? 1) >= CHANGES_VERSION;
       const isCurrent = revisionAt(response.nodeInstanceNumber) > this.#position && response.votes;
@@ -246,7 +242,7 @@ export class KvWatch {
     throw new WatchGapError(gapText(this.#position, "the cluster was recovered or re-created"));
   }
 
-  async #retry<T>(read: () => Promise<T | Failure>): Promise<T> {
+  async #retry<T>(read: () => Promise<T | ReadFailure>): Promise<T> {
     while (true) {
       const found = await read();
       this.#checkOpen();
@@ -271,10 +267,6 @@ function changeOf(mirror: Mirror, update: Kv.KvUpdate, next: number): Kv.KvChang
   };
 }
 
-function isFailure(found: unknown): found is Failure {
+function isFailure(found: unknown): found is ReadFailure {
   return typeof found === "object" && found !== null && "reason" in found;
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => platform.startTimer(ms, resolve));
 }

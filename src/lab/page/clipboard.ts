@@ -7,7 +7,7 @@ export function addressOf(hash: string): string {
 }
 
 /** Returns a warning if the page is served on loopback, where others cannot open its links. */
-export function warning(): string | null {
+function warning(): string | null {
   const isLocal = ["localhost", "127.0.0.1", "[::1]", ""].includes(location.hostname);
   return isLocal ? "This page runs on your machine, so its links work only here." : null;
 }

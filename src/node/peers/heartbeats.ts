@@ -1,3 +1,4 @@
+import { setBounded } from "../bounded_map.ts";
 import type { Hello } from "../messages.ts";
 import { RoundTrips } from "./round_trips.ts";
 import type { NodeView } from "../node_view.ts";
@@ -147,10 +148,7 @@ export class Heartbeats {
 
   /** Records a peer's heartbeat, and replies if needed. */
   receive(from: string, hello: Hello): void {
-    this.#received.delete(from);
-    this.#received.set(from, { hello, atMs: this.node.env.now() });
-    const [oldest] = this.#received.keys();
-    if (this.#received.size > MAX_KNOWN) this.#received.delete(oldest!);
+    setBounded(this.#received, from, { hello, atMs: this.node.env.now() }, MAX_KNOWN);
     const isFar = this.roundTrips.hear(from, hello);
     this.topics.hear(from, hello);
     if (hello.asks || isFar) this.#send(from, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);

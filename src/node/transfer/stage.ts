@@ -1,6 +1,6 @@
 import { type Cursor, type Digest, type InstanceChanges, weightOf } from "../../state/changes.ts";
 import { Contents } from "../../state/contents.ts";
-import { MIN_HISTORY_BYTES } from "../../state/limits.ts";
+import { historyWeightOf } from "../../state/limits.ts";
 import { revisionOf, type Row } from "../../state/steps.ts";
 import type { Slice } from "../messages.ts";
 
@@ -50,7 +50,7 @@ export class Stage {
     }
     this.upTo = upTo;
     // A copy applies changes as they come, so its memory is bounded however long the node trails its peers.
-    if (contents === null && this.#changesWeight > 2 * Math.max((own?.bytes ?? 0) / 4, MIN_HISTORY_BYTES)) {
+    if (contents === null && this.#changesWeight > 2 * historyWeightOf(own?.bytes ?? 0)) {
       [this.upTo, this.cursor, this.#changes, this.#changesWeight] = [null, "", [], 0];
     }
     if (contents === null || page?.cursor !== this.cursor) return upTo > from;

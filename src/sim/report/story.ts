@@ -27,7 +27,7 @@ export interface Plot {
 }
 
 /** The rule of each checker. */
-export const RULES: Readonly<Record<Violation["kind"], string>> = {
+const RULES: Readonly<Record<Violation["kind"], string>> = {
   agreement: "no instance ever decides two values",
   validity: "only a value that somebody has proposed is ever chosen",
   promises: "an acceptor keeps its promises, over crashes and over instances",
