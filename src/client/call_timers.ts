@@ -34,15 +34,15 @@ export class CallTimers {
   close(): void {
     this.#isClosed = true;
     this.#stopSharedTimer?.();
-    this.#review();
+    this.#tick();
   }
 
   #defer(timer: Timer): void {
     this.#deferred.push(timer);
-    this.#stopSharedTimer ??= platform.startTimer(PERIOD_MS, () => this.#review());
+    this.#stopSharedTimer ??= platform.startTimer(PERIOD_MS, () => this.#tick());
   }
 
-  #review(): void {
+  #tick(): void {
     const [timers, nowMs] = [this.#deferred, performance.now()];
     this.#deferred = [];
     this.#stopSharedTimer = null;

@@ -8,7 +8,7 @@ import type { Router } from "./router.ts";
 /** A node renews its budget for large answers this often. */
 const PAUSE_MS = 50;
 
-/** Repeats a read that the nodes put off, while time remains. A few values of 1 MB are enough to use up a node's budget. */
+/** Repeats a read that the nodes have throttled, while time remains. A few values of 1 MB are enough to use up a node's budget. */
 export async function askWithinBudget<T>(
   router: Router,
   nodes: readonly string[],
@@ -18,14 +18,14 @@ export async function askWithinBudget<T>(
   signal?: AbortSignal,
 ): Promise<BestResponse<T> | null> {
   while (true) {
-    let isPutOff = false;
+    let isThrottled = false;
     const found = await router.ask(nodes, request, untilMs, (response) => {
       if (response.result !== "refused" || response.reason !== OVER_BUDGET) return judge(response);
-      isPutOff = true;
+      isThrottled = true;
       // Another node may be down, and this one will soon answer.
       return { ...judge(response), graceMs: 2 * PAUSE_MS };
     }, signal);
-    if (!isPutOff || found?.kind !== "refusal" || untilMs - performance.now() < 4 * PAUSE_MS) return found;
+    if (!isThrottled || found?.kind !== "refusal" || untilMs - performance.now() < 4 * PAUSE_MS) return found;
     await pause(PAUSE_MS * (1 + Math.random()));
   }
 }

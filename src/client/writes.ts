@@ -59,7 +59,9 @@ export async function proposeUpdate(
       session = [...tag, 1];
     }
     // A node of 0.1 cannot receive so large a request, so it could not refuse it either.
-    if (bytes > MAX_COMMAND_BYTES && router.tracker.id === undefined && await isFirstRelease(router, nodes, untilMs)) {
+    if (
+      bytes > MAX_COMMAND_BYTES && router.tracker.id === undefined && await isProtocolV1Node(router, nodes, untilMs)
+    ) {
       return { outcome: "not_chosen", reason: tooLarge(bytes, MAX_COMMAND_BYTES)!, cause: "too_large", node: null };
     }
     const namesWrite = expectInstance !== undefined || steps?.some((step) => "ifRevision" in step && step.ifRevision);
@@ -76,8 +78,8 @@ export async function proposeUpdate(
   }
 }
 
-/** Later releases report their protocol version. */
-async function isFirstRelease(router: Router, nodes: readonly string[], untilMs: number): Promise<boolean> {
+/** Nodes from 0.2 on report their protocol version. */
+async function isProtocolV1Node(router: Router, nodes: readonly string[], untilMs: number): Promise<boolean> {
   const found = await router.ask(nodes, { operation: "status", reach: false }, untilMs, (response) => ({
     kind: "final",
     value: response.result === "status" && response.rules === undefined,

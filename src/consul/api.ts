@@ -1,7 +1,7 @@
 // Consul's key, session and transaction API, as an adapter over the native store. The node knows nothing about it.
 import type { Adapter } from "../http/http_service.ts";
 import { notAllowed, text } from "../http/responses.ts";
-import type { Route } from "../http/store_routes.ts";
+import type { Route } from "../http/store.ts";
 import { CLUSTER_ROUTES, DATACENTER } from "./cluster.ts";
 import { keyRoute } from "./keys.ts";
 import { redirectToCleanPath } from "./paths.ts";

@@ -2,8 +2,7 @@
 import type { KvListing } from "../client/client.ts";
 import { bodyOf, decodeKey, parseNumber, RequestError, validate } from "../http/requests.ts";
 import { notAllowed, text } from "../http/responses.ts";
-import { type StoreOptions, TIMEOUT_MS, type Wait } from "../http/store.ts";
-import type { Route } from "../http/store_routes.ts";
+import { type Route, type StoreOptions, TIMEOUT_MS, type Wait } from "../http/store.ts";
 import { keyError } from "../state/limits.ts";
 import { folderOf } from "../state/listing.ts";
 import { revisionAt } from "../state/steps.ts";

@@ -2,8 +2,7 @@
 import type { KeyLease } from "../client/client.ts";
 import { bodyOf, decodeKey, parseDuration, RequestError, validate } from "../http/requests.ts";
 import { json, notAllowed, text } from "../http/responses.ts";
-import { CUT_OFF, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
-import type { Route } from "../http/store_routes.ts";
+import { CUT_OFF, type Route, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
 import { ALL_VALUES } from "../state/limits.ts";
 import { MAX_LIST_BYTES, take } from "../state/listing.ts";
 import { listOf, oneOf, record, type Shape, text as textShape, whole } from "../wire/shapes.ts";

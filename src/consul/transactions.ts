@@ -1,8 +1,7 @@
 // `/v1/txn`
 import { bodyOf, RequestError, validate } from "../http/requests.ts";
 import { notAllowed, text as textResponse } from "../http/responses.ts";
-import type { StoreOptions } from "../http/store.ts";
-import type { Route } from "../http/store_routes.ts";
+import type { Route, StoreOptions } from "../http/store.ts";
 import { isCustomized } from "../state/values.ts";
 import { anything, listOf, oneOf, record, text } from "../wire/shapes.ts";
 import { flags, revision } from "../wire/store_shapes.ts";

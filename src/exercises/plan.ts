@@ -94,7 +94,7 @@ export function* seeded(count: number, draw: (random: Random) => Plan): Iterable
   for (let seed = 1; seed <= count; seed++) yield { ...draw(new Random(seed)), seed };
 }
 
-export interface Weather {
+export interface StormOptions {
   /** The time in which requests and outages begin. An outage lasts at most as long again. */
   readonly spanMs: number;
   /** The nodes that get requests and outages. */
@@ -103,7 +103,7 @@ export interface Weather {
 }
 
 /** Draws requests, outages, and faults of the first few messages of each type. */
-export function storm(random: Random, { spanMs, targets, untilMs }: Weather): Plan {
+export function storm(random: Random, { spanMs, targets, untilMs }: StormOptions): Plan {
   const steps: Step[] = [];
   const time = () => Math.round(random.unit() ** 2 * spanMs);
   for (let i = 0, count = 2 + random.below(5); i < count; i++) steps.push(request(i, random.pick(targets), time()));

@@ -5,9 +5,8 @@ import { revisionAt } from "../state/steps.ts";
 import { allowOnly } from "./parameters.ts";
 import { parseNumber, RequestError } from "./requests.ts";
 import { json, notAllowed, text, TRY_AGAIN } from "./responses.ts";
-import { CUT_OFF, LONG_POLL_MS, readFailureResponse, TIMEOUT_MS, TOO_MANY_POLLS } from "./store.ts";
+import { CUT_OFF, LONG_POLL_MS, readFailureResponse, type Route, TIMEOUT_MS, TOO_MANY_POLLS } from "./store.ts";
 import { updateToJson } from "./store_json.ts";
-import type { Route } from "./store_routes.ts";
 
 /** Without `?after`, it answers with the current revision. */
 export const changesRoute: Route = async (options, { method, signal }, { searchParams: query }) => {

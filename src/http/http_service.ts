@@ -29,8 +29,8 @@ import { Admission } from "./admission.ts";
 import { HttpListener } from "./listener.ts";
 import { type RequestTarget, targetOf } from "./request_target.ts";
 import { responseTo } from "./requests.ts";
-import { type StoreOptions, TIMEOUT_MS } from "./store.ts";
-import { leaseRoute, prefixRoute, type Route, transactionRoute } from "./store_routes.ts";
+import { type Route, type StoreOptions, TIMEOUT_MS } from "./store.ts";
+import { leaseRoute, prefixRoute, transactionRoute } from "./store_routes.ts";
 
 /** Serves the store in another system's API, under `/v1/`. */
 export interface Adapter {

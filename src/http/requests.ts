@@ -100,6 +100,13 @@ export function parseDuration(name: string, text: string): number {
   throw new RequestError(`${name} must be a duration with a unit, such as 30s, of at most a year`);
 }
 
+/** As on the command line, a bare number counts seconds. */
+export function ttlOf(query: URLSearchParams): number {
+  const ttlMs = parseDuration("?ttl", (query.get("ttl") ?? "").replace(/^[\d.]+$/, "$&s"));
+  if (ttlMs === 0) throw new RequestError("?ttl must be positive, such as 30s");
+  return ttlMs;
+}
+
 /** Decodes the part of a path that names a key. */
 export function decodeKey(path: string): string | null {
   try {

@@ -17,6 +17,7 @@ import type { DirectReads } from "./direct_reads.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";
 import type { QuorumMonitor } from "./quorum_monitor.ts";
+import type { RequestTarget } from "./request_target.ts";
 import { json, TRY_AGAIN } from "./responses.ts";
 import { storeOutcomeToJson } from "./store_json.ts";
 
@@ -36,6 +37,14 @@ export interface StoreOptions {
   /** Aborts when the node stops. */
   readonly stopping: AbortSignal;
 }
+
+/** `refusal`, if set, is the response to any write. */
+export type Route = (
+  options: StoreOptions,
+  request: Request,
+  url: RequestTarget,
+  refusal: Response | null,
+) => Response | Promise<Response>;
 
 export type ReadFailure = Exclude<GetOutcome, { outcome: "value" }>;
 

@@ -5,13 +5,13 @@ import { leaseId, steps } from "../wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
 import { pageOf, withNextPage } from "./pages.ts";
 import { allowOnly } from "./parameters.ts";
-import type { RequestTarget } from "./request_target.ts";
-import { bodyOf, parseDuration, parseJson, parseNumber, RequestError, validate } from "./requests.ts";
+import { bodyOf, parseJson, parseNumber, RequestError, ttlOf, validate } from "./requests.ts";
 import { notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import {
   LONG_POLL_MS,
   readFailureResponse,
   readKeys,
+  type Route,
   type StoreOptions,
   TIMEOUT_MS,
   TOO_MANY_POLLS,
@@ -21,14 +21,6 @@ import { entryToJson, leaseToJson } from "./store_json.ts";
 
 const CALL = { timeoutMs: TIMEOUT_MS };
 const USE_PAGES = "with ?limit=1000 and the Link header";
-
-/** `refusal`, if set, is the response to any write. */
-export type Route = (
-  options: StoreOptions,
-  request: Request,
-  url: RequestTarget,
-  refusal: Response | null,
-) => Response | Promise<Response>;
 
 /** Handles `/values?prefix=`. The ETag of a listing is its revision. */
 export const prefixRoute: Route = async (options, request, { searchParams: query }, refusal) => {
@@ -129,13 +121,6 @@ async function readLeases(
 }
 
 const NO_LEASE = "there is no such lease: it has expired or was revoked";
-
-/** As on the command line, a bare number counts seconds. */
-export function ttlOf(query: URLSearchParams): number {
-  const ttlMs = parseDuration("?ttl", (query.get("ttl") ?? "").replace(/^[\d.]+$/, "$&s"));
-  if (ttlMs === 0) throw new RequestError("?ttl must be positive, such as 30s");
-  return ttlMs;
-}
 
 function refuseConditions(headers: Headers): void {
   if (headers.has("if-match") || headers.has("if-none-match")) {

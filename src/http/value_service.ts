@@ -17,7 +17,7 @@ import {
 } from "./entity_tags.ts";
 import { allowHarmless } from "./parameters.ts";
 import type { RequestTarget } from "./request_target.ts";
-import { bodyOf, decodeKey, parseNumber, RequestError, validate } from "./requests.ts";
+import { bodyOf, decodeKey, parseNumber, RequestError, ttlOf, validate } from "./requests.ts";
 import { type Body, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import {
   CUT_OFF,
@@ -30,7 +30,6 @@ import {
   writeResponse,
 } from "./store.ts";
 import { entryToJson } from "./store_json.ts";
-import { ttlOf } from "./store_routes.ts";
 
 /** The representations of a value. Only text works with custom state machines and before protocol version 3. */
 const TYPES = { text: "text/plain; charset=utf-8", binary: "application/octet-stream", json: "application/json" };

@@ -212,7 +212,7 @@ export class Chain extends Components {
 
   /** Begins another instance. */
   override advance(instanceNumber: number): void {
-    this.rollbackDetector.leavesInstance();
+    this.rollbackDetector.resumeIfSuspended();
     super.advance(instanceNumber);
   }
 

@@ -14,7 +14,7 @@ const STEP = 1.5;
  */
 const [LEADER_ROUND_TRIPS, OTHER_ROUND_TRIPS] = [2, 5];
 /** After this long without a queue, nothing is known about the link any more. */
-const FORGET_MS = 2000;
+const IDLE_RESET_MS = 2000;
 /** A peer whose heartbeat is more instances behind is catching up. */
 const MAX_LAG = 8;
 
@@ -54,7 +54,7 @@ export class EntrySize {
   /** The maximum JSON size of the next batch. */
   get maxBytes(): number {
     const { env, peers, sizes } = this.node;
-    const hasGrown = this.#grownBytes > sizes.entry && env.now() - this.#queuedAtMs < FORGET_MS;
+    const hasGrown = this.#grownBytes > sizes.entry && env.now() - this.#queuedAtMs < IDLE_RESET_MS;
     if (!hasGrown || !this.probes.havePassed) return sizes.entry;
     const isAnyLagging = peers.some((name) => this.#lagging.has(name) && this.heartbeats().of(name) !== null);
     return isAnyLagging ? sizes.entry : this.#grownBytes;
@@ -73,8 +73,8 @@ export class EntrySize {
     if (this.#sample === null && proposals.bytes <= sizes.entry) return;
     const { quorumMs } = this.heartbeats().roundTrips;
     const isSlow = quorumMs >= SLOW_LINK_MS && state.quota !== undefined;
-    if (!isSlow || env.now() - this.#queuedAtMs >= FORGET_MS) this.#forget();
-    if (this.#sample !== null) this.#judge(this.#sample);
+    if (!isSlow || env.now() - this.#queuedAtMs >= IDLE_RESET_MS) this.#reset();
+    if (this.#sample !== null) this.#adjust(this.#sample);
     if (!isSlow || proposals.bytes <= sizes.entry) return;
     this.#queuedAtMs = env.now();
     this.#roundTripMs = Math.min(this.#roundTripMs, quorumMs);
@@ -90,7 +90,7 @@ export class EntrySize {
     };
   }
 
-  #judge({ last, count, bytes, dueMs }: Sample): void {
+  #adjust({ last, count, bytes, dueMs }: Sample): void {
     const { env, instanceNumber, state } = this.node;
     if (env.now() > dueMs) this.#grownBytes = Math.min(this.#grownBytes, bytes) / STEP;
     else if (state.sessions.resultOf(last, instanceNumber) === null) return;
@@ -98,12 +98,12 @@ export class EntrySize {
       // Only what was sent proves anything, so the limit never runs far ahead of the batches. But one more update must fit.
       const nextBytes = bytes * Math.max(STEP, 1 + STEP / count);
       this.#grownBytes = Math.min(Math.max(this.#grownBytes, nextBytes), MAX_GROWN_ENTRY_BYTES);
-      this.probes.want();
+      this.probes.refresh();
     }
     this.#sample = null;
   }
 
-  #forget(): void {
+  #reset(): void {
     this.#grownBytes = 0;
     this.#roundTripMs = Infinity;
     this.#sample = null;

@@ -40,7 +40,7 @@ export function dispatchTimer(node: Parts, name: string): void {
 
 /** Retries everything that a change of the replicated state may have unblocked. */
 export function resumeWaitingWork(node: Parts): void {
-  node.transfer.review();
+  node.transfer.endIfObsolete();
   node.idleSessions.review();
   node.quorumCheck.review();
   node.voter.review();

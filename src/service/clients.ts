@@ -7,7 +7,7 @@ import type { ChainView } from "./chain_view.ts";
 import type { Health } from "./health.ts";
 import { HedgingClients } from "./hedging_clients.ts";
 import type { LeaseExpiry } from "./lease_expiry.ts";
-import { turnsAway } from "./turning_away.ts";
+import { rejectIfUnavailable } from "./availability.ts";
 import type { Reads } from "./reads.ts";
 import { respond, respondValue } from "./replies.ts";
 import { respondList } from "./store_replies.ts";
@@ -41,7 +41,7 @@ export class Clients implements Service {
   receive(address: ClientAddress, request: ClientRequest): void {
     const { node } = this;
     const asker = { address, requestId: request.requestId };
-    if (turnsAway(node, asker, request)) return;
+    if (rejectIfUnavailable(node, asker, request)) return;
     switch (request.operation) {
       case "open":
         return this.writes.open(asker, !node.health.isInTouch, request.renews);

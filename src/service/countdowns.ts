@@ -56,7 +56,7 @@ export class Countdowns {
   }
 
   /** Starts timing a revision that is at least `ageMs` old. If it is being timed already, its end can only come closer. */
-  time(id: string, revision: number, lifetimeMs: number, ageMs: number, nowMs: number): void {
+  start(id: string, revision: number, lifetimeMs: number, ageMs: number, nowMs: number): void {
     let countdown = this.#byId.get(id);
     if (countdown?.lifetimeMs !== lifetimeMs) {
       this.stop(id);

@@ -40,7 +40,7 @@ export class LeaseExpiry {
   /** The IDs that a visit to all leases has not reached yet. */
   #scan: Iterator<string> | null = null;
   /** Whether updates have filled the last instance, and left no room for an overdue lease. */
-  #isCrowdedOut = false;
+  #isExpiryStarved = false;
   /** When this node last learned a decision, on its own clock and in service time. */
   #decided = { atMs: 0, serviceMs: 0 };
   /** The reading of the lease clock, and the service time from which this node may add to it. */
@@ -75,7 +75,7 @@ export class LeaseExpiry {
     this.#decided = { atMs: env.now(), serviceMs: nowMs };
     const wasOutage = gapMs > this.maxGapMs;
     if (wasOutage) this.#grantGrace(gapMs);
-    this.#isCrowdedOut = store !== null && isInstanceFull(store) && countdowns.nextDueMs <= nowMs &&
+    this.#isExpiryStarved = store !== null && isInstanceFull(store) && countdowns.nextDueMs <= nowMs &&
       !changed?.includes(countdowns.next!);
     const advanceMs = leaseClock.nowMs - this.#clock.readingMs;
     if (!hasChanged && advanceMs === 0 && !wasOutage) return;
@@ -83,7 +83,7 @@ export class LeaseExpiry {
     const isBehind = advanceMs > nowMs - this.#clock.sinceMs + this.#intervalMs;
     if (changed === null || isBehind) this.#scan = this.#allIds();
     if (advanceMs !== 0 || isIdle) this.#clock = { readingMs: leaseClock.nowMs, sinceMs: nowMs };
-    for (const id of changed ?? []) this.#time(id, nowMs);
+    for (const id of changed ?? []) this.#updateCountdown(id, nowMs);
     this.#continueScan();
     this.#intervalMs = this.#suitableIntervalMs;
     this.#setTimer();
@@ -121,16 +121,16 @@ export class LeaseExpiry {
     for (let steps = 0; this.#scan !== null && steps < MAX_PER_STEP; steps++) {
       const { done, value: id } = this.#scan.next();
       if (done) this.#scan = null;
-      else this.#time(id, nowMs);
+      else this.#updateCountdown(id, nowMs);
     }
   }
 
   /** Brings the countdown of a lease up to date. */
-  #time(id: string, nowMs: number): void {
+  #updateCountdown(id: string, nowMs: number): void {
     const lease = this.node.state.store?.leases.get(id);
     const lifetimeMs = lease === undefined ? Infinity : this.lifetimeOf(lease);
     if (lease === undefined || lifetimeMs === Infinity) this.#countdowns.stop(id);
-    else this.#countdowns.time(id, lease.revision, lifetimeMs, this.recordedAgeOf(lease.revision), nowMs);
+    else this.#countdowns.start(id, lease.revision, lifetimeMs, this.recordedAgeOf(lease.revision), nowMs);
   }
 
   get #suitableIntervalMs(): number {
@@ -205,7 +205,7 @@ export class LeaseExpiry {
     if (nowMs >= this.#countdowns.nextDueMs && !isOutage && this.node.quorumCheck.hasQuorum) {
       const expired = this.#countdowns.overdue(nowMs, MAX_PER_ENTRY);
       // Updates are applied first. Large ones take turns with expiries, and stay pending meanwhile.
-      if (expired.length > 0) entry = { ...entry, expired, ...(this.#isCrowdedOut && { updates: [] }) };
+      if (expired.length > 0) entry = { ...entry, expired, ...(this.#isExpiryStarved && { updates: [] }) };
     }
     if (nowMs < this.#advanceAtMs(entry !== null)) return entry;
     const untilMs = isOutage ? this.#decided.serviceMs + 1 : nowMs;

@@ -8,7 +8,7 @@ import type { UpdateResult } from "../state/sessions.ts";
 import { revisionAt } from "../state/steps.ts";
 import { overrides } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
-import { sendElsewhere } from "./turning_away.ts";
+import { redirectToServingPeer } from "./availability.ts";
 import { refuse, respond } from "./replies.ts";
 import { refuseWithoutStore } from "./store_replies.ts";
 import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
@@ -205,7 +205,7 @@ export class Watchers {
   handOver(): void {
     for (const [requestId, { asker }] of this.#watches) {
       this.#end(requestId);
-      sendElsewhere(this.node, asker);
+      redirectToServingPeer(this.node, asker);
     }
   }
 

@@ -110,7 +110,7 @@ export class Contents {
   load(bytes: number, read: (replay: (changes: readonly Change[]) => void) => void): void {
     const { rows } = this;
     // The size also limits the history.
-    rows.wrote(bytes);
+    rows.finishWrites(bytes);
     const everLeased = new Set<string>();
     read((changes) => {
       for (const change of changes) {
@@ -123,7 +123,7 @@ export class Contents {
       }
     });
     for (const row of everLeased.values().map((key) => rows.get(key))) if (row !== undefined) this.#accountRow(row, 1);
-    rows.wrote(bytes - this.#delayedBytes);
+    rows.finishWrites(bytes - this.#delayedBytes);
   }
 
   /** Returns the sum that the digest would have after replaying these changes. */

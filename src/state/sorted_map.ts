@@ -98,7 +98,7 @@ export class SortedMap<Item> {
   }
 
   #find(key: string): Leaf<Item> {
-    if (key !== this.#found && !this.#isInSameGap(key)) {
+    if (key !== this.#found && !this.#followsLastSearch(key)) {
       this.#leaf = countUpTo(this.#bounds, key) - 1;
       this.#count = countUpTo(this.#leaves[this.#leaf]!.keys, key);
     }
@@ -107,7 +107,7 @@ export class SortedMap<Item> {
   }
 
   /** Pages add keys in order, so the last search usually holds for the next key too. */
-  #isInSameGap(key: string): boolean {
+  #followsLastSearch(key: string): boolean {
     if (this.#found === null) return false;
     const next = this.#leaves[this.#leaf]!.keys[this.#count] ?? this.#bounds[this.#leaf + 1];
     return isBefore(this.#found, key) && (next === undefined || isBefore(key, next));

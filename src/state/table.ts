@@ -47,8 +47,8 @@ export abstract class Table<Item> {
   /** Sets or deletes an item without accounting for it. */
   abstract write(key: string, item: Item | undefined): void;
 
-  /** Ends a series of direct calls of `write`. */
-  wrote(bytes: number): void {
+  /** Ends a series of direct calls of `write`. `bytes` is the new size of the table. */
+  finishWrites(bytes: number): void {
     this.#bytes = bytes;
     this.#list = null;
   }
@@ -96,7 +96,7 @@ export abstract class Table<Item> {
     this.commit();
   }
 
-  protected reordered(): void {
+  protected invalidateList(): void {
     this.#list = null;
   }
 }
@@ -207,6 +207,6 @@ export class InsertionOrderTable<Item> extends Table<Item> {
     super.rollBack();
     if (order === null) return;
     this.#items = new Map(order.filter((key) => this.#items.has(key)).map((key) => [key, this.#items.get(key)]));
-    this.reordered();
+    this.invalidateList();
   }
 }

@@ -48,7 +48,7 @@ export class SegmentStore implements SegmentFiles {
   #failure: unknown = null;
   #writes: Promise<unknown> = Promise.resolve();
   /** Deletions and scrubs run one at a time, so a repair cannot bring a deleted file back. */
-  #chores: Promise<unknown> = Promise.resolve();
+  #maintenance: Promise<unknown> = Promise.resolve();
   #madeDirectory: string | null = null;
   /** A descriptor to give up when clients hold all others. */
   #reserve: OpenedFile | null = null;
@@ -94,7 +94,9 @@ export class SegmentStore implements SegmentFiles {
     const { files } = this.machine;
     this.#paths.delete(path);
     // The next start deletes what remains.
-    this.#chores = this.#chores.then(() => files.remove ? files.remove(path) : files.removeSync(path)).catch(() => {});
+    this.#maintenance = this.#maintenance.then(() => files.remove ? files.remove(path) : files.removeSync(path)).catch(
+      () => {},
+    );
   }
 
   list(directory: string): string[] {
@@ -151,14 +153,14 @@ export class SegmentStore implements SegmentFiles {
     const path = this.#degraded.pop() ?? (this.#checks++ % CHECKS_PER_SCRUB === 0 ? this.#toScrub() : undefined);
     if (path === undefined) return;
     this.#isScrubbing = true;
-    this.#chores = this.#chores.then(() => this.#scrub(path))
+    this.#maintenance = this.#maintenance.then(() => this.#scrub(path))
       .catch((error) => this.#failure = error).finally(() => this.#isScrubbing = false);
   }
 
   /** Resolves once no write or deletion is under way. */
   async idle(): Promise<void> {
-    for (let writes, chores; writes !== this.#writes || chores !== this.#chores;) {
-      await Promise.allSettled([writes = this.#writes, chores = this.#chores]);
+    for (let writes, maintenance; writes !== this.#writes || maintenance !== this.#maintenance;) {
+      await Promise.allSettled([writes = this.#writes, maintenance = this.#maintenance]);
     }
   }
 

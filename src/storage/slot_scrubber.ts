@@ -14,7 +14,7 @@ export class SlotScrubber {
   #read: Pick<Pair, "offset" | "sum" | "since"> | null = null;
 
   /** Returns whether all that it has read is as it should be. */
-  findsNothing(file: OpenedFile, log: StateLog): boolean {
+  looksIntact(file: OpenedFile, log: StateLog): boolean {
     if (file.seekSync(0, Deno.SeekMode.End) !== COPIES * log.slotBytes) return false;
     for (let slot = 0; slot < COPIES; slot++) if (!hasTrailer(file, log, slot)) return false;
     for (let budget = PIECE_BYTES, count = 0; budget > 0 && count < COPIES; count++) {

@@ -187,7 +187,7 @@ export class StateStore {
     if (content === null) return;
     if (content instanceof StateLog) {
       const isAsKnown = (file: OpenedFile) =>
-        this.#isDegraded ? hasSave(file, content, this.#lastSave) : this.#scrubber.findsNothing(file, content);
+        this.#isDegraded ? hasSave(file, content, this.#lastSave) : this.#scrubber.looksIntact(file, content);
       if (reading(machine, path, isAsKnown)) return;
     }
     const bytes = readIfExists(machine, path);

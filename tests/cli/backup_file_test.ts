@@ -4,7 +4,7 @@ import { Spool } from "../../src/cli/backup/spool.ts";
 import { writeBackup } from "../../src/cli/backup/writer.ts";
 import { readAs } from "../../src/cli/import/formats.ts";
 import { parseJson } from "../../src/config/json_document.ts";
-import { JsonScanner } from "../../src/config/json_scanner.ts";
+import { JsonScanner } from "../../src/cli/backup/json_scanner.ts";
 import { MAX_FILE_BYTES } from "../../src/config/text_file.ts";
 import { Random } from "../../src/machine/random.ts";
 import { ConfigurationError } from "../../src/platform/errors.ts";

@@ -1,6 +1,6 @@
 // Reads a file or standard input once, in chunks, so that pipes work too.
 import { Buffer } from "node:buffer";
-import { UndecodableText } from "../../config/json_scanner.ts";
+import { UndecodableText } from "./json_scanner.ts";
 import { encodingOf, lineOf } from "../../config/text_file.ts";
 import { ConfigurationError, isNamed, osReason } from "../../platform/errors.ts";
 import { readInput, STANDARD_INPUT } from "../shared/requests.ts";

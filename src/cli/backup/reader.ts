@@ -1,6 +1,6 @@
 // Reads a backup, which may have been written or edited by hand. `writer.ts` describes the format.
 import { excerpt } from "../../config/json_document.ts";
-import type { JsonScanner } from "../../config/json_scanner.ts";
+import type { JsonScanner } from "./json_scanner.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import type { Draft } from "../../state/draft.ts";
 import { keyError, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../../state/limits.ts";

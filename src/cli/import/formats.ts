@@ -1,6 +1,6 @@
 // Recognizes the format of an input, and reads it.
 import { isEmpty } from "../../config/json_document.ts";
-import { JsonScanner, UndecodableText } from "../../config/json_scanner.ts";
+import { JsonScanner, UndecodableText } from "../backup/json_scanner.ts";
 import { lineOf, notUtf8 } from "../../config/text_file.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { decodeChunks, type Input } from "../backup/input.ts";

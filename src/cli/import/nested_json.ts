@@ -1,6 +1,6 @@
 // Reads an application's JSON configuration. The names on the way to a value, joined by slashes, are its key.
 import { excerpt } from "../../config/json_document.ts";
-import type { JsonScanner } from "../../config/json_scanner.ts";
+import type { JsonScanner } from "../backup/json_scanner.ts";
 import { keyError } from "../../state/limits.ts";
 import type { Collector } from "./collector.ts";
 

@@ -90,8 +90,9 @@ export class ChangeLog implements Store {
 
   /** Whether a save would finish without waiting for a segment. */
   get isReady(): boolean {
-    this.#follow();
-    return this.#current === null || (this.#current.canBeSaved && (this.#current.isNamed || this.#writing === null));
+    this.#trackStores();
+    return this.#current === null ||
+      (this.#current.canBeSaved && (this.#current.isReferenced || this.#writing === null));
   }
 
   /** Starts the writes that are due. Call it between inputs, whenever a transfer has made progress. */
@@ -99,10 +100,10 @@ export class ChangeLog implements Store {
     if (this.#isStopped) return;
     if (this.isReady && this.#waiting !== null) this.#commit();
     if (this.#writing !== null || this.#isStopped) return;
-    this.#follow();
+    this.#trackStores();
     const isSaveWaiting = this.#waiting !== null;
     const { stage } = this.node.transfer;
-    const canCutCurrent = this.#current !== null && (this.#current.isNamed || isSaveWaiting);
+    const canCutCurrent = this.#current !== null && (this.#current.isReferenced || isSaveWaiting);
     if (canCutCurrent && this.#write(this.#current!, isSaveWaiting, null)) return;
     if (this.#staged !== null && this.#staged.contents === stage?.contents) {
       this.#write(this.#staged, false, stage.cursor);
@@ -137,7 +138,7 @@ export class ChangeLog implements Store {
   }
 
   /** Begins a log for each store that is new. */
-  #follow(): void {
+  #trackStores(): void {
     const [own, staged] = [this.node.state.contents, this.node.transfer.stage?.contents ?? null];
     if (own === (this.#current?.contents ?? null) && staged === (this.#staged?.contents ?? null)) return;
     const known = [this.#current, this.#staged];
@@ -146,7 +147,7 @@ export class ChangeLog implements Store {
     ) as [Sweep | null, Sweep | null];
     for (const log of known) {
       if (log === null || log === this.#current || log === this.#staged) continue;
-      if (log.isNamed) this.#dropped.push(...log.names);
+      if (log.isReferenced) this.#dropped.push(...log.names);
       else this.#remove(log.names);
     }
   }

@@ -25,7 +25,7 @@ interface Written extends Position {
  */
 export class Sweep {
   /** Whether a state file may name this log. */
-  isNamed = false;
+  isReferenced = false;
   #written: Written[] = [];
   #first = 0;
   /** How many of the segments later pages have covered, the weight of those, and that of the others. */
@@ -36,8 +36,8 @@ export class Sweep {
   #tail: InstanceChanges[] = [];
   #weights: number[] = [];
   #tailWeight = 0;
-  /** The weight of the pages that were put off because a save was waiting. */
-  #owed = 0;
+  /** The weight of the pages that were deferred because a save was waiting. */
+  #deferredPageWeight = 0;
   #historyFrom: number | undefined;
 
   constructor(readonly contents: Contents, readonly generation: number, protected readonly sizes: Sizes) {
@@ -56,7 +56,7 @@ export class Sweep {
     const { contents, contents: { history }, contents: { history: { listener } } } = this;
     history.listener = null;
     history.covers(historyFrom);
-    [this.isNamed, this.#first, this.#historyFrom] = [true, first, historyFrom];
+    [this.isReferenced, this.#first, this.#historyFrom] = [true, first, historyFrom];
     this.#position = { sweeps: 1, cursor: "" };
     const last = next > first ? read(segmentName(this.generation, next - 1)) : null;
     contents.load(bytes, (replay) => {
@@ -70,7 +70,7 @@ export class Sweep {
         segment.changes.forEach((record, index) => add(record, segment.weights[index]!, record[1].filter(isNeeded)));
         replay(segment.page.rows.filter(isNeeded));
         replay(segment.page.leases);
-        this.#note(segment);
+        this.#addSegment(segment);
       }
       for (const record of tail) {
         const weight = weightOf(record[1]);
@@ -105,14 +105,15 @@ export class Sweep {
     const isFirstSweep = sweeps === 0;
     // Tombstones weigh little, so deleting large values would not move the pages on.
     const isBloated = this.#neededWeight + this.#tailWeight > 2 * contents.weight + 6 * sizes.segment;
-    const isDue = isFirstSweep || isBloated || this.#tailWeight >= sizes.segment || this.#owed >= 2 * sizes.segment;
+    const isDue = isFirstSweep || isBloated || this.#tailWeight >= sizes.segment ||
+      this.#deferredPageWeight >= 2 * sizes.segment;
     if (!isDue) return null;
     const changes: InstanceChanges[] = [];
     let weight = 0;
     // Larger segments shorten the wait.
     const wanted = isSaveWaiting ? 3 * sizes.segment : sizes.segment;
     // Under overload, saves wait all the time. Without a limit, no page would be written and no segment dropped.
-    const isOverdue = !isFirstSweep && this.#owed > Math.max(2 * sizes.tail, contents.weight / 8);
+    const isOverdue = !isFirstSweep && this.#deferredPageWeight > Math.max(2 * sizes.tail, contents.weight / 8);
     const maxWeight = isOverdue ? 0 : wanted;
     for (; changes.length < this.#tail.length && weight < maxWeight;) {
       weight += this.#weights[changes.length]!;
@@ -121,12 +122,12 @@ export class Sweep {
     const weights = this.#weights.slice(0, changes.length);
     const common = { changes, weights, savedAt: this.#savedAt };
     if (isSaveWaiting && !isFirstSweep && !isOverdue) {
-      this.#owed += 2 * weight;
+      this.#deferredPageWeight += 2 * weight;
       return { ...common, page: { cursor, next: cursor, rows: [], leases: [] }, pageWeight: 0, sweeps };
     }
     const [page, pageWeight] = contents.page(cursor, this.pageWeight(weight));
     if (filled !== null && (page.next === "" || compareKeys(page.next, filled) > 0)) return null;
-    this.#owed = page.next === "" ? 0 : Math.max(this.#owed + 2 * weight - pageWeight, 0);
+    this.#deferredPageWeight = page.next === "" ? 0 : Math.max(this.#deferredPageWeight + 2 * weight - pageWeight, 0);
     return { ...common, page, pageWeight, sweeps: sweeps + Number(page.next === "") };
   }
 
@@ -137,7 +138,7 @@ export class Sweep {
 
   /** Call this when the segment that `cut` returned is durable. */
   written(segment: Segment): void {
-    this.#note(segment);
+    this.#addSegment(segment);
     this.dropFromTail(segment.changes.length);
   }
 
@@ -146,7 +147,7 @@ export class Sweep {
     for (const weight of this.#weights.splice(0, count)) this.#tailWeight -= weight;
   }
 
-  #note({ changes, weights, page, pageWeight, sweeps }: Segment): void {
+  #addSegment({ changes, weights, page, pageWeight, sweeps }: Segment): void {
     this.#position = { sweeps, cursor: page.next };
     const weight = weights.reduce((sum, weight) => sum + weight, pageWeight);
     this.#written.push({ ...this.#position, upTo: (changes.at(-1)?.[0] ?? -1) + 1, weight });
@@ -162,7 +163,7 @@ export class Sweep {
   /** Returns the log for the state file, and the segments to delete once that is durable. */
   save(directory: string, instanceNumber: number): readonly [log: LogState, dropped: string[]] {
     if (this.#position.sweeps === 0) this.#position = { sweeps: 1, cursor: "" };
-    this.isNamed = true;
+    this.isReferenced = true;
     this.#historyFrom ??= instanceNumber;
     const dropped: string[] = [];
     const covered = this.#covered;

@@ -93,7 +93,7 @@ export class RollbackDetector {
    * Resumes a suspended check once the peers can answer. Call it when the state has changed, but before the next instance begins: the
    * progress until then covers all that this process has voted, whereas the instance of a snapshot could hide lost votes.
    */
-  leavesInstance(): void {
+  resumeIfSuspended(): void {
     if (!this.#isSuspended || this.timesOut) return;
     this.#isSuspended = false;
     if (this.#isMajorityWithout(this.#silent)) return;

@@ -33,7 +33,7 @@ export class LinkProbes {
   }
 
   /** Starts a round of probes, unless the last result will hold for a while. */
-  want(): void {
+  refresh(): void {
     if (!this.#havePassedWithin(VALID_MS - RETRY_MS)) this.#sendPadded(true);
   }
 

@@ -44,7 +44,7 @@ export class StateChecksums {
   readonly #differences = new Map<string, Difference>();
   #outvotedAt: number | undefined;
   #instanceAtLastInterval = 0;
-  #unitsOwed = 0;
+  #unitsOverBudget = 0;
   #lastUnits = 0;
   /** The distance between checksums at the recent load. It is a power of two, so nodes with different estimates share instances. */
   #spacing = CHECKSUM_INSTANCES;
@@ -103,8 +103,8 @@ export class StateChecksums {
   /** Call periodically. Quiet nodes are often at the same instance, so a difference shows without waiting for the next regular checksum. */
   timePasses(): void {
     const { instanceNumber } = this.node;
-    this.#unitsOwed = Math.max(this.#unitsOwed - QUIET_UNITS, 0);
-    if (this.#isQuiet && this.#unitsOwed === 0) this.#unitsOwed = this.#take(instanceNumber - 1);
+    this.#unitsOverBudget = Math.max(this.#unitsOverBudget - QUIET_UNITS, 0);
+    if (this.#isQuiet && this.#unitsOverBudget === 0) this.#unitsOverBudget = this.#take(instanceNumber - 1);
     const applied = Math.max(instanceNumber - this.#instanceAtLastInterval, QUIET_INSTANCES);
     const perInterval = this.#lastUnits > QUIET_UNITS ? Infinity : 2 ** Math.ceil(Math.log2(applied));
     this.#spacing = Math.min(perInterval, CHECKSUM_INSTANCES);
@@ -140,11 +140,11 @@ export class StateChecksums {
       const known = this.#differences.get(name) ?? { sinceMs: this.node.env.now(), isOutvoted: false };
       this.#differences.set(name, { ...known, instanceNumber: own.instanceNumber });
     }
-    if (this.#differences.size > 0) this.#judge();
+    if (this.#differences.size > 0) this.#findOutvoted();
   }
 
   /** Finds the latest instance at which a majority agrees, and marks the nodes that differ from it. */
-  #judge(): void {
+  #findOutvoted(): void {
     const sums = new Map(this.node.peers.map((name) => [name, this.#sumsOf(name)]));
     for (const { instanceNumber, sum: own } of this.#kept.toReversed()) {
       const sumOf = (name: string) => name === this.node.name ? own : sums.get(name)?.get(instanceNumber);

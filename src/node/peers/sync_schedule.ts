@@ -3,8 +3,8 @@ import type { Heartbeats } from "./heartbeats.ts";
 
 /** A node that has advanced by this many instances in one sync interval skips its periodic request. */
 const BUSY_INSTANCES = 32;
-/** A link counts as slow if a round trip to a quorum takes longer than this. */
-const SLOW_LINK_MS = 50;
+/** Peers count as high-latency if a round trip to a quorum takes longer than this. */
+const HIGH_LATENCY_MS = 50;
 
 /**
  * Picks the peer for each periodic sync request. Under load or on a slow link, a request would be stale on arrival and fetch a needless
@@ -28,7 +28,7 @@ export class SyncSchedule {
   /** Records a message about the current instance. */
   heardInStep(from: string): void {
     const { node, heartbeats: { roundTrips: { quorumMs } } } = this;
-    if (quorumMs > SLOW_LINK_MS && node.peers.includes(from)) {
+    if (quorumMs > HIGH_LATENCY_MS && node.peers.includes(from)) {
       this.#inStepUntilMs.set(from, node.env.now() + 2 * quorumMs);
     }
   }

@@ -97,7 +97,7 @@ export class Transfer {
     }
     if (isPrematureSnapshot(message)) return null;
     const { node, node: { state: { contents: own } } } = this;
-    this.review();
+    this.endIfObsolete();
     const current = this.#receiving;
     // The donor may have been the only node that knew the last decision, and the others may need this node to find it again.
     const isStranded = (current?.timeouts ?? 0) >= STALLED_TIMEOUTS && instanceNumber < (current!.stage.upTo ?? 0);
@@ -151,7 +151,7 @@ export class Transfer {
 
   /** Asks the next peer. Called by the `fetch` timer. */
   askAgain(): void {
-    this.review();
+    this.endIfObsolete();
     const receiving = this.#receiving;
     if (receiving === null) return;
     const { name, settings } = this.node;
@@ -164,7 +164,7 @@ export class Transfer {
   }
 
   /** Ends a transfer that the node no longer needs. */
-  review(): void {
+  endIfObsolete(): void {
     if (this.#receiving === null) return;
     const { stage, target, wantedAtMs } = this.#receiving;
     const { env, instanceNumber, settings, state: { clusterId, members } } = this.node;

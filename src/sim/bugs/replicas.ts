@@ -39,7 +39,7 @@ class ForgetsVerdict extends StateChecksums {
 }
 
 class NeverResumes extends RollbackDetector {
-  override leavesInstance(): void {}
+  override resumeIfSuspended(): void {}
 }
 
 class NeedsTwoClusterIds extends Identity {

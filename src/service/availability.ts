@@ -4,8 +4,8 @@ import type { ClientRequest } from "../node/requests.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond } from "./replies.ts";
 
-/** Returns whether the node must not handle the request. The client is then told to ask another node. */
-export function turnsAway(node: ChainView, asker: Asker, { operation }: ClientRequest): boolean {
+/** Tells the client to ask another node, if this one must not handle the request. Returns whether it did. */
+export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }: ClientRequest): boolean {
   const reason = node.stateChecksums.verdict ?? whyEmpty(node);
   if (reason === null || operation === "status" || operation === "explain") return false;
   if (!["propose", "remove", "advance", "watch", "changes"].includes(operation)) {
@@ -13,12 +13,12 @@ export function turnsAway(node: ChainView, asker: Asker, { operation }: ClientRe
     return true;
   }
   // A refusal would mean "not chosen", but this node may have proposed an earlier copy of the request.
-  sendElsewhere(node, asker);
+  redirectToServingPeer(node, asker);
   return true;
 }
 
 /** Redirects to a peer that serves, or stays silent. A client ends its watch if a refusal is all that it hears, as it is for an idle key. */
-export function sendElsewhere(node: ChainView, asker: Asker): void {
+export function redirectToServingPeer(node: ChainView, asker: Asker): void {
   const donor = node.transfer.report?.from;
   const redirect = redirection(
     node,

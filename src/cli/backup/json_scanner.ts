@@ -1,7 +1,7 @@
 // Reads JSON that is too large for one string. It accepts what `parseJson` does, and reports errors in the same words.
-import { ConfigurationError } from "../platform/errors.ts";
-import { endsTooEarly, isEmpty, nestedTooDeeply, notJson } from "./json_document.ts";
-import { notUtf8 } from "./text_file.ts";
+import { ConfigurationError } from "../../platform/errors.ts";
+import { endsTooEarly, isEmpty, nestedTooDeeply, notJson } from "../../config/json_document.ts";
+import { notUtf8 } from "../../config/text_file.ts";
 
 /** The longest string or nested value. The largest value of a store fits, even if each character is escaped. */
 const MAX_UNITS = 13_000_000;
