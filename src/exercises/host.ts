@@ -13,7 +13,7 @@ type State = DurableState<Entry, readonly Entry[]>;
 const MAX_ACTIONS = 1000;
 
 /** What a simulated host needs from the simulation. */
-export interface Surroundings extends BaseOutside {
+export interface HostEnvironment extends BaseOutside {
   /** Called as the node sends a message, also to itself. */
   observe(node: ExerciseChain, message: Message): void;
 }
@@ -26,7 +26,7 @@ export class Host {
   #disk: State;
   #actions = 0;
 
-  constructor(readonly name: string, readonly env: BaseEnv, readonly surroundings: Surroundings, lastNumber = 0) {
+  constructor(readonly name: string, readonly env: BaseEnv, readonly surroundings: HostEnvironment, lastNumber = 0) {
     const promisedId = lastNumber === 0 ? null : { number: lastNumber, node: name };
     this.#disk = { instanceNumber: 0, snapshot: [], acceptor: { promisedId, acceptedId: null, acceptedValue: null } };
   }

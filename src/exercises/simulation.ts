@@ -2,7 +2,7 @@
 import { Random } from "../machine/random.ts";
 import { EventQueue } from "../sim/world/event_queue.ts";
 import { NODES, type Response } from "./exercise_chain.ts";
-import { Host, type Surroundings } from "./host.ts";
+import { Host, type HostEnvironment } from "./host.ts";
 import type { NodeClass } from "./parts.ts";
 import { MASTER, type MessageStep, type OutageStep, type Plan, type RequestStep } from "./plan.ts";
 import { Referee } from "./referee.ts";
@@ -32,7 +32,7 @@ export class Simulation implements Run {
   readonly #referee = new Referee();
   readonly #queue = new EventQueue<() => void>();
   readonly #hosts: ReadonlyMap<string, Host>;
-  readonly #fates = new Map<string, MessageStep>();
+  readonly #messageFaults = new Map<string, MessageStep>();
   readonly #sentCounts = new Map<string, number>();
   readonly #isolatedUntilMs = new Map<string, number>();
   readonly #stalledUntilMs = new Map<string, number>();
@@ -44,11 +44,11 @@ export class Simulation implements Run {
     this.#hosts = new Map(NODES.map((name, index) => {
       const [random, rate] = [new Random(plan.seed, index + 1), plan.clockRates?.[index] ?? 1];
       const env = { now: () => CLOCK_OFFSETS_MS[index]! + this.nowMs * rate, random: () => random.unit() };
-      return [name, new Host(name, env, this.#surroundings(name, rate), plan.lastNumber)];
+      return [name, new Host(name, env, this.#hostEnvironment(name, rate), plan.lastNumber)];
     }));
     for (const name of NODES) this.#after(0, () => this.#start(name, { kind: "note", label: "start" }));
     for (const step of plan.steps) {
-      if ("nth" in step) this.#fates.set(`${step.from} ${step.to} ${step.type} ${step.nth}`, step);
+      if ("nth" in step) this.#messageFaults.set(`${step.from} ${step.to} ${step.type} ${step.nth}`, step);
       else if (step.kind === "request") this.#after(step.atMs, () => this.#request(step));
       else if (step.afterAcceptMs === undefined) this.#after(step.atMs, () => this.#beginOutage(step));
       else this.#after(step.atMs, () => this.#awaitingAccept.push(step));
@@ -79,7 +79,7 @@ export class Simulation implements Run {
       if (this.violation !== null || this.thrown !== null || isOver?.(this)) return this;
     }
     this.nowMs = this.plan.untilMs;
-    this.#happen(NODES[0]!, { kind: "note", label: "end" }, () => {});
+    this.#dispatch(NODES[0]!, { kind: "note", label: "end" }, () => {});
     return this;
   }
 
@@ -92,7 +92,7 @@ export class Simulation implements Run {
   }
 
   /** Records an event, lets the node handle it, and checks the result. */
-  #happen(name: string, occurrence: Occurrence, handle: (host: Host) => void): void {
+  #dispatch(name: string, occurrence: Occurrence, handle: (host: Host) => void): void {
     const host = this.#hosts.get(name)!;
     const before = host.node?.instanceNumber;
     const place = {
@@ -127,7 +127,7 @@ export class Simulation implements Run {
   // Steps of the plan.
 
   #start(name: string, occurrence: Occurrence): void {
-    this.#happen(name, occurrence, (host) => host.start(this.candidate.Node));
+    this.#dispatch(name, occurrence, (host) => host.start(this.candidate.Node));
   }
 
   #find(name: string): string | undefined {
@@ -142,7 +142,7 @@ export class Simulation implements Run {
     const from = String(this.requests.length);
     this.requests.push({ value, node: name, atMs: this.nowMs, tookMs: null, isAbandoned: false });
     const occurrence = { kind: "request", label: `client: ${value}` } as const;
-    this.#happen(name, occurrence, (host) => host.push({ kind: "request", from, request: value }));
+    this.#dispatch(name, occurrence, (host) => host.push({ kind: "request", from, request: value }));
   }
 
   #beginOutage({ kind, node, forMs }: OutageStep): void {
@@ -151,10 +151,10 @@ export class Simulation implements Run {
     if (kind === "stall") return void this.#stalledUntilMs.set(name, this.nowMs + forMs);
     if (kind === "isolate") {
       this.#isolatedUntilMs.set(name, this.nowMs + forMs);
-      this.#happen(name, { kind: "note", label: "cut off" }, () => {});
-      return this.#after(forMs, () => this.#happen(name, { kind: "note", label: "reconnected" }, () => {}));
+      this.#dispatch(name, { kind: "note", label: "cut off" }, () => {});
+      return this.#after(forMs, () => this.#dispatch(name, { kind: "note", label: "reconnected" }, () => {}));
     }
-    this.#happen(name, { kind: "crash", label: "crash" }, (host) => host.crash(this.plan.seed % 2 === 1));
+    this.#dispatch(name, { kind: "crash", label: "crash" }, (host) => host.crash(this.plan.seed % 2 === 1));
     for (const request of this.requests) request.isAbandoned ||= request.node === name && request.tookMs === null;
     this.#after(forMs, () => this.#start(name, { kind: "restart", label: "restart" }));
   }
@@ -165,7 +165,7 @@ export class Simulation implements Run {
 
   // What the nodes do.
 
-  #surroundings(name: string, clockRate: number): Surroundings {
+  #hostEnvironment(name: string, clockRate: number): HostEnvironment {
     /** The event loop ignores an outdated timer too, but it must not count as an event. */
     const timers = new Map<string, () => void>();
     return {
@@ -187,7 +187,7 @@ export class Simulation implements Run {
         // Like a real timer, it takes at least a millisecond.
         this.#after(Math.max(delayMs / clockRate, 1), () => {
           if (timers.get(timer) !== fire) return;
-          this.#happen(name, { kind: "timer", label: `timer "${timer}"` }, (host) => host.handle(fire));
+          this.#dispatch(name, { kind: "timer", label: `timer "${timer}"` }, (host) => host.handle(fire));
         });
       },
       cancelTimer: (timer) => void timers.delete(timer),
@@ -205,7 +205,7 @@ export class Simulation implements Run {
     for (const step of sent.type === "accept" ? this.#awaitingAccept.splice(0) : []) {
       this.#after(step.afterAcceptMs!, () => this.#beginOutage(step));
     }
-    const { kind: fate, byMs = 0 } = this.#fates.get(`${link} ${nth}`) ?? {};
+    const { kind: fate, byMs = 0 } = this.#messageFaults.get(`${link} ${nth}`) ?? {};
     const isCut = this.#isIsolated(from) || this.#isIsolated(to);
     const text = JSON.stringify(sent);
     const deliver = (delayMs: number) =>
@@ -213,7 +213,7 @@ export class Simulation implements Run {
         const message: Message = JSON.parse(text);
         const isLost = fate === "lose" || isCut || this.#hosts.get(to)!.node === null;
         const fault = fate === "lose" ? "lost" : delayMs > 0 && !isLost ? "late" : null;
-        this.#happen(to, { kind: "message", ...origin, message, isLost, fault }, (host) => {
+        this.#dispatch(to, { kind: "message", ...origin, message, isLost, fault }, (host) => {
           if (!isLost) host.push({ kind: "message", from, message });
         });
       });

@@ -11,7 +11,7 @@ const CYCLE_ENTRIES = 3;
 /** The numbers of clients for which waiting pays. Few clients care more about latency, and many fill entries anyway. */
 const [MIN_GROUP, MAX_GROUP] = [8, 256];
 /** The share of the group that ends the wait, so that an occasional writer is not waited for. */
-const ENOUGH = 31 / 32;
+const GROUP_SHARE = 31 / 32;
 /** A wait was useless if more than this share of the updates still missed the entry. */
 const MAX_MISSED = 1 / 16;
 /** The longest wait, in commits, on top of `backoffMinMs`. It must end before a follower's wait for the leader does. */
@@ -68,7 +68,7 @@ export function GroupCommit<B extends Constructor<Chain>>(
       const group = this.#countClients();
       if (this.#outcome !== null) this.#judgeWait(Math.max(group - updates.length, this.proposals.size) / group);
       if (this.#pauseLeft > 0 || group < MIN_GROUP || group > MAX_GROUP) return;
-      this.#target = ENOUGH * group;
+      this.#target = GROUP_SHARE * group;
       const waitMs = settings.backoffMinMs + MAX_WAIT_COMMITS * (env.now() - proposedAtMs);
       out.setTimer(TIMER, Math.min(waitMs, MAX_WAIT_RESENDS * heartbeats.roundTrips.resendMs));
     }

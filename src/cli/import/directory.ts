@@ -7,7 +7,7 @@ import type { OnProgress } from "../backup/item.ts";
 import type { Collector } from "./collector.ts";
 
 /** Version control, editors and file managers leave these. So does Kubernetes, beside the links to a ConfigMap's files. */
-const CLUTTER = /^\.|~$|^#.*#$|^~\$|^(Thumbs\.db|desktop\.ini|__MACOSX)$|:Zone\.Identifier$/i;
+const IGNORED_NAME = /^\.|~$|^#.*#$|^~\$|^(Thumbs\.db|desktop\.ini|__MACOSX)$|:Zone\.Identifier$/i;
 
 /** Follows symbolic links. */
 export function readDirectory(root: string, keys: Collector, onProgress?: OnProgress): void {
@@ -19,7 +19,7 @@ export function readDirectory(root: string, keys: Collector, onProgress?: OnProg
     if (parents.includes(real)) keys.refuse(0, `${directory} is a link to a directory that contains it: remove it`);
     for (const name of attempt(directory, (path) => Array.from(Deno.readDirSync(path), ({ name }) => name)).sort()) {
       const [path, key] = [join(directory, name), prefix + name];
-      if (CLUTTER.test(name)) {
+      if (IGNORED_NAME.test(name)) {
         keys.warn(0, `${key} is left out, because it is hidden or temporary`);
         continue;
       }

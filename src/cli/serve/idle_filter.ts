@@ -35,7 +35,7 @@ export class IdleFilter {
   /** By peer, the instance of its last message. */
   readonly #positions = new Map<string, number>();
   /** By peer, the instance of the last message that told it a decision. */
-  readonly #told = new Map<string, number>();
+  readonly #announcedInstances = new Map<string, number>();
 
   hidesSent(to: string, message: Message): boolean {
     if (!("type" in message)) return this.#hidesCall(message);
@@ -54,8 +54,8 @@ export class IdleFilter {
     this.#syncs.sent.delete(to);
     if (message.type === "snapshot") return this.#skipsOnlyRenewals(message, this.#positions.get(to) ?? 0);
     if (!("decidedId" in message && message.decidedId)) return this.#hidesRenewal(message);
-    const isNews = this.#told.get(to) !== message.instanceNumber;
-    this.#told.set(to, message.instanceNumber);
+    const isNews = this.#announcedInstances.get(to) !== message.instanceNumber;
+    this.#announcedInstances.set(to, message.instanceNumber);
     return this.#hidesRenewal(message) && (!isNews || this.#isHidden(message.instanceNumber - 1));
   }
 
