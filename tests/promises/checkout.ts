@@ -68,8 +68,9 @@ export class Checkout {
     };
   }
 
-  /** Waits until every node votes, and the cluster has reached a protocol version with transactions. */
+  /** Waits until every node votes, and the cluster has reached a protocol version with transactions and a quota. */
   async awaitStore(): Promise<void> {
+    await this.succeed("quota", "256MB");
     await this.succeed("kv", "put", "ready", "yes");
     await this.succeed("kv", "del", "ready");
     await this.succeed("status");

@@ -2,6 +2,7 @@
 //
 //   deno task generate record NAME              this checkout
 //   deno task generate record NAME CHECKOUT     another checkout
+import { readdirSync } from "node:fs";
 import { fromFileUrl } from "@std/path";
 import { PaxosClient } from "../../src/client/client.ts";
 import { Checkout, CLUSTER, NODES } from "./checkout.ts";
@@ -142,7 +143,7 @@ async function recordFullCluster(): Promise<void> {
     }
     if (prefix === "log/") await recordContents();
   }
-  for (const node of NODES) await verifyLog(node);
+  for (const node of NODES) verifyLog(node);
 }
 
 async function recordContents(): Promise<void> {
@@ -158,14 +159,14 @@ async function recordContents(): Promise<void> {
   for (const node of NODES) await checkout.succeed("propose", node, "--delete", "--key", "absent");
 }
 
-/** Throws unless the node's file has format 4, with binary values and leases in both a checkpoint and a patch. */
-async function verifyLog(node: string): Promise<void> {
-  const lines = (await Deno.readTextFile(new URL(`full/${CLUSTER}/${node}.json`, folder))).split("\n");
-  for (const start of ['{"format":4,"cluster"', '{"patch"']) {
-    for (const part of ['"binary":true', '"flags"', '"lockIndex"', '"ttlMs"']) {
-      if (lines.some((line) => line.startsWith(start) && line.includes(part))) continue;
-      throw new Error(`the state file of ${node} has no line that begins with ${start} and contains ${part}`);
-    }
+/** Throws unless the node's files have format 5, with binary values, flags and leases. */
+function verifyLog(node: string): void {
+  const directory = fromFileUrl(new URL(`full/${CLUSTER}/`, folder));
+  const files = readdirSync(directory, { recursive: true, encoding: "utf8" })
+    .filter((path) => path.startsWith(`${node}.`) && !path.endsWith(".log"));
+  const text = files.map((path) => Deno.readTextFileSync(directory + path)).join("");
+  for (const part of ['{"format":5,', '"binary":true', '"flags"', '"lockIndex"', '"ttlMs"']) {
+    if (!text.includes(part)) throw new Error(`no file of node ${node} contains ${part}`);
   }
 }
 

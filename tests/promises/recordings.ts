@@ -1,4 +1,4 @@
-// Reads the recordings. Each folder here holds one, named after the commit of its release.
+// Reads the recordings. Each folder here holds one, named after its version or, before 0.4, its commit.
 import { hasPermissions } from "../permissions.ts";
 
 export const here: URL = new URL("./", import.meta.url);

@@ -3,13 +3,15 @@ import type { RecordedCall, Reply } from "./store_calls.ts";
 
 /** JSON keys whose values vary between runs or are free text. Only their types are compared. */
 const VARYING: ReadonlySet<string> = new Set([
-  ...["revision", "createRevision", "CreateIndex", "ModifyIndex"],
+  ...["revision", "resume_revision", "createRevision", "CreateIndex", "ModifyIndex"],
   ...["instance", "instance_number", "instanceNumber", "nodeInstanceNumber", "from", "next"],
   ...["node", "session", "cluster_id", "clusterId", "reason", "text", "What"],
+  // Consul's description of an agent has its port and versions.
+  ...["Port", "port", "Version", "version", "vsn", "protocol_version", "leader_addr"],
 ]);
 
-/** The numbers in a row of a `list` response, and the instances in a `watch` response. */
-const VARYING_PATH = /\.rows\.\d+\.[234]$|\.updates\.\d+\.0$/;
+/** The numbers in a row of a `list` response, the instances in a `watch` response, and the version of an agent. */
+const VARYING_PATH = /\.rows\.\d+\.[234]$|\.updates\.\d+\.0$|\.Tags\.build$/;
 
 /** Describes the first incompatible difference from the recorded reply, or returns `null`. New JSON keys are allowed. */
 export function replyDifference({ call, reply: was }: RecordedCall, now: Reply): string | null {

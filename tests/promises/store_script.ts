@@ -48,6 +48,31 @@ const KV_COMMANDS: readonly Call[] = [
   paxos("kv unknown"),
 ];
 
+/** Imports, pages, resumed watches, leases and the quota, which came with 0.4. */
+const LARGE_STORE_CALLS: readonly Call[] = [
+  paxos("quota 300MB"),
+  paxos("quota --json"),
+  paxos("kv import - --prefix big/ --format env", { input: "A=1\nB=2\nC=3\n" }),
+  paxos("kv import - --prefix big/", { input: '{"A":"other"}' }),
+  paxos("kv import - --prefix big/ --overwrite --delete --dry-run", { input: '{"A":"other"}' }),
+  paxos("kv export big/"),
+  paxos("kv list big/ --limit 1 --after big/A"),
+  paxos("kv list big/ --limit 2 --json"),
+  http("GET", "/values?prefix=big/&limit=2"),
+  http("GET", "/v1/catalog/datacenters"),
+  saving("START", "revision", http("GET", "/changes?prefix=big/")),
+  saving("LEASE", "lease", paxos("lease grant 1h --name web --json")),
+  paxos("kv put big/A leased --lease $LEASE"),
+  paxos("kv put big/A kept --keep-lease"),
+  paxos("kv put big/B @file --literal"),
+  ...["show $LEASE", "list --limit 1", "renew $LEASE", "revoke $LEASE", "show $LEASE"].map((line) =>
+    paxos(`lease ${line}`)
+  ),
+  http("GET", "/changes?prefix=big/&after=$START"),
+  paxos("kv watch big/B --from $START --json", { stopsAfter: 1 }),
+  paxos("kv del big/ --prefix --json"),
+];
+
 const OPERATOR_COMMANDS: readonly Call[] = [
   paxos("backup saved.json"),
   paxos("backup -"),
@@ -182,7 +207,7 @@ const SECRET_COMMANDS: readonly Call[] = [
 ];
 
 export const STORE_CALLS: readonly Call[] = [
-  ...[...KV_COMMANDS, ...OPERATOR_COMMANDS, ...DATAGRAMS],
+  ...[...KV_COMMANDS, ...LARGE_STORE_CALLS, ...OPERATOR_COMMANDS, ...DATAGRAMS],
   ...[...STORE_ROUTES, ...CONSUL_ROUTES, ...SECRET_COMMANDS],
 ];
 
