@@ -1,6 +1,5 @@
 // Builds executables in dist/. `deno task compile` builds dist/paxos for this platform. `deno task release [NAME...]`
 // builds the named ones, by default all five, and their checksums.
-import { cpSync } from "node:fs";
 import { bundlePage } from "../cli/lab/page.ts";
 import { ENVIRONMENT, HEAP_FLAG, HOST_LIMITS } from "../cli/shared/self.ts";
 import { currentCommit } from "../cli/version.ts";
@@ -17,9 +16,12 @@ export const TARGETS: Readonly<Record<string, string>> = {
 
 /** Copies the program to a folder and fills in its commit there, so that the checkout stays unchanged. */
 function copySource(folder: string): void {
-  for (const path of ["deno.json", "package.json", "main.ts", "src", "dist/lab"]) {
-    cpSync(path, `${folder}/${path}`, { recursive: true });
-  }
+  const copy = (path: string): void => {
+    if (Deno.statSync(path).isFile) return Deno.copyFileSync(path, `${folder}/${path}`);
+    Deno.mkdirSync(`${folder}/${path}`, { recursive: true });
+    for (const { name, isSymlink } of Deno.readDirSync(path)) if (!isSymlink) copy(`${path}/${name}`);
+  };
+  for (const path of ["deno.json", "package.json", "main.ts", "src", "dist/lab"]) copy(path);
   const stamped = Deno.readTextFileSync("src/version.ts").replace(COMMIT, () => currentCommit() ?? COMMIT);
   Deno.writeTextFileSync(`${folder}/src/version.ts`, stamped);
 }
