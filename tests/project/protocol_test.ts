@@ -31,10 +31,11 @@ function conversations(): Line[][] {
   ).filter((lines) => lines.length > 0);
 }
 
-/** Blanks the fields that vary between runs: process ID, version, durations and the host's capacity. */
+/** Blanks the fields that vary between runs: process ID, version, durations, the host's capacity and periodic checksums. */
 const comparable = (text: string): string =>
   text.replace(/"(pid|uptimeMs|heardMs|stampMs|runsForMs)":[\d.]+/g, '"$1":0')
-    .replace(/"program":"[^"]*"/, '"program":""').replace(/,"capacity":\[.*?\]/, "");
+    .replace(/"program":"[^"]*"/, '"program":""').replace(/,"capacity":\[.*?\]/, "")
+    .replace(/,"checksum":\{.*?\}(,"earlierChecksums":\[.*?\]\])?/, "");
 
 /** Builds the peer's reply to A's rollback check, reporting no newer state. */
 function confirm(from: string, question: string): string {
