@@ -1,7 +1,10 @@
 // Runs models on all cores. Each model uses one core from start to end, so its counts are always the same.
 import type { Report } from "../../check/explore.ts";
 import type { Progress } from "../../check/search.ts";
+import { mayStartWorker } from "../shared/workers.ts";
 import { type CheckJob, runJob, type WorkerMessage } from "./job.ts";
+
+const WORKER = new URL("./worker.ts", import.meta.url);
 
 /** A finished or interrupted job. */
 export interface JobResult {
@@ -37,7 +40,7 @@ export async function runJobs(
       done[index] = { ...done[index]!, progress: progress[index]! };
     }
   };
-  const count = Math.min(cores, jobs.length);
+  const count = mayStartWorker(WORKER) ? Math.min(cores, jobs.length) : 1;
   await Promise.all(Array.from({ length: count }, () => work(count > 1 ? inWorker : inProcess)));
   return done;
 }
@@ -60,7 +63,7 @@ async function inProcess(
 /** Uses one worker per job to release its memory afterwards. Falls back to this thread if the worker fails. */
 function inWorker(job: CheckJob, signal: AbortSignal, onMessage: (message: WorkerMessage) => void): Promise<void> {
   return new Promise((resolve) => {
-    const worker = new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
+    const worker = new Worker(WORKER, { type: "module" });
     const end = (): void => {
       worker.terminate();
       signal.removeEventListener("abort", end);

@@ -1,6 +1,7 @@
 // Runs storms on all cores. The results are in the order of the seeds, and do not depend on the number of cores.
 import { blockOf, Search } from "../../sim/search.ts";
 import type { Subject } from "../../sim/subject.ts";
+import { mayStartWorker } from "../shared/workers.ts";
 import {
   nextTurn,
   runSeeds,
@@ -10,6 +11,8 @@ import {
   type SimReady,
   type SimRequest,
 } from "./job.ts";
+
+const WORKER = new URL("./worker.ts", import.meta.url);
 
 /** How many blocks of seeds to give to each core in advance, so that it never waits. */
 const QUEUED_BLOCKS = 2;
@@ -84,7 +87,7 @@ function batchesOf({ first, count }: Seeds): Seeds[] {
 
 /** Starts workers. Falls back to this thread if there is only one core or a worker fails to start. */
 async function startRunners(job: SimJob, subject: Subject, count: number): Promise<readonly Runner[]> {
-  if (count < 2) return [inProcess(subject)];
+  if (count < 2 || !mayStartWorker(WORKER)) return [inProcess(subject)];
   const started = await Promise.allSettled(Array.from({ length: count }, () => startWorker(job, inProcess(subject))));
   const runners = started.filter((one) => one.status === "fulfilled").map(({ value }) => value);
   if (runners.length === count) return runners;
@@ -107,7 +110,7 @@ function inProcess(subject: Subject): Runner {
 
 /** After an error in the worker, `fallback` repeats its work. That throws the same error in this thread, with its stack. */
 async function startWorker(job: SimJob, fallback: Runner): Promise<Runner> {
-  const worker = new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
+  const worker = new Worker(WORKER, { type: "module" });
   const waiting: { resolve: (answer: never) => void; reject: (error: Error) => void }[] = [];
   worker.onmessage = ({ data }) => waiting.shift()?.resolve(data as never);
   worker.onerror = (event) => {

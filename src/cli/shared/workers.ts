@@ -1,0 +1,5 @@
+/** Returns whether a worker may read its module. Deno prints the error of one that may not, even if it is handled. */
+export function mayStartWorker(module: URL): boolean {
+  if (Deno.build.standalone || module.protocol !== "file:") return true;
+  return Deno.permissions.querySync({ name: "read", path: module }).state === "granted";
+}
