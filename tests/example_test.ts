@@ -3,7 +3,7 @@ import deno from "../deno.json" with { type: "json" };
 import { fileURLToPath } from "node:url";
 import { linesOf } from "../src/cli/shared/lines.ts";
 import { assert, assertEquals, assertMatch } from "./assert.ts";
-import { systemTest } from "./permissions.ts";
+import { longTest, systemTest } from "./permissions.ts";
 import { ReservedPorts } from "./support/ports.ts";
 
 const NAMES = ["A", "B", "C"];
@@ -199,7 +199,7 @@ systemTest("the example carries on when one node is killed, which catches up aft
   assertEquals([...agreedEntries(example.lines)], [[0, "one"], [1, "two"], [2, "three"]]);
 });
 
-systemTest("the example keeps every decision when all nodes are killed during proposals", async () => {
+longTest("the example keeps every decision when all nodes are killed during proposals", async () => {
   await using example = new Example();
   await example.start(...NAMES);
   for (const type of ["promise", "accept", "accepted"]) {

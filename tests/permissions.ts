@@ -48,6 +48,15 @@ export function longTest(name: string, fn: TestBody, options: TestOptions = {}):
   register(name, fn, options, true);
 }
 
+/** Returns its first argument in the short suite, and its second in the long one. */
+export type Scale = <T>(short: T, long: T) => T;
+
+/** Registers a test without I/O in both suites. It uses `scale` to choose how many seeds or cases it runs. */
+export function scaledTest(name: string, fn: (scale: Scale) => void | Promise<void>): void {
+  Deno.test(name, () => fn((short) => short));
+  longTest(name, () => fn((_, long) => long));
+}
+
 function register(name: string, fn: TestBody, { needs = [], ...options }: TestOptions, isLong: boolean): void {
   const missing = missingFor(needs, isLong);
   if (isLong) name += ` ${LONG_TAG}`;

@@ -2,8 +2,8 @@
 //
 //   run.ts [--long] [PATH...]
 //
-// Each file gets its own process. With threads, a child that one test is spawning would briefly hold the sockets and
-// locks of all the others, and a port that a test has just closed would still be in use.
+// Tests run concurrently only in separate processes. With threads, a child that one test is spawning would briefly hold
+// the sockets and locks of all the others, and a port that a test has just closed would still be in use.
 import { quoted } from "../src/cli/shared/self.ts";
 import { LONG_TAG } from "./permissions.ts";
 import type { Failure } from "./support/failures.ts";
@@ -12,6 +12,22 @@ import { runTests, type TestReport } from "./support/test_process.ts";
 const IMPORT_MAP = "--import-map=src/npm_import_map.json";
 /** How the user starts Deno. Under npx there may be no `deno` on their PATH. */
 const DENO = Deno.env.get("npm_command") === "exec" ? `npx -y deno@${Deno.version.deno}` : "deno";
+/** The long suite starts with these files, so that it does not end with one of them running alone. */
+const SLOWEST = [
+  "tests/long/storms_test.ts",
+  "tests/long/packages_test.ts",
+  "tests/long/release_test.ts",
+  "tests/long/lab_page_test.ts",
+  "tests/consul/vault_test.ts",
+  "tests/consul/patroni_test.ts",
+  "tests/long/documents_test.ts",
+  "tests/long/standard_models_test.ts",
+  "tests/lab/page_test.ts",
+  "tests/exercises/goals_test.ts",
+  "tests/sim/storms_test.ts",
+  "tests/operator/operator_test.ts",
+  "tests/project/commands_test.ts",
+];
 
 const isLong = Deno.args[0] === "--long";
 const paths = Deno.args.slice(Number(isLong)).map((path) => path.replace(/^\.\/|\/$/g, ""));
@@ -30,12 +46,13 @@ await new Deno.Command(Deno.execPath(), {
 }).spawn().status;
 
 const reports: TestReport[] = [];
-const queue = files.values();
 // Many tests wait for timers and child processes, so one job per core would leave the cores idle.
-await Promise.all(Array.from({ length: Math.ceil((isLong ? 1.5 : 2) * navigator.hardwareConcurrency) }, async () => {
-  for (const file of queue) {
-    const filter = isLong && !isInLongFolder(file) ? [`--filter=${LONG_TAG}`] : [];
-    reports.push(await runTests([file], ["-A", "--no-check", IMPORT_MAP, ...filter]));
+const jobs = Math.ceil((isLong ? 1.5 : 2) * navigator.hardwareConcurrency);
+const queue = (isLong ? slowestFirst(files).map((file) => [file]) : batchesOf(files, jobs)).values();
+await Promise.all(Array.from({ length: jobs }, async () => {
+  for (const batch of queue) {
+    const filter = isLong && !batch.some(isInLongFolder) ? [`--filter=${LONG_TAG}`] : [];
+    reports.push(await runTests(batch, ["-A", "--no-check", IMPORT_MAP, ...filter]));
   }
 }));
 
@@ -59,12 +76,24 @@ function testsIn(folder: string): string[] {
   );
 }
 
+function slowestFirst(files: readonly string[]): string[] {
+  return [...new Set([...SLOWEST.filter((file) => files.includes(file)), ...files])];
+}
+
+/** Deals out the files, because loading and warming up the source takes longer than most files' short tests. */
+function batchesOf(files: readonly string[], count: number): string[][] {
+  // Deno looks for snapshots next to the file that it was started with.
+  const alone = files.filter((file) => /\bassertSnapshot\b/.test(Deno.readTextFileSync(file)));
+  const shared = files.filter((file) => !alone.includes(file));
+  return [...Map.groupBy(shared, (_, index) => index % count).values(), ...alone.map((file) => [file])];
+}
+
 function isInLongFolder(file: string): boolean {
   return file.startsWith("tests/long/");
 }
 
 function hasLongTests(file: string): boolean {
-  return isInLongFolder(file) || /\blongTest\b/.test(Deno.readTextFileSync(file));
+  return isInLongFolder(file) || /\b(long|scaled|browser)Test\b/.test(Deno.readTextFileSync(file));
 }
 
 /** Returns the command that reruns one failed test. */

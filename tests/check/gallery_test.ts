@@ -13,13 +13,8 @@ import { longTest } from "../permissions.ts";
 import { searchAll } from "./models.ts";
 
 const MAX_STEPS = 20;
-/** Bugs whose search takes seconds. */
-const SLOW = [
-  "learner-mixes-instances",
-  "master-counts-from-learning",
-  "prepare-outlives-members",
-  "restart-forgets-lease",
-];
+/** The short suite has these bugs, whose searches are small. */
+const QUICK = ["accept-promise-not-saved", "own-value-wins", "stale-promise-counts", "value-and-index-apart"];
 
 /** Violations that the simulator detects only later, when a node learns the value or the liveness phase ends. */
 const SEEN_EARLY = ["exactly-once", "chain", "liveness"];
@@ -30,7 +25,7 @@ function replayInSimulator(schedule: Schedule, { subject }: Model): Violation | 
 }
 
 for (const { bug: name, plan, nodes } of GALLERY) {
-  const test = SLOW.includes(name) ? longTest : Deno.test;
+  const test = QUICK.includes(name) ? Deno.test : longTest;
   test(`the model checker finds ${name} with a counterexample of at most ${MAX_STEPS} steps`, () => {
     const model = modelOf(planOf(plan)!, nodes, findBug(name));
     const { counterexample } = searchAll(model);

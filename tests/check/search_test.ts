@@ -19,14 +19,14 @@ const TINY: readonly Parameters<typeof boundedModel>[] = [
 for (const tiny of TINY) {
   const [plan, { numbers, crashes = 0 }, nodes = 3] = tiny;
   const title = `${plan}, ${nodes} nodes, ${Object.keys(numbers!).join(" and ")} proposing, ${crashes} crashes`;
-  Deno.test(`the cached search visits as many states as a full replay: ${title}`, () => {
+  longTest(`the cached search visits as many states as a full replay: ${title}`, () => {
     const { states } = searchAll(boundedModel(...tiny)).progress;
     assert(states > 10, "the model is trivially small");
     assertEquals(states, countStates(boundedModel(...tiny)));
   });
 }
 
-Deno.test("the decision model has exactly 30,311 states on every run", () => {
+longTest("the decision model has exactly 30,311 states on every run", () => {
   const decision = modelOf(STANDARD[0]!);
   for (const search of [searchAll(decision), searchAll(decision)]) {
     assertEquals(search.progress, { states: 30_311, expanded: 30_311, depth: 19 });
@@ -35,7 +35,7 @@ Deno.test("the decision model has exactly 30,311 states on every run", () => {
   }
 });
 
-Deno.test("a paused search reports that it is incomplete and can resume", () => {
+longTest("a paused search reports that it is incomplete and can resume", () => {
   const search = new Search(boundedModel("decision", {}));
   assert(search.expand(1000));
   assertEquals([search.progress.expanded, search.isComplete], [1000, false]);
@@ -49,7 +49,7 @@ longTest("allowing more crashes enlarges the state space", () => {
   assert(none < one && one < two, `${none}, ${one}, ${two}`);
 });
 
-Deno.test("the bootstrap model loses a disk only after all other members know that they are admitted", () => {
+longTest("the bootstrap model loses a disk only after all other members know that they are admitted", () => {
   const model = boundedModel("founding", {});
   const early: Sometimes = {
     name: "too early",

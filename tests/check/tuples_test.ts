@@ -1,8 +1,9 @@
 import { Rows, Tuples } from "../../src/check/tuples.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 
-Deno.test("Tuples deduplicates rows and keeps their indexes as it grows", () => {
+longTest("Tuples deduplicates rows and keeps their indexes as it grows", () => {
   const random = new Random(7);
   const indexes = new Map<string, number>();
   const tuples = new Tuples(3);

@@ -3,10 +3,10 @@ import { runJobs } from "../../src/cli/check/pool.ts";
 import { exitCodeOf, reportLines } from "../../src/cli/check/report.ts";
 import { PLAIN_STYLE } from "../../src/sim/report/diagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { longTest, systemTest } from "../permissions.ts";
+import { longTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";
 
-Deno.test("check prints the state count and bounds of a complete search, and exits with code 0", async () => {
+longTest("check prints the state count and bounds of a complete search, and exits with code 0", async () => {
   const { code, printed } = await paxos(["check", "decision"]);
   const text = printed.join("\n");
   assertEquals(code, 0);
@@ -15,7 +15,7 @@ Deno.test("check prints the state count and bounds of a complete search, and exi
   assertStringIncludes(printed.at(-1)!, "within these bounds no rule is broken");
 });
 
-Deno.test("check reports a model as not proved at the state limit, and exits with code 3", async () => {
+longTest("check reports a model as not proved at the state limit, and exits with code 3", async () => {
   const { code, printed } = await paxos(["check", "chain", "--states", "20000"]);
   const text = printed.join("\n");
   assertEquals(code, 3);
@@ -87,7 +87,7 @@ longTest(
   },
 );
 
-Deno.test("an interrupted check reports its progress and that nothing is proved", async () => {
+longTest("an interrupted check reports its progress and that nothing is proved", async () => {
   const abort = new AbortController();
   const done = await runJobs(JOBS, abort.signal, () => abort.abort(), 1);
   const text = reportLines(done, true, 1000, PLAIN_STYLE).join("\n");
@@ -96,7 +96,7 @@ Deno.test("an interrupted check reports its progress and that nothing is proved"
   assertStringIncludes(text, "nothing is proved");
 });
 
-systemTest("check --trace writes the counterexample, and exits with code 2 on an unwritable path", async () => {
+longTest("check --trace writes the counterexample, and exits with code 2 on an unwritable path", async () => {
   const path = await Deno.makeTempFile();
   try {
     assertEquals((await paxos(["check", "--bug", "forget-disk", "--trace", path])).code, 1);

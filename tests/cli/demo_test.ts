@@ -6,10 +6,10 @@ import { runTour, TourError } from "../../src/cli/demo/tour.ts";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest } from "../permissions.ts";
 import { hasLines } from "../support/doc_steps.ts";
 
-systemTest("the demo tour kills, wipes and restarts real nodes, then cleans up and exits with code 0", async () => {
+longTest("the demo tour kills, wipes and restarts real nodes, then cleans up and exits with code 0", async () => {
   const { command, args } = selfCommand(["demo"], ["--allow-run"]);
   const { code, stdout, stderr } = await new Deno.Command(command, { args: [...args], stdin: "null" }).output();
   const [transcript, errors] = [new TextDecoder().decode(stdout), new TextDecoder().decode(stderr)];
@@ -29,7 +29,7 @@ systemTest("the demo tour kills, wipes and restarts real nodes, then cleans up a
   await assertRejects(() => Deno.stat(directory), Deno.errors.NotFound);
 });
 
-systemTest("the demo prompt sets values, shows their rounds, and kills, wipes and restarts nodes", async () => {
+longTest("the demo prompt sets values, shows their rounds, and kills, wipes and restarts nodes", async () => {
   const consoles = new Consoles();
   await using cluster = new LocalCluster({ count: 3, printed: consoles.add });
   const client = await PaxosClient.open(cluster);

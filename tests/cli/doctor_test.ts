@@ -70,7 +70,7 @@ longTest("doctor passes a healthy cluster, and diagnoses a stopped, dead or dama
   );
 });
 
-systemTest("doctor advises looking for missing state files before bootstrapping a new cluster", async () => {
+longTest("doctor advises looking for missing state files before bootstrapping a new cluster", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   const config = configure(cluster, "other.json", { stateDir: join(cluster.directory, "empty") });
   for (const { kind, next } of await findings(cluster, config)) {
@@ -112,7 +112,7 @@ longTest("doctor reports whether the node or the client lacks the secret", async
   assert(kinds(await findings(secret)).includes("wrong_secret C"));
 });
 
-systemTest("doctor reports a mismatched cluster name or lease configuration", async () => {
+longTest("doctor reports a mismatched cluster name or lease configuration", async () => {
   const settings = (name: string) => ({ leaseWindowMs: name === "C" ? 3000 : 2000 });
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"], settings });
   await cluster.start("A", "B");

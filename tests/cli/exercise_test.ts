@@ -39,7 +39,7 @@ class Folder implements Disposable {
 }
 
 for (const [index, name] of NAMES.entries()) {
-  systemTest(`exercise ${name} writes a starter file that misses a goal, and never replaces it`, async () => {
+  longTest(`exercise ${name} writes a starter file that misses a goal, and never replaces it`, async () => {
     using folder = new Folder();
     assertEquals((await folder.run(String(index + 1))).code, 0);
     const starter = Deno.readTextFileSync(folder.pathOf(name));
@@ -56,7 +56,7 @@ for (const [index, name] of NAMES.entries()) {
   });
 }
 
-systemTest("exercise sets a correct answer's costs beside the shipped strategy's", async () => {
+longTest("exercise sets a correct answer's costs beside the shipped strategy's", async () => {
   using folder = new Folder();
   const { code, text } = await folder.grade(
     "synchronization",
@@ -226,7 +226,7 @@ async function surviveKill(...options: string[]): Promise<void> {
   }
 }
 
-systemTest(
+longTest(
   "the first four answers run as a real cluster that survives kill -9",
   () => surviveKill("--only", "1,2,3,4"),
 );

@@ -6,7 +6,7 @@ import { anyFormat, exportFormat, type Format, readAs, type Recognizer } from ".
 import { Random } from "../../src/machine/random.ts";
 import { ConfigurationError } from "../../src/platform/errors.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 
 function read(content: string | Uint8Array, recognize: Format | Recognizer = anyFormat, source = "in") {
   const bytes = typeof content === "string" ? Buffer.from(content) : content;
@@ -177,7 +177,7 @@ Deno.test("every format gives the same keys with other line ends, byte-order mar
   assertThrows(() => read(Buffer.from("A=1\nB=café", "latin1")), ConfigurationError, "in:2 has a character");
 });
 
-Deno.test("damaged input is read or refused, and accepted .env files agree with the runtime's parser", () => {
+longTest("damaged input is read or refused, and accepted .env files agree with the runtime's parser", () => {
   const random = new Random(60);
   const plain = "A=one\nB = 'two #2'\n# note\nC=\"three\nlines\"\nD=four # 4\n";
   let compared = 0;

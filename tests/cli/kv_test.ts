@@ -186,7 +186,7 @@ systemTest("a backup through pipes keeps bytes and flags, and drops expiring key
   ]);
 });
 
-systemTest("restore fills the store in one commit or not at all, and doctor then warns", async () => {
+longTest("restore fills the store in one commit or not at all, and doctor then warns", async () => {
   await using servers = await startStore();
   const run = commandsFor(servers);
   await run("quota 300kB");

@@ -91,7 +91,7 @@ longTest("a backup is the store at its instance, while transfers run between the
   }
 });
 
-systemTest(
+longTest(
   "a copy starts again after a gap, and keeps a key whose releasing lease ends after the last page",
   async () => {
     await using servers = await startStore();

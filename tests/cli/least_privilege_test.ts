@@ -151,7 +151,7 @@ function oneFewer({ permissions, rest }: CommandLine): { readonly without: strin
   );
 }
 
-systemTest("nodes and clients request only the minimal permissions", async () => {
+longTest("nodes and clients request only the minimal permissions", async () => {
   await using installation = new Installation();
   const [serve, propose, get] = installation.lines();
   await Promise.all(["A", "B", "C"].map((name) => installation.serve(serve, name)));

@@ -39,7 +39,7 @@ const SIMULATED: readonly (readonly [name: string, source: string, code: number,
 ];
 
 for (const [name, source, code, expected] of SIMULATED) {
-  systemTest(`sim --node reports ${name} plainly, and exits with code ${code}`, async () => {
+  longTest(`sim --node reports ${name} plainly, and exits with code ${code}`, async () => {
     await withFiles({ "m.ts": source }, async (dir) => {
       const result = await paxos(["sim", "--seeds", "1", "--node", `${dir}/m.ts`]);
       const text = [...result.printed, ...result.noted].join("\n").replaceAll(`${dir}/`, "");
@@ -78,7 +78,7 @@ longTest("the starter's story counts the nodes of its diagram, and names the los
   });
 });
 
-systemTest("Ctrl+C stops shrinking, and sim still reports the seed", async () => {
+longTest("Ctrl+C stops shrinking, and sim still reports the seed", async () => {
   const announce = 'start() { super.start(); if (new Error().stack.includes("shrink.ts")) console.log("shrinking"); }';
   const source = Deno.readTextFileSync(STARTER).replace("@paxos/paxos", LIBRARY).replace(/\}\s*$/, `${announce} }`);
   await withFiles({ "m.ts": source }, async (dir) => {
@@ -102,7 +102,7 @@ async function withServer(source: string, run: (server: PaxosProcess) => Promise
   });
 }
 
-systemTest("serve names the line that threw, and exits with the code of a crash", async () => {
+longTest("serve names the line that threw, and exits with the code of a crash", async () => {
   for (const source of [onTimer('throw new Error("mine");'), onStart('throw "mine";'), node("x = mine;")]) {
     await withServer(source, async (server) => {
       assertEquals(await server.exited, 3, server.tail);

@@ -78,7 +78,7 @@ longTest(
   }),
 );
 
-systemTest(
+longTest(
   "--max-outage ends watch, kv watch and an elect service",
   onSite(async (site, start) => {
     await site.stopAll();
@@ -110,7 +110,7 @@ systemTest(
   }),
 );
 
-systemTest(
+longTest(
   "a watch outlasts a mistyped cluster name in an outage, and notes it once",
   onSite(async (site, _start, terminate) => {
     using cleanUp = new DisposableStack();

@@ -1,7 +1,7 @@
 // Real processes whose standard streams are closed, full or slow.
 import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
-import { SCRIPT, systemTest } from "../permissions.ts";
+import { longTest, SCRIPT, systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 
 /** Runs a shell script in which the function `paxos` starts the program. */
@@ -17,7 +17,7 @@ async function shell(cluster: Cluster, script: string): Promise<string> {
   return new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
 }
 
-systemTest(
+longTest(
   "unwritable output causes at most a one-line error, and a successful propose still exits with code 0",
   async () => {
     await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
@@ -39,7 +39,7 @@ systemTest(
   },
 );
 
-systemTest("get --raw and propose - round-trip a value byte for byte", async () => {
+longTest("get --raw and propose - round-trip a value byte for byte", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   const file = `${cluster.directory}/value`;
@@ -50,7 +50,7 @@ systemTest("get --raw and propose - round-trip a value byte for byte", async () 
   assertMatch(output, /^chosen \d+ a\\nb\nchosen \d+ a\\nb\nsame\n$/);
 });
 
-systemTest("a value's controls reach a pipe, but a terminal only with --raw", async () => {
+longTest("a value's controls reach a pipe, but a terminal only with --raw", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   const value = "a\x1b[31m\x9b\u202e\n\tb";
@@ -81,7 +81,7 @@ systemTest("Ctrl+C during propose reports an unknown outcome and exits with code
   assertEquals([code, new TextDecoder().decode(stdout)], [3, "unknown: interrupted; the value may still be chosen\n"]);
 });
 
-systemTest(
+longTest(
   "a node that logs to a full disk or a closed pipe keeps running, and counts the dropped lines",
   async () => {
     await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });

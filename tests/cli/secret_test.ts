@@ -106,7 +106,7 @@ async function diagnosis(config: string): Promise<string[]> {
   );
 }
 
-systemTest(
+longTest(
   "a rotation step is refused until all hosts have the previous file, and a client with a retired secret is told why",
   async () => {
     await using site = await Site.withSecret();
@@ -149,7 +149,7 @@ systemTest(
   },
 );
 
-systemTest(
+longTest(
   "a running cluster adopts its first secret one node at a time, and a reload cannot disable it",
   async () => {
     await using site = new Site();

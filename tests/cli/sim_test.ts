@@ -6,7 +6,7 @@ import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";
 
-Deno.test("sim prints a summary and exits with code 0 when it finds no violation", async () => {
+longTest("sim prints a summary and exits with code 0 when it finds no violation", async () => {
   const { code, printed } = await paxos(["sim", "--seeds", "12"]);
   assertEquals(code, 0);
   assertEquals(printed.length, 1);
@@ -88,7 +88,7 @@ longTest("a seed sweep gives the same outcomes on one core, on two, and in shard
   assertEquals(shards.flat().sort((a, b) => seedOf(a) - seedOf(b)), alone);
 });
 
-systemTest("sim --trace writes the run of the seed", async () => {
+longTest("sim --trace writes the run of the seed", async () => {
   const path = await Deno.makeTempFile();
   try {
     assertEquals((await paxos(["sim", "--seed", "3", "--trace", path])).code, 0);

@@ -8,12 +8,12 @@ import { MAX_UPDATE_BYTES } from "../../src/state/limits.ts";
 import { revisionAt } from "../../src/state/steps.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { VirtualNetwork, withSessions } from "../client/virtual.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
 import { RESPONSES } from "../wire/samples.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
-systemTest("the commands continue, resume and restore whatever a store holds", async (t) => {
+longTest("the commands continue, resume and restore whatever a store holds", async (t) => {
   await using servers = await startStore();
   const { cluster, nodes, directory } = servers;
   const PAXOS_CONFIG = `${directory}/paxos.json`;
@@ -99,7 +99,7 @@ function busyStore(keyAt: (instance: number) => string): PaxosClient {
   } as unknown as PaxosClient;
 }
 
-systemTest("a copy keeps one change of a busy key, and fails before its file outgrows the quota by far", async () => {
+longTest("a copy keeps one change of a busy key, and fails before its file outgrows the quota by far", async () => {
   const listener = { onProgress() {}, retrying() {} };
   using copy = await copyStore(busyStore(() => "a"), {}, listener);
   assertEquals(copy.size, 31);

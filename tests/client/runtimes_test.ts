@@ -1,7 +1,7 @@
 // Runs the bundled client on each installed runtime.
 import { newSecret } from "../../src/security/secret.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 
 const PROGRAM = `
@@ -24,7 +24,7 @@ const RUNTIMES: readonly (readonly [command: string, ...args: string[]])[] = [
   ["bun"],
 ];
 
-systemTest(
+longTest(
   "the bundled client loads its configuration and authenticates on Deno, Node and Bun",
   async () => {
     await using servers = new Servers();

@@ -129,7 +129,7 @@ systemTest("malformed, oversized and unsupported Consul requests change nothing"
   assertEquals((await ask(a, "GET", "session/list")).json, []);
 });
 
-systemTest("bodies with random fields never cause a server error", async () => {
+longTest("bodies with random fields never cause a server error", async () => {
   await using http = await HttpCluster.start();
   const random = new Random(1);
   const values = [null, true, -1, 0, 1e30, "", "a", "10s", "\ud800", "x".repeat(300), [], [null], {}];
@@ -207,7 +207,7 @@ longTest("without a quorum, reads, writes and the end of a blocking query fail w
   assertEquals((await Promise.all([blocked, ...others])).map(({ status }) => status), [500, 500, 500, 500]);
 });
 
-Deno.test("blocking queries count towards the limit on long polls", async () => {
+longTest("blocking queries count towards the limit on long polls", async () => {
   const stopping = new AbortController();
   const found = { outcome: "value", entries: [], leases: [], revision: 1, nodeInstanceNumber: 1 };
   const client = { kv: { get: () => found, leases: () => found } };

@@ -4,7 +4,7 @@ import { responseTo } from "../../src/http/requests.ts";
 import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { HttpCluster, pollsOf } from "../http/service.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ask } from "./programs.ts";
 
@@ -48,7 +48,7 @@ systemTest("a transaction reads its own earlier writes, and returns every field"
 });
 
 for (const master of [false, true]) {
-  systemTest(`concurrent transactions each read what the one before has written (master: ${master})`, async () => {
+  longTest(`concurrent transactions each read what the one before has written (master: ${master})`, async () => {
     await using http = await HttpCluster.start({ master });
     const rounds = await Promise.all(Array.from({ length: 24 }, async (_, client) => {
       const results = [];
@@ -87,7 +87,7 @@ function emptyNode(): ReplicatedValue {
 }
 
 for (const condition of ["empty", "lagging"]) {
-  systemTest(`the other nodes tell a node that is ${condition} what its transaction has read`, async () => {
+  longTest(`the other nodes tell a node that is ${condition} what its transaction has read`, async () => {
     await using http = await HttpCluster.start();
     const [a] = http.urls;
     const { json: { ID } } = await ask(a, "PUT", "session/create");
@@ -146,7 +146,7 @@ systemTest("a transaction reports the new index when it stores the same bytes in
   assertEquals(ModifyIndex, (await ask(a, "GET", "kv/k")).index);
 });
 
-systemTest("a transaction that is too large says so in Consul's words, and writes nothing", async () => {
+longTest("a transaction that is too large says so in Consul's words, and writes nothing", async () => {
   await using http = await HttpCluster.start();
   const [a] = http.urls;
   const Value = btoa("x".repeat(800_000));

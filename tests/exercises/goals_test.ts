@@ -22,12 +22,13 @@ function failures(goals: readonly Goal[], answers: Answers): string[] {
 for (const { name, goals } of EXERCISES) {
   longTest(`exercise ${name}: the shipped part meets every goal`, () => assertEquals(failures(goals, {}), []));
 
-  Deno.test(`exercise ${name}: a correct answer meets every goal`, async () => {
+  longTest(`exercise ${name}: a correct answer meets every goal`, async () => {
     assertEquals(failures(goals, await load(name, CORRECT[name])), []);
   });
 
   for (const [does, goalName, verdict, ...edits] of LAZY[name]) {
-    Deno.test(`exercise ${name}: an answer that ${does} misses "${goalName}"`, async () => {
+    const test = name === "resolution" ? Deno.test : longTest;
+    test(`exercise ${name}: an answer that ${does} misses "${goalName}"`, async () => {
       const goal = goals.find((goal) => goal.name === goalName)!;
       const { failure } = grade(goal, await load(name, edited(CORRECT[name], edits)));
       assert(failure !== null, "it meets the goal");

@@ -1,6 +1,6 @@
 import { decodeDatagram } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { fuzzCodec } from "./codec.ts";
 import { fuzzNode } from "./live_node.ts";
 
@@ -30,7 +30,7 @@ systemTest("the fuzzer detects a codec that throws or fails to round-trip", () =
   assertMatch(losing.violations[0] ?? "", /does not round-trip/);
 });
 
-systemTest(
+longTest(
   "a node with a secret neither answers unauthenticated datagrams nor changes its state",
   async () => {
     const { violations, datagrams } = await fuzzNode(SEED, 2000, true);
@@ -38,7 +38,7 @@ systemTest(
   },
 );
 
-systemTest("a node without a secret survives fuzzed datagrams and never lowers its promise", async () => {
+longTest("a node without a secret survives fuzzed datagrams and never lowers its promise", async () => {
   const { violations, datagrams, answers } = await fuzzNode(SEED, 2000, false);
   assertEquals([violations, datagrams], [[], 2000]);
   assert(answers > 0, "the node answered no client request");

@@ -9,7 +9,7 @@ import { platform } from "../../src/platform/platform.ts";
 import { MAX_READS } from "../../src/service/reads.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { type Script, VirtualNetwork } from "../client/virtual.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
 
 const inCluster = (result: ClientResult) => ({ ...result, clusterId: "c1" });
@@ -121,7 +121,7 @@ Deno.test("an answer that cannot be converted fails only its own read", async ()
   assert(await network.run(own.reads.entry("k", false).catch((error) => error)) instanceof SyntaxError);
 });
 
-Deno.test("late reads leave a third of the node's table to other clients", async () => {
+longTest("late reads leave a third of the node's table to other clients", async () => {
   using network = new VirtualNetwork({ A: () => null, B: () => null });
   using own = await setUp(network);
   own.local.script = () => null;

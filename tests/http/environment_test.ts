@@ -2,11 +2,11 @@
 import { get } from "node:http";
 import type { IncomingMessage } from "node:http";
 import { assertEquals, assertStringIncludes } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
 
-systemTest("serve --http ignores the runtime's address override and automatic compression", async () => {
+longTest("serve --http ignores the runtime's address override and automatic compression", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   // A node that tried to listen here would exit, because the port is in use.
   using taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });

@@ -1,6 +1,6 @@
 // A request touches only the key that its path names.
 import { assert, assertEquals } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { readMetrics } from "./open_metrics.ts";
 import { HttpCluster } from "./service.ts";
 
@@ -17,7 +17,7 @@ async function send(http: HttpCluster, method: string, path: string, body = ""):
 const PATHS = ["a/../b", "a/%2e%2e/b", "a/.%2E/b", "./b", "b/.", "..", ".", "../txn", "a\\b", "a//b", "/b", "b#c", "é"];
 
 for (const route of ["/values/", "/v1/kv/"]) {
-  systemTest(`${route} and the library agree on keys with dots, slashes and backslashes`, async () => {
+  longTest(`${route} and the library agree on keys with dots, slashes and backslashes`, async () => {
     await using http = await HttpCluster.start();
     const client = await http.servers.client();
     const keys = async () => JSON.parse((await http.ask("GET", "/values"))[2]);

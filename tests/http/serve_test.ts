@@ -1,7 +1,7 @@
 // The HTTP service of real `paxos serve` processes.
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
 import { readMetrics } from "./open_metrics.ts";
@@ -59,7 +59,7 @@ systemTest("serve exits with advice if the HTTP port is in use", async () => {
   assertMatch(stderr, /Cannot serve HTTP on 127\.0\.0\.1, port \d+: EADDRINUSE.* Give --http another address/);
 });
 
-systemTest("--http-token protects routes that expose values, but not monitoring routes", async () => {
+longTest("--http-token protects routes that expose values, but not monitoring routes", async () => {
   await using cluster = await Cluster.create();
   await cluster.start("B", "C");
   const [file, token] = [`${cluster.directory}/token`, "t".repeat(64)];

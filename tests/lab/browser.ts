@@ -3,7 +3,7 @@ import type { Browser, Page } from "playwright-core";
 import { loadPage, type PageFiles } from "../../src/cli/lab/page.ts";
 import { answer } from "../../src/cli/lab/server.ts";
 import { assertEquals } from "../assert.ts";
-import { hasPermissions, systemTest } from "../permissions.ts";
+import { hasPermissions, longTest } from "../permissions.ts";
 
 const PLACES = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
 
@@ -28,9 +28,9 @@ export interface LabPage {
   open(fragment?: string, size?: readonly [width: number, height: number]): Promise<Page>;
 }
 
-/** Registers a browser test that also fails on console errors and cross-origin requests. */
+/** Registers a long test in a browser that also fails on console errors and cross-origin requests. */
 export function browserTest(name: string, run: (lab: LabPage) => Promise<void>): void {
-  systemTest(name, () => withLab(run), {
+  longTest(name, () => withLab(run), {
     needs: [{ name: "chromium", isMet: () => executablePath !== undefined }],
     // The browser's pipes outlive it by a moment.
     sanitizeOps: false,

@@ -25,6 +25,7 @@ import { PAXOS_VISIBILITY } from "../../src/lab/model/visibility.ts";
 import { placeMessages, placeNodes, type Wire } from "../../src/lab/page/geometry.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { scaledTest } from "../permissions.ts";
 import { STORY } from "./story.ts";
 
 const measure = (text: string) => text.length * 7;
@@ -108,8 +109,8 @@ function randomStory(seed: number): Chart {
   return chartOfStory({ ...STORY, nodes, events });
 }
 
-Deno.test("no two labels overlap or leave the diagram, on a phone or a desktop", () => {
-  const stories = [chartOfStory(STORY), ...Array.from({ length: 20 }, (_, seed) => randomStory(seed))];
+scaledTest("no two labels overlap or leave the diagram, on a phone or a desktop", (scale) => {
+  const stories = [chartOfStory(STORY), ...Array.from({ length: scale(3, 20) }, (_, seed) => randomStory(seed))];
   for (const chart of [...stories, crowded(2), crowded(3), crowded(5)]) {
     for (const width of [320, 420, 800]) {
       const { rows, height } = layOut(chart, width, measure);

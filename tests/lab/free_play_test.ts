@@ -21,9 +21,8 @@ import { verdictOf } from "../../src/lab/model/verdict.ts";
 import { actionsFor, explain, type Selection } from "../../src/lab/page/selection.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { scaledTest } from "../permissions.ts";
 import { summarize } from "./summarize.ts";
-
-const SEEDS = 64;
 
 /** Matches every verdict that reports a safety violation. */
 const ALARM = /A rule is broken|They disagree|at the same time/;
@@ -94,9 +93,10 @@ Deno.test("a stalled run finishes once Resolution is switched on, and its link h
   }
 });
 
-Deno.test("random moves in free play never raise an alarm while all rules are on", () => {
+scaledTest("random moves in free play never raise an alarm while all rules are on", (scale) => {
+  const seeds = scale(8, 64);
   let decisions = 0;
-  for (let seed = 0; seed < SEEDS; seed++) {
+  for (let seed = 0; seed < seeds; seed++) {
     const random = new Random(seed, 0);
     const pick = <T>(items: readonly T[]) => items[Math.floor(random.unit() * items.length)]!;
     const [master, slowDisks, byHand] = [0.4, 0.3, 0.3].map((share) => random.unit() < share) as [true, true, true];
@@ -125,7 +125,7 @@ Deno.test("random moves in free play never raise an alarm while all rules are on
     }
     decisions += run.last.decided.length;
   }
-  assert(decisions > 2 * SEEDS, `only ${decisions} decisions were made`);
+  assert(decisions > 2 * seeds, `only ${decisions} decisions were made`);
 });
 
 Deno.test("the renewals of an idle master change no button, and copy no decision", () => {

@@ -14,6 +14,7 @@ import { DEFAULT_START } from "../../src/lab/model/start.ts";
 import { codesIn } from "../../src/lab/puzzles/board.ts";
 import { PUZZLES } from "../../src/lab/puzzles/puzzles.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { paxos } from "../cli/fake_terminal.ts";
 import { STORY } from "./story.ts";
 import { summarize } from "./summarize.ts";
@@ -56,7 +57,7 @@ Deno.test("replaying a link stops when the run has no more events", () => {
   assert(playScript({ start, steps: [...steps, 1e15] }).events.length < 100);
 });
 
-Deno.test("the lab link printed by `paxos sim` replays the shrunk failure", async () => {
+longTest("the lab link printed by `paxos sim` replays the shrunk failure", async () => {
   const { printed } = await paxos(["sim", "--bug", "own-value-wins"]);
   const run = await decodeRun(/ lab --run ([\w-]+)$/.exec(printed.at(-1)!)![1]!);
   assertEquals(run.start.rule, "own-value-wins");

@@ -4,9 +4,10 @@ import { MISSING_RULES, PUZZLES } from "../../src/lab/puzzles/puzzles.ts";
 import { TAUGHT_RULES } from "../../src/lab/rules.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 
 PUZZLES.forEach(({ missing, before, attack }, index) => {
-  Deno.test(`puzzle ${index + 1}: its attack works, and no shorter one exists`, () => {
+  longTest(`puzzle ${index + 1}: its attack works, and no shorter one exists`, () => {
     const board = new Board({ missing, before });
     const moves = codesIn(attack);
     board.distances.search();
@@ -21,7 +22,7 @@ PUZZLES.forEach(({ missing, before, attack }, index) => {
   });
 });
 
-Deno.test("with all rules on, no position of the board has a disagreement, so each attack fails", () => {
+longTest("with all rules on, no position of the board has a disagreement, so each attack fails", () => {
   const board = new Board({ missing: null, before: "" });
   board.distances.search();
   assertEquals(board.distances.from(board.position), null);

@@ -5,7 +5,7 @@ import { playScript, type Script, scriptOf } from "../../src/lab/model/script.ts
 import { DEFAULT_START } from "../../src/lab/model/start.ts";
 import { run as runCommand } from "../../src/cli/run.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest } from "../permissions.ts";
 import { FakeTerminal } from "../cli/fake_terminal.ts";
 import { summarize } from "./summarize.ts";
 
@@ -41,7 +41,7 @@ Deno.test("a run is deterministic when resumed from an earlier moment or replaye
   assertEquals(roundTrip(run).moments.map(summarize), run.moments.map(summarize));
 });
 
-systemTest("the lab reproduces a `paxos sim` storm from its trace or a link", async () => {
+longTest("the lab reproduces a `paxos sim` storm from its trace or a link", async () => {
   const path = await Deno.makeTempFile();
   try {
     await runCommand(["sim", "--seed", "3", "--trace", path], new FakeTerminal());

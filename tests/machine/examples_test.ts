@@ -4,7 +4,7 @@ import { assert, assertEquals, assertStringIncludes, assertThrows } from "../ass
 import { loadSubject } from "../../src/cli/sim/job.ts";
 import { dryRun } from "../../src/cli/sim/dry_run.ts";
 import { Search } from "../../src/sim/search.ts";
-import { longTest, systemTest } from "../permissions.ts";
+import { longTest } from "../permissions.ts";
 import Flags from "./examples/flags.ts";
 import Jobs from "./examples/jobs.ts";
 import Stock from "./examples/stock.ts";
@@ -51,7 +51,7 @@ longTest("the example machines pass the determinism check and storms, with every
   }
 });
 
-systemTest("a storm reports a state that fails the machine's check()", async () => {
+longTest("a storm reports a state that fails the machine's check()", async () => {
   const subject = await loadSubject(job("stock"));
   const check = (state: unknown) => {
     if ((state as Record<string, number>).chair! > 3) throw new Error("too many chairs");

@@ -4,7 +4,7 @@ import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
 import { ConnectionListener, MAX_UNVERIFIED } from "../../src/net/connection_listener.ts";
 import { platform } from "../../src/platform/platform.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 
 const get = '{"cluster":"test","requests":[{"operation":"get","requestId":"r","local":true,"timeoutMs":9}]}\n';
@@ -112,7 +112,7 @@ systemTest("the oldest unverified connection is evicted at the limit", async () 
   for (const connection of connections) connection.close();
 });
 
-systemTest("a node serves 1,100 concurrent TCP clients", async () => {
+longTest("a node serves 1,100 concurrent TCP clients", async () => {
   await using servers = new Servers();
   await servers.start("A");
   using open = new DisposableStack();

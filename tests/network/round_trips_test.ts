@@ -2,6 +2,7 @@
 import { MasterNode, PlainNode } from "../../src/mod.ts";
 import { REACH_MS } from "../../src/service/health.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { scaledTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { VirtualClient } from "./virtual_client.ts";
 
@@ -23,9 +24,9 @@ function stableCluster(hasMaster: boolean, roundTripMs: number, seed = 1): Virtu
 for (const hasMaster of [false, true]) {
   for (const isNear of [false, true]) {
     const who = `a ${isNear ? "local" : "remote"} client ${hasMaster ? "with" : "without"} a master`;
-    Deno.test(`commits by ${who} take the minimum round trips and few datagrams at any latency`, async () => {
+    scaledTest(`commits by ${who} take the minimum round trips and few datagrams at any latency`, async (scale) => {
       let fastDatagrams: number | undefined;
-      for (const roundTripMs of ROUND_TRIPS_MS) {
+      for (const roundTripMs of scale([0.1, 200], ROUND_TRIPS_MS)) {
         const cluster = stableCluster(hasMaster, roundTripMs);
         const near = isNear ? cluster.masters[0] ?? "A" : null;
         using client = new VirtualClient(cluster, (node) => node === near ? 0 : roundTripMs / 2 + TIE_BREAK_MS);
@@ -49,25 +50,28 @@ for (const hasMaster of [false, true]) {
   }
 }
 
-Deno.test("at high latency the master is stable, and is replaced within a few round trips of lease expiry", () => {
-  for (const roundTripMs of [80, 200, 300]) {
-    for (let seed = 1; seed <= 20; seed++) {
-      const cluster = stableCluster(true, roundTripMs, seed);
-      const [master] = cluster.masters;
-      assert(!cluster.runUntil(() => cluster.masters[0] !== master, 10_000));
-      cluster.crash(master!);
-      cluster.run(roundTripMs);
-      // A renewal in flight may have been chosen, so the others complete it and wait for that lease too.
-      const leases = cluster.nodes.some(({ paxos }) => paxos.acceptor.acceptedId !== null) ? 2 : 1;
-      const limitMs = leases * (cluster.settings.leaseWindowMs + 100 + 3 * roundTripMs);
-      assert(cluster.runUntil(() => cluster.masters.length > 0, limitMs), `${roundTripMs} ms, seed ${seed}`);
+scaledTest(
+  "at high latency the master is stable, and is replaced within a few round trips of lease expiry",
+  (scale) => {
+    for (const roundTripMs of [80, 200, 300]) {
+      for (let seed = 1; seed <= scale(2, 20); seed++) {
+        const cluster = stableCluster(true, roundTripMs, seed);
+        const [master] = cluster.masters;
+        assert(!cluster.runUntil(() => cluster.masters[0] !== master, 10_000));
+        cluster.crash(master!);
+        cluster.run(roundTripMs);
+        // A renewal in flight may have been chosen, so the others complete it and wait for that lease too.
+        const leases = cluster.nodes.some(({ paxos }) => paxos.acceptor.acceptedId !== null) ? 2 : 1;
+        const limitMs = leases * (cluster.settings.leaseWindowMs + 100 + 3 * roundTripMs);
+        assert(cluster.runUntil(() => cluster.masters.length > 0, limitMs), `${roundTripMs} ms, seed ${seed}`);
+      }
     }
-  }
-});
+  },
+);
 
-Deno.test("concurrent proposers all respond within nine round trips at high latency", () => {
+scaledTest("concurrent proposers all respond within nine round trips at high latency", (scale) => {
   for (const roundTripMs of [20, 80, 300]) {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= scale(3, 20); seed++) {
       const cluster = stableCluster(false, roundTripMs, seed);
       const responses = ["A", "B", "C"].map((name) => {
         cluster.run(cluster.random() * roundTripMs);

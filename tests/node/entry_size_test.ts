@@ -34,7 +34,7 @@ function largestEntry({ chain }: VirtualCluster, from = 0): number {
 
 const count = ({ trace }: VirtualCluster, pattern: RegExp) => trace.filter((line) => pattern.test(line)).length;
 
-Deno.test("on a slow link a queue lets entries grow, in both modes and with clients on all nodes", () => {
+longTest("on a slow link a queue lets entries grow, in both modes and with clients on all nodes", () => {
   const cases = [[FollowingNode, "A", 5.5], [FollowingNode, "ABC", 4], [MasterNode, "", 5.5]] as const;
   for (const [nodeClass, names, gain] of cases) {
     const cluster = distant({ nodeClass });
@@ -47,7 +47,7 @@ Deno.test("on a slow link a queue lets entries grow, in both modes and with clie
   }
 });
 
-Deno.test("entries also grow if only one update fits at first", () => {
+longTest("entries also grow if only one update fits at first", () => {
   const cluster = distant();
   const clients = new ClosedLoop(cluster, ["A"], 20, "x".repeat(30_000));
   cluster.run(2500);
@@ -83,7 +83,7 @@ Deno.test("entries fit in a datagram on a fast link, without a quota, and before
   }
 });
 
-Deno.test("entries do not grow while TCP is blocked between any two nodes, and do once it is open", () => {
+longTest("entries do not grow while TCP is blocked between any two nodes, and do once it is open", () => {
   for (const link of [/../, /AC|CA/, /BC|CB/]) {
     const cluster = distant();
     cluster.isLost = (from, to, message) => link.test(from + to) && jsonBytes(message) > MAX_DATAGRAM_BYTES;
@@ -98,7 +98,7 @@ Deno.test("entries do not grow while TCP is blocked between any two nodes, and d
   }
 });
 
-Deno.test("entries grow only as far as the bandwidth allows, and shrink with it", () => {
+longTest("entries grow only as far as the bandwidth allows, and shrink with it", () => {
   const cluster = distant();
   throttle(cluster, 2000);
   const clients = new ClosedLoop(cluster, ["A"], 200, VALUE);
@@ -124,7 +124,7 @@ Deno.test("a link that usual entries fill gets no probes", () => {
   assertEquals(probes, 0);
 });
 
-Deno.test("with grown entries, writes resume within a second of the leader's crash, and grow on with two nodes", () => {
+longTest("with grown entries, writes resume within a second of the leader's crash, and grow on with two nodes", () => {
   const cluster = distant();
   const clients = new ClosedLoop(cluster, ["A", "B", "C"], 200, VALUE);
   cluster.run(3000);
@@ -135,7 +135,7 @@ Deno.test("with grown entries, writes resume within a second of the leader's cra
   assert(clients.rate(1000) > 3 * USUAL_RATE);
 });
 
-Deno.test("a restarted node catches up while entries are at their largest, even if it is far away", () => {
+longTest("a restarted node catches up while entries are at their largest, even if it is far away", () => {
   for (const [latencyMs, limitMs] of [[50, 1500], [150, 8000]] as const) {
     const cluster = distant();
     cluster.delayMs = (from, to) => from === "C" || to === "C" ? latencyMs : 50;
@@ -151,7 +151,7 @@ Deno.test("a restarted node catches up while entries are at their largest, even 
   }
 });
 
-Deno.test("writes resume when TCP opens again after it was blocked under a grown entry, in both modes", () => {
+longTest("writes resume when TCP opens again after it was blocked under a grown entry, in both modes", () => {
   for (const nodeClass of [FollowingNode, MasterNode]) {
     const cluster = distant({ nodeClass });
     const clients = new ClosedLoop(cluster, [cluster.masters[0] ?? "A"], 60, VALUE);

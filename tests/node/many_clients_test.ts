@@ -50,26 +50,29 @@ longTest("with 5,000 clients writing every second, only idle sessions are evicte
   }
 });
 
-Deno.test("a session with a pending update is never evicted", () => {
+longTest("a session with a pending update is never evicted", () => {
   const cluster = new VirtualCluster();
   write(cluster, 2000, 1);
   cluster.run(2 * IDLE_TIMEOUT_MS);
   assertEquals(write(cluster, 2000, 2), { chosen: 2000 });
 });
 
-Deno.test("clients over the session limit are refused without using an instance, and admitted once others are idle", () => {
-  const cluster = new VirtualCluster();
-  const open = (requestId: string) => tally([cluster.request("B", { operation: "open", requestId })]);
-  assertEquals(write(cluster, MAX_ACTIVE_SESSIONS + 50, 1), { chosen: MAX_ACTIVE_SESSIONS, not_chosen: 50 });
-  assertEquals(open("early"), { refused: 1 });
-  assertEquals(tally([cluster.propose("B", "x", { session: [1, "late", 1] })]), { not_chosen: 1 });
-  assertEquals(write(cluster, 10, 2), { chosen: 10 });
-  cluster.run(OVERLOADED_IDLE_TIMEOUT_MS);
-  assertEquals(open("later"), { opened: 1 });
-  const told = cluster.propose("B", "x");
-  cluster.run(100);
-  assertEquals(tally([told]), { chosen: 1 });
-});
+longTest(
+  "clients over the session limit are refused without using an instance, and admitted once others are idle",
+  () => {
+    const cluster = new VirtualCluster();
+    const open = (requestId: string) => tally([cluster.request("B", { operation: "open", requestId })]);
+    assertEquals(write(cluster, MAX_ACTIVE_SESSIONS + 50, 1), { chosen: MAX_ACTIVE_SESSIONS, not_chosen: 50 });
+    assertEquals(open("early"), { refused: 1 });
+    assertEquals(tally([cluster.propose("B", "x", { session: [1, "late", 1] })]), { not_chosen: 1 });
+    assertEquals(write(cluster, 10, 2), { chosen: 10 });
+    cluster.run(OVERLOADED_IDLE_TIMEOUT_MS);
+    assertEquals(open("later"), { opened: 1 });
+    const told = cluster.propose("B", "x");
+    cluster.run(100);
+    assertEquals(tally([told]), { chosen: 1 });
+  },
+);
 
 Deno.test("an update with an early deadline is proposed before those with later ones", () => {
   const cluster = new VirtualCluster({ latencyMs: 10 });
@@ -152,7 +155,7 @@ function storms(restored: (state: SessionsState) => SessionsState): string[] {
   return [...seen].sort();
 }
 
-Deno.test("an update refused by a full session table is never applied after later evictions", () => {
+longTest("an update refused by a full session table is never applied after later evictions", () => {
   assertEquals(storms((state) => state), ["chosen", "not chosen", "unknown"]);
   assert(storms((state) => ({ ...state, closedUpTo: -1 })).includes("outcome changed"));
   assert(storms((state) => ({ ...state, watermark: -1 })).includes("applied twice"));

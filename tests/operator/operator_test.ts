@@ -10,12 +10,13 @@ async function assertPasses(seed: number, options: RunOptions = {}): Promise<voi
   assert(operations > 0);
 }
 
-Deno.test("the cluster and its clients survive each action of an erratic operator", async () => {
+longTest("the cluster and its clients survive each action of an erratic operator", async () => {
   for (const [seed, action] of ACTIONS.entries()) await assertPasses(seed + 1, { actions: [action], count: 1 });
 });
 
 for (const secret of [false, true]) {
-  Deno.test(`an operator run ${secret ? "with" : "without"} a secret passes, and depends only on its seed`, async () => {
+  const test = secret ? longTest : Deno.test;
+  test(`an operator run ${secret ? "with" : "without"} a secret passes, and depends only on its seed`, async () => {
     const traces: string[][] = [[], []];
     for (const trace of traces) await assertPasses(3, { count: 1, secret, trace: (line) => trace.push(line) });
     assert(traces[0]!.length > 3);

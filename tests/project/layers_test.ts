@@ -181,7 +181,7 @@ longTest("the pure layers compile without the types of any runtime", async () =>
   assertEquals(await checkPure(...paths), { success: true, text: "" });
 });
 
-systemTest("the purity configuration rejects runtime globals", async () => {
+longTest("the purity configuration rejects runtime globals", async () => {
   const folder = await Deno.makeTempDir();
   try {
     const words = [

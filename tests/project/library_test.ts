@@ -47,7 +47,7 @@ systemTest("every entry point passes deno doc --lint", async () => {
   assert(success, stderr);
 });
 
-systemTest(
+longTest(
   "every exported class, function and constant appears in an example of its entry point",
   async () => {
     for (const [name, path] of ENTRIES) {

@@ -7,7 +7,7 @@ import { MessageSecurity } from "../../src/security/message_security.ts";
 import { Server } from "../../src/server/server.ts";
 import { statePath, StateStore } from "../../src/storage/state_store.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { succeeds, systemTest } from "../permissions.ts";
+import { longTest, succeeds, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { blocksOf, read } from "../support/documents.ts";
 
@@ -238,7 +238,7 @@ print(sealed.hex(), decrypt(secret, b"A", sealed) == message, decrypt(secret, b"
   { needs: [succeeds("python3-cryptography", "python3", "-c", "import cryptography")] },
 );
 
-systemTest(
+longTest(
   "the documented Python client reads, writes conditionally and watches, in at most 25 lines",
   async () => {
     const [short, program] = blocksOf(read(PAGE), "python");

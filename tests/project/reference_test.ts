@@ -12,7 +12,7 @@ import type { NodeEvent } from "../../src/server/log.ts";
 import { join } from "../../src/platform/paths.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { read, sectionOf } from "../support/documents.ts";
 
@@ -36,7 +36,7 @@ function keysOf(json: unknown): string[] {
   return [...new Set(Object.entries(json).flatMap(([key, value]) => [key, ...keysOf(value)]))].sort();
 }
 
-systemTest("json.md lists the fields of every command's JSON output", async () => {
+longTest("json.md lists the fields of every command's JSON output", async () => {
   await using servers = new Servers();
   await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
   await servers.admitted("A", "B", "C");

@@ -45,7 +45,7 @@ for (const release of releasesWith("value.json")) {
 }
 
 for (const release of releasesWith("programs")) {
-  systemTest(`the programs of ${release} run`, async () => {
+  longTest(`the programs of ${release} run`, async () => {
     const { log } = console;
     console.log = () => {};
     try {

@@ -3,6 +3,7 @@ import type { Secrets } from "../../src/security/secret.ts";
 import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS, SecretFile } from "../../src/security/secret_file.ts";
 import { type Crypto, decodeEncryptedHeader, DecryptionKey } from "../../src/security/encrypted.ts";
 import { assert, assertEquals, assertNotEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 
 const encode = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -143,23 +144,26 @@ Deno.test("decrypting with a cipher that the runtime lacks fails without throwin
   assertEquals(new DecryptionKey(crypto, decodeEncryptedHeader(bytes)!, SECRET, "B").decrypt(bytes), null);
 });
 
-Deno.test("the nonce counter is shared by all receivers and carries correctly, and a cached key rejects tampering", async () => {
-  const [a, b, c] = await Promise.all(["A", "B", "C"].map((name) => MessageSecurity.create(name, SECRET)));
-  for (let count = 0; count <= 2 ** 16; count++) {
-    const { header } = decodeEncryptedHeader(a!.seal(count % 2 === 0 ? "B" : "C", new Uint8Array())!)!;
-    assertEquals(new DataView(header.slice(-8).buffer).getBigUint64(0), BigInt(count));
-  }
-  const [forB, forC] = ["B", "C"].map((name) => a!.seal(name, encode("value"))!);
-  assertEquals([b!.open(forB!), c!.open(forC!), b!.open(forC!)].map((result) => "refused" in result), [
-    false,
-    false,
-    true,
-  ]);
-  for (const at of forB!.keys()) {
-    assertEquals("refused" in b!.open(forB!.with(at, forB![at]! ^ 1)), true, `byte ${at}`);
-    assertEquals("refused" in b!.open(forB!.subarray(0, at)), true, `${at} bytes`);
-  }
-});
+longTest(
+  "the nonce counter is shared by all receivers and carries correctly, and a cached key rejects tampering",
+  async () => {
+    const [a, b, c] = await Promise.all(["A", "B", "C"].map((name) => MessageSecurity.create(name, SECRET)));
+    for (let count = 0; count <= 2 ** 16; count++) {
+      const { header } = decodeEncryptedHeader(a!.seal(count % 2 === 0 ? "B" : "C", new Uint8Array())!)!;
+      assertEquals(new DataView(header.slice(-8).buffer).getBigUint64(0), BigInt(count));
+    }
+    const [forB, forC] = ["B", "C"].map((name) => a!.seal(name, encode("value"))!);
+    assertEquals([b!.open(forB!), c!.open(forC!), b!.open(forC!)].map((result) => "refused" in result), [
+      false,
+      false,
+      true,
+    ]);
+    for (const at of forB!.keys()) {
+      assertEquals("refused" in b!.open(forB!.with(at, forB![at]! ^ 1)), true, `byte ${at}`);
+      assertEquals("refused" in b!.open(forB!.subarray(0, at)), true, `${at} bytes`);
+    }
+  },
+);
 
 Deno.test("secrets are reloaded periodically and after an authentication failure, and survive an invalid file", async () => {
   let [nowMs, reads, content] = [0, 0, ring(SECRET, NEXT) as Secrets | null];

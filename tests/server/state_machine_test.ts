@@ -1,9 +1,9 @@
 import { join } from "../../src/platform/paths.ts";
 import { assertEquals } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 
-systemTest("three processes replicate a custom counter and lose no update when each is killed", async () => {
+longTest("three processes replicate a custom counter and lose no update when each is killed", async () => {
   const file = join(import.meta.dirname!, "../support/counter.ts");
   await using cluster = await Cluster.create({ serveArgs: ["--quiet", "--node", file] });
   await cluster.start();

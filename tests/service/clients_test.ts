@@ -3,6 +3,7 @@ import type { ProposeRequest } from "../../src/node/requests.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { MAX_PROPOSALS } from "../../src/node/pending_updates.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { accept, accepted } from "../paxos/ids.ts";
 import { begin, entry } from "../support/alone.ts";
 import { formatResult } from "../support/story.ts";
@@ -60,7 +61,7 @@ Deno.test("a client gets its outcome when the node learns it from a snapshot", (
   assertEquals(responses.map(formatResult), ["chosen 1"]);
 });
 
-Deno.test("an oversized update is refused, and an update to a full queue is unknown", () => {
+longTest("an oversized update is refused, and an update to a full queue is unknown", () => {
   const cluster = new VirtualCluster();
   assertEquals(cluster.propose("A", "x".repeat(2_000_000)).map(formatResult), ["refused"]);
   cluster.isolate("A");

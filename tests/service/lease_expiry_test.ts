@@ -1,6 +1,7 @@
 // Key leases end neither early nor never.
 import { FollowingNode } from "../../src/mod.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { clusters, expect, register, send, timeoutMs, transact } from "./store_requests.ts";
 
@@ -59,7 +60,7 @@ Deno.test("before protocol version 4, holders get that time too", () => {
   assert([...cluster.chain.values()].every(({ leaseClockMs }) => leaseClockMs === undefined));
 });
 
-Deno.test("a key expires although every node restarts several times in its lifetime (C7)", () => {
+longTest("a key expires although every node restarts several times in its lifetime (C7)", () => {
   for (const together of [false, true]) {
     for (const cluster of clusters()) {
       const isGone = register(cluster, 60_000);
@@ -97,7 +98,7 @@ Deno.test("a key expires although outages keep recurring", () => {
   }
 });
 
-Deno.test("one entry a minute keeps the age of any number of long leases, and none is needed without them", () => {
+longTest("one entry a minute keeps the age of any number of long leases, and none is needed without them", () => {
   const cluster = new VirtualCluster({ nodeClass: FollowingNode });
   for (let index = 0; index < 50; index++) transact(cluster, { op: "grant", lease: `l${index}`, ttlMs: HOUR_MS });
   const before = cluster.chain.size;

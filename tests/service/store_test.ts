@@ -6,6 +6,7 @@ import { storedBytes } from "../../src/state/sizes.ts";
 import { keyValueOf, type Step } from "../../src/state/steps.ts";
 import { decodeDatagram } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { Mutator } from "../fuzz/mutation.ts";
 import Counter from "../support/counter.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
@@ -116,7 +117,7 @@ Deno.test("a transaction with a contradictory or unknown field is refused with i
   }
 });
 
-Deno.test("mutated store requests are refused or answered, and leave a state that peers accept", () => {
+longTest("mutated store requests are refused or answered, and leave a state that peers accept", () => {
   const steps: Step[] = [
     { op: "grant", lease: "A", ttlMs: 20, lockDelayMs: 5, behavior: "release", name: "n", note: "n" },
     { op: "set", key: "a", value: "AA==", binary: true, flags: "1", lease: "A", acquire: true },

@@ -3,6 +3,7 @@ import type { UpdatesResult } from "../../src/node/requests.ts";
 import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
 import { MAX_RECENT, MAX_WATCHERS } from "../../src/service/watchers.ts";
 import { assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
 
 let requests = 0;
@@ -83,7 +84,7 @@ Deno.test("large updates are split across watch responses", () => {
   assertEquals(answers.map(([, updates, next]) => [updates.length, next]), [[1, 2], [1, 3], [1, 4]]);
 });
 
-Deno.test("watchers beyond the limit are refused, and expired watchers get no response", () => {
+longTest("watchers beyond the limit are refused, and expired watchers get no response", () => {
   const cluster = new VirtualCluster();
   const late = watch(cluster, "A", 1, undefined, 100);
   cluster.run(1200);

@@ -2,7 +2,7 @@ import { Search } from "../../src/sim/search.ts";
 import type { Genes } from "../../src/sim/subject.ts";
 import { traceStorm } from "../../src/sim/report/trace.ts";
 import { assert, assertEquals, assertNotEquals } from "../assert.ts";
-import { longTest } from "../permissions.ts";
+import { longTest, scaledTest } from "../permissions.ts";
 
 interface Line {
   readonly event?: number;
@@ -18,14 +18,15 @@ function traceOf(genes: Genes): string[] {
   return lines;
 }
 
-Deno.test("traces are byte-identical for the same seed and differ between seeds", () => {
+scaledTest("traces are byte-identical for the same seed and differ between seeds", (scale) => {
   const seen = new Set<string>();
-  for (const seed of [0, 1, 2, 3, 12345, 2 ** 40]) {
+  const seeds = scale([0, 1], [0, 1, 2, 3, 12345, 2 ** 40]);
+  for (const seed of seeds) {
     const trace = traceOf({ seed, forks: [] }).join("\n");
     assertEquals(traceOf({ seed, forks: [] }).join("\n"), trace);
     seen.add(trace);
   }
-  assertEquals(seen.size, 6);
+  assertEquals(seen.size, seeds.length);
 });
 
 Deno.test("a forked storm's trace matches its parent's up to the fork, then diverges", () => {

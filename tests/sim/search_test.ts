@@ -11,7 +11,7 @@ longTest("Search gives the same result for a seed alone, in order or in reverse 
   assertEquals([24, 12, 3].map((seed) => backwards.run(seed)), [results[24]!, results[12]!, results[3]!]);
 });
 
-Deno.test("Search forks earlier storms of a block, which diverge only after the fork", () => {
+longTest("Search forks earlier storms of a block, which diverge only after the fork", () => {
   const search = new Search();
   const results = Array.from({ length: blockOf({}) }, (_, seed) => search.run(seed));
   const forked = results.find(({ genes }) => genes.forks.length > 0);

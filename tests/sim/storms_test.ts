@@ -8,16 +8,17 @@ import { MASTER_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
 import { Storm } from "../../src/sim/storm.ts";
 import { jsonBytes } from "../../src/state/limits.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { longTest } from "../permissions.ts";
+import { longTest, scaledTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
 import { assertStormsPass } from "./storms.ts";
 
-Deno.test("the default node is safe and live in storms", () => {
-  assert(assertStormsPass({}, 100) > 100 * 500, "the storms had too few events");
+scaledTest("the default node is safe and live in storms", (scale) => {
+  const seeds = scale(10, 100);
+  assert(assertStormsPass({}, seeds) > seeds * 500, "the storms had too few events");
 });
 
-longTest("nodes with a master are safe and live in storms", () => {
-  assertStormsPass({ nodeClass: MasterNode, stormMs: MASTER_STORM_MS }, 100);
+scaledTest("nodes with a master are safe and live in storms", (scale) => {
+  assertStormsPass({ nodeClass: MasterNode, stormMs: MASTER_STORM_MS }, scale(3, 100));
 });
 
 longTest("a mix of master candidates and followers is safe and live in storms", () => {
@@ -48,11 +49,11 @@ longTest("mixed-version clusters survive upgrades and downgrades, and raise thei
   assert(changes > 60, `${changes} nodes have learned a protocol upgrade`);
 });
 
-Deno.test("clusters of one and two nodes are safe and live in storms", () => {
-  for (const nodes of [1, 2]) assertStormsPass({ ...PLAIN, founded: false, nodes }, 40);
+scaledTest("clusters of one and two nodes are safe and live in storms", (scale) => {
+  for (const nodes of [1, 2]) assertStormsPass({ ...PLAIN, founded: false, nodes }, scale(5, 40));
 });
 
-Deno.test("a user-defined state machine is replicated correctly in storms", () => {
+longTest("a user-defined state machine is replicated correctly in storms", () => {
   const machines: Counter[] = [];
   const createMachine = () => {
     machines.push(new Counter());
@@ -66,7 +67,7 @@ longTest("agreement and liveness hold under excessive clock drift", () => {
   assertStormsPass({ ...findBug("clocks-beyond-bound")!.subject, tolerates: ["mastership", "linearizability"] }, 60);
 });
 
-Deno.test("storms exercise entries that batch several updates", () => {
+longTest("storms exercise entries that batch several updates", () => {
   const sizes = new Map<number, number>();
   class Counting extends PlainNode {
     override learn(entry: Entry): void {

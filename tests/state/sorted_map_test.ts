@@ -2,6 +2,7 @@ import { Random } from "../../src/machine/random.ts";
 import { compareKeys } from "../../src/state/key_order.ts";
 import { SortedMap } from "../../src/state/sorted_map.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 
 const UNITS = ["", "a", "b", "/", "\0", "é", "\ud7ff", "\ud83d", "\ude00", "\ue000", "\uffff", "😀"];
 
@@ -18,7 +19,7 @@ Deno.test("keys are ordered like their UTF-8 bytes, and totally even with lone s
   }
 });
 
-Deno.test("a sorted map agrees with a Map while it grows over many leaves and shrinks again", () => {
+longTest("a sorted map agrees with a Map while it grows over many leaves and shrinks again", () => {
   const random = new Random(2);
   const hashOf = (item: string) => Math.imul(Number(item.split("=")[1]), 0x9e3779b1);
   const [map, model] = [new SortedMap(hashOf), new Map<string, string>()];

@@ -19,6 +19,7 @@ import { POSITIONS, revisionAt, type SetStep, type Step } from "../../src/state/
 import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "../../src/sim/checkers/store_model.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 
 type Command = Omit<Update, "session">;
 
@@ -200,7 +201,7 @@ Deno.test("rewriting a key with a new lease does not accumulate leases", () => {
   assertEquals([replica.store.leases.size, replica.store.rows.get("k")?.[5]], [0, undefined]);
 });
 
-Deno.test("one transaction restores a full store of the shortest keys, whose snapshot fits in a message", () => {
+longTest("one transaction restores a full store of the shortest keys, whose snapshot fits in a message", () => {
   const steps: SetStep[] = [];
   for (let bytes = 0; bytes + 13 <= MAX_STATE_BYTES; bytes += storedBytes(steps.at(-1)!.key, "")) {
     steps.push(set(steps.length.toString(36), "", { ifExists: false }));
@@ -252,11 +253,14 @@ function peakBytes(version: number, seed: number): number {
   return peak;
 }
 
-Deno.test("keys in their lock delay cannot grow the store without limit, as they could under protocol version 3 (C8)", () => {
-  const maxBytes = 2 * (MAX_STATE_BYTES + LEASED_RESERVE_BYTES);
-  for (let seed = 0; seed < 4; seed++) assert(peakBytes(NEWEST_VERSION, seed) < maxBytes, `seed ${seed}`);
-  assert(peakBytes(3, 0) > maxBytes);
-});
+longTest(
+  "keys in their lock delay cannot grow the store without limit, as they could under protocol version 3 (C8)",
+  () => {
+    const maxBytes = 2 * (MAX_STATE_BYTES + LEASED_RESERVE_BYTES);
+    for (let seed = 0; seed < 4; seed++) assert(peakBytes(NEWEST_VERSION, seed) < maxBytes, `seed ${seed}`);
+    assert(peakBytes(3, 0) > maxBytes);
+  },
+);
 
 Deno.test("a lease that ends where it was granted leaves the same snapshot on a restarted replica", () => {
   const [steady, restarted] = [new Replica(), new Replica()];

@@ -77,7 +77,7 @@ function saved(states: readonly NodeState[]): { disk: FakeDisk; store: StateStor
   return { disk, store, file: disk.bytes(PATH)! };
 }
 
-Deno.test("a save appends only its change, whatever is stored", () => {
+longTest("a save appends only its change, whatever is stored", () => {
   const ballast = "x".repeat(250_000);
   const { file } = saved([0, 1, 2].map((at) => state(at, 1, 3, ballast)));
   assertEquals(Buffer.from(file).toString().split("\n").slice(3, 5), [

@@ -6,7 +6,7 @@ import { StateError } from "../../src/platform/errors.ts";
 import { newestText, SlotBuffer, SMALLEST_SLOT_BYTES } from "../../src/storage/state_slots.ts";
 import { REAL_HOST, StateStore } from "../../src/storage/state_store.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { FakeDisk } from "./fake_disk.ts";
 
 const PATH = "state/A.json";
@@ -132,7 +132,7 @@ function brief(text: string | null): string {
   return text === null || text.length < 20 || text.startsWith("refused") ? String(text) : `${text[0]} x ${text.length}`;
 }
 
-Deno.test("a crash at any call plus one corrupt copy recovers the last save or the one in progress (S10)", () => {
+longTest("a crash at any call plus one corrupt copy recovers the last save or the one in progress (S10)", () => {
   assertEquals(searchCrashes({ texts: CROSSING }), []);
   for (const copies of [() => false, (index: number) => index % 2 === 0]) {
     assertEquals(searchCrashes({ texts: SMALL, copies, parts: COPIES }), []);

@@ -1,6 +1,7 @@
 // A leader waits for the next updates of its clients, if that pays.
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { ClosedLoop } from "../support/closed_loop.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 
@@ -23,7 +24,7 @@ function observe(cluster: VirtualCluster, ms: number) {
   };
 }
 
-Deno.test("clients on all nodes share each entry, which every node saves once", () => {
+longTest("clients on all nodes share each entry, which every node saves once", () => {
   const cluster = local();
   new ClosedLoop(cluster, ["A", "B", "C"], 64);
   cluster.run(100);
@@ -34,7 +35,7 @@ Deno.test("clients on all nodes share each entry, which every node saves once", 
 });
 
 for (const nodeClass of [FollowingNode, MasterNode]) {
-  Deno.test(`clients of the leader share each entry although they answer one by one (${nodeClass.name})`, () => {
+  longTest(`clients of the leader share each entry although they answer one by one (${nodeClass.name})`, () => {
     const cluster = local(nodeClass);
     const leader = cluster.nodes.find(({ isMaster }) => isMaster)?.name ?? "A";
     new ClosedLoop(cluster, [leader], 64).pauseMs = () => cluster.random();
@@ -44,7 +45,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
   });
 }
 
-Deno.test("a master keeps a short lease while it waits for clients", () => {
+longTest("a master keeps a short lease while it waits for clients", () => {
   const settings = { leaseWindowMs: 100, backoffMinMs: 90 };
   const cluster = new VirtualCluster({ nodeClass: MasterNode, latencyMs: 0.1, settings });
   cluster.saveMs = 2;
@@ -54,7 +55,7 @@ Deno.test("a master keeps a short lease while it waits for clients", () => {
   assert(!cluster.runUntil(() => !master.isMaster, 3000));
 });
 
-Deno.test("a leader seldom waits for clients that pause between writes, and does again once they stop pausing", () => {
+longTest("a leader seldom waits for clients that pause between writes, and does again once they stop pausing", () => {
   const cluster = local();
   const clients = new ClosedLoop(cluster, ["A", "B", "C"], 64);
   clients.pauseMs = () => 20 * cluster.random();

@@ -1,6 +1,7 @@
 // The default node is textbook Paxos while idle, and Multi-Paxos under load.
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { formatResult } from "../support/story.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
 
@@ -59,7 +60,7 @@ Deno.test("under load a node forwards its update, and learns the decision withou
   assertEquals([...new Set(sent)], ["B forward", "A accept", "B accepted", "C accepted", "A sync"]);
 });
 
-Deno.test("clients on all nodes make progress without a duel, even on slow disks and networks", () => {
+longTest("clients on all nodes make progress without a duel, even on slow disks and networks", () => {
   for (const [latencyMs, saveMs] of [[1, 0], [0.1, 10], [40, 1]] as const) {
     const { cluster, sent } = loaded({ latencyMs });
     cluster.saveMs = saveMs;
@@ -79,7 +80,7 @@ Deno.test("a node takes over from a dead leader within a few round trips", () =>
   assertEquals([write(cluster, "B"), write(cluster, "C")], [2, 4]);
 });
 
-Deno.test("a busy leader does not starve a node whose forwarded updates are lost", () => {
+longTest("a busy leader does not starve a node whose forwarded updates are lost", () => {
   const { cluster } = loaded();
   cluster.isLost = (_from, _to, message) => "updates" in message;
   const counts = race(cluster, ["A", "B"], 1000);
@@ -164,7 +165,7 @@ Deno.test("under load a distant node gets a removal, a forced removal and a skip
   assertEquals(cluster.node("A").state.members.names, ["A", "B", "E"]);
 });
 
-Deno.test("a busy leader does not starve a node whose forwarded skip is lost", () => {
+longTest("a busy leader does not starve a node whose forwarded skip is lost", () => {
   const { cluster } = loaded();
   cluster.isLost = (_from, _to, message) => "skipTo" in message;
   const answers = cluster.request("C", { operation: "advance", instanceNumber: 1e7, requestId: "+", timeoutMs: 5000 });

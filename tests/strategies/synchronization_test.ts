@@ -1,4 +1,5 @@
 import { assert, assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { withMaster } from "../support/masters.ts";
 import { formatResult } from "../support/story.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
@@ -65,7 +66,7 @@ Deno.test("a node that falls behind during the sync rate limit retries when it e
   assertEquals(cluster.node("C").instanceNumber, 3);
 });
 
-Deno.test("nodes that keep up with a busy master fetch no snapshots", () => {
+longTest("nodes that keep up with a busy master fetch no snapshots", () => {
   const { cluster, master } = withMaster({ latencyMs: 5, maxSessions: 4 });
   cluster.trace.length = 0;
   for (let count = 0; count < 400; count++) {

@@ -1,3 +1,5 @@
+import { relative } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { stripVTControlCharacters } from "node:util";
 import { type Failure, failuresIn } from "./failures.ts";
 
@@ -12,14 +14,19 @@ export interface TestReport {
   readonly errors: string;
 }
 
-/** Runs `deno test` in a child process and prints one line per test. A crash counts as a failed test. */
+const BATCH = import.meta.resolve("./batch.ts");
+const BATCH_NAME = /\.[\w./-]*\/batch\.ts/;
+const FILE_MARKER = / => file (file:\S+) \.\.\. (\w+)/;
+
+/** Runs the files in one child process and prints one line per test. A crash counts as a failed test. */
 export async function runTests(
   paths: readonly string[],
   flags: readonly string[],
   print = console.log,
 ): Promise<TestReport> {
+  const targets = paths.length === 1 ? paths : [BATCH, "--", ...paths.map((path) => pathToFileURL(path).href)];
   const child = new Deno.Command(Deno.execPath(), {
-    args: ["test", "--parallel", ...flags, ...paths],
+    args: ["test", "--parallel", ...flags, ...targets],
     // With a single job, the runner omits the file name from each line.
     env: { DENO_JOBS: "2" },
     stdin: "null",
@@ -28,16 +35,18 @@ export async function runTests(
   }).spawn();
   const stderr = new Response(child.stderr).text();
   const [tests, ending]: [string[], string[]] = [[], []];
-  let rest = "";
+  let [file, markers, rest] = [paths[0]!, 0, ""];
   for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) {
     const lines = (rest + text).split("\n");
     rest = lines.pop()!;
     for (const line of lines) {
       const plain = stripVTControlCharacters(line);
+      const marker = FILE_MARKER.exec(plain);
       if (ending.length > 0 || /^( ERRORS $|(ok|FAILED) \| )/.test(plain)) ending.push(plain);
-      else if (plain !== "") {
-        tests.push(plain);
-        print(line);
+      else if (marker?.[2] === "ignored") [file, markers] = [relative(".", fileURLToPath(marker[1]!)), markers + 1];
+      else if (marker === null && plain !== "") {
+        tests.push(plain.replace(BATCH_NAME, `./${file}`));
+        print(line.replace(BATCH_NAME, `./${file}`));
       }
     }
   }
@@ -47,11 +56,11 @@ export async function runTests(
   const summary = ending.findLast((line) => /^(ok|FAILED) \| /.test(line)) ?? "";
   const count = (what: string) => Number(new RegExp(`(\\d+) ${what}`).exec(summary)?.[1] ?? 0);
   const failures = failuresIn(tests.join("\n"));
-  if (!success && failures.length === 0) failures.push({ file: paths.join(" "), test: null });
+  if (!success && failures.length === 0) failures.push({ file, test: null });
   return {
     passed: count("passed"),
     failed: Math.max(count("failed"), Number(!success)),
-    ignored: count("ignored"),
+    ignored: Math.max(0, count("ignored") - markers),
     needs: tests.flatMap((line) => /\(needs (.*)\) \.\.\. ignored/.exec(line)?.[1] ?? []),
     failures,
     errors: [...ending.filter((line) => line !== summary), warnings].join("\n"),

@@ -221,7 +221,7 @@ systemTest(
   },
 );
 
-systemTest("elect without --key warns before it replaces the unnamed value", async () => {
+longTest("elect without --key warns before it replaces the unnamed value", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   assertEquals((await cluster.client.propose("my data", { timeoutMs: 30_000 })).outcome, "chosen");

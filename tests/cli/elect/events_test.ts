@@ -1,6 +1,6 @@
 // What `paxos elect` does in each failure. src/docs/guides/elect.md has the table.
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../../assert.ts";
-import { systemTest } from "../../permissions.ts";
+import { longTest, systemTest } from "../../permissions.ts";
 import { Hosts, type Run } from "./hosts.ts";
 
 const TTL_MS = 10_000;
@@ -96,7 +96,7 @@ systemTest("service, --wait expires: elect exits with code 124", async () => {
   assertEquals(second.warnings, ["the command was not started in time: first holds the lease"]);
 });
 
-systemTest("service, slow writes: elect suggests a --ttl that works", async () => {
+longTest("service, slow writes: elect suggests a --ttl that works", async () => {
   await using hosts = await Hosts.create();
   hosts.runtime.delayMs = 100;
   const slow = await hosts.service("slow", {}, { ttlMs: 2000 });
@@ -145,7 +145,7 @@ systemTest("job, no quorum when it is due: it waits for --wait, then gives up wi
   assertStringIncludes(job.warnings[0]!, "; asked the nodes of paxos.json");
 });
 
-systemTest("job, the previous run overruns: all hosts time out, and only the holder warns", async () => {
+longTest("job, the previous run overruns: all hosts time out, and only the holder warns", async () => {
   await using hosts = await Hosts.create();
   await hosts.job("a", { tookMs: 10 * MINUTE_MS });
   await hosts.advance(MINUTE_MS);
@@ -156,7 +156,7 @@ systemTest("job, the previous run overruns: all hosts time out, and only the hol
   assertEquals(next.map(({ warnings }) => warnings), [[reason], [], []]);
 });
 
-systemTest("job, --wait 0: the command starts immediately or not at all", async () => {
+longTest("job, --wait 0: the command starts immediately or not at all", async () => {
   await using hosts = await Hosts.create();
   const first = await hosts.job("a", { tookMs: 5 * MINUTE_MS }, { waitMs: 0 });
   await hosts.advance(1000);
@@ -209,7 +209,7 @@ for (const retries of [true, false]) {
     assertEquals([await hosts.runtime.run(next.left), next.warnings], [0, [late, reason]]);
   });
 
-  systemTest(`job, the lease is lost: ${title}`, async () => {
+  longTest(`job, the lease is lost: ${title}`, async () => {
     await using hosts = await Hosts.create();
     const cut = await hosts.job("a", { tookMs: 5 * MINUTE_MS }, { retries });
     await hosts.advance(1000);
@@ -225,7 +225,7 @@ for (const retries of [true, false]) {
   });
 }
 
-systemTest(
+longTest(
   "job, an outage delays recording the result: the holder retries the write, and the job runs only once",
   async () => {
     await using hosts = await Hosts.create();

@@ -2,6 +2,7 @@ import { defaultWaitMs } from "../../../src/cli/elect/elect.ts";
 import { Job } from "../../../src/cli/elect/job.ts";
 import { dueTime, formatRecord, parseRecord } from "../../../src/cli/elect/record.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
 import { jobStorm, type JobStormOptions, type JobStormReport, type Started } from "./job_storm.ts";
 
 const SEEDS = 60;
@@ -47,7 +48,7 @@ Deno.test("a job with --once 60 runs once per minute despite 50 s of clock skew"
 
 const CRON_TIMES = Array.from({ length: CRON.slots }, (_, slot) => `2026-01-31T00:0${slot}:00Z`);
 
-Deno.test("a failed or crashed job is retried until it succeeds, at most once per host", () => {
+longTest("a failed or crashed job is retried until it succeeds, at most once per host", () => {
   for (const report of storms({ ...RARE, failures: 0.3, crashes: 0.3 })) {
     assertEquals(repeated(report), 0);
     for (const [, runs] of Map.groupBy(report.started, ({ run }) => run)) {
@@ -81,13 +82,13 @@ Deno.test("invocations do not pile up during an outage, and the waiting ones sha
   }
 });
 
-Deno.test("a run that exceeds the interval delays the next one without errors", () => {
+longTest("a run that exceeds the interval delays the next one without errors", () => {
   for (const report of storms({ commandMs: [MINUTE_MS, 3 * MINUTE_MS] }, 20)) {
     assertEquals([repeated(report), report.left.filter(({ code }) => code !== 0)], [0, []]);
   }
 });
 
-Deno.test("the job storm detects planted bugs: an early takeover and an unstable token", () => {
+longTest("the job storm detects planted bugs: an early takeover and an unstable token", () => {
   const eager = Array.from({ length: SEEDS }, (_, seed) =>
     jobStorm({
       ...{ ...CRON, ...RARE, seed, pauses: 0.5 },

@@ -29,7 +29,7 @@ longTest("a job runs once per slot on mixed-version hosts despite clock skew", a
   }
 });
 
-systemTest("a job that fails on one version of elect is retried by the other", async () => {
+longTest("a job that fails on one version of elect is retried by the other", async () => {
   await using hosts = await Hosts.create();
   const failing = await hosts.older("a", { tookMs: 5000, code: 1 }, MINUTE_MS);
   await hosts.advance(1000);

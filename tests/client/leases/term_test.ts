@@ -3,6 +3,7 @@ import { LeaseError } from "../../../src/client/client.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { platform } from "../../../src/platform/platform.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
 import { FakeStore } from "../fake_store.ts";
 import { type Script, silent, VirtualNetwork } from "../virtual.ts";
 
@@ -182,7 +183,7 @@ Deno.test(
   }),
 );
 
-Deno.test(
+longTest(
   "under loss and outages, leases stay mutually exclusive and fencing tokens increase",
   withFixture(async ({ ann, bob, network, store }) => {
     const random = new Random(1, 1);

@@ -1,6 +1,7 @@
 // Clusters of the same name.
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 
 function choose(cluster: VirtualCluster, name: string, value: string): void {
@@ -118,31 +119,34 @@ Deno.test("initial members that meet a node of an earlier cluster keep the seats
   choose(cluster, "B", "x");
 });
 
-Deno.test("a node that never voted leaves a dead cluster, also after a restart, whichever has a cluster ID (M13)", () => {
-  for (const [deadVersion, liveVersion] of [[3, 3], [3, 1], [3, 2], [2, 3], [2, 2], [1, 1]] as const) {
-    const old = new VirtualCluster({ version: deadVersion });
-    for (const name of "ABC") old.crash(name);
-    for (const name of "ABC") old.start(name, { newestVersion: deadVersion });
-    for (let count = 0; count < 20; count++) choose(old, "C", "old");
-    old.run(100);
-    const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode });
-    for (const name of "ABC") cluster.start(name, { newestVersion: liveVersion });
-    cluster.run(5000);
-    choose(cluster, "A", "new");
-    cluster.crash("C");
-    cluster.disks.set("C", old.disks.get("C")!);
-    cluster.start("C");
-    for (const name of "AB") cluster.cut(name, "D");
-    cluster.start("D", { join: true });
-    cluster.run(5000);
-    assertEquals(cluster.node("D").state.read(""), "old");
-    cluster.crash("D");
-    cluster.heal();
-    cluster.start("D", { join: true });
-    assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000), `${deadVersion} to ${liveVersion}`);
-    assertEquals(cluster.node("D").state.save(), cluster.node("A").state.save());
-  }
-});
+longTest(
+  "a node that never voted leaves a dead cluster, also after a restart, whichever has a cluster ID (M13)",
+  () => {
+    for (const [deadVersion, liveVersion] of [[3, 3], [3, 1], [3, 2], [2, 3], [2, 2], [1, 1]] as const) {
+      const old = new VirtualCluster({ version: deadVersion });
+      for (const name of "ABC") old.crash(name);
+      for (const name of "ABC") old.start(name, { newestVersion: deadVersion });
+      for (let count = 0; count < 20; count++) choose(old, "C", "old");
+      old.run(100);
+      const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode });
+      for (const name of "ABC") cluster.start(name, { newestVersion: liveVersion });
+      cluster.run(5000);
+      choose(cluster, "A", "new");
+      cluster.crash("C");
+      cluster.disks.set("C", old.disks.get("C")!);
+      cluster.start("C");
+      for (const name of "AB") cluster.cut(name, "D");
+      cluster.start("D", { join: true });
+      cluster.run(5000);
+      assertEquals(cluster.node("D").state.read(""), "old");
+      cluster.crash("D");
+      cluster.heal();
+      cluster.start("D", { join: true });
+      assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000), `${deadVersion} to ${liveVersion}`);
+      assertEquals(cluster.node("D").state.save(), cluster.node("A").state.save());
+    }
+  },
+);
 
 Deno.test("a node that waits for its cluster does not follow a minority of one without an ID (M13)", () => {
   const old = new VirtualCluster({ version: 2 });

@@ -1,6 +1,7 @@
 // Partial partitions: links fail while all hosts stay up.
 import { MasterNode } from "../../../src/mod.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { scaledTest } from "../../permissions.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 
 const NODES = ["A", "B", "C", "D", "E"];
@@ -60,8 +61,8 @@ Deno.test("peers forward the join of a wiped node that cannot reach the master (
   assertEquals(cluster.masters, [master!]);
 });
 
-Deno.test("replacing a running master from another host never yields two masters (L2)", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+scaledTest("replacing a running master from another host never yields two masters (L2)", (scale) => {
+  for (let seed = 1; seed <= scale(3, 20); seed++) {
     const cluster = new VirtualCluster({ nodeClass: MasterNode, seed });
     assert(cluster.runUntil(() => cluster.masters.length === 1));
     const master = cluster.masters[0]!;

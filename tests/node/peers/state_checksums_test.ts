@@ -5,6 +5,7 @@ import type { Snapshot } from "../../../src/state/chain_state.ts";
 import { NEWEST_VERSION, rulesOf } from "../../../src/state/rules.ts";
 import { findingsOf, recoverySteps } from "../../../src/cli/shared/findings.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
 import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
 
 function choose(cluster: VirtualCluster, value: string): void {
@@ -45,7 +46,7 @@ const blamed = ({ nodes }: VirtualCluster) =>
     health.status(null).troubles.map(({ about }) => about)
   );
 
-Deno.test("all nodes name the replica that a majority outvotes, and never another (M17)", () => {
+longTest("all nodes name the replica that a majority outvotes, and never another (M17)", () => {
   for (const nodeClass of [FollowingNode, MasterNode]) {
     for (const nodes of [[..."ABC"], [..."ABCDE"]]) {
       const cluster = running({ nodeClass, nodes });
@@ -60,7 +61,7 @@ Deno.test("all nodes name the replica that a majority outvotes, and never anothe
   }
 });
 
-Deno.test("a cluster that is neither quiet nor busy outvotes a replica long before the 1,024th instance", () => {
+longTest("a cluster that is neither quiet nor busy outvotes a replica long before the 1,024th instance", () => {
   const cluster = running();
   corrupt(cluster, "C");
   for (let count = 0; count < 300; count++) {
@@ -173,7 +174,7 @@ Deno.test("the checksum keeps its value: that of older releases up to protocol v
   assertEquals(fnv1a("foobar"), 0xbf9cf968);
 });
 
-Deno.test("nodes that are outvoted at different instances leave a quorum (M17)", () => {
+longTest("nodes that are outvoted at different instances leave a quorum (M17)", () => {
   let returns = 0;
   for (let seed = 1; seed <= 40; seed++) {
     // The machine stores its host's clock, so differences come and go.

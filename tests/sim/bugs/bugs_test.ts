@@ -2,20 +2,25 @@
 import { BUGS, findBug } from "../../../src/sim/bugs/index.ts";
 import { runStorm } from "../../../src/sim/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { systemTest } from "../../permissions.ts";
+import { longTest, systemTest } from "../../permissions.ts";
 import { findPin } from "./find_pin.ts";
 import { MAX_STORY_EVENTS, PIN_AGAIN, PINNED_BUGS, readPins, stormShows, storyShows } from "./pins.ts";
 
-for (const bug of PINNED_BUGS) {
-  systemTest(`the pinned storm detects ${bug.name} and passes without the bug`, () => {
-    const storm = readPins().get(bug.name)?.storm;
+let pins: ReturnType<typeof readPins> | undefined;
+const pinOf = (name: string) => (pins ??= readPins()).get(name);
+
+for (const [index, bug] of PINNED_BUGS.entries()) {
+  // The short suite has a sample.
+  const test = index % 16 === 0 ? systemTest : longTest;
+  test(`the pinned storm detects ${bug.name} and passes without the bug`, () => {
+    const storm = pinOf(bug.name)?.storm;
     assert(storm !== undefined, `no storm is pinned: ${PIN_AGAIN}`);
     assert(stormShows(bug, storm), `the pinned storm does not show the bug any more: ${PIN_AGAIN}`);
     assertEquals(runStorm(storm, bug.control).violation, null, "the real node breaks a rule");
   });
 
-  systemTest(`a story of at most ${MAX_STORY_EVENTS} events detects ${bug.name} and passes without the bug`, () => {
-    const story = readPins().get(bug.name)?.story;
+  test(`a story of at most ${MAX_STORY_EVENTS} events detects ${bug.name} and passes without the bug`, () => {
+    const story = pinOf(bug.name)?.story;
     assert(story !== undefined && storyShows(bug, story), PIN_AGAIN);
   });
 }
@@ -29,7 +34,7 @@ systemTest("pins.jsonl lists exactly the planted bugs that have no scenario", ()
   assertEquals([...readPins().keys()], PINNED_BUGS.map(({ name }) => name), PIN_AGAIN);
 });
 
-Deno.test("the search for a pin renews only the parts that no longer hold", () => {
+longTest("the search for a pin renews only the parts that no longer hold", () => {
   const bug = findBug("quorum-minus-one")!;
   const { pin, shrinks } = findPin(bug);
   assert(shrinks > 0 && stormShows(bug, pin.storm!) && storyShows(bug, pin.story!));

@@ -18,6 +18,7 @@ import type { Violation } from "../../../src/sim/world/events.ts";
 import { runStorm } from "../../../src/sim/storm.ts";
 import type { Subject } from "../../../src/sim/subject.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
 
 const id = (number: number, node: string) => ({ number, node });
 const entryOf = (value: string): Entry => ({ updates: [{ value, session: [0, value, 1] }] });
@@ -226,7 +227,7 @@ Deno.test("the liveness check detects nodes that never catch up", () => {
   assertViolation(findViolation({ nodeClass: NoCatchUpNode }, "liveness", 20), "liveness", "30 s after the last fault");
 });
 
-Deno.test("the liveness check detects dueling proposers before its timeout", () => {
+longTest("the liveness check detects dueling proposers before its timeout", () => {
   class NoBackoffNode extends PlainNode {
     override proposalRefused(): void {
       this.drive();

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertNotEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
 import type { History, RecordedOperation } from "../../../src/sim/checkers/history.ts";
 import { checkLinearizability, explainLinearizability } from "../../../src/sim/checkers/linearizability.ts";
 import {
@@ -174,7 +175,7 @@ Deno.test("a reported violating subset is minimal, and still violates when other
   assert(offending > 1_000, `only ${offending} violations`);
 });
 
-Deno.test("the linearizability checker verifies 500 operations within 5,000 states, and finds one stale read", () => {
+longTest("the linearizability checker verifies 500 operations within 5,000 states, and finds one stale read", () => {
   const random = randomFrom(3);
   for (let i = 0; i < 10; i++) {
     const history = correctHistory(random, 500, 10);

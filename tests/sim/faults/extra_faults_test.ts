@@ -3,6 +3,7 @@ import { connectedMajority } from "../../../src/sim/faults/losses.ts";
 import { Storm } from "../../../src/sim/storm.ts";
 import type { Subject } from "../../../src/sim/subject.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
 import { manualWorld } from "../world/manual_world.ts";
 
 /** Collects the event kinds that occur in 20 storms. */
@@ -14,7 +15,7 @@ function kindsOf(subject: Subject): Set<string> {
   return kinds;
 }
 
-Deno.test("clock jumps, suspensions and state rollbacks occur only when enabled", () => {
+longTest("clock jumps, suspensions and state rollbacks occur only when enabled", () => {
   const [usual, extra] = [kindsOf({}), kindsOf({ faults: ["clocks", "copies"] })];
   for (const kind of ["set_clock", "suspend", "put_back"]) {
     assertEquals([usual.has(kind), extra.has(kind)], [false, true], kind);

@@ -1,6 +1,7 @@
 import { Storm } from "../../../src/sim/storm.ts";
 import type { Subject } from "../../../src/sim/subject.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
 
 /** Runs storms, which must pass, and returns the kinds of their events. */
 function kindsIn(subject: Subject, seeds: number): Set<string> {
@@ -16,12 +17,12 @@ function kindsIn(subject: Subject, seeds: number): Set<string> {
   return kinds;
 }
 
-Deno.test("storms clone disks, move nodes, bring back old nodes and lose majorities", () => {
+longTest("storms clone disks, move nodes, bring back old nodes and lose majorities", () => {
   const kinds = kindsIn({ faults: ["hosts"], founded: true }, 30);
   assertEquals(["clone", "end_clone", "move", "stray", "unmount"].filter((kind) => !kinds.has(kind)), []);
 });
 
-Deno.test("storms with differing configurations still lose disks and remove members", () => {
+longTest("storms with differing configurations still lose disks and remove members", () => {
   const kinds = kindsIn({ faults: ["files"], restless: true, stormMs: 12_000 }, 30);
   assertEquals(["wipe", "remove"].filter((kind) => !kinds.has(kind)), []);
 });

@@ -7,6 +7,7 @@ import { explainTrace } from "../../../src/sim/report/explain.ts";
 import { Search } from "../../../src/sim/search.ts";
 import { traceStorm } from "../../../src/sim/report/trace.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
 
 /** The decisions that the nodes recorded, by instance. */
 const recorded = new Map<number, Decision[]>();
@@ -30,7 +31,7 @@ function traceOf(seed: number): string[] {
   return lines;
 }
 
-Deno.test("explainTrace agrees with the nodes' own record of each decision", () => {
+longTest("explainTrace agrees with the nodes' own record of each decision", () => {
   let [compared, forced] = [0, 0];
   for (const seed of [0, 2, 3, 7, 11]) {
     const lines = traceOf(seed);

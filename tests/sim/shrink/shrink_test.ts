@@ -6,6 +6,7 @@ import { shrink } from "../../../src/sim/shrink/shrink.ts";
 import { runStorm } from "../../../src/sim/storm.ts";
 import type { Subject } from "../../../src/sim/subject.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { longTest, scaledTest } from "../../permissions.ts";
 import { LOST_VOTE, NOISY } from "./schedules.ts";
 
 const { subject } = findBug("forget-disk")!;
@@ -70,7 +71,7 @@ Deno.test("the shrinker removes exactly the irrelevant events", () => {
   }
 });
 
-Deno.test("the shrinker collapses a retried request into one call to the node that handled it", () => {
+longTest("the shrinker collapses a retried request into one call to the node that handled it", () => {
   const [, ...rest] = LOST_VOTE;
   const requests = [
     write(0, "C", "x"),
@@ -89,7 +90,7 @@ Deno.test("the shrinker collapses a retried request into one call to the node th
   );
 });
 
-Deno.test("the shrinker is deterministic, and returns null if the violation does not reproduce", () => {
+longTest("the shrinker is deterministic, and returns null if the violation does not reproduce", () => {
   const schedule = scheduleOf(NOISY);
   assertEquals(shrink(schedule, subject), shrink(schedule, subject));
   assertEquals(shrink(schedule, {}), null);
@@ -103,17 +104,20 @@ Deno.test("the shrinker returns its best schedule so far when its budget runs ou
   assertEquals(replay(shrunk.schedule, subject).violation?.kind, "agreement");
 });
 
-Deno.test("recorded storms reproduce their bugs and shrink to at most 20 events that pass without the bug", () => {
-  for (const name of ["forget-disk", "quorum-minus-one", "lost-accept-is-final"]) {
-    const { subject, kinds, control } = findBug(name)!;
-    const { result, schedule } = recordFirst(subject, kinds[0]!);
-    assertEquals(replay(schedule, subject).violation, result.violation, name);
-    const shrunk = shrink(schedule, subject);
-    assert(shrunk !== null, name);
-    assert(shrunk.schedule.events.length <= 20, `${name}: ${shrunk.schedule.events.length} events`);
-    assertEquals(replay(shrunk.schedule, control).violation, null, name);
-  }
-});
+scaledTest(
+  "recorded storms reproduce their bugs and shrink to at most 20 events that pass without the bug",
+  (scale) => {
+    for (const name of scale(["quorum-minus-one"], ["forget-disk", "quorum-minus-one", "lost-accept-is-final"])) {
+      const { subject, kinds, control } = findBug(name)!;
+      const { result, schedule } = recordFirst(subject, kinds[0]!);
+      assertEquals(replay(schedule, subject).violation, result.violation, name);
+      const shrunk = shrink(schedule, subject);
+      assert(shrunk !== null, name);
+      assert(shrunk.schedule.events.length <= 20, `${name}: ${shrunk.schedule.events.length} events`);
+      assertEquals(replay(shrunk.schedule, control).violation, null, name);
+    }
+  },
+);
 
 Deno.test("replaying a liveness schedule runs the liveness phase after its last event", () => {
   const schedule = scheduleOf([write(0, "A", "x")], "liveness");

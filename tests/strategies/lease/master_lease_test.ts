@@ -1,6 +1,7 @@
 // Master election, lease renewal and expiry.
 import { MasterNode } from "../../../src/mod.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { scaledTest } from "../../permissions.ts";
 import { accept, prepare } from "../../paxos/ids.ts";
 import { answers, begin, entry } from "../../support/alone.ts";
 import { elect, grants, runWatched, WINDOW_MS, withMaster } from "../../support/masters.ts";
@@ -14,8 +15,8 @@ Deno.test("nodes elect one master at once, and it renews its lease for as long a
   assertEquals([cluster.masters, new Set(grants(cluster))], [[master], new Set([master])]);
 });
 
-Deno.test("candidates do not duel: an election takes few prepares, whatever the seed (L5)", () => {
-  for (let seed = 1; seed <= 60; seed++) {
+scaledTest("candidates do not duel: an election takes few prepares, whatever the seed (L5)", (scale) => {
+  for (let seed = 1; seed <= scale(10, 60); seed++) {
     const cluster = new VirtualCluster({ nodeClass: MasterNode, nodes: ["A", "B", "C", "D", "E"], latencyMs: 5, seed });
     const prepares = new Set<string>();
     cluster.isLost = (_from, _to, message) => {
