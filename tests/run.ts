@@ -42,7 +42,7 @@ Deno.env.set("PAXOS_LONG", isLong ? "1" : "0");
 
 // Download the packages once, instead of in several processes at the same time.
 await new Deno.Command(Deno.execPath(), {
-  args: ["cache", "--quiet", "--no-config", IMPORT_MAP, "main.ts", "tests/assert.ts"],
+  args: ["cache", "--quiet", "--no-config", IMPORT_MAP, "main.ts", "tests/lab/browser.ts"],
 }).spawn().status;
 
 const reports: TestReport[] = [];

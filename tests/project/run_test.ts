@@ -66,3 +66,25 @@ systemTest("a test is skipped only if a requirement is missing, and the report n
     await Deno.remove(file);
   }
 });
+
+systemTest("runTests names the file of each failure, although the files share a process", async () => {
+  const directory = await Deno.makeTempDir();
+  try {
+    const files = {
+      ...FILES,
+      "late_test.ts": `Deno.test("late", () => { setTimeout(() => { throw 1; }); return new Promise(() => {}); });`,
+    };
+    for (const [name, text] of Object.entries(files)) await Deno.writeTextFile(`${directory}/${name}`, text);
+    const run = async (...names: string[]) => {
+      const paths = names.map((name) => `${directory}/${name}_test.ts`);
+      const { passed, ignored, failures } = await runTests(paths, ["-A", "--no-check"], () => {});
+      return { passed, ignored, failures: failures.map(({ file, test }) => `${file.split("/").at(-1)}: ${test}`) };
+    };
+    const planted = [`planted_test.ts: two < 3, it's "so"`, "planted_test.ts: a test of steps"];
+    const failures = ["broken_test.ts: the file loads", ...planted];
+    assertEquals(await run("broken", "planted"), { passed: 1, ignored: 0, failures });
+    assertEquals(await run("late", "planted"), { passed: 0, ignored: 0, failures: ["late_test.ts: null"] });
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
+});
