@@ -42,7 +42,9 @@ type NodeState = "in_flight" | "redirected" | "refused" | "answered";
 function sizeOf(request: Question): number {
   if (request.operation !== "propose") return 0;
   const { value, steps = [] } = request.update;
-  return steps.reduce((sum, step) => sum + (step.op === "set" ? step.value.length : 0), value?.length ?? 0);
+  // A JavaScript caller may pass any value. The node refuses it, but until then the size must be a number.
+  const lengthOf = (value: unknown) => typeof value === "string" ? value.length : 0;
+  return steps.reduce((sum, step) => sum + (step.op === "set" ? lengthOf(step.value) : 0), lengthOf(value));
 }
 
 /** Prefers a final response to an inconclusive one, and that to a refusal. Returns `null` if no node responds in time. */

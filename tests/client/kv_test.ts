@@ -1,4 +1,5 @@
 // `client.kv` against real nodes.
+import { CallTimers } from "../../src/client/call_timers.ts";
 import type { KvChange, KvWriteOutcome, PaxosClient } from "../../src/client/client.ts";
 import { encodeValue, entryOf } from "../../src/client/kv/encoding.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
@@ -152,6 +153,19 @@ for (const master of [false, true]) {
     });
   });
 }
+
+systemTest("a value of the wrong type does not make the failover delay NaN", async () => {
+  await using servers = await startStore();
+  const { kv } = await servers.client();
+  const { start } = CallTimers.prototype;
+  const delaysMs: number[] = [];
+  CallTimers.prototype.start = function (delayMs, fire) {
+    delaysMs.push(delayMs);
+    return start.call(this, delayMs, fire);
+  };
+  const { outcome } = await kv.put("k", 5 as never).finally(() => CallTimers.prototype.start = start);
+  assertEquals([outcome, delaysMs.length > 0, delaysMs.filter(Number.isNaN)], ["not_chosen", true, []]);
+});
 
 systemTest("kv is refused clearly while a member is not known to support it", async () => {
   await using servers = new Servers();
