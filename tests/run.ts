@@ -25,6 +25,7 @@ const SLOWEST = [
   "tests/lab/page_test.ts",
   "tests/exercises/goals_test.ts",
   "tests/sim/storms_test.ts",
+  "tests/sim/bugs/bugs_test.ts",
   "tests/operator/operator_test.ts",
   "tests/project/commands_test.ts",
 ];
