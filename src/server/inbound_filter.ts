@@ -95,7 +95,7 @@ export class InboundFilter {
   #validate(decoded: Decoded, verifiedName: string | null, origin: Origin): readonly Input[] {
     const { sender, log, drops } = this.options;
     const { from, connection } = origin;
-    const isForAny = decoded.kind === "requests" && decoded.cluster === ANY_CLUSTER;
+    const isForAny = (decoded.kind === "requests" || decoded.kind === "bad") && decoded.cluster === ANY_CLUSTER;
     if (decoded.cluster !== undefined && decoded.cluster !== sender.cluster && !isForAny) {
       drops.count("a datagram of another cluster");
       if (decoded.kind === "peer") {

@@ -1,5 +1,6 @@
 // The findings and summaries derived from status reports taken right after a fault.
 import { diagnoseUnresponsive } from "../../src/cli/doctor/diagnosis.ts";
+import type { GetOutcome } from "../../src/client/client.ts";
 import { findingsOf } from "../../src/cli/shared/findings.ts";
 import type { NodeReport } from "../../src/cli/shared/reports.ts";
 import { adviceOf, missingConfiguration, reasonsToWait, summaryOf } from "../../src/cli/shared/summary.ts";
@@ -145,6 +146,30 @@ Deno.test("a missing configuration file is reported only if no default node resp
   assertEquals(missingConfiguration(ask(new VirtualCluster()), builtInConfiguration), null);
 });
 
+const SILENCE = { outcome: "unknown", reason: "no answer from C" } as const;
+
+Deno.test("doctor blames neither the configuration nor the secret for a node that is only busy", () => {
+  const address = { transport: "udp", hostname: "127.0.0.1", port: 1234 } as const;
+  const running = {
+    port: "in use",
+    isLocked: true,
+    process: null,
+    state: "usable",
+    why: null,
+    hasLease: false,
+  } as const;
+  const evidence = { reports: [], stateDir: "", options: {}, secretFile: "paxos.secret" };
+  const kindAfter = (read: GetOutcome) =>
+    diagnoseUnresponsive({ ...running, name: "C", address, read, answersUnauthenticated: false }, evidence).kind;
+  assertEquals(
+    kindAfter({ outcome: "refused", cause: "busy", reason: "node C is still receiving the store" }),
+    "waiting",
+  );
+  assertEquals(kindAfter({ outcome: "value", value: null } as GetOutcome), "waiting");
+  assertEquals(kindAfter(SILENCE), "hangs");
+  assertEquals(kindAfter({ outcome: "refused", cause: "refused", reason: "another cluster" }), "other_configuration");
+});
+
 Deno.test("for an unresponsive remote node, doctor suggests running doctor on its host", () => {
   const address = { transport: "udp", hostname: "10.0.0.7", port: 1234 } as const;
   const inspection = {
@@ -155,7 +180,7 @@ Deno.test("for an unresponsive remote node, doctor suggests running doctor on it
     why: null,
     hasLease: false,
   } as const;
-  const seen = { ...inspection, name: "C", address, refusal: null, answersUnauthenticated: false };
+  const seen = { ...inspection, name: "C", address, read: SILENCE, answersUnauthenticated: false };
   const evidence = { reports: [], stateDir: "", options: { config: "/etc/paxos/paxos.json" }, secretFile: undefined };
   assertEquals(diagnoseUnresponsive(seen, evidence).next, "on that host: paxos doctor --config /etc/paxos/paxos.json");
 });

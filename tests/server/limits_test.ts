@@ -53,6 +53,8 @@ systemTest(
     const line = (count: number) =>
       `${JSON.stringify({ cluster: "", requests: Array(count).fill({ operation: "open", requestId: "r" }) })}\n`;
     assertStringIncludes(await ask(line(MAX_REQUESTS + 1)), `at most ${MAX_REQUESTS} requests`);
+    const incomplete = `${JSON.stringify({ cluster: "", requests: [{ operation: "get", requestId: "r" }] })}\n`;
+    assertStringIncludes(await ask(incomplete), "requests[0].local is missing");
     const smallest = ask("x").then(() => "the smallest was closed");
     const partial = Array.from(
       { length: MAX_BUFFERED_BYTES / MAX_LINE_BYTES + 1 },

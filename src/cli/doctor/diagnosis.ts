@@ -1,4 +1,5 @@
 // Diagnoses an unresponsive member from what this host can observe.
+import type { GetOutcome } from "../../client/client.ts";
 import { formatAddress } from "../../net/addresses.ts";
 import { type Inspection, probeWrite } from "./inspection.ts";
 import { backupSteps, commandLine, type Finding, type StartOptions, unreachable } from "../shared/findings.ts";
@@ -7,8 +8,8 @@ import { answersOf, membersOf, type NodeReport, reachedBy } from "../shared/repo
 export interface NodeProbe extends Inspection {
   readonly name: string;
   readonly address: Deno.NetAddr;
-  /** The node's reason for refusing requests, if it gave one. */
-  readonly refusal: string | null;
+  /** The outcome of a local read that followed the unanswered status request. */
+  readonly read: GetOutcome;
   /** Whether the node answers unauthenticated requests. */
   readonly answersUnauthenticated: boolean;
 }
@@ -24,11 +25,17 @@ export interface Evidence {
 
 /** Returns the likely cause and the suggested fix. */
 export function diagnoseUnresponsive(probe: NodeProbe, evidence: Evidence): Finding {
-  const { name, refusal, answersUnauthenticated, port, isLocked } = probe;
+  const { name, read, answersUnauthenticated, port, isLocked } = probe;
   const { reports, secretFile } = evidence;
   const address = formatAddress(probe.address);
   const finding = (kind: Finding["kind"], text: string, next: string): Finding => ({ kind, node: name, text, next });
-  if (refusal !== null) return finding("other_configuration", refusal, "use the configuration of the running nodes");
+  if (read.outcome === "value" || (read.outcome === "refused" && read.cause === "busy")) {
+    const text = read.outcome === "value" ? `node ${name} answers, but slowly` : read.reason;
+    return finding("waiting", text, `wait, then: ${commandLine("doctor", evidence.options)}`);
+  }
+  if (read.outcome === "refused") {
+    return finding("other_configuration", read.reason, "use the configuration of the running nodes");
+  }
   if (answersUnauthenticated) {
     const text = `node ${name} runs without a secret, and this configuration has one`;
     return finding(
@@ -79,16 +86,11 @@ function diagnoseProcess(probe: NodeProbe, evidence: Evidence): Explanation {
     const text = `${which} is running, but not at ${formatAddress(address)}: it was started with another configuration`;
     return ["other_configuration", text, `stop it, then: ${start}`];
   }
-  if (answersOf(evidence.reports).length === 0) {
-    const own = evidence.secretFile === undefined
-      ? "this configuration has none"
-      : "this configuration has another one";
-    const text = `${which} is running, but ignores this client: it probably has a secret, and ${own}`;
-    return ["wrong_secret", text, "use the configuration with which it was started"];
-  }
   const end = process === null ? "stop it" : `kill -9 ${process.pid}`;
-  const next = `look at its log and its disk (dmesg | tail), then ${end}, and: ${start}`;
-  return ["hangs", `${which} is running, but does not respond`, next];
+  const next = `if that lasts, look at its log and its disk (dmesg | tail), then ${end}, and: ${start}`;
+  // A node with another secret says so over TCP, unless it is old or TCP is blocked. Silence usually means overload.
+  const orSecret = answersOf(evidence.reports).length === 0 ? ", or has another secret than this configuration" : "";
+  return ["hangs", `${which} is running, but does not respond${orSecret}`, next];
 }
 
 function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {

@@ -119,8 +119,7 @@ async function probeNode(
     secretFile !== undefined && answersWithoutSecret(name, cluster, address),
     inspectNode({ name, cluster, address, stateDir }),
   ]);
-  const refusal = read.outcome === "refused" ? read.reason : null;
-  return { ...inspection, name, address, refusal, answersUnauthenticated };
+  return { ...inspection, name, address, read, answersUnauthenticated };
 }
 
 async function answersWithoutSecret(name: string, cluster: string, address: Deno.NetAddr): Promise<boolean> {
