@@ -29,6 +29,16 @@ longTest("the demo tour kills, wipes and restarts real nodes, then cleans up and
   await assertRejects(() => Deno.stat(directory), Deno.errors.NotFound);
 });
 
+longTest("the demo task has the permissions that --lab needs", async () => {
+  const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: ["task", "--quiet", "demo", "--lab"],
+    cwd: new URL("../../", import.meta.url),
+    stdin: "null",
+  }).output();
+  assertEquals([code, new TextDecoder().decode(stderr)], [0, ""]);
+  assertStringIncludes(new TextDecoder().decode(stdout), "Watch the nodes at http://127.0.0.1:");
+});
+
 longTest("the demo prompt sets values, shows their rounds, and kills, wipes and restarts nodes", async () => {
   const consoles = new Consoles();
   await using cluster = new LocalCluster({ count: 3, printed: consoles.add });
