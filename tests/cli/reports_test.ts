@@ -170,6 +170,19 @@ Deno.test("doctor blames neither the configuration nor the secret for a node tha
   assertEquals(kindAfter({ outcome: "refused", cause: "refused", reason: "another cluster" }), "other_configuration");
 });
 
+Deno.test("a node that waits for admission does not make doctor advise starting members that are only busy", () => {
+  const cluster = new VirtualCluster();
+  for (const name of NAMES) cluster.crash(name);
+  cluster.disks.delete("C");
+  cluster.start("C", { join: true });
+  cluster.run(5000);
+  const reports = ask(cluster);
+  const adviceIf = (kind: "waiting" | "not_running") =>
+    findingsOf(reports, {}, (node) => ({ kind, node, text: "", next: "" })).find(({ node }) => node === "C")!.next;
+  assertMatch(adviceIf("not_running"), /^start the other members/);
+  assertMatch(adviceIf("waiting"), /look again/);
+});
+
 Deno.test("for an unresponsive remote node, doctor suggests running doctor on its host", () => {
   const address = { transport: "udp", hostname: "10.0.0.7", port: 1234 } as const;
   const inspection = {

@@ -9,7 +9,14 @@ import { splitOf } from "../shared/clusters.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
-import { commandLine, findingsOf, noticesOf, recoverySteps, unresponsiveMembers } from "../shared/findings.ts";
+import {
+  absentMembers,
+  commandLine,
+  findingsOf,
+  noticesOf,
+  recoverySteps,
+  unresponsiveMembers,
+} from "../shared/findings.ts";
 import { askNodes, membersOf, type NodeReport } from "../shared/reports.ts";
 import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
@@ -87,12 +94,12 @@ export const doctor: Command = command({
       print(`notice: ${text}`);
       print(`  next: ${next}`);
     }
-    const silent = unresponsiveMembers(reports);
+    const absent = absentMembers(reports, diagnose);
     const members = membersOf(reports);
     const isOneCluster = members.some(({ memory }) => memory !== null) && splitOf(reports) === null;
-    if (isOneCluster && 2 * silent.length >= members.length) {
+    if (isOneCluster && 2 * absent.length >= members.length) {
       print(
-        asTyped(`only if the disks of ${silent.join(" and ")} are lost for good: ${recoverySteps(reports, options)}`),
+        asTyped(`only if the disks of ${absent.join(" and ")} are lost for good: ${recoverySteps(reports, options)}`),
       );
     }
     for (const advice of adviceOf(reports, configuration)) print(asTyped(advice));

@@ -65,7 +65,7 @@ export function findingsOf(
   // All other findings assume one cluster, and would blame whichever side is smaller.
   const split = splitOf(reports);
   if (split !== null) return [{ kind: "separate_clusters", node: null, text: split.text, next: split.next }];
-  const reported = reportedProblems(reports, options);
+  const reported = reportedProblems(reports, options, absentMembers(reports, diagnoseUnresponsive));
   // A node that its peers ignore also appears partitioned and waiting. Those symptoms are not reported.
   const outdated = outdatedNodes(reports, options);
   const incompatible = new Set(
@@ -106,6 +106,11 @@ export function unresponsiveMembers(reports: readonly NodeReport[]): string[] {
     .map(({ name }) => name);
 }
 
+/** Returns the unresponsive members, except those that are known to be only busy. */
+export function absentMembers(reports: readonly NodeReport[], diagnose: (name: string) => Finding): string[] {
+  return unresponsiveMembers(reports).filter((name) => diagnose(name).kind !== "waiting");
+}
+
 /** The default finding for an unresponsive node. */
 export function unreachable(name: string, reports: readonly NodeReport[]): Finding {
   const reached = reachedBy(reports, name);
@@ -125,7 +130,7 @@ function authFinding(
   const next = kind === "other_configuration"
     ? `correct the address of node ${name} in the configuration`
     : answersOf(reports).length > 0
-    ? nextStep({ kind, about: name, text }, name, reports, options)
+    ? nextStep({ kind, about: name, text }, name, reports, options, [])
     : `use the configuration and the secret file of node ${name} on this host`;
   return { kind, node: name, text, next };
 }
@@ -194,7 +199,7 @@ export function backupSteps(name: string, options: StartOptions): string {
 /** Mismatches that both sides report about each other. The smaller side is blamed. */
 const MUTUAL: readonly Finding["kind"][] = ["other_configuration", "wrong_secret"];
 
-function reportedProblems(reports: readonly NodeReport[], options: StartOptions): Finding[] {
+function reportedProblems(reports: readonly NodeReport[], options: StartOptions, absent: readonly string[]): Finding[] {
   // A diagnostic about dropped datagrams may identify the sender only by address.
   const memberMentionedIn = (text: string) =>
     membersOf(reports).find(({ address }) => text.includes(` ${address} `))?.name ?? null;
@@ -210,7 +215,7 @@ function reportedProblems(reports: readonly NodeReport[], options: StartOptions)
     // A node may wait for several reasons, and only it reports them.
     const key = `${kind} ${kind === "waiting" && about === by && isReceiving(by, reports) ? text : about ?? text}`;
     if (!found.has(key)) {
-      found.set(key, { kind, node: about ?? by, text, next: nextStep(problem, about ?? by, reports, options) });
+      found.set(key, { kind, node: about ?? by, text, next: nextStep(problem, about ?? by, reports, options, absent) });
     }
   }
   return [...found.values()];
@@ -225,6 +230,7 @@ function nextStep(
   name: string,
   reports: readonly NodeReport[],
   options: StartOptions,
+  absent: readonly string[],
 ): string {
   const others = answersOf(reports).filter((answer) => answer.name !== name);
   const start = `${commandLine(`serve ${name}`, options)}${
@@ -237,7 +243,7 @@ function nextStep(
       if (isReceiving(name, reports)) {
         return `keep the other members running, and look again: ${commandLine("status", { config: options.config })}`;
       }
-      return silent.length > 0
+      return absent.length > 0
         ? "start the other members; a majority of them admits it"
         : `fix any other problem first, then look again: ${commandLine("doctor", options)}`;
     case "not_a_member":
