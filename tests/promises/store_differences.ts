@@ -6,12 +6,15 @@ const VARYING: ReadonlySet<string> = new Set([
   ...["revision", "resume_revision", "createRevision", "CreateIndex", "ModifyIndex"],
   ...["instance", "instance_number", "instanceNumber", "nodeInstanceNumber", "from", "next"],
   ...["node", "session", "cluster_id", "clusterId", "reason", "text", "What"],
-  // Consul's description of an agent has its port and versions.
-  ...["Port", "port", "Version", "version", "vsn", "protocol_version", "leader_addr"],
 ]);
 
-/** The numbers in a row of a `list` response, the instances in a `watch` response, and the version of an agent. */
-const VARYING_PATH = /\.rows\.\d+\.[234]$|\.updates\.\d+\.0$|\.Tags\.build$/;
+const VARYING_PATHS: readonly RegExp[] = [
+  // The numbers in a row of a `list` response, and the instances in a `watch` response.
+  /\.rows\.\d+\.[234]$|\.updates\.\d+\.0$/,
+  // The port and the versions in Consul's description of an agent.
+  /^\.(Config\.Version|Member\.(Port|Tags\.(port|build|vsn)))$/,
+  /^\.Stats\.(build\.version|consul\.leader_addr|paxos\.protocol_version)$/,
+];
 
 /** Describes the first incompatible difference from the recorded reply, or returns `null`. New JSON keys are allowed. */
 export function replyDifference({ call, reply: was }: RecordedCall, now: Reply): string | null {
@@ -30,7 +33,7 @@ export function replyDifference({ call, reply: was }: RecordedCall, now: Reply):
 function difference(was: unknown, now: unknown, path = ""): string | null {
   const changed = `${path} was ${JSON.stringify(was)}, and is ${JSON.stringify(now)}`;
   if (typeof was !== typeof now || (was === null) !== (now === null)) return changed;
-  if (VARYING.has(path.split(".").at(-1)!) || VARYING_PATH.test(path)) return null;
+  if (VARYING.has(path.split(".").at(-1)!) || VARYING_PATHS.some((varying) => varying.test(path))) return null;
   if (typeof was !== "object" || was === null) return was === now ? null : changed;
   if (Array.isArray(was) && (!Array.isArray(now) || was.length !== now.length)) return changed;
   const fields = new Map(Object.entries(now as object));
