@@ -50,10 +50,13 @@ systemTest("the README's counts of storms, planted bugs and models match the sou
 
 systemTest("the README's speed figures match benchmarks.md", () => {
   const speed = /^- \*\*Speed:\*\*[^\[]*/m.exec(read("README.md").text)![0];
-  const figures = speed.match(/\d+[.,]\d+/g)!;
-  assertEquals(figures.length, 4);
-  const table = read("src/docs/reference/benchmarks.md").text.replaceAll("**", "");
-  for (const figure of figures) assertStringIncludes(table, `| ${figure} `);
+  const page = read("src/docs/reference/benchmarks.md").text.replaceAll("**", "");
+  /** Returns the rate and the ratio of the default mode, which follows the peer's column. */
+  const defaultMode = (row: string) =>
+    new RegExp(`^\\| ${row} +\\|[^|]+\\| (\\S+) \\((.*?)×`, "m").exec(page)!.slice(1);
+  const [rate, ratio] = defaultMode("put, 64 clients, per second");
+  const others = ["put, 1 client, per second", "PUT, 64 clients", "GET, 64 clients"].map((row) => defaultMode(row)[1]);
+  assertEquals(speed.match(/\d+[.,]\d+/g), [rate, ratio, /\| etcd (\d+\.\d+)/.exec(page)![1], ...others]);
 });
 
 systemTest("every code excerpt in a document matches its source file", () => {
