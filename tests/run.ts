@@ -66,6 +66,11 @@ for (const [need, { length }] of Map.groupBy(reports.flatMap(({ needs }) => need
   if (need !== "PAXOS_LONG=1") console.log(`Skipped for lack of ${need}: ${length} ${length === 1 ? "test" : "tests"}`);
 }
 if (!isLong) console.log(`Skipped the long tests. To run them: ${DENO} task test-long`);
+const missed = reports.flatMap(({ skippedLongIn }) => skippedLongIn).find((file) => !hasLongTests(file));
+if (missed !== undefined) {
+  console.error(`error: the long suite would miss the long tests in ${missed}. Extend hasLongTests in tests/run.ts.`);
+  Deno.exit(1);
+}
 const sum = (what: "passed" | "failed" | "ignored") => reports.reduce((sum, report) => sum + report[what], 0);
 const summary = `${sum("passed")} passed | ${sum("failed")} failed | ${sum("ignored")} ignored`;
 console.log(`\n${sum("failed") === 0 ? "ok" : "FAILED"} | ${summary} (${Math.round(performance.now() / 1000)}s)`);

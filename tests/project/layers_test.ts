@@ -26,7 +26,8 @@ systemTest(
     assert(files.size > 50, `${files.size} files`);
     files.set("main.ts", Deno.readTextFileSync(new URL("main.ts", ROOT)));
     assertEquals(violations(files), []);
-    for (const warning of warnings(files)) console.warn(`warning: ${warning}`);
+    // This is advice for contributors. A new user's first test run should not show it.
+    if (Deno.env.has("CI")) { for (const warning of warnings(files)) console.warn(`warning: ${warning}`); }
   },
 );
 

@@ -9,6 +9,8 @@ export interface TestReport {
   readonly ignored: number;
   /** What each skipped test needs. */
   readonly needs: readonly string[];
+  /** The file of each long test that was skipped. */
+  readonly skippedLongIn: readonly string[];
   readonly failures: readonly Failure[];
   /** The runner's error report and stderr. */
   readonly errors: string;
@@ -62,6 +64,7 @@ export async function runTests(
     failed: Math.max(count("failed"), Number(!success)),
     ignored: Math.max(0, count("ignored") - markers),
     needs: tests.flatMap((line) => /\(needs (.*)\) \.\.\. ignored/.exec(line)?.[1] ?? []),
+    skippedLongIn: tests.flatMap((line) => /^\.\/(\S+) => .*\(needs PAXOS_LONG=1\)/.exec(line)?.[1] ?? []),
     failures,
     errors: [...ending.filter((line) => line !== summary), warnings].join("\n"),
   };
