@@ -3,6 +3,12 @@ import { longTest, systemTest } from "../permissions.ts";
 import { importsOf, tokensOf } from "../support/source.ts";
 import { type Files, layerOf, PURE, violations, warnings } from "./layers.ts";
 
+/** Long files that are accepted as they are. Split a new one, or add it here if it has only one job. */
+const ONE_JOB = [
+  ...["mod.ts", "client/client.ts", "node/parts.ts", "node/membership/voter.ts", "state/chain_state.ts"],
+  ...["sim/liveness.ts", "sim/storm.ts", "sim/world/host.ts", "sim/world/world.ts"],
+];
+
 const ROOT = new URL("../../", import.meta.url);
 
 function sourceFiles(folder = "src"): Map<string, string> {
@@ -26,8 +32,7 @@ systemTest(
     assert(files.size > 50, `${files.size} files`);
     files.set("main.ts", Deno.readTextFileSync(new URL("main.ts", ROOT)));
     assertEquals(violations(files), []);
-    // This is advice for contributors. A new user's first test run should not show it.
-    if (Deno.env.has("CI")) { for (const warning of warnings(files)) console.warn(`warning: ${warning}`); }
+    assertEquals(warnings(files).filter((warning) => !ONE_JOB.some((path) => warning.startsWith(`src/${path}:`))), []);
   },
 );
 
