@@ -40,7 +40,7 @@ systemTest("the README's counts of storms, planted bugs and models match the sou
   const text = read("README.md").text.replace(/\s+/g, " ");
   const script = read(".ci/run").text;
   const storms = [...script.matchAll(/--seeds (\d+)$/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
-  assertStringIncludes(text, `${storms.toLocaleString("en")} simulated`);
+  assertEquals(/([\d,]+) simulated/.exec(text)?.[1], storms.toLocaleString("en"));
   assertStringIncludes(text, `More than ${Math.floor((BUGS.length - 1) / 10) * 10} rules`);
   assertStringIncludes(
     text,
