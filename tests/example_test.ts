@@ -1,10 +1,10 @@
 // Runs src/example.ts as real processes, with the permissions of its task.
+import { freePorts } from "../src/cli/shared/local_cluster.ts";
 import deno from "../deno.json" with { type: "json" };
 import { fileURLToPath } from "node:url";
 import { linesOf } from "../src/cli/shared/lines.ts";
 import { assert, assertEquals, assertMatch } from "./assert.ts";
 import { longTest, systemTest } from "./permissions.ts";
-import { ReservedPorts } from "./support/ports.ts";
 
 const NAMES = ["A", "B", "C"];
 /** Only a failing test waits this long. */
@@ -28,8 +28,8 @@ class Example implements AsyncDisposable {
   readonly directory = Deno.makeTempDirSync({ prefix: "paxos-example-" });
   /** What the nodes have printed, including those that were killed. */
   readonly lines: Line[] = [];
-  readonly #reserved = new ReservedPorts(NAMES.length);
-  portList = this.#reserved.ports.join(",");
+  readonly #ports = freePorts(NAMES.length);
+  portList = this.#ports.join(",");
   readonly #socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
   readonly #running = new Map<string, { child: Deno.ChildProcess; ended: Promise<unknown> }>();
   #onLine = () => {};
@@ -96,7 +96,7 @@ class Example implements AsyncDisposable {
   /** Sends what `example NAME VALUE` sends, without the delay of starting a process. */
   async request(name: string, value: string): Promise<void> {
     const bytes = new TextEncoder().encode(JSON.stringify({ kind: "request", from: "client", request: value }));
-    const port = this.#reserved.ports[NAMES.indexOf(name)]!;
+    const port = this.#ports[NAMES.indexOf(name)]!;
     await this.#socket.send(bytes, { transport: "udp", hostname: "127.0.0.1", port });
   }
 
@@ -124,7 +124,6 @@ class Example implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.kill(...this.#running.keys());
     this.#socket.close();
-    this.#reserved[Symbol.dispose]();
     Deno.removeSync(this.directory, { recursive: true });
   }
 }

@@ -1,3 +1,4 @@
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { loadAnswer } from "../../src/cli/exercise/files.ts";
 import { gradeSafely } from "../../src/cli/exercise/verdict.ts";
 import { EXERCISES } from "../../src/exercises/catalog.ts";
@@ -7,7 +8,6 @@ import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows }
 import { CORRECT, edited } from "../exercises/lazy_answers.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
-import { ReservedPorts } from "../support/ports.ts";
 import { paxos } from "./fake_terminal.ts";
 
 const NAMES = Object.keys(CORRECT) as (keyof typeof CORRECT)[];
@@ -193,9 +193,8 @@ systemTest("exercise --lab serves the story of the failure", async () => {
 /** Runs the answers as three processes, kills the node that took the first value, and lets it catch up. */
 async function surviveKill(...options: string[]): Promise<void> {
   using folder = new Folder();
-  using reserved = new ReservedPorts(3);
   for (const name of NAMES) Deno.writeTextFileSync(folder.pathOf(name), CORRECT[name]);
-  const ports = ["--ports", reserved.ports.join(",")];
+  const ports = ["--ports", freePorts(3).join(",")];
   const nodes = new Map<string, PaxosProcess>();
   const start = (name: string, until: RegExp) => {
     nodes.set(name, new PaxosProcess(["exercise", "serve", name, "--dir", folder.path, ...ports, ...options]));

@@ -1,8 +1,8 @@
 // How `sim` and `serve` report mistakes in a `--node` file.
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
-import { ReservedPorts } from "../support/ports.ts";
 import { paxos } from "./fake_terminal.ts";
 import { withFiles } from "./user_files.ts";
 
@@ -91,8 +91,7 @@ longTest("Ctrl+C stops shrinking, and sim still reports the seed", async () => {
 
 /** Runs one of two nodes on the file. */
 async function withServer(source: string, run: (server: PaxosProcess) => Promise<void>): Promise<void> {
-  using reserved = new ReservedPorts(2);
-  const [A, B] = reserved.ports.map((port) => ({ host: "127.0.0.1", port }));
+  const [A, B] = freePorts(2).map((port) => ({ host: "127.0.0.1", port }));
   const configuration = { cluster: "mistakes", nodes: { A, B } };
   await withFiles({ "m.ts": source, "paxos.json": JSON.stringify(configuration) }, async (dir) => {
     const options = ["--config", `${dir}/paxos.json`, "--state-dir", `${dir}/state`, "--node", `${dir}/m.ts`];

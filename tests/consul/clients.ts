@@ -1,6 +1,6 @@
 // Unmodified Consul clients. Each scenario takes the URLs of three nodes, and passes against Consul too.
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { ReservedPorts } from "../support/ports.ts";
 import { openTofu } from "./opentofu.ts";
 import { all, ask, Programs, until } from "./programs.ts";
 
@@ -68,9 +68,8 @@ async function consulCommand(urls: Urls): Promise<void> {
 }
 
 async function traefik(urls: Urls): Promise<void> {
-  using reserved = new ReservedPorts(1, "tcp");
   await using programs = new Programs();
-  const address = `127.0.0.1:${reserved.ports[0]}`;
+  const address = `127.0.0.1:${freePorts(1)[0]}`;
   const route = async (router: string, path: string) => {
     await ask(urls[0], "PUT", `kv/traefik/http/routers/${router}/service`, "ping@internal");
     await ask(urls[0], "PUT", `kv/traefik/http/routers/${router}/rule`, `Path(\`${path}\`)`);

@@ -1,7 +1,7 @@
 // Runs third-party programs in a temporary directory, with update checks, cloud detection and proxies off.
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assert } from "../assert.ts";
 import { blocksOf, read, sectionOf } from "../support/documents.ts";
-import { ReservedPorts } from "../support/ports.ts";
 
 const ENVIRONMENT = {
   NO_COLOR: "1",
@@ -99,9 +99,7 @@ export class Programs implements AsyncDisposable {
 /** Starts `consul agent -dev` on loopback, as the reference. */
 export async function startConsul(): Promise<AsyncDisposable & { readonly url: string }> {
   await using stack = new AsyncDisposableStack();
-  const [http, server] = stack.use(new ReservedPorts(2, "tcp")).ports;
-  // Gossip needs both protocols, so its port cannot stay reserved.
-  const gossip = new ReservedPorts(1, "tcp");
+  const [http, server, gossip] = freePorts(3);
   const programs = stack.use(new Programs());
   programs.write(
     "consul.json",
@@ -112,10 +110,9 @@ export async function startConsul(): Promise<AsyncDisposable & { readonly url: s
       disable_update_check: true,
       log_level: "error",
       connect: { enabled: false },
-      ports: { http, server, serf_lan: gossip.ports[0], serf_wan: -1, dns: -1, grpc: -1 },
+      ports: { http, server, serf_lan: gossip, serf_wan: -1, dns: -1, grpc: -1 },
     }),
   );
-  gossip[Symbol.dispose]();
   programs.start(["consul", "agent", "-dev", "-config-file", "consul.json"], 3_600_000);
   const url = `http://127.0.0.1:${http}`;
   // Sessions need the node's health check.

@@ -1,8 +1,7 @@
 // Two Vault servers on three node processes. The active server talks to A, and the standby to B.
-import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
+import { freePorts, LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { assert, assertEquals, assertRejects } from "../assert.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
-import { ReservedPorts } from "../support/ports.ts";
 import { all, ask, until } from "./programs.ts";
 import { Secrets } from "./vault_secrets.ts";
 import { VaultServer } from "./vault_server.ts";
@@ -13,13 +12,13 @@ const READY_MS = 180_000;
 /** `LocalCluster` would serve HTTP on each node's own port, which leaves the node without TCP for large messages. */
 class Nodes implements AsyncDisposable {
   readonly #files = new LocalCluster({ count: NAMES.length });
-  readonly #http = new ReservedPorts(NAMES.length, "tcp");
+  readonly #httpPorts = freePorts(NAMES.length);
   readonly #running = new Map<string, PaxosProcess>();
 
   constructor(private readonly flags: readonly string[]) {}
 
   url(name: string): string {
-    return `http://127.0.0.1:${this.#http.ports[NAMES.indexOf(name)]}`;
+    return `http://127.0.0.1:${this.#httpPorts[NAMES.indexOf(name)]}`;
   }
 
   /** Resolves when the node has the store and votes. */
@@ -52,7 +51,6 @@ class Nodes implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await all(NAMES.map((name) => this.kill(name)));
     await this.#files[Symbol.asyncDispose]();
-    this.#http[Symbol.dispose]();
   }
 }
 

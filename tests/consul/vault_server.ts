@@ -1,5 +1,5 @@
 // A Vault server with the configuration of the guide, on free loopback ports.
-import { ReservedPorts } from "../support/ports.ts";
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { guideConfiguration, Programs, sleep, until } from "./programs.ts";
 
 const LIFETIME_MS = 900_000;
@@ -14,13 +14,13 @@ export interface Credentials {
 }
 
 export class VaultServer implements AsyncDisposable {
-  readonly #reserved = new ReservedPorts(2, "tcp");
+  readonly #ports = freePorts(2);
   readonly #programs = new Programs();
   #token = "";
 
   /** `storage` is the URL of the node that this server talks to. */
   constructor(storage: string) {
-    const [api, cluster] = this.#reserved.ports;
+    const [api, cluster] = this.#ports;
     const addresses = {
       "127.0.0.1:8500": new URL(storage).host,
       "127.0.0.1:8200": `127.0.0.1:${api}`,
@@ -31,7 +31,7 @@ export class VaultServer implements AsyncDisposable {
   }
 
   async request(method: string, path: string, body?: object): Promise<{ status: number; text: string }> {
-    const response = await fetch(`http://127.0.0.1:${this.#reserved.ports[0]}/v1/${path}`, {
+    const response = await fetch(`http://127.0.0.1:${this.#ports[0]}/v1/${path}`, {
       method,
       headers: { "x-vault-token": this.#token },
       redirect: "manual",
@@ -88,6 +88,5 @@ export class VaultServer implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#programs[Symbol.asyncDispose]();
-    this.#reserved[Symbol.dispose]();
   }
 }

@@ -1,4 +1,5 @@
 /// <reference lib="dom" />
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assertEquals } from "../assert.ts";
 import { browserTest, closeBrowser } from "../lab/browser.ts";
 import { go } from "../lab/learner.ts";
@@ -6,16 +7,8 @@ import { Cluster } from "../support/cluster.ts";
 
 Deno.test.afterAll(closeBrowser);
 
-function freeTcpPorts(count: number): number[] {
-  const listeners = Array.from({ length: count }, () => Deno.listen({ hostname: "127.0.0.1", port: 0 }));
-  return listeners.map((listener) => {
-    listener.close();
-    return (listener.addr as Deno.NetAddr).port;
-  });
-}
-
 browserTest("the live view shows a decision, a crash and a catch-up of real processes", async (lab) => {
-  const ports = freeTcpPorts(3);
+  const ports = freePorts(3);
   await using cluster = await Cluster.create({ serveArgs: (name) => ["--http", String(ports["ABC".indexOf(name)])] });
   await cluster.start();
   lab.attached.push(...ports.map((port) => `http://127.0.0.1:${port}`));

@@ -1,21 +1,16 @@
 // Tests the documented configurations for nginx, HAProxy, Prometheus and shells against the real programs.
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { HttpCluster } from "../http/service.ts";
 import { paxos } from "../cli/fake_terminal.ts";
 import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
-import { ReservedPorts } from "../support/ports.ts";
 
 /** A third-party program with a temporary folder and a reserved port. Disposal stops it. */
 class ExternalProgram implements AsyncDisposable {
   readonly folder: string = Deno.makeTempDirSync({ prefix: "paxos-neighbour-" });
-  readonly port: number;
-  readonly #reserved: ReservedPorts = new ReservedPorts(1, "tcp");
+  readonly port: number = freePorts(1)[0]!;
   #child: Deno.ChildProcess | null = null;
-
-  constructor() {
-    this.port = this.#reserved.ports[0]!;
-  }
 
   write(name: string, text: string): string {
     Deno.writeTextFileSync(`${this.folder}/${name}`, text);
@@ -38,7 +33,6 @@ class ExternalProgram implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#child?.kill("SIGTERM");
     await this.#child?.status;
-    this.#reserved[Symbol.dispose]();
     Deno.removeSync(this.folder, { recursive: true });
   }
 }

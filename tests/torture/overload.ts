@@ -9,6 +9,7 @@
  *
  * @module
  */
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
 import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/idle_sessions.ts";
@@ -16,7 +17,6 @@ import { MAX_HTTP_REQUESTS } from "../../src/http/admission.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
 import { residentMiB } from "../fuzz/live_node.ts";
 import { Cluster } from "../support/cluster.ts";
-import { ReservedPorts } from "../support/ports.ts";
 import { CONSUL_API, NATIVE_API, outcomeOfWrite } from "./http_apis.ts";
 import { HttpConnection } from "./http_connection.ts";
 import { HttpCrowd } from "./http_crowd.ts";
@@ -45,10 +45,10 @@ const STALL_MS = 4000;
 
 async function overload(seconds: number, times: number, master: boolean) {
   const names = ["A", "B", "C"];
-  using http = new ReservedPorts(names.length, "tcp");
+  const httpPorts = freePorts(names.length);
   const serveArgs = (
     name: string,
-  ) => ["--quiet", `--http=${http.ports[names.indexOf(name)]}`, ...master ? ["--master"] : []];
+  ) => ["--quiet", `--http=${httpPorts[names.indexOf(name)]}`, ...master ? ["--master"] : []];
   await using cluster = await Cluster.create({ names, serveArgs });
   await cluster.start();
   await cluster.founded();
@@ -63,7 +63,7 @@ async function overload(seconds: number, times: number, master: boolean) {
     { length: PROCESSES },
     () => runGenerator(cluster.cluster, nodes, rate / PROCESSES, seconds),
   );
-  const bystanders = new HttpCrowd("bystanders/", http.ports, BYSTANDERS);
+  const bystanders = new HttpCrowd("bystanders/", httpPorts, BYSTANDERS);
   const bystanding = bystanders.run(seconds * 1000);
   const quartersMiB = await memoryByQuarter(cluster, seconds);
   const responses: Record<string, number> = {};
@@ -97,7 +97,7 @@ async function overload(seconds: number, times: number, master: boolean) {
   if (!Object.keys(responses).some((what) => what.includes("too many"))) {
     violations.push("no request was refused for overload");
   }
-  const { violations: httpViolations, ...httpReport } = await overloadHttp(cluster, http.ports[0]!, seconds);
+  const { violations: httpViolations, ...httpReport } = await overloadHttp(cluster, httpPorts[0]!, seconds);
   return {
     ...{ seconds, times, master, sustained, rate, responses, quartersMiB, answerMs, recoveryMs, after },
     bystanders: reportOf(bystanders),

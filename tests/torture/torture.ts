@@ -13,13 +13,13 @@
  *
  * @module
  */
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { writeAddress } from "../../src/net/addresses.ts";
 import type { RecordedOperation } from "../../src/sim/checkers/history.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Cluster } from "../support/cluster.ts";
-import { ReservedPorts } from "../support/ports.ts";
 import { Ballast } from "./ballast.ts";
 import { ChainChecker } from "./chain_checker.ts";
 import { httpClient, libraryClient, type TortureClient } from "./clients.ts";
@@ -77,12 +77,12 @@ export async function torture(
   const initialMembers = Array.from({ length: options.nodes }, (_, index) => String.fromCharCode(65 + index));
   const other = String.fromCharCode(65 + options.nodes);
   const names = [...initialMembers, other];
-  using http = new ReservedPorts(names.length, "tcp");
+  const httpPorts = freePorts(names.length);
   let checker: ChainChecker | null = null;
   await using cluster = await Cluster.create({
     ...{ names: initialMembers, others: [other], program: FAULTY_NODE },
     serveArgs: (name) => [
-      `--http=${http.ports[names.indexOf(name)]}`,
+      `--http=${httpPorts[names.indexOf(name)]}`,
       ...options.master ? ["--master"] : [],
       ...nodeFile === undefined ? [] : ["--node", nodeFile],
     ],
@@ -100,7 +100,7 @@ export async function torture(
   }
   const nemesis = new Nemesis(cluster, names, random);
   const { cluster: name, nodes } = cluster;
-  const clients = HTTP_CLIENTS.map((api) => httpClient(api, http.ports, random));
+  const clients = HTTP_CLIENTS.map((api) => httpClient(api, httpPorts, random));
   for (let i = 0; i < LIBRARY_CLIENTS; i++) {
     clients.push(libraryClient(await PaxosClient.open({ cluster: name, nodes }), random));
   }

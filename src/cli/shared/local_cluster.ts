@@ -128,18 +128,47 @@ export class LocalCluster implements AsyncDisposable {
   }
 }
 
-/** Returns free ports below the ephemeral range, so the OS does not reassign one while its node is down. */
+/** Below the ephemeral range, so that the OS does not reassign a port while its node is down. */
+const PORTS = { first: 20_000, ranges: 200, perRange: 50 } as const;
+
+/** The ports of this process's range that it has not yet handed out. */
+let unusedPorts: number[] = [];
+
+/**
+ * Returns loopback ports that are free for UDP and TCP. While this process runs, no other call returns them again, in
+ * this process or another, so they stay free before their node starts and while it is down.
+ */
 export function freePorts(count: number): number[] {
   const ports: number[] = [];
-  const first = 20_000 + Math.floor(Math.random() * 10_000);
-  for (let port = first; ports.length < count; port++) {
-    try {
-      openSocket({ hostname: "127.0.0.1", port }).close();
-      Deno.listen({ hostname: "127.0.0.1", port }).close();
-      ports.push(port);
-    } catch (error) {
-      if (port > first + 100) throw error;
-    }
+  while (ports.length < count) {
+    if (unusedPorts.length === 0) unusedPorts = claimRange();
+    const port = unusedPorts.shift()!;
+    if (isFree(port)) ports.push(port);
   }
   return ports;
+}
+
+/** Binds the first port of a range as a lock, which the OS releases when the process ends. Returns the other ports. */
+function claimRange(): number[] {
+  const { first, ranges, perRange } = PORTS;
+  for (let tried = 1;; tried++) {
+    // A fixed start would take the range that was released last, whose nodes may still be shutting down.
+    const port = first + (Deno.pid + tried) % ranges * perRange;
+    try {
+      openSocket({ hostname: "127.0.0.1", port });
+      return Array.from({ length: perRange - 1 }, (_, index) => port + 1 + index);
+    } catch (error) {
+      if (tried === ranges) throw error;
+    }
+  }
+}
+
+function isFree(port: number): boolean {
+  try {
+    openSocket({ hostname: "127.0.0.1", port }).close();
+    Deno.listen({ hostname: "127.0.0.1", port }).close();
+    return true;
+  } catch {
+    return false;
+  }
 }
