@@ -1,10 +1,11 @@
 // The runner behind `deno task test` and `deno task test-long`:
 //
-//   run.ts [--long] [PATH...]
+//   run.ts [--long [--part NAME]] [PATH...]
 //
 // Tests run concurrently only in separate processes. With threads, a child that one test is spawning would briefly hold
 // the sockets and locks of all the others, and a port that a test has just closed would still be in use.
 import { quoted } from "../src/cli/shared/self.ts";
+import { partOf, PARTS } from "./parts.ts";
 import { LONG_TAG } from "./permissions.ts";
 import type { Failure } from "./support/failures.ts";
 import { runTests, type TestReport } from "./support/test_process.ts";
@@ -28,12 +29,21 @@ const SLOWEST = [
   "tests/sim/bugs/bugs_test.ts",
   "tests/operator/operator_test.ts",
   "tests/project/commands_test.ts",
+  "tests/promises/promises_test.ts",
+  "tests/promises/store_test.ts",
 ];
 
 const isLong = Deno.args[0] === "--long";
-const paths = Deno.args.slice(Number(isLong)).map((path) => path.replace(/^\.\/|\/$/g, ""));
+const args = Deno.args.slice(Number(isLong));
+const part = isLong && args[0] === "--part" ? args.splice(0, 2)[1] ?? "" : null;
+if (part !== null && !PARTS.includes(part)) {
+  console.error(`error: the long suite has no part "${part}". Use one of ${PARTS.join(", ")}.`);
+  Deno.exit(2);
+}
+const paths = args.map((path) => path.replace(/^\.\/|\/$/g, ""));
 const files = testsIn("tests").sort()
   .filter((file) => paths.length === 0 || paths.some((path) => `${file}/`.startsWith(`${path}/`)))
+  .filter((file) => part === null || partOf(file) === part)
   .filter((file) => isLong ? hasLongTests(file) : !isInLongFolder(file));
 if (files.length === 0) {
   console.error(`error: no ${isLong ? "long" : "short"} tests in ${paths.join(", ")}. Give a path such as tests/node.`);
@@ -47,16 +57,25 @@ await new Deno.Command(Deno.execPath(), {
 }).spawn().status;
 
 const reports: TestReport[] = [];
+const times: { file: string; seconds: number }[] = [];
 // Many tests wait for timers and child processes, so one job per core would leave the cores idle.
 const jobs = Math.ceil((isLong ? 1.5 : 2) * navigator.hardwareConcurrency);
 const queue = (isLong ? slowestFirst(files).map((file) => [file]) : batchesOf(files, jobs)).values();
 await Promise.all(Array.from({ length: jobs }, async () => {
   for (const batch of queue) {
     const filter = isLong && !batch.some(isInLongFolder) ? [`--filter=${LONG_TAG}`] : [];
+    const startMs = performance.now();
     reports.push(await runTests(batch, ["-A", "--no-check", IMPORT_MAP, ...filter]));
+    times.push({ file: batch[0]!, seconds: Math.round((performance.now() - startMs) / 1000) });
   }
 }));
 
+if (isLong && times.length > 1) {
+  console.log("\nThe slowest files:");
+  for (const { file, seconds } of times.sort((a, b) => b.seconds - a.seconds).slice(0, 10)) {
+    console.log(`${String(seconds).padStart(5)} s  ${file}`);
+  }
+}
 for (const { failed, errors } of reports) if (failed > 0) console.log(`\n${errors}`);
 for (const failure of reports.flatMap(({ failures }) => failures)) {
   console.log(`\nFailed: ${failure.test ?? failure.file}\n  ${commandFor(failure)}`);
@@ -105,5 +124,6 @@ function hasLongTests(file: string): boolean {
 /** Returns the command that reruns one failed test. */
 function commandFor({ file, test }: Failure): string {
   const filter = test === null ? "" : `--filter ${quoted(test)} `;
-  return `${isLong ? "PAXOS_LONG=1 " : ""}${DENO} test -A ${IMPORT_MAP} ${filter}${file}`;
+  const seed = Deno.env.has("PAXOS_SEED") ? `PAXOS_SEED=${Deno.env.get("PAXOS_SEED")} ` : "";
+  return `${seed}${isLong ? "PAXOS_LONG=1 " : ""}${DENO} test -A ${IMPORT_MAP} ${filter}${file}`;
 }

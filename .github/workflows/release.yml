@@ -17,6 +17,9 @@ permissions:
   contents: read
 
 jobs:
+  soak:
+    uses: ./.github/workflows/soak.yml
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -71,7 +74,7 @@ jobs:
   # The package first: if that fails, nothing is public. A retry skips a version that is already published.
   publish:
     if: github.ref_type == 'tag'
-    needs: smoke
+    needs: [smoke, soak]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -38,7 +38,7 @@ Deno.test("each import map resolves itself, the package's exports and the import
 });
 
 systemTest("package.json, the documents and the release workflow pin the Deno version that CI tests", () => {
-  const tested = /^deno_version=(.*)$/m.exec(read(".ci/run").text)![1];
+  const tested = /^deno_version=(.*)$/m.exec(read(".ci/common").text)![1];
   assertEquals(npm.peerDependencies.deno, tested);
   for (const { path, text } of [...documents(), read(".github/workflows/release.yml")]) {
     for (const [, pinned] of text.matchAll(/npx -y deno(?:@([\d.]+))?/g)) assertEquals(pinned, tested, path);

@@ -57,7 +57,7 @@ systemTest("every command and every option that a document names exists", async 
 });
 
 systemTest("every task that a document, CI or another task names exists, also within a group", () => {
-  const scripts = ["deno.json", ".ci/run", ".github/workflows/release.yml"].map(read);
+  const scripts = ["deno.json", ".ci/common", ".ci/run", ".ci/soak", ".github/workflows/release.yml"].map(read);
   const named = [...documents(), ...scripts].flatMap(({ path, text }) =>
     [...text.matchAll(/deno(?:@[\d.]+)?\s+task\s+(?:--quiet )?([a-z][\w-]*)(?:\s+([a-z][\w-]*))?/g)]
       .map(([, task, name]) => ({ path, task: task!, name: task! in GROUPS ? name : undefined }))

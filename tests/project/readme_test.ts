@@ -5,7 +5,6 @@ import { runPrompt } from "../../src/cli/demo/prompt.ts";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { EXTRA_FAULTS } from "../../src/sim/faults/extra_faults.ts";
 import { BUGS } from "../../src/sim/bugs/index.ts";
-import { STANDARD } from "../../src/check/models.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { hasLines } from "../support/doc_steps.ts";
@@ -36,16 +35,9 @@ systemTest("the demo prints the transcript in the README", async () => {
   assert(hasLines(printed, shown!.trimEnd().split("\n")), printed.join("\n"));
 });
 
-systemTest("the README's counts of storms, planted bugs and models match the source", () => {
+systemTest("the README's count of planted bugs matches the source", () => {
   const text = read("README.md").text.replace(/\s+/g, " ");
-  const script = read(".ci/run").text;
-  const storms = [...script.matchAll(/--seeds (\d+)$/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
-  assertEquals(/([\d,]+) simulated/.exec(text)?.[1], storms.toLocaleString("en"));
   assertStringIncludes(text, `More than ${Math.floor((BUGS.length - 1) / 10) * 10} rules`);
-  assertStringIncludes(
-    text,
-    `${["ten", "eleven", "twelve", "thirteen", "fourteen"][STANDARD.length - 10]} small clusters`,
-  );
 });
 
 systemTest("the README's speed figures match benchmarks.md", () => {
@@ -81,12 +73,6 @@ systemTest("commands that a document delegates to a test file appear in that fil
   }
 });
 
-systemTest("contributing.md lists the packages that CI installs", () => {
-  const needed = [...read(".ci/run").text.matchAll(/needed\+=\(([\w-]+)\)/g)].map(([, name]) => name!);
-  assert(needed.length > 5, `${needed}`);
-  assertStringIncludes(read("src/docs/internals/contributing.md").text, `apt-get install ${needed.join(" ")}\n`);
-});
-
 systemTest("every path that a document names exists", () => {
   const named = documents().flatMap(({ path, text }) =>
     [...text.matchAll(/`((?:src|tests)\/[\w/.-]+)`/g)].map(([, target]) => ({ path, target: target! }))
@@ -117,11 +103,7 @@ systemTest("every picture is used by a document", () => {
   assertEquals(pictures.filter((name) => !shown.has(`src/docs/pictures/${name}`)), []);
 });
 
-systemTest("CI runs every fault kind, and the help of sim explains them all", () => {
-  const [, kinds] = /^ {2}for faults in (.+); do$/m.exec(read(".ci/run").text)!;
+systemTest("the help of sim explains every fault kind", () => {
   const help = sectionOf(read("src/docs/reference/commands.md"), "sim").replace(/\s+/g, " ");
-  for (const kind of EXTRA_FAULTS) {
-    assert(kinds!.split(" ").includes(kind), kind);
-    assertStringIncludes(help, ` ${kind} (`);
-  }
+  for (const kind of EXTRA_FAULTS) assertStringIncludes(help, ` ${kind} (`);
 });

@@ -2,11 +2,11 @@ import { Search } from "../../src/sim/search.ts";
 import type { Subject } from "../../src/sim/subject.ts";
 import { assertEquals } from "../assert.ts";
 
-/** Asserts that the first `seeds` storms have no violation. Returns their total number of events. */
-export function assertStormsPass(subject: Subject, seeds: number): number {
+/** Asserts that `seeds` consecutive storms have no violation. Returns their total number of events. */
+export function assertStormsPass(subject: Subject, seeds: number, first = 0): number {
   const search = new Search(subject);
   let events = 0;
-  for (let seed = 0; seed < seeds; seed++) {
+  for (let seed = first; seed < first + seeds; seed++) {
     const result = search.run(seed);
     assertEquals(result.violation, null, `seed ${seed}`);
     events += result.events;

@@ -1,4 +1,4 @@
-// Small samples of storms. tests/long runs further kinds.
+// Small samples of storms. The soak runs many more, with fresh seeds.
 import { FollowingNode, MasterNode, PlainNode } from "../../src/mod.ts";
 import type { Entry } from "../../src/state/entry.ts";
 import { PLAIN, type Slip, WITH_CHURN, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
@@ -11,6 +11,11 @@ import { assert, assertEquals } from "../assert.ts";
 import { longTest, scaledTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
 import { assertStormsPass } from "./storms.ts";
+import { SUBJECTS } from "./subjects.ts";
+
+for (const [name, subject] of Object.entries(SUBJECTS)) {
+  longTest(`30 fixed storms find no violation: ${name}`, () => void assertStormsPass(subject, 30));
+}
 
 scaledTest("the default node is safe and live in storms", (scale) => {
   const seeds = scale(10, 100);

@@ -1,0 +1,23 @@
+name: soak
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  soak:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The compatibility tests take past releases from their commits.
+          fetch-depth: 0
+      # Consul, Traefik, OpenTofu and Vault come from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/soak

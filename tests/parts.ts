@@ -1,0 +1,26 @@
+// Divides the long suite between .ci/run and .ci/soak, so that each file runs in exactly one of them.
+
+/** The files whose long tests run in each part of the soak. */
+export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
+  "storms": ["tests/long/storms_test.ts"],
+  "faults": ["tests/long/documents_test.ts", "tests/network/high_latency_test.ts", "tests/long/rotation_test.ts"],
+  "third-party": [
+    "tests/consul/vault_test.ts",
+    "tests/consul/patroni_test.ts",
+    "tests/consul/clients_test.ts",
+    "tests/consul/migration_test.ts",
+    "tests/long/third_party_test.ts",
+    "tests/long/cron_test.ts",
+  ],
+  "packages": ["tests/long/packages_test.ts", "tests/long/release_test.ts"],
+  "lab": ["tests/long/lab_page_test.ts", "tests/long/lab_live_test.ts"],
+};
+
+/** The part with all other files, which runs for every change. */
+const DEFAULT_PART = "change";
+
+export const PARTS: readonly string[] = [DEFAULT_PART, ...Object.keys(SOAK_PARTS)];
+
+export function partOf(file: string): string {
+  return Object.keys(SOAK_PARTS).find((part) => SOAK_PARTS[part]!.includes(file)) ?? DEFAULT_PART;
+}

@@ -1,0 +1,79 @@
+// Checks what .ci/run and .ci/soak would run, and how they judge a step.
+import { EXTRA_FAULTS } from "../../src/sim/faults/extra_faults.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
+import { PARTS, SOAK_PARTS } from "../parts.ts";
+import { longTest, systemTest } from "../permissions.ts";
+import { exists, read } from "../support/documents.ts";
+
+const BASH = { needs: ["bash"] };
+
+async function bash(...args: string[]) {
+  const command = new Deno.Command("bash", { args, cwd: new URL("../../", import.meta.url) });
+  const { code, stdout, stderr } = await command.output();
+  return { code, text: new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr) };
+}
+
+async function stepsOf(script: string, ...args: string[]) {
+  const { code, text } = await bash(script, "--list", ...args);
+  assertEquals(code, 0, text);
+  return text;
+}
+
+systemTest("each part of the long suite runs once, in either CI or the soak", async () => {
+  const steps = await stepsOf(".ci/run") + await stepsOf(".ci/soak");
+  assertEquals(steps.match(/(?<=test-long --part )\S+$/gm)?.sort(), PARTS.toSorted());
+  assertEquals(Object.values(SOAK_PARTS).flat().filter((file) => !exists(file)), []);
+}, BASH);
+
+systemTest("CI and the soak run every fault kind in both modes", async () => {
+  for (const steps of [await stepsOf(".ci/run"), await stepsOf(".ci/soak")]) {
+    for (const kind of EXTRA_FAULTS) {
+      for (const sim of ["sim", "sim --master"]) assertStringIncludes(steps, `${sim} --faults ${kind} `);
+    }
+  }
+}, BASH);
+
+systemTest("the README's counts of storms match CI and the soak", async () => {
+  const count = async (script: string) =>
+    (await stepsOf(script)).matchAll(/ sim .*--seeds (\d+)(?: --shard \d+\/(\d+))?$/gm)
+      .reduce((sum, [, seeds, shards = 1]) => sum + Number(seeds) / Number(shards), 0).toLocaleString("en");
+  const claimed = /([\d,]+)\s+simulated\s+storms\D+(\d[\d,]*)/.exec(read("README.md").text)?.slice(1);
+  assertEquals(claimed, [await count(".ci/run"), await count(".ci/soak")]);
+}, BASH);
+
+systemTest("the soak's seed determines its steps, and changes every randomized one", async () => {
+  const steps = async (seed: string) => (await stepsOf(".ci/soak", "--seed", seed)).split("\n");
+  const [first, second] = [await steps("7"), await steps("8")];
+  assertEquals(await steps("7"), first);
+  const randomized = first.filter((step) => / (sim|torture|fuzz|operator|storms)\b/.test(step));
+  assert(randomized.length > 20);
+  assertEquals(randomized.filter((step) => second.includes(step)), []);
+}, BASH);
+
+systemTest("the soak exits with code 2 on an unknown part or an invalid seed", async () => {
+  for (const args of [["storm"], [""], ["--seed"], ["--seed", "0"], ["--seed", "100001"], ["--seed", "1+1"]]) {
+    const { code, text } = await bash(".ci/soak", "--list", ...args);
+    assertEquals(code, 2, text);
+    assertMatch(text, /^error: .*Parts.* storms /s);
+  }
+}, BASH);
+
+longTest(
+  "a step or simulation that fails, is killed or skips a test fails the run, and the others still run",
+  async () => {
+    const script = `set -euo pipefail; source .ci/common; install_programs() { :; }
+    "$0" "$1"; step true; simulation true; run_steps`;
+    for (const kind of ["step", "simulation"]) {
+      for (const line of ["true", "false", "kill -9 $$", "echo Skipped for lack of luck"]) {
+        const { code, text } = await bash("-c", script, kind, line);
+        const passed = /^(\d) of 3 steps passed/m.exec(text)?.[1];
+        assertEquals(
+          [code, passed, text.includes(`== FAILED: ${line}`)],
+          line === "true" ? [0, "3", false] : [1, "2", true],
+          text,
+        );
+      }
+    }
+  },
+  { needs: ["bash", "taskset", "/usr/bin/python3"] },
+);
