@@ -4,7 +4,7 @@
  *
  *   deno task fault upgrade [--from VERSION] [--master] [--secret] [--grow MB]
  *
- * VERSION is 0.1 (the default), 0.2, 0.3 or a commit.
+ * VERSION is 0.1 (the default), a later release, "previous" for the newest release, or a commit.
  *
  * Fails if the client history is not linearizable, if a client or watcher is left behind, or if writes stall for longer
  * than an election takes. The store must then get its quota and grow by MB megabytes (2 by default) under the same
