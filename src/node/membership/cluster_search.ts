@@ -1,4 +1,4 @@
-import type { MemberList } from "../../state/members.ts";
+import type { Member, MemberList } from "../../state/members.ts";
 import type { Context } from "../context.ts";
 import type { SnapshotHeader } from "../messages.ts";
 import type { StorageIdentity } from "../storage_id.ts";
@@ -35,8 +35,9 @@ export class ClusterSearch {
     const storageIds = storageIdsOf(theirs);
     this.#answers.set(from, storageIds);
     const isSame = (others: readonly string[] = []) => others.some((id) => storageIds.includes(id));
+    // That cluster may have admitted this node, and have no reachable majority without it.
     return !isSame(storageIdsOf(this.node.state.members.save())) &&
-      isMajority(theirs, (name) => isSame(this.#answers.get(name)));
+      isMajority(theirs, ({ name, memory }) => memory === this.own.storageId || isSame(this.#answers.get(name)));
   }
 
   /** Tells the answers to a probe from those to a request for a seat, which a cluster with an ID sends only as an invitation. */
@@ -45,6 +46,6 @@ export class ClusterSearch {
   }
 }
 
-function isMajority({ members }: MemberList, test: (name: string) => boolean): boolean {
-  return 2 * members.filter(({ name }) => test(name)).length > members.length;
+function isMajority({ members }: MemberList, test: (member: Member) => boolean): boolean {
+  return 2 * members.filter(test).length > members.length;
 }

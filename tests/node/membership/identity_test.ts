@@ -160,3 +160,21 @@ Deno.test("a node that waits for its cluster does not follow a minority of one w
   assert(!cluster.runUntil(() => cluster.node("D").state.read("") !== "new", 15_000));
   assert(cluster.node("D").identity.isSearching);
 });
+
+Deno.test("a node that follows a dead cluster counts its own seat towards the live cluster's majority (M13)", () => {
+  const { snapshot, instanceNumber } = JSON.parse(recreated().oldDisk);
+  const cluster = new VirtualCluster({ founded: false });
+  // C is admitted to a cluster without an ID, but does not learn it.
+  cluster.isLost = (from, to, { type }) => to === "C" && (type === "accepted" || cluster.node(from).instanceNumber > 0);
+  for (const name of "ABC") cluster.start(name, { newestVersion: name === "C" ? 4 : 2 });
+  cluster.run(1000);
+  const { voter } = cluster.node("C");
+  assertEquals(cluster.node("A").state.members.seatOf("C"), voter.storageId);
+  cluster.crash("B");
+  cluster.heal();
+  const message = { snapshot, instanceNumber, lease: "none", answers: null, clusterId: "first" } as const;
+  cluster.send("D", "C", { type: "snapshot", ...message });
+  assert(cluster.runUntil(() => cluster.node("C").state.clusterId === "first", 100));
+  assert(cluster.runUntil(() => voter.isMember, 15_000), "C still follows the dead cluster");
+  choose(cluster, "C", "x");
+});
