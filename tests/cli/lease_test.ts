@@ -9,7 +9,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
-import { VirtualRuntime } from "./virtual_runtime.ts";
+import { VirtualRuntime } from "../support/virtual_runtime.ts";
 
 systemTest("lease commands refuse bad arguments before they contact a node", async () => {
   const errors = {

@@ -7,8 +7,8 @@ import type { NodeAddress } from "../../src/net/addresses.ts";
 import type { Settings } from "../../src/node/ports.ts";
 import type { NodeEvent } from "../../src/server/log.ts";
 import { Server } from "../../src/server/server.ts";
-import { Network } from "./network.ts";
-import { type Process, Scheduler } from "./scheduler.ts";
+import { Network } from "../support/network.ts";
+import { type Process, Scheduler } from "../support/scheduler.ts";
 import { installSecret } from "./secret.ts";
 import { Volume } from "./volume.ts";
 

@@ -20,6 +20,7 @@ import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/wire/datagram.ts";
+import type { Scheduler } from "./scheduler.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
 
 export interface ClusterOptions
@@ -286,6 +287,17 @@ export class VirtualCluster {
       next.run();
     }
     return true;
+  }
+
+  /** Hands all pending and future events to a new scheduler, which advances time from now on instead of `run`. */
+  runOn(scheduler: Scheduler): void {
+    scheduler.nowMs = this.nowMs;
+    this.schedule = (delayMs, run) =>
+      scheduler.schedule(delayMs, () => {
+        this.nowMs = scheduler.nowMs;
+        run();
+      });
+    for (const { atMs, run } of this.#events.splice(0)) this.schedule(atMs - this.nowMs, run);
   }
 
   /** Drops all datagrams between two nodes, in both directions. */

@@ -5,10 +5,9 @@ import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
 import { Job, type JobOptions } from "../../../src/cli/elect/job.ts";
 import { Service, type ServiceOptions } from "../../../src/cli/elect/service.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
-import type { Machine } from "../../../src/storage/atomic_file.ts";
-import { REAL_HOST } from "../../../src/storage/state_store.ts";
+import { Volume } from "../../operator/volume.ts";
 import { Servers } from "../../support/servers.ts";
-import { VirtualRuntime } from "../virtual_runtime.ts";
+import { VirtualRuntime } from "../../support/virtual_runtime.ts";
 import { BEGIN_MS, JOB } from "./job_storm.ts";
 import { Candidacy as Candidacy01 } from "./older/candidacy.ts";
 
@@ -33,15 +32,6 @@ export interface Run {
   /** `null` if the command was stopped because the lease expired. */
   code: number | null;
 }
-
-/** Skips fsync for speed; these tests never cut a node's power. */
-const NO_FSYNC: Machine = {
-  os: Deno.build.os,
-  files: {
-    ...REAL_HOST.files,
-    openSync: (path, options) => Object.assign(Deno.openSync(path, options), { syncSync() {}, syncDataSync() {} }),
-  },
-};
 
 /** A fake `GuardedCommand` that follows a `Plan`. */
 export class PlannedCommand {
@@ -124,6 +114,8 @@ export class Hosts implements AsyncDisposable {
   readonly servers: Servers = new Servers();
   readonly runtime: VirtualRuntime = new VirtualRuntime();
   readonly runs: Run[] = [];
+  /** Real files would finish background writes at arbitrary virtual times. */
+  readonly #machine = { files: new Volume(), os: "linux" } as const;
 
   static async create(): Promise<Hosts> {
     const hosts = new Hosts();
@@ -132,7 +124,7 @@ export class Hosts implements AsyncDisposable {
   }
 
   async startNodes(...names: string[]): Promise<void> {
-    await this.runtime.run(Promise.all(names.map((name) => this.servers.start(name, { machine: NO_FSYNC }))));
+    await this.runtime.run(Promise.all(names.map((name) => this.servers.start(name, { machine: this.#machine }))));
   }
 
   async stopNodes(...names: string[]): Promise<void> {
@@ -141,7 +133,7 @@ export class Hosts implements AsyncDisposable {
 
   /** Advances virtual time. */
   async advance(ms: number): Promise<void> {
-    await this.runtime.run(new Promise((resolve) => setTimeout(resolve, ms)));
+    await this.runtime.run(this.runtime.sleep(ms));
   }
 
   async service(name: string, plan: Plan = {}, options: Partial<ServiceOptions> = {}): Promise<Candidate> {

@@ -15,8 +15,7 @@ async function createFixture() {
   const network = new VirtualNetwork({ A: store.answer, B: store.answer });
   const [ann, bob] = [await network.client("A"), await network.client("B")];
   const wall = { aheadMs: 0 };
-  const { now } = Date;
-  Date.now = () => network.nowMs + wall.aheadMs;
+  network.replace(Date, { now: () => network.nowMs + wall.aheadMs });
   /** Node A applies proposals, but its answers to them are lost. */
   const dropWriteResponses: Script = (request) => {
     const answer = store.answer(request);
@@ -26,7 +25,6 @@ async function createFixture() {
     ...{ store, network, ann, bob, wall, dropWriteResponses, holder: () => store.values.read("k") },
     [Symbol.dispose]() {
       for (const part of [ann, bob, network]) part[Symbol.dispose]();
-      Date.now = now;
     },
   };
 }

@@ -4,6 +4,8 @@ import { type DatagramSocket, platform, streamOf } from "../../src/platform/plat
 import type { Process, Scheduler } from "./scheduler.ts";
 
 type Endpoint = Pick<Deno.NetAddr, "hostname" | "port">;
+type Datagram = [bytes: Uint8Array, from: Deno.Addr];
+type FakeNode = (text: string, reply: (text: string) => void) => void;
 
 /** How often TCP tries again across a partition. */
 const RETRANSMIT_MS = 400;
@@ -43,8 +45,11 @@ export class Network {
   isCut: (from: string, to: string) => boolean = () => false;
   /** The fraction of datagrams that is lost. */
   loss = 0;
+  /** Returns the one-way latency of the next packet. */
+  latencyMs = (): number => this.#random.between(0.2, this.#random.chance(0.02) ? 40 : 2);
   readonly #random: Random;
-  readonly #sockets = new Map<string, Inbox<[Uint8Array, Deno.Addr]>>();
+  readonly #sockets = new Map<string, Inbox<Datagram>>();
+  readonly #fakes = new Map<string, FakeNode>();
   readonly #listeners = new Map<string, Inbox<Deno.TcpConn>>();
   /** The function that closes each open end of a connection. */
   readonly #ends = new Map<() => void, Process>();
@@ -65,14 +70,15 @@ export class Network {
     for (const [close, owner] of this.#ends) if (owner === process && closesConnections) close();
   }
 
-  #latencyMs(): number {
-    return this.#random.between(0.2, this.#random.chance(0.02) ? 40 : 2);
+  /** Adds a fake UDP node on the current host. It receives each datagram during `send`, without latency or loss. */
+  serve(port: number, node: FakeNode): void {
+    this.#fakes.set(keyOf({ hostname: this.scheduler.current.host, port }), node);
   }
 
   #openSocket(port: number): DatagramSocket {
     const { scheduler, scheduler: { current } } = this;
     const addr: Deno.NetAddr = { transport: "udp", hostname: current.host, port: port || ++this.#lastPort };
-    const inbox = new Inbox<[Uint8Array, Deno.Addr]>(current);
+    const inbox = new Inbox<Datagram>(current);
     if (this.#sockets.get(keyOf(addr))?.isOpen) throw new Deno.errors.AddrInUse(keyOf(addr));
     this.#sockets.set(keyOf(addr), inbox);
     return {
@@ -81,10 +87,12 @@ export class Network {
       close: () => inbox.close(),
       send: (bytes, address) => {
         const to = address as Deno.NetAddr;
+        const fake = this.#fakes.get(keyOf(to));
+        fake?.(new TextDecoder().decode(bytes), (text) => inbox.put([new TextEncoder().encode(text), to]));
         const target = this.#sockets.get(keyOf(to));
         if (target?.isOpen && !this.isCut(addr.hostname, to.hostname) && !this.#random.chance(this.loss)) {
           const copy = bytes.slice();
-          scheduler.schedule(this.#latencyMs(), () => target.put([copy, addr]), target.process);
+          scheduler.schedule(this.latencyMs(), () => target.put([copy, addr]), target.process);
         }
         return Promise.resolve(bytes.length);
       },
@@ -102,7 +110,7 @@ export class Network {
     return new Promise((resolve, reject) => {
       signal?.addEventListener("abort", () => reject(signal.reason));
       if (this.#isBlocked(current.host, to.hostname)) return;
-      scheduler.schedule(2 * this.#latencyMs(), () => {
+      scheduler.schedule(2 * this.latencyMs(), () => {
         const listener = this.#listeners.get(keyOf(to));
         if (!listener?.isOpen) return reject(new Deno.errors.ConnectionRefused(keyOf(to)));
         const [near, far] = [current, listener.process].map((process) => new Inbox<Uint8Array | null>(process));
@@ -129,7 +137,7 @@ export class Network {
     const send = (chunk: Uint8Array | null) => {
       // A host that has rebooted resets connections that it does not know.
       if (!peer.process.isAlive) scheduler.schedule(RETRANSMIT_MS, () => own.put(null), own.process);
-      else if (unsent.push(chunk) === 1) scheduler.schedule(this.#latencyMs(), deliver, peer.process);
+      else if (unsent.push(chunk) === 1) scheduler.schedule(this.latencyMs(), deliver, peer.process);
     };
     const hangUp = () => void (this.#ends.delete(hangUp) && send(null));
     this.#ends.set(hangUp, own.process);

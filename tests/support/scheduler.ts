@@ -14,21 +14,31 @@ interface Task {
   run: (() => void) | null;
 }
 
+interface SchedulerOptions {
+  /** The host of the main process. */
+  readonly host?: string;
+  /** Whether timers fire after exactly their delay. By default they take at least 1 ms, as real ones do. */
+  readonly exactTimers?: boolean;
+}
+
 const realSetImmediate = globalThis.setImmediate;
 
 /** Replaces the clocks, timers and random numbers of the runtime until it is disposed. */
 export class Scheduler implements Disposable {
+  /** A test may add to it to simulate a pause, after which overdue tasks run late. */
   nowMs = 0;
   /** The process of the test itself, and of its clients. */
-  readonly main: Process = { host: "10.0.1.1", isAlive: true };
+  readonly main: Process;
   /** The process whose task is running. Its continuations all run before the next task, so they inherit it. */
-  current: Process = this.main;
+  current: Process;
   /** The next task is last. */
   readonly #tasks: Task[] = [];
   readonly #realWork = new Set<Promise<unknown>>();
   readonly #undo = new DisposableStack();
 
-  constructor(seed: number) {
+  constructor(seed: number, { host = "10.0.1.1", exactTimers = false }: SchedulerOptions = {}) {
+    this.current = this.main = { host, isAlive: true };
+    const minDelayMs = exactTimers ? 0 : 1;
     const random = new Random(seed, 1);
     const hex = () => random.below(2 ** 32).toString(16).padStart(8, "0");
     const cancel = (task?: Task) => void (task && (task.run = null));
@@ -37,13 +47,13 @@ export class Scheduler implements Disposable {
     this.replace(performance, { now: () => this.nowMs });
     this.replace(Date, { now: () => 1_800_000_000_000 + Math.floor(this.nowMs) });
     this.replace(globalThis, {
-      setTimeout: (run: () => void, delayMs = 0) => this.schedule(Math.max(delayMs, 1), run),
+      setTimeout: (run: () => void, delayMs = 0) => this.schedule(Math.max(delayMs, minDelayMs), run),
       setImmediate: (run: () => void) => this.schedule(0, run),
       clearTimeout: cancel,
     });
     this.replace(platform, {
       startTimer: (delayMs: number, run: () => void) => {
-        const task = this.schedule(Math.max(Math.ceil(delayMs), 1), run);
+        const task = this.schedule(Math.max(exactTimers ? delayMs : Math.ceil(delayMs), minDelayMs), run);
         return () => cancel(task);
       },
     });
@@ -98,7 +108,7 @@ export class Scheduler implements Disposable {
       let task = this.#tasks.pop();
       while (task !== undefined && (task.run === null || !task.process.isAlive)) task = this.#tasks.pop();
       if (task === undefined) throw new Error("deadlock: the promise is pending and no timer is set");
-      this.nowMs = task.dueMs;
+      this.nowMs = Math.max(this.nowMs, task.dueMs);
       this.current = task.process;
       task.run!();
     }
