@@ -1,5 +1,6 @@
 // Keys that a fault test stores first and checks last, so that its faults meet segments and transfers.
 import type { PaxosClient } from "../../src/client/client.ts";
+import { Random } from "../../src/machine/random.ts";
 import { DEFAULT_QUOTA_BYTES, MAX_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { pause } from "./nemesis.ts";
 
@@ -32,8 +33,9 @@ export class Ballast {
 
   /** Rewrites random keys with the values they have until `isOver`, so that nodes keep writing and deleting segments. */
   async churn(client: PaxosClient, isOver: () => boolean): Promise<void> {
+    const random = new Random(1);
     while (this.keys > 0 && !isOver()) {
-      await this.#write(client, Math.floor(Math.random() * this.keys), 2000);
+      await this.#write(client, random.below(this.keys), 2000);
       await pause(100);
     }
   }

@@ -1,6 +1,7 @@
 // Repeatedly kills one node with SIGKILL while a scripted peer proposes as fast as the node can vote:
 //
 //   deno run -A --import-map=src/npm_import_map.json tests/torture/kill9.ts [KILLS]
+import { Random } from "../../src/machine/random.ts";
 import { writeAddress } from "../../src/net/addresses.ts";
 import { StateStore } from "../../src/storage/state_store.ts";
 import { Cluster } from "../support/cluster.ts";
@@ -42,13 +43,14 @@ export async function killNode(kills: number, beforeStart: (path: string) => voi
   }));
   store.close();
   const peer = new ScriptedProposer(cluster.cluster, B!.port, A!.port, 1);
+  const random = new Random(1);
   try {
     for (let run = 0; run <= kills && peer.violations.length === 0; run++) {
       beforeStart(path);
       const vote = peer.nextVote();
       const started = cluster.start("A");
       if (run > 0 && run % RUNS_PER_STARTUP_KILL === 0) {
-        await Promise.race([started, pause(Math.random() * 300)]);
+        await Promise.race([started, pause(random.between(0, 300))]);
         started.catch(() => {});
       } else {
         await started;
@@ -57,7 +59,7 @@ export async function killNode(kills: number, beforeStart: (path: string) => voi
           timeout.addEventListener("abort", () => reject(timeout.reason))
         );
         await Promise.race([vote, timedOut]);
-        await pause(Math.random() * LONGEST_RUN_MS);
+        await pause(random.between(0, LONGEST_RUN_MS));
       }
       const [code] = await cluster.kill(["A"]);
       if (code !== 128 + 9) peer.violations.push(`run ${run}: the node exited unexpectedly with code ${code}`);
