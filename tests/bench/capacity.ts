@@ -13,6 +13,7 @@ import { parseArgs } from "node:util";
 import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { HEAP_FLAG } from "../../src/cli/shared/self.ts";
 import { MAX_KEYS, MAX_QUOTA_BYTES } from "../../src/state/limits.ts";
+import { until } from "../support/until.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
 import { CLIENTS, DataSet, KEY_OVERHEAD_BYTES, keyOf } from "./data_set.ts";
 import { Profile } from "./profile.ts";
@@ -130,14 +131,10 @@ async function diskRatio({ system, bytes }: DataSet): Promise<number> {
   return Math.max(...sizes) / bytes;
 }
 
-async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  for (const endMs = performance.now() + TIMEOUT_MS; !await holds().catch(() => false); await sleep(20)) {
-    if (performance.now() > endMs) throw new Error(`timed out after ${TIMEOUT_MS} ms waiting until ${what}`);
-  }
-}
+const POLLING = { timeoutMs: TIMEOUT_MS, intervalMs: 20, retryErrors: true };
 
-function untilReadable(system: Contestant, node: number): Promise<void> {
-  return until(`node ${node} serves a read`, async () => await (await system.client(node)).get(keyOf(0)));
+async function untilReadable(system: Contestant, node: number): Promise<void> {
+  await until(`node ${node} serves a read`, async () => await (await system.client(node)).get(keyOf(0)), POLLING);
 }
 
 /** A node that lags would work during the next system's turn. */
@@ -231,7 +228,7 @@ async function measureRefill(): Promise<void> {
   const { perSecond, slowestMs } = await full.atRate(REFILL_WRITES_PER_SECOND, async () => {
     seconds = await secondsOf(async () => {
       await paxos.start(node);
-      await until(`node ${name} votes`, async () => (await cluster.client.status(name))?.votes === true);
+      await until(`node ${name} votes`, async () => (await cluster.client.status(name))?.votes, POLLING);
       await untilReadable(paxos, node);
     });
   });

@@ -4,6 +4,7 @@ import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import type { Update } from "../../src/state/entry.ts";
 import type { ClientResponse } from "../../src/node/requests.ts";
 import type { Cluster } from "../support/cluster.ts";
+import { until } from "../support/until.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { call, EtcdConnection, field } from "./etcd_connection.ts";
 import { leaderOf, startPaxos } from "./systems.ts";
@@ -189,7 +190,7 @@ export async function paxosContestant(
     cluster,
     transactionBytes: 150_000,
     async setQuota(quota) {
-      await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined, 30_000);
+      await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined);
       const result = await cluster.client.setQuota(quota, { timeoutMs: 30_000 });
       if (result.outcome !== "chosen") throw new Error(`the quota could not be set: ${result.reason}`);
     },
@@ -216,7 +217,7 @@ export async function paxosContestant(
     async restart(node) {
       const name = names[node]!;
       await cluster.start(name);
-      await cluster.until(name, "it votes", ({ votes, leaseWaitMs }) => votes && leaseWaitMs === 0, 30_000);
+      await cluster.until(name, "it votes", ({ votes, leaseWaitMs }) => votes && leaseWaitMs === 0);
       pool.close(node);
     },
     async [Symbol.asyncDispose]() {
@@ -269,10 +270,7 @@ export function etcdContestant(program: string): Contestant {
     async restart(node) {
       children[node] = cluster.commands[node]!.spawn();
       const health = () => fetch(`http://127.0.0.1:${ports[node]}/health`).then((answer) => answer.text(), () => "");
-      for (const untilMs = performance.now() + 30_000; !(await health()).includes("true");) {
-        if (performance.now() > untilMs) throw new Error(`etcd member ${node} is not healthy after its restart`);
-        await new Promise((resolve) => setTimeout(resolve, 50));
-      }
+      await until(`etcd member ${node} is healthy`, health, { holds: (text) => text.includes("true"), intervalMs: 50 });
       pool.close(node);
     },
     async [Symbol.asyncDispose]() {

@@ -1,9 +1,9 @@
 // A three-member etcd cluster on free local ports.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { join } from "../../src/platform/paths.ts";
+import { until } from "../support/until.ts";
 
 const NAMES = ["a", "b", "c"];
-const READY_MS = 15_000;
 
 type Address = Pick<Deno.NetAddr, "hostname" | "port">;
 
@@ -29,15 +29,13 @@ export function memberArguments(directory: string, clients: readonly string[], p
 
 /** Waits for a leader and returns its address. */
 export async function leaderOf(members: readonly Address[]): Promise<Address> {
-  const untilMs = performance.now() + READY_MS;
-  while (performance.now() < untilMs) {
+  return await until("etcd elects a leader", async () => {
     for (const { hostname, port } of members) {
       const metrics = await fetch(`http://${hostname}:${port}/metrics`).then((answer) => answer.text()).catch(() => "");
       if (/^etcd_server_is_leader 1$/m.test(metrics)) return { hostname, port };
     }
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-  throw new Error(`etcd elected no leader within ${READY_MS} ms`);
+    return null;
+  }, { intervalMs: 100 });
 }
 
 export class EtcdCluster {

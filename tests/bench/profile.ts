@@ -1,9 +1,8 @@
 // Profiles nodes that run profiled_node.ts. The samples are of the main thread's busy time, which includes waiting for a sync.
 import type { Profiler } from "node:inspector";
 import { tmpdir } from "node:os";
-import { setTimeout as sleep } from "node:timers/promises";
+import { until } from "../support/until.ts";
 
-const TIMEOUT_MS = 10_000;
 const SHOWN_FUNCTIONS = 10;
 
 export function profilePath(pid: number): string {
@@ -14,13 +13,9 @@ export function profilePath(pid: number): string {
 async function toggle(pid: number): Promise<Profiler.ProfileNode[]> {
   const path = profilePath(pid);
   Deno.kill(pid, "SIGUSR2");
-  for (const endMs = performance.now() + TIMEOUT_MS; performance.now() < endMs; await sleep(10)) {
-    const text = await Deno.readTextFile(path).catch(() => null);
-    if (text === null) continue;
-    await Deno.remove(path);
-    return JSON.parse(text).nodes;
-  }
-  throw new Error(`process ${pid} has not written ${path} within ${TIMEOUT_MS} ms`);
+  const text = await until(`process ${pid} writes ${path}`, () => Deno.readTextFile(path), { retryErrors: true });
+  await Deno.remove(path);
+  return JSON.parse(text).nodes;
 }
 
 /** Adds up the self time of functions over several nodes and rounds. */

@@ -3,8 +3,9 @@ import { signalProcess } from "../../src/cli/shared/process_group.ts";
 import { type HandlerOptions, runHandler } from "../../src/cli/watch/handler.ts";
 import { listFromProc } from "../../src/cli/watch/process_list.ts";
 import { quoted } from "../../src/platform/shell.ts";
-import { assert, assertEquals, assertMatch } from "../assert.ts";
+import { assertEquals, assertMatch } from "../assert.ts";
 import { SCRIPT, systemTest } from "../permissions.ts";
+import { until } from "../support/until.ts";
 import { FakeTerminal } from "./fake_terminal.ts";
 
 function run(command: string[], signal: AbortSignal, options: Partial<HandlerOptions> = {}): Promise<number> {
@@ -16,12 +17,8 @@ function isRunning(pid: number): boolean {
   return /^ *[^Z\s]/.test(new TextDecoder().decode(stdout));
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  for (let tries = 0; !holds(); tries++) {
-    assert(tries < 1000, `timed out waiting for ${holds}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
+/** The deadline must pass before a step would end by itself. */
+const untilKilled = (pid: number) => until(`process ${pid} ends`, () => !isRunning(pid), { timeoutMs: 20_000 });
 
 /** A shell script that runs until it is signalled, and writes its process ID to a file. */
 class Step implements Disposable {
@@ -37,7 +34,7 @@ class Step implements Disposable {
   }
 
   async started(): Promise<number> {
-    await until(() => this.text.endsWith("\n"));
+    await until("the step starts", () => this.text.endsWith("\n"));
     return parseInt(this.text);
   }
 
@@ -90,7 +87,7 @@ for (const scope of ["group", "tree"] as const) {
     const [daemonPid, stepPid] = [await daemon.started(), await step.started()];
     stop.abort();
     await ended;
-    await until(() => !isRunning(stepPid));
+    await untilKilled(stepPid);
     assertEquals([isRunning(daemonPid), terminal.noted.length], [true, 1]);
     signalProcess(daemonPid, "SIGKILL");
   }, { needs: ["sh", "ps"] });
@@ -149,7 +146,7 @@ systemTest("a handler's steps end when the watch is killed", async () => {
   await using watch = new Deno.Command(command, { args, detached: true }).spawn();
   const pid = await step.started();
   watch.kill("SIGKILL");
-  await until(() => !isRunning(pid));
+  await untilKilled(pid);
 }, { needs: ["sh", "ps"] });
 
 systemTest("a handler can prompt on the watch's terminal", async () => {

@@ -4,6 +4,7 @@ import { longTest, systemTest } from "../permissions.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
 import { Servers } from "../support/servers.ts";
 import { startStore } from "../support/store.ts";
+import { until } from "../support/until.ts";
 import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
 
 const BYTES = Uint8Array.of(0xff, 0xfe, 0, 10);
@@ -136,7 +137,7 @@ longTest("the kv commands work while the first node is down", async (t) => {
       ["kv", "watch", "w", "--", "sh", "-c", 'v=$(cat); echo $v >> "$0"; exit $v', log],
       terminalFor(servers),
     );
-    while (!await Deno.stat(log).catch(() => null)) await run("kv put w 0");
+    await until("the command runs", () => run("kv put w 0").then(() => Deno.stat(log).catch(() => null)));
     for (const value of [0, 0, 7]) await run(`kv put w ${value}`);
     assertEquals([(await watching).code, Deno.readTextFileSync(log)], [7, "0\n7\n"]);
   });

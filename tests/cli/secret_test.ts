@@ -9,6 +9,7 @@ import { newSecret, readSecrets } from "../../src/security/secret.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
+import { until } from "../support/until.ts";
 import { paxos } from "./fake_terminal.ts";
 
 const NAMES = ["A", "B", "C"];
@@ -69,7 +70,9 @@ class Site extends Servers {
 
   async reports(name: string, holds: (status: StatusResult) => boolean): Promise<void> {
     const client = await PaxosClient.fromConfig(`${this.directory}/paxos.json`);
-    await eventually(async () => holds((await client.status(name))!)).finally(() => client.close());
+    await until(`the status of ${name} satisfies ${holds}`, () => client.status(name), {
+      holds: (status) => status !== null && holds(status),
+    }).finally(() => client.close());
   }
 
   /** Copies the operator's secret file to the nodes, and waits until they reload it. */
@@ -89,11 +92,6 @@ class Site extends Servers {
     await this.run(0, "secret", ...args);
     await this.distribute(...NAMES);
   }
-}
-
-async function eventually(holds: () => Promise<boolean>): Promise<void> {
-  const lastMs = performance.now() + TIMEOUT_MS;
-  while (!await holds()) assert(performance.now() < lastMs, `timed out waiting for: ${holds}`);
 }
 
 async function diagnosis(config: string): Promise<string[]> {
@@ -139,9 +137,8 @@ longTest(
     assertEquals(await diagnosis(config), NAMES.map((name) => `wrong_secret: node ${name} ${why}`));
     assert(site.events.some(([, event]) => event.kind === "trouble" && event.text.includes(`the old secret ${old}`)));
     const late = await PaxosClient.fromConfig(config);
-    await eventually(async () => {
-      const result = await late.propose("x", { timeoutMs: 600 });
-      return result.outcome === "unknown" && result.reason.includes(why);
+    await until("the client reports the retired secret", () => late.propose("x", { timeoutMs: 600 }), {
+      holds: (result) => result.outcome === "unknown" && result.reason.includes(why),
     });
     site.copy("late");
     assertEquals((await late.propose("x")).outcome, "chosen");

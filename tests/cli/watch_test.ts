@@ -5,6 +5,7 @@ import { join } from "../../src/platform/paths.ts";
 import { assertEquals } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
+import { until } from "../support/until.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 async function bootstrap(): Promise<{ servers: Servers; config: string }> {
@@ -26,9 +27,8 @@ systemTest("watch runs a command for the newest value, one run at a time, until 
     const outcome = await client.propose(value, { key: "mode" });
     return outcome.outcome === "chosen" ? outcome.instanceNumber : -1;
   };
-  const until = async (count: number) => {
-    while (lines().length < count) await new Promise((resolve) => setTimeout(resolve, 10));
-  };
+  const untilRuns = (count: number) =>
+    until(`the command has run ${count} times`, lines, { holds: ({ length }) => length >= count });
   Deno.writeTextFileSync(file, "");
   const gate = join(servers.directory, "gate");
   // The second run blocks, so that changes accumulate.
@@ -47,14 +47,14 @@ systemTest("watch runs a command for the newest value, one run at a time, until 
   } as typeof watch;
   const first = await set("first");
   const watching = paxos(["watch", "--key", "mode", "--config", config, "--", "sh", "-c", script]);
-  await until(1);
+  await untilRuns(1);
   const slow = await set("slow");
-  await until(2);
+  await untilRuns(2);
   for (const value of ["a", "b", "c"]) await set(value);
   const deleted = await set(null);
   await sawDeletion.promise;
   Deno.writeTextFileSync(gate, "");
-  await until(3);
+  await untilRuns(3);
   const end = await set("end");
   assertEquals((await watching).code, 7);
   assertEquals(lines(), [`mode ${first} first`, `mode ${slow} slow`, `mode ${deleted} 1`, `mode ${end} end`]);
@@ -75,7 +75,7 @@ longTest("watch follows its configuration file to a new cluster at other address
   await (await moved.servers.client()).propose("db-2");
   const script = `cat >> "${file}"; ! grep -q db-2 "${file}"`;
   const watching = paxos(["watch", "--config", config, "--", "sh", "-c", script]);
-  while (Deno.readTextFileSync(file) === "") await new Promise((resolve) => setTimeout(resolve, 10));
+  await until("the command runs", () => Deno.readTextFileSync(file));
   Deno.copyFileSync(moved.config, config);
   await old.servers[Symbol.asyncDispose]();
   assertEquals([(await watching).code, Deno.readTextFileSync(file)], [1, "db-1db-2"]);

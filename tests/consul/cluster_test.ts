@@ -19,7 +19,7 @@ systemTest("the cluster routes show the members, and the master as their leader"
   await until("B names the master", async () => {
     const master = ["A", "B", "C"].findIndex((name) => http.servers.running.get(name)!.node.isMaster);
     return await get("status/leader") === addresses[master];
-  }, 10_000);
+  });
   const members: Record<string, unknown>[] = await get("agent/members");
   assertEquals(members.map(({ Addr, Port, Status }) => [`${Addr}:${Port}`, Status]), addresses.map((at) => [at, 1]));
   const { Config, Member, Stats } = await get("agent/self");
@@ -44,7 +44,7 @@ for (const master of [false, true]) {
     const blocked = stale(`kv/k?raw&index=${index}&wait=1m`);
 
     await Promise.all(["B", "C"].map((name) => http.servers.stop(name)));
-    await until("A has no leader", async () => (await ask(a, "GET", "status/leader")).json === "", 15_000);
+    await until("A has no leader", async () => (await ask(a, "GET", "status/leader")).json === "");
     assertEquals(await stale("kv/k?raw"), [200, "false", "old"]);
     assertEquals(await stale("kv/absent"), [404, "false", ""]);
     assertEquals(await stale(`kv/k?raw&index=${index}&wait=0.2s`), [200, "false", "old"]);
@@ -54,13 +54,13 @@ for (const master of [false, true]) {
     assertEquals((await stale("txn", { method: "PUT", body })).slice(0, 2), [200, "false"]);
     await until("B and C have failed", async () => {
       return `${(await ask(a, "GET", "agent/members")).json.map(({ Status = 0 }) => Status)}` === "1,4,4";
-    }, 15_000);
+    });
     assertEquals((await ask(a, "GET", "kv/k")).status, 500);
 
     await http.servers.start("B", { master });
-    await until("a write succeeds", async () => (await ask(a, "PUT", "kv/k", "new")).status === 200, 30_000);
+    await until("a write succeeds", async () => (await ask(a, "PUT", "kv/k", "new")).status === 200);
     assertEquals((await blocked)[2], "new");
-    await until("stale reads are current again", async () => (await stale("kv/k"))[1] === "true", 15_000);
+    await until("stale reads are current again", async () => (await stale("kv/k"))[1] === "true");
   });
 }
 

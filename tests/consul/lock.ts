@@ -4,7 +4,8 @@ import { parseArgs } from "@std/cli/parse-args";
 import { assert } from "../assert.ts";
 import { type HostProcess, Hosts } from "../network/hosts.ts";
 import { MultiHostCluster, SERVERS } from "../network/multi_host_cluster.ts";
-import { range, sleep, until } from "./programs.ts";
+import { sleep } from "../support/until.ts";
+import { range, until } from "./programs.ts";
 
 /** Records its name and the time while it runs. It ends with `consul lock`, so that a failed test leaves no process. */
 const JOB = 'while kill -0 $PPID; do echo "$0 $(date +%s%3N)" >> "$1"; sleep 0.1; done';

@@ -4,8 +4,9 @@ import { type HostProcess, Hosts, NAMESPACES } from "../network/hosts.ts";
 import { MultiHostCluster, SERVERS } from "../network/multi_host_cluster.ts";
 import { type Requirement, succeeds } from "../permissions.ts";
 import { read } from "../support/documents.ts";
+import { sleep } from "../support/until.ts";
 import { Postgres } from "./postgres.ts";
-import { sleep, until } from "./programs.ts";
+import { until } from "./programs.ts";
 
 export const PATRONI_NEEDS: readonly (string | Requirement)[] = [
   NAMESPACES,
@@ -152,13 +153,13 @@ class Databases implements AsyncDisposable {
 
   async untilAllAnswer(sql: string, answer: string): Promise<void> {
     for (const host of SERVERS) {
-      await until(`db${host} answers "${sql}"`, async () => await this.#query(host, sql) === answer, 120_000);
+      await until(`db${host} answers "${sql}"`, async () => await this.#query(host, sql) === answer);
     }
   }
 
   /** Waits for the end of the term with this number, counted from 1. */
   async failover(term: number, faultMs: number): Promise<Failover> {
-    await until("another database accepts writes", () => this.terms.length > term, 120_000);
+    await until("another database accepts writes", () => this.terms.length > term);
     const [old, next] = this.terms.slice(term - 1);
     return { lastWrite: Math.max(0, old!.lastMs - faultMs) / 1000, firstWrite: (next!.firstMs - faultMs) / 1000 };
   }

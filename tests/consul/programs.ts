@@ -2,6 +2,7 @@
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assert } from "../assert.ts";
 import { blocksOf, read, sectionOf } from "../support/documents.ts";
+import { HANG_MS, sleep, until as poll } from "../support/until.ts";
 
 const ENVIRONMENT = {
   NO_COLOR: "1",
@@ -11,15 +12,9 @@ const ENVIRONMENT = {
   AWS_EC2_METADATA_DISABLED: "true",
 };
 
-export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-
-/** Polls until the condition holds. An exception counts as false. */
-export async function until(what: string, holds: () => unknown, timeoutMs = 60_000): Promise<void> {
-  const deadlineMs = performance.now() + timeoutMs;
-  while (!await Promise.try(holds).catch(() => false)) {
-    assert(performance.now() < deadlineMs, `timed out after ${timeoutMs} ms waiting until ${what}`);
-    await sleep(100);
-  }
+/** Polls a program that may not be listening yet, so an exception counts as false. */
+export async function until(what: string, holds: () => unknown, timeoutMs = HANG_MS): Promise<void> {
+  await poll(what, holds, { timeoutMs, intervalMs: 100, retryErrors: true });
 }
 
 /** Like `Promise.all`, but lets every task clean up before it rejects. */

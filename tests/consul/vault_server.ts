@@ -1,6 +1,7 @@
 // A Vault server with the configuration of the guide, on free loopback ports.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { guideConfiguration, Programs, sleep, until } from "./programs.ts";
+import { sleep } from "../support/until.ts";
+import { guideConfiguration, Programs, until } from "./programs.ts";
 
 const LIFETIME_MS = 900_000;
 const REQUEST_MS = 60_000;

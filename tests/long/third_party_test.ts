@@ -5,6 +5,7 @@ import { HttpCluster } from "../http/service.ts";
 import { paxos } from "../cli/fake_terminal.ts";
 import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
+import { until } from "../support/until.ts";
 
 /** A third-party program with a temporary folder and a reserved port. Disposal stops it. */
 class ExternalProgram implements AsyncDisposable {
@@ -21,13 +22,11 @@ class ExternalProgram implements AsyncDisposable {
   async start(command: string, args: readonly string[], url: string): Promise<void> {
     this.#child = new Deno.Command(command, { args: [...args], stdin: "null", stdout: "null", stderr: "inherit" })
       .spawn();
-    for (let tries = 0; tries < 100; tries++) {
-      const answer = await fetch(url).catch(() => null);
-      await answer?.body?.cancel();
-      if (answer?.status === 200) return;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-    throw new Error(`${command} does not answer at ${url}`);
+    await until(`${command} answers at ${url}`, async () => {
+      const answer = await fetch(url);
+      await answer.body?.cancel();
+      return answer.status;
+    }, { holds: (status) => status === 200, intervalMs: 50, retryErrors: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

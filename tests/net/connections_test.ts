@@ -6,6 +6,7 @@ import { platform } from "../../src/platform/platform.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
+import { until } from "../support/until.ts";
 
 const get = '{"cluster":"test","requests":[{"operation":"get","requestId":"r","local":true,"timeoutMs":9}]}\n';
 
@@ -87,10 +88,10 @@ systemTest("a node runs on UDP alone while its TCP port is taken, and binds the 
   assertStringIncludes(warnings[0]!, `A no TCP connections on 127.0.0.1:${port}: EADDRINUSE`);
   assertEquals((await (await servers.client()).propose("x")).outcome, "chosen");
   other.close();
-  const untilMs = performance.now() + 20_000;
-  while (await exchange(port, [get], 1).then(([answer]) => !answer?.includes('"responses"'), () => true)) {
-    assert(performance.now() < untilMs, "the port stays closed");
-  }
+  await until("A answers on its TCP port", () => exchange(port, [get], 1), {
+    holds: ([answer = ""]) => answer.includes('"responses"'),
+    retryErrors: true,
+  });
 });
 
 systemTest("the oldest unverified connection is evicted at the limit", async () => {

@@ -2,6 +2,7 @@
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { type Requirement, succeeds } from "../permissions.ts";
+import { until } from "../support/until.ts";
 
 async function run(command: string, ...args: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
   const { code, stdout, stderr } = await new Deno.Command(command, { args, stdin: "null" }).output();
@@ -157,23 +158,16 @@ export class Hosts implements AsyncDisposable {
 /** A process on a host, with its captured output. */
 export class HostProcess {
   readonly lines: string[] = [];
-  #nextLine = Promise.withResolvers<void>();
 
   constructor(readonly child: Deno.ChildProcess) {
     for (const stream of [child.stdout, child.stderr]) this.#read(stream);
   }
 
-  /** Waits up to 40 s for a matching line of output. */
+  /** Waits for a matching line of output. */
   async waitForLine(pattern: RegExp): Promise<void> {
-    const timeout = setTimeout(
-      () => this.#nextLine.reject(new Error(`no output matched ${pattern}:\n${this.lines.join("\n")}`)),
-      40_000,
-    );
-    try {
-      while (!this.lines.some((line) => pattern.test(line))) await this.#nextLine.promise;
-    } finally {
-      clearTimeout(timeout);
-    }
+    await until(`a line matches ${pattern}`, () => this.lines, {
+      holds: (lines) => lines.some((line) => pattern.test(line)),
+    });
   }
 
   /** Sends SIGKILL and waits for the process to exit. */
@@ -187,11 +181,6 @@ export class HostProcess {
   }
 
   async #read(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {
-    for await (const line of linesOf(stream)) {
-      this.lines.push(line);
-      const { resolve } = this.#nextLine;
-      this.#nextLine = Promise.withResolvers();
-      resolve();
-    }
+    for await (const line of linesOf(stream)) this.lines.push(line);
   }
 }

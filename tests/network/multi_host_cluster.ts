@@ -1,6 +1,7 @@
 // Three nodes with a secret on separate hosts, and a fourth host for clients.
 import { newSecret } from "../../src/security/secret.ts";
 import { assertMatch } from "../assert.ts";
+import { until } from "../support/until.ts";
 import type { HostProcess, Hosts } from "./hosts.ts";
 
 /** The hosts of the nodes A, B and C. */
@@ -50,12 +51,7 @@ export class MultiHostCluster implements AsyncDisposable {
 
   /** Waits until `paxos status` exits with code 0. */
   async healthy(): Promise<void> {
-    const untilMs = performance.now() + 40_000;
-    while (true) {
-      const { code, stdout, stderr } = await this.paxos("status");
-      if (code === 0) return;
-      if (performance.now() > untilMs) throw new Error(stdout + stderr);
-    }
+    await until("the cluster is healthy", () => this.paxos("status"), { holds: ({ code }) => code === 0 });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

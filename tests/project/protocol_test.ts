@@ -10,6 +10,7 @@ import { assert, assertEquals } from "../assert.ts";
 import { longTest, succeeds, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { blocksOf, read } from "../support/documents.ts";
+import { HANG_MS, until } from "../support/until.ts";
 
 const PAGE = "src/docs/internals/protocol.md";
 const CONVERSATION = "tests/wire/conversation.txt";
@@ -87,7 +88,7 @@ class Conversation implements AsyncDisposable {
       log: { showsMessages: false, sent: () => {}, received: () => {}, event: () => {} },
     });
     // A votes only after its peers have answered the rollback check.
-    while (!this.#server.node.voter.hasVote) await new Promise((resolve) => setTimeout(resolve, 1));
+    await until("A votes", () => this.#server!.node.voter.hasVote, { intervalMs: 1 });
   }
 
   async send({ from, text }: Line): Promise<void> {
@@ -95,14 +96,14 @@ class Conversation implements AsyncDisposable {
     await this.#sockets.get(from)!.send(new TextEncoder().encode(this.#withTestPorts(text)), to);
   }
 
-  /** Waits up to 5 s for A to send this datagram. */
+  /** Waits for A to send this datagram. */
   async expect({ to, text }: Line): Promise<void> {
     const timeout = setTimeout(
       () =>
         this.#nextDatagram.reject(
           new Error(`expected A to send ${text}, but it sent ${JSON.stringify(this.#received)}`),
         ),
-      5000,
+      HANG_MS,
     );
     while (!this.#received.some((line) => line.to === to && line.text === comparable(text))) {
       this.#nextDatagram = Promise.withResolvers();

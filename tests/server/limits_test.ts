@@ -4,18 +4,11 @@ import { MAX_BUFFERED_BYTES } from "../../src/net/connection_listener.ts";
 import { platform } from "../../src/platform/platform.ts";
 import { MAX_REQUESTS } from "../../src/server/inbound_filter.ts";
 import { WINDOW_MS, WINDOW_UNITS } from "../../src/service/answer_budget.ts";
-import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
+import { sleep, until } from "../support/until.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
-
-async function eventually(condition: () => boolean): Promise<void> {
-  const untilMs = performance.now() + 20_000;
-  while (!condition()) {
-    assert(performance.now() < untilMs, `timed out: ${condition}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
 
 Deno.test("beyond the budget, large reads are refused and watchers are told to ask again", () => {
   const cluster = new VirtualCluster();
@@ -71,22 +64,24 @@ systemTest("a watch parks on TCP, resumes after its node restarts, and is releas
   await using servers = new Servers();
   await servers.start("A");
   const size = () => servers.running.get("A")!.node.watchers.size;
+  // With a longer deadline, a watch that merely expires could pass for one that is released or resumed.
+  const untilSize = (what: string, holds: (size: number) => boolean) => until(what, size, { holds, timeoutMs: 20_000 });
   const client = await servers.client();
   const next = client.watch({ node: "A", from: 9 }).next();
   // One request came by datagram and one over TCP.
-  await eventually(() => size() === 2);
+  await untilSize("the watch is parked", (size) => size === 2);
   const { traffic } = servers.running.get("A")!;
-  await new Promise((resolve) => setTimeout(resolve, 200));
+  await sleep(200);
   const { received } = traffic;
-  await new Promise((resolve) => setTimeout(resolve, 600));
+  await sleep(600);
   assertEquals(traffic.received, received);
   client.close();
   await next;
-  await eventually(() => size() === 1);
+  await untilSize("the watch is released", (size) => size === 1);
 
   (await servers.client()).watch({ node: "A", from: 9 }).next();
-  await new Promise((resolve) => setTimeout(resolve, 400));
+  await sleep(400);
   await servers.stop("A");
   await servers.start("A");
-  await eventually(() => size() > 0);
+  await untilSize("the watch resumes", (size) => size > 0);
 });

@@ -9,6 +9,7 @@ import { platform } from "../../src/platform/platform.ts";
 import type { MessageSecurity } from "../../src/security/message_security.ts";
 import { encodePeerMessage } from "../../src/wire/datagram.ts";
 import { assertEquals, assertRejects } from "../assert.ts";
+import { until } from "../support/until.ts";
 
 type Datagram = readonly [text: string, port: number];
 type Arrival = Datagram | Error;
@@ -198,7 +199,7 @@ Deno.test("an oversized datagram falls back to TCP or counts as dropped, and Con
       close: () => {},
     });
   fixture.messenger.send("C", sync);
-  await new Promise((resolve) => setTimeout(resolve));
+  await until("the message is written", () => lines.length);
   assertEquals(
     lines,
     [`3 \n${from("A", sync)}\n`],

@@ -5,6 +5,7 @@ import { dirname, join } from "../../src/platform/paths.ts";
 import { newSecret } from "../../src/security/secret.ts";
 import { statePath } from "../../src/storage/state_store.ts";
 import { PaxosProcess, runPaxos } from "./paxos_process.ts";
+import { HANG_MS, until } from "./until.ts";
 
 export interface ClusterOptions {
   /** The initial members. */
@@ -150,16 +151,17 @@ export class Cluster implements AsyncDisposable {
     name: string,
     what: string,
     holds: (status: StatusResult) => boolean,
-    timeoutMs = 5000,
+    timeoutMs = HANG_MS,
     reach = false,
   ): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;
-    let last: StatusResult | null = null;
-    while (performance.now() < deadlineMs) {
-      last = await this.client.status(name, { timeoutMs: deadlineMs - performance.now(), reach });
-      if (last !== null && holds(last)) return;
-    }
-    throw new Error(`node ${name}: timed out after ${timeoutMs} ms waiting until ${what}: ${JSON.stringify(last)}`);
+    const probe = () => this.client.status(name, { timeoutMs: Math.max(deadlineMs - performance.now(), 1), reach });
+    // No pause, because some tests wait for a brief state, such as a transfer in progress.
+    await until(`${what} (node ${name})`, probe, {
+      holds: (status) => status !== null && holds(status),
+      timeoutMs,
+      intervalMs: 0,
+    });
   }
 
   /** Waits until every running node has finished bootstrap, after which admissions use no more instances. */

@@ -9,6 +9,7 @@ import { loadComposition } from "../../src/cli/shared/node_file.ts";
 import { Server } from "../../src/server/server.ts";
 import { statePath } from "../../src/storage/state_store.ts";
 import type { Nodes } from "./cluster.ts";
+import { HANG_MS } from "./until.ts";
 
 export interface StartOptions {
   readonly join?: boolean;
@@ -72,11 +73,11 @@ export class Servers implements AsyncDisposable {
     return client;
   }
 
-  /** Waits for a condition, which is checked after every logged event. Rejects after 10 s. */
+  /** Waits for a condition, which is checked after every logged event. Polling could miss a brief state. */
   async until(what: string, holds: () => boolean): Promise<void> {
     if (holds()) return;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const timer = setTimeout(() => reject(new Error(`timed out after 10 s waiting until ${what}`)), 10_000);
+    const timer = setTimeout(() => reject(new Error(`timed out after ${HANG_MS} ms waiting until ${what}`)), HANG_MS);
     const check = () => {
       if (holds()) resolve();
     };

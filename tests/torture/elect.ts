@@ -13,6 +13,7 @@ import { selfCommand } from "../../src/cli/shared/self.ts";
 import { join } from "../../src/platform/paths.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Cluster } from "../support/cluster.ts";
+import { until } from "../support/until.ts";
 import { FAULTY_NODE } from "./node.ts";
 import { Nemesis, pause } from "./nemesis.ts";
 
@@ -156,14 +157,12 @@ class ElectTorture {
     const start = (name: string) => this.#elect(name, ["--key", key], SERVICE, { FILE: file });
     const all = new Map(HOSTS.map((name) => [name, start(name)]));
     const untilMs = 20_000 * TTL_SECONDS;
-    const next = async (token: number): Promise<Tick | null> => {
-      for (const beganMs = performance.now(); performance.now() - beganMs < untilMs; await pause(100)) {
-        const ticks = this.#read(file);
-        const found = ticks.find((tick) => tick.token > token);
-        if (found) return found;
-      }
-      this.violations.push(`${key}: no host ran the service for ${untilMs} ms`);
-      return null;
+    const next = (token: number): Promise<Tick | null> => {
+      const find = () => this.#read(file).find((tick) => tick.token > token);
+      return until("a host runs the service", find, { timeoutMs: untilMs, intervalMs: 100 }).catch(({ message }) => {
+        this.violations.push(`${key}: ${message}`);
+        return null;
+      });
     };
     let holder = await next(-1);
     for (const signal of random.shuffled(["SIGTERM", "SIGKILL"] as const)) {

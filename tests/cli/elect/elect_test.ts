@@ -5,6 +5,7 @@ import { join } from "../../../src/platform/paths.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { longTest, systemTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";
+import { until } from "../../support/until.ts";
 import { paxos } from "../fake_terminal.ts";
 
 /** Allows for slow process startup on a busy host. */
@@ -52,22 +53,6 @@ class Contender {
   }
 }
 
-/** Polls until `find` returns a value. */
-async function until<T>(
-  what: string,
-  find: () => T | undefined | null | false,
-  timeoutMs: number,
-): Promise<T> {
-  const startMs = performance.now();
-  for (;;) {
-    const found = find();
-    const tookMs = performance.now() - startMs;
-    if (found !== undefined && found !== null && found !== false) return found;
-    if (tookMs > timeoutMs) throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
-
 longTest("elect runs the command on one of three hosts despite kills, pauses and quorum loss", async (t) => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
@@ -83,9 +68,9 @@ longTest("elect runs the command on one of three hosts despite kills, pauses and
   /** The first tick of the next holder. */
   const next = async (after: number): Promise<Tick> => {
     return await until(
-      `a fence after ${after}`,
+      `a fencing token exceeds ${after}`,
       () => ticks().find(({ fence }) => fence > after),
-      TTL_MS + SLACK_MS,
+      { timeoutMs: TTL_MS + SLACK_MS },
     );
   };
   /** Aborts on a failed step, because later steps depend on it and would hang. */
@@ -113,7 +98,7 @@ longTest("elect runs the command on one of three hosts despite kills, pauses and
       }
       assertEquals(renewals, 4);
       const { length } = ticks();
-      await until("another tick", () => ticks().length > length, 500);
+      await until("the command ticks again", () => ticks().length > length);
       assertEquals(ticks().at(-1), holder);
     });
 
@@ -137,9 +122,9 @@ longTest("elect runs the command on one of three hosts despite kills, pauses and
         const { length } = stopped.notes;
         stopped.child.kill("SIGCONT");
         const notes = await until(
-          "two notes",
-          () => stopped.notes.length >= length + 2 && stopped.notes.slice(length),
-          2000,
+          "elect prints two notes",
+          () => stopped.notes.slice(length),
+          { holds: (notes) => notes.length >= 2 },
         );
         assertEquals(notes[0], "the command was stopped: the lease expired");
         assertMatch(notes[1]!, /^candidate: . holds the lease$/);
@@ -154,9 +139,9 @@ longTest("elect runs the command on one of three hosts despite kills, pauses and
         Deno.kill(holder.guardPid, "SIGSTOP");
         await cluster.kill(["A", "B"]);
         await until(
-          "the end of the command",
+          "the command is stopped",
           () => notes.slice(length).some((note) => /was stopped/.test(note)),
-          TTL_MS,
+          { timeoutMs: TTL_MS },
         );
         const { length: last } = ticks();
         await cluster.start("A", "B");
