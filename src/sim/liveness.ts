@@ -15,6 +15,7 @@ import type { Scheduler } from "./world/scheduler.ts";
 import { isCrowded } from "./world/small_limits.ts";
 import { EARLIER_CLUSTER } from "./world/twin.ts";
 import type { Subject } from "./subject.ts";
+import { quorumLossAllowanceMs } from "./timeout_allowance.ts";
 import type { World } from "./world/world.ts";
 
 /** Time limit for recovery after the last fault, measured on the slowest clock. */
@@ -27,8 +28,6 @@ const RECOVERY_LIMIT_EVENTS = 10_000;
 const PARTITION_WRITES = 4;
 /** Time limit for those extra writes, measured on the slowest clock. */
 const PARTITION_LIMIT_MS = 3000;
-/** Three unanswered requests, with their jitter. */
-const RESENDS_TO_NOTICE = 4;
 
 /** Clients reserved for the liveness phase. The others may still be waiting on earlier requests. */
 export const LIVENESS_CLIENTS = 3;
@@ -106,9 +105,7 @@ export class LivenessPhase implements Scheduler {
     if (this.#healthyHosts().some(({ node }) => isCrowded(node!.state))) return;
     // Dueling proposers can still get an occasional value chosen, so require sustained progress.
     this.#writes += PARTITION_WRITES;
-    // A node notices that it has no quorum after a few retransmissions, whose timeout the storm may have left high.
-    const extraMs = this.#healthyHosts().map(({ node }) => node!.resendMs - node!.settings.retransmitMinMs);
-    const limitMs = PARTITION_LIMIT_MS + Math.round(RESENDS_TO_NOTICE * Math.max(0, ...extraMs));
+    const limitMs = PARTITION_LIMIT_MS + quorumLossAllowanceMs(this.#healthyHosts());
     const slow = this.#runUntil(() => this.#driveWrites(), limitMs);
     if (slow === null) return this.#checkStatus();
     const message =

@@ -24,7 +24,7 @@ export class CorruptionCheck {
     const host = hosts[world.events % hosts.length]!;
     const { name: node, node: victim } = host;
     if (hosts.length < 3 || !victim!.state.rules.checksumsWholeState) return;
-    const intervalMs = victim!.settings.syncIntervalMs;
+    const intervalMs = host.options.settings.syncIntervalMs;
     victim!.state.restore(corrupted(victim!.state.save()));
     // An instance gets only one checksum, which this one may have already.
     runner.write();

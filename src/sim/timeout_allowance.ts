@@ -1,0 +1,25 @@
+// A storm can leave a node with a high estimate of the round trip, so some deadlines allow for its longer timeouts.
+// The simulator's own settings cap that allowance. Otherwise a bug that inflates the timeouts would excuse itself.
+import { STORM_SETTINGS } from "./faults/fault_profile.ts";
+import type { Host } from "./world/host.ts";
+
+/**
+ * The longest retransmission timeout that a storm can cause, because `RoundTrips` ignores samples that would exceed it.
+ * Network delays are no bound: pauses, hung disks and clock drift also lengthen the samples.
+ */
+export const MAX_TIMEOUT_MS: number = STORM_SETTINGS.retransmitMaxMs;
+
+/** Three unanswered requests, with their jitter. */
+const RESENDS_TO_NOTICE = 4;
+
+/** Returns how much longer than usual these running nodes may take to notice that they reach no quorum. */
+export function quorumLossAllowanceMs(hosts: readonly Host[]): number {
+  const { retransmitMinMs } = STORM_SETTINGS;
+  const reportedMs = Math.max(retransmitMinMs, ...hosts.map(({ node }) => node!.resendMs));
+  return Math.round(RESENDS_TO_NOTICE * (Math.min(reportedMs, MAX_TIMEOUT_MS) - retransmitMinMs));
+}
+
+/** Whether a node's timeout or round-trip estimate is above `usualMs`, but no higher than a storm can explain. */
+export function isRaisedByStorm(reportedMs: number, usualMs: number): boolean {
+  return reportedMs > usualMs && reportedMs <= MAX_TIMEOUT_MS;
+}

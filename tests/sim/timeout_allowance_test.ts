@@ -1,0 +1,46 @@
+import { FollowingNode } from "../../src/mod.ts";
+import type { NodeOptions } from "../../src/node/ports.ts";
+import { Replay, replay } from "../../src/sim/shrink/replay.ts";
+import { shrink } from "../../src/sim/shrink/shrink.ts";
+import type { Subject } from "../../src/sim/subject.ts";
+import { MAX_TIMEOUT_MS } from "../../src/sim/timeout_allowance.ts";
+import { assertEquals, assertMatch } from "../assert.ts";
+import { scheduleOf } from "./shrink/schedule_builder.ts";
+
+/** A planted bug: the node estimates a round trip of seconds on any network. */
+class InflatedTimeoutNode extends FollowingNode {
+  constructor(options: NodeOptions) {
+    super(options);
+    Object.defineProperty(this.heartbeats.roundTrips, "quorumMs", { value: 4000 });
+  }
+}
+
+const INFLATED: Subject = { nodeClass: InflatedTimeoutNode };
+const CALM = scheduleOf([], "liveness");
+const PARTITION = scheduleOf([{ kind: "cut", from: "A", to: "C" }, { kind: "cut", from: "C", to: "A" }], "liveness", 0);
+
+Deno.test("an inflated timeout does not excuse slow writes in a partial partition, also after shrinking", () => {
+  const tooSlow = /not enough for \d+ writes of each client/;
+  assertEquals(replay(PARTITION, {}).violation, null);
+  assertMatch(replay(PARTITION, INFLATED).violation?.message ?? "", tooSlow);
+  const { schedule } = shrink(PARTITION, INFLATED)!;
+  assertMatch(replay(schedule, INFLATED).violation?.message ?? "", tooSlow);
+});
+
+Deno.test("an inflated timeout does not skip the drill of a leader's crash", () => {
+  assertEquals(replay(CALM, { faults: ["store"] }).violation, null);
+  const { violation } = replay(CALM, { ...INFLATED, faults: ["store"] });
+  assertEquals(violation?.rule, "watchers soon hear of an acknowledged write");
+});
+
+Deno.test("the cap equals the longest timeout that round-trip samples cause in a correct node", () => {
+  const { hosts } = new Replay({ ...CALM, shortcuts: [] }, {}).world;
+  const node = hosts.get("A")!.node!;
+  const hello = hosts.get("B")!.node!.heartbeats.helloTo("A");
+  let longestMs = 0;
+  for (let sampleMs = 0; sampleMs <= 10 * MAX_TIMEOUT_MS; sampleMs++) {
+    node.heartbeats.roundTrips.hear("B", { ...hello, echoMs: node.env.now() - sampleMs });
+    longestMs = Math.max(longestMs, node.resendMs);
+  }
+  assertEquals(longestMs, MAX_TIMEOUT_MS);
+});
