@@ -142,7 +142,8 @@ function watcher(script: string): string[] {
 
 systemTest("a handler's steps end when the watch is killed", async () => {
   using step = new Step();
-  const [command = "", ...args] = watcher(`${step.command()}; true`);
+  // The watch starts its guard after the handler, and only then closes the input that `cat` waits for.
+  const [command = "", ...args] = watcher(`cat; ${step.command()}; true`);
   await using watch = new Deno.Command(command, { args, detached: true }).spawn();
   const pid = await step.started();
   watch.kill("SIGKILL");
