@@ -7,11 +7,12 @@ import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
 import deno from "../../deno.json" with { type: "json" };
 import map from "../../src/npm_import_map.json" with { type: "json" };
 import { expectedOutput, hasLines, type Step } from "./doc_steps.ts";
+import { HANG_MS, until } from "./until.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const COMMAND_TIMEOUT_MS = 120_000;
-/** How long to wait for new nodes to become voters. A node that a document starts without a quorum never does. */
-const SETTLE_TIMEOUT_MS = 3000;
+/** How long to wait for a single node to vote. Without a quorum it never does. */
+const SINGLE_NODE_MS = 3000;
 /** Addresses in documents, which are replaced with free loopback ports. */
 const ADDRESSES = /\b(?:localhost|127\.0\.0\.1|10\.0\.0\.\d+):(\d{4})\b|(?<=--(?:http|port) )(\d{4})\b/g;
 const INSTANCE = /(?<=explain |--expect-instance |--from |after=)\d+/g;
@@ -152,17 +153,21 @@ export class DocSession implements AsyncDisposable {
   async #settle(): Promise<void> {
     if (this.#isSettled) return;
     this.#isSettled = true;
-    const client = await PaxosClient.fromConfig(this.#config);
-    const untilMs = performance.now() + SETTLE_TIMEOUT_MS;
-    for (let isDone = false; !isDone && performance.now() < untilMs;) {
-      const all = await Promise.all([...this.#nodes.keys()].map((node) => client.status(node, { timeoutMs: 200 })));
-      const instances = new Set(all.map((status) => status?.nodeInstanceNumber));
-      isDone = instances.size <= 1 && all.every((status) => {
-        return status?.votes && status.members.every(({ name, memory }) => memory !== null || !this.#nodes.has(name));
+    using client = await PaxosClient.fromConfig(this.#config);
+    const names = [...this.#nodes.keys()];
+    const statuses = () => Promise.all(names.map((name) => client.status(name, { timeoutMs: 1000 })));
+    const settle = (timeoutMs: number) =>
+      until("the nodes vote and have caught up", statuses, {
+        holds: (all) =>
+          all.every((status) =>
+            status?.votes && status.nodeInstanceNumber === all[0]?.nodeInstanceNumber &&
+            status.members.every(({ name, memory }) => memory !== null || !names.includes(name))
+          ),
+        timeoutMs,
+        intervalMs: 50,
       });
-      if (!isDone) await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-    client.close();
+    if (names.length > 1) await settle(HANG_MS);
+    else await settle(SINGLE_NODE_MS).catch(() => {});
   }
 
   async #line(line: string, exit: number, interrupt: boolean): Promise<void> {
