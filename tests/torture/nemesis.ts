@@ -29,15 +29,18 @@ export class Nemesis {
     for (const name of cluster.names) this.#watch(name);
   }
 
-  /** Injects faults for `ms`, then heals the network and leaves all members running. */
+  /**
+   * Injects faults for `ms`, then heals the network and leaves all members running. Each series of faults gets at least
+   * one turn, however late its timer fires.
+   */
   async injectFaults(ms: number): Promise<void> {
     const endMs = performance.now() + ms;
     const repeat = async (meanMs: number, act: () => Promise<void> | void) => {
-      while (true) {
-        await pause(Math.min(this.random.wait(meanMs), endMs - performance.now()));
-        if (performance.now() >= endMs) return;
+      await pause(this.random.wait(meanMs) % ms);
+      do {
         await act();
-      }
+        await pause(Math.min(this.random.wait(meanMs), endMs - performance.now()));
+      } while (performance.now() < endMs);
     };
     await Promise.all([
       repeat(2000, () => this.#crash()),
@@ -75,10 +78,11 @@ export class Nemesis {
   async #pause(): Promise<void> {
     await this.#withNodes(1, async ([name]) => {
       this.counts.pauses++;
-      const { pid } = this.cluster.running.get(name!)!;
-      Deno.kill(pid, "SIGSTOP");
+      // A removed node may exit at any moment, and `Deno.kill` would then throw.
+      const process = this.cluster.running.get(name!)!;
+      void process.kill("SIGSTOP");
       await pause(this.random.wait(700));
-      Deno.kill(pid, "SIGCONT");
+      void process.kill("SIGCONT");
     });
   }
 
