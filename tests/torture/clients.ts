@@ -8,15 +8,22 @@ import { HttpConnection } from "./http_connection.ts";
 /** Short enough that some outcomes are unknown. */
 const TIMEOUT_MS = 700;
 /** Some HTTP requests outwait the service's own timeout, so that the answers it then gives are checked too. */
-const PATIENT_MS = 6000;
+export const PATIENT_MS = 6000;
 
 type Performed = Pick<RecordedOperation, "operation" | "outcome">;
+
+/** Replaces a client's random choices for one operation. */
+export interface Target {
+  /** The library asks any node if it does not know this one. */
+  readonly node: string;
+  readonly timeoutMs: number;
+}
 
 export interface TortureClient {
   /** The interface that it uses, for the report. */
   readonly kind: string;
   /** A compare-and-set expects the last value that this client has seen. A read ignores `value`. */
-  perform(type: ClientOperation["type"], key: string, value: string): Promise<Performed>;
+  perform(type: ClientOperation["type"], key: string, value: string, target?: Target): Promise<Performed>;
   close(): void;
 }
 
@@ -28,8 +35,10 @@ export function libraryClient(client: PaxosClient, random: Random): TortureClien
   const seen = new Map<string, string | null>();
   return {
     kind: "library",
-    async perform(type, key, value) {
-      const options = { key, timeoutMs: TIMEOUT_MS, ...random.chance(0.5) && { node: random.pick(client.nodes) } };
+    async perform(type, key, value, target) {
+      const node = target?.node ?? random.pick(client.nodes);
+      const isPinned = target === undefined ? random.chance(0.5) : client.nodes.includes(node);
+      const options = { key, timeoutMs: target?.timeoutMs ?? TIMEOUT_MS, ...isPinned && { node } };
       if (type === "read") {
         const [operation, result] = [{ type, key }, await client.get(options)];
         if (result.outcome !== "value") return { operation, outcome: { type: "unknown" } };
@@ -48,14 +57,14 @@ export function libraryClient(client: PaxosClient, random: Random): TortureClien
 }
 
 /** HTTP compares ETags or indexes. That is the same as comparing values, because no value is written twice. */
-export function httpClient(api: HttpApi, ports: readonly number[], random: Random): TortureClient {
-  const connections = ports.map((port) => new HttpConnection(port));
+export function httpClient(api: HttpApi, ports: ReadonlyMap<string, number>, random: Random): TortureClient {
+  const connections = new Map([...ports].map(([node, port]) => [node, new HttpConnection(port)]));
   const seen = new Map<string, Version | null>();
   return {
     kind: api.name,
-    async perform(type, key, value) {
-      const connection = random.pick(connections);
-      const timeoutMs = random.chance(0.2) ? PATIENT_MS : TIMEOUT_MS;
+    async perform(type, key, value, target) {
+      const connection = connections.get(target?.node ?? random.pick([...ports.keys()]))!;
+      const timeoutMs = target?.timeoutMs ?? (random.chance(0.2) ? PATIENT_MS : TIMEOUT_MS);
       // Each compare-and-set needs a new read, or nearly all of them would fail.
       if (type === "read" || (type === "compareAndSet" && !seen.has(key))) {
         const operation = { type: "read", key } as const;

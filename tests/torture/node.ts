@@ -1,5 +1,5 @@
-// Runs `paxos serve` with fault injection. Each line on standard input is a partial `Faults` object in JSON; each line
-// of output is a node event.
+// Runs `paxos serve` with fault injection. Each line on standard input is a partial `Controls` object in JSON; each
+// line of output is a node event.
 import { run } from "../../src/cli/run.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { flushNotes, systemTerminal } from "../../src/cli/shared/terminal.ts";
@@ -12,29 +12,41 @@ import { type Faults, FaultySocket, NO_FAULTS } from "./faulty_socket.ts";
 /** Pass this as the `program` option of a `Cluster`. */
 export const FAULTY_NODE: string = import.meta.url;
 
+export interface Controls extends Faults {
+  /** Whether to also print `applied` for each line of input, and `received OPERATION` for each client request. */
+  acknowledges: boolean;
+}
+
 /** Prints every event at once. The command's own log is rate-limited, and a kill would lose what it has buffered. */
-function completeLog(name: string, original: NodeLog | undefined, faults: Faults): NodeLog {
+function completeLog(name: string, original: NodeLog | undefined, controls: Controls): NodeLog {
   return {
-    showsMessages: false,
+    get showsMessages() {
+      return controls.acknowledges;
+    },
     sent: () => {},
-    received: () => {},
+    received: (_from, message) => {
+      if ("operation" in message) console.log(`received ${message.operation}`);
+    },
     event: (event) => {
       original?.event(event);
       if (event.kind !== "saved") return console.log(logLine(name, event.kind, eventFields(event)));
       // A slow disk blocks the whole process before the step's messages are sent.
-      if (faults.saveMs > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, faults.saveMs);
+      if (controls.saveMs > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, controls.saveMs);
     },
   };
 }
 
 if (import.meta.main) {
-  const faults = { ...NO_FAULTS };
+  const controls: Controls = { ...NO_FAULTS, acknowledges: false };
   const [listen, start] = [platform.listen.bind(platform), Server.start];
   // This includes any socket through which the HTTP service asks other nodes.
-  platform.listen = (address) => new FaultySocket(listen(address), faults);
-  Server.start = (options) => start({ ...options, log: completeLog(options.name, options.log, faults) });
+  platform.listen = (address) => new FaultySocket(listen(address), controls);
+  Server.start = (options) => start({ ...options, log: completeLog(options.name, options.log, controls) });
   (async () => {
-    for await (const line of linesOf(Deno.stdin.readable)) Object.assign(faults, JSON.parse(line));
+    for await (const line of linesOf(Deno.stdin.readable)) {
+      Object.assign(controls, JSON.parse(line));
+      if (controls.acknowledges) console.log("applied");
+    }
   })();
   const code = await run([...Deno.args, "--quiet"], { ...systemTerminal, write: () => Promise.resolve(true) });
   await flushNotes();

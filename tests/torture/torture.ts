@@ -5,9 +5,9 @@
  *
  *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master] [--preload MB]
  *
- * Each round uses two new keys. When its faults end, a final update must be chosen and reach all members. Then the
- * client history must be linearizable, the nodes' logs must agree, and client outcomes must match the replayed chain.
- * The seed selects the faults but does not reproduce their timing.
+ * Each round uses two new keys. When its faults end, every client must read and write, and a final update must reach
+ * all members. Then the client history must be linearizable, the nodes' logs must agree, and client outcomes must match
+ * the replayed chain. The seed selects the faults but does not reproduce their timing.
  *
  * `--preload` first stores that many megabytes, and keeps rewriting them. In the end, every member must have them intact.
  *
@@ -16,17 +16,16 @@
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { writeAddress } from "../../src/net/addresses.ts";
-import type { RecordedOperation } from "../../src/sim/checkers/history.ts";
-import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Cluster } from "../support/cluster.ts";
 import { Ballast } from "./ballast.ts";
 import { ChainChecker } from "./chain_checker.ts";
-import { httpClient, libraryClient, type TortureClient } from "./clients.ts";
+import { httpClient, libraryClient } from "./clients.ts";
 import { CONSUL_API, NATIVE_API } from "./http_apis.ts";
-import { membersOf, wholeStateOf } from "./losses.ts";
+import { membersOf } from "./losses.ts";
 import { FAULTY_NODE } from "./node.ts";
-import { Nemesis, pause } from "./nemesis.ts";
+import { Nemesis } from "./nemesis.ts";
+import { RECOVERY_MS, Round } from "./round.ts";
 
 export interface TortureOptions {
   /** Approximate duration. The last round always finishes. */
@@ -40,8 +39,6 @@ export interface TortureOptions {
   readonly roundMs?: number;
   /** The size of the keys to store before the faults begin. */
   readonly preloadBytes?: number;
-  /** A file that exports the node class to run instead of the built-in one. */
-  readonly nodeFile?: string;
 }
 
 export interface TortureReport extends TortureOptions {
@@ -57,15 +54,9 @@ export interface TortureReport extends TortureOptions {
 const LIBRARY_CLIENTS = 6;
 /** The API of each HTTP client. */
 const HTTP_CLIENTS = [NATIVE_API, NATIVE_API, CONSUL_API, CONSUL_API];
-const OPERATIONS = ["read", "read", "write", "compareAndSet", "compareAndSet"] as const;
 const ROUND_MS = 8_000;
-/** Maximum delay between a client's operations. */
-const THINK_MS = 40;
-/** Time allowed for an update to reach all members once faults end. Generous, because the host may be busy. */
-const RECOVERY_MS = 60_000;
 /** The shortest lease that a slow host can keep renewing, so that many leases expire during faults. */
 const LEASE_WINDOW_MS = 1000;
-const MAX_STATES = 1_000_000;
 
 /** Runs rounds until the time is up or a check fails. Calls `progress` after each round. */
 export async function torture(
@@ -73,7 +64,7 @@ export async function torture(
   progress: (line: string) => void = () => {},
 ): Promise<TortureReport> {
   const random = new Random(options.seed);
-  const { roundMs = ROUND_MS, nodeFile } = options;
+  const { roundMs = ROUND_MS } = options;
   const initialMembers = Array.from({ length: options.nodes }, (_, index) => String.fromCharCode(65 + index));
   const other = String.fromCharCode(65 + options.nodes);
   const names = [...initialMembers, other];
@@ -84,7 +75,6 @@ export async function torture(
     serveArgs: (name) => [
       `--http=${httpPorts[names.indexOf(name)]}`,
       ...options.master ? ["--master"] : [],
-      ...nodeFile === undefined ? [] : ["--node", nodeFile],
     ],
     settings: () => ({ leaseWindowMs: LEASE_WINDOW_MS }),
     printed: (name, line) => checker?.printed(name, line),
@@ -98,9 +88,11 @@ export async function torture(
     await ballast.store(cluster.client);
     progress(`preloaded ${ballast.keys} keys`);
   }
-  const nemesis = new Nemesis(cluster, names, random);
+  // With a shared generator, the faults would depend on how many operations the clients complete.
+  const nemesis = new Nemesis(cluster, names, new Random(options.seed, 1));
   const { cluster: name, nodes } = cluster;
-  const clients = HTTP_CLIENTS.map((api) => httpClient(api, httpPorts, random));
+  const portsByNode = new Map(names.map((name, index) => [name, httpPorts[index]!]));
+  const clients = HTTP_CLIENTS.map((api) => httpClient(api, portsByNode, random));
   for (let i = 0; i < LIBRARY_CLIENTS; i++) {
     clients.push(libraryClient(await PaxosClient.open({ cluster: name, nodes }), random));
   }
@@ -138,101 +130,6 @@ export async function torture(
     faults: nemesis.counts,
     violations: violations(),
   };
-}
-
-/** One period of faults and client operations on two keys, checked at its end. */
-class Round {
-  readonly history: RecordedOperation[] = [];
-  readonly keys: readonly string[];
-  #logicalTime = 0;
-
-  constructor(
-    readonly name: string,
-    readonly cluster: Cluster,
-    readonly checker: ChainChecker,
-    readonly clients: readonly TortureClient[],
-    readonly random: Random,
-  ) {
-    this.keys = [`${name}, a`, `${name}, b`];
-  }
-
-  async run(injectFaults: () => Promise<void>): Promise<void> {
-    let isOver = false;
-    const work = async (client: TortureClient, index: number) => {
-      for (let count = 0; !isOver; count++) {
-        const [type, key] = [this.random.pick(OPERATIONS), this.random.pick(this.keys)];
-        const call = this.#logicalTime++;
-        const performed = await client.perform(type, key, `${this.name}, ${index}.${count}`);
-        this.history.push({ client: index, call, return: this.#logicalTime++, ...performed });
-        await pause(this.random.unit() * THINK_MS);
-      }
-    };
-    const workers = this.clients.map((client, index) =>
-      work(client, index).catch((error) => this.checker.violations.push(`${this.name}: ${error}`))
-    );
-    await injectFaults();
-    isOver = true;
-    await Promise.all(workers);
-    if (await this.#settle()) this.#check();
-  }
-
-  /** Commits a final update, waits for all members to learn it, and replays the chain. False if none is chosen. */
-  async #settle(): Promise<boolean> {
-    const { cluster, checker, name: round } = this;
-    // The round's keys stay as they are, because a node may still be working on a write that its client has given up.
-    const commit = () => cluster.client.propose(null, { key: `${round}, end`, timeoutMs: RECOVERY_MS });
-    await commit();
-    const result = await commit();
-    if (result.outcome !== "chosen") {
-      const all = await Promise.all(cluster.names.map((node) => cluster.client.status(node)));
-      checker.violations.push(
-        `${round}: nothing was chosen for ${RECOVERY_MS} ms after the last fault: ${result.reason}; ${
-          JSON.stringify(all)
-        }`,
-      );
-      return false;
-    }
-    const isPast = ({ nodeInstanceNumber }: { nodeInstanceNumber: number }) =>
-      nodeInstanceNumber > result.instanceNumber;
-    // From this answer the client also learns where the members are.
-    const status = await cluster.client.status(result.node, { timeoutMs: RECOVERY_MS });
-    for (const { name } of status?.members ?? []) {
-      try {
-        await cluster.until(name, `instance ${result.instanceNumber}`, isPast, RECOVERY_MS);
-      } catch (error) {
-        // A removed node may have exited.
-        if (cluster.running.has(name)) checker.violations.push(`${round}: ${error}`);
-      }
-    }
-    checker.replay();
-    if (checker.next <= result.instanceNumber) {
-      checker.skipTo(wholeStateOf(cluster, result.node));
-    }
-    return true;
-  }
-
-  #check(): void {
-    const { checker } = this;
-    const hasFullChain = checker.replayedAll;
-    for (const { operation, outcome } of this.history) {
-      if (operation.type !== "read" && hasFullChain) checker.compare(operation.value, outcome);
-    }
-    // Resolve unknown outcomes from the nodes' logs, which makes the check stricter and much faster.
-    const end = this.#logicalTime;
-    const known = this.history.flatMap((record): RecordedOperation[] => {
-      const { operation, outcome } = record;
-      if (operation.type === "read") return outcome.type === "unknown" ? [] : [record];
-      if (outcome.type !== "unknown") return [record];
-      const instanceNumber = checker.instanceOf(operation.value);
-      if (instanceNumber === null) return hasFullChain ? [] : [record];
-      return [{ ...record, return: end, outcome: { type: "chosen", instanceNumber } }];
-    });
-    const checked = checkLinearizability(known, MAX_STATES);
-    if (checked.verdict === "LINEARIZABLE") return;
-    const file = Deno.makeTempFileSync({ prefix: "paxos-torture-", suffix: ".jsonl" });
-    Deno.writeTextFileSync(file, known.map((record) => `${JSON.stringify(record)}\n`).join(""));
-    checker.violations.push(`${this.name}, its history in ${file}: ${explainLinearizability(checked)}`);
-  }
 }
 
 if (import.meta.main) {
