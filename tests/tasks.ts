@@ -24,6 +24,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "elect": ["tests/torture/elect.ts", "Jobs and services under paxos elect"],
     "operator": ["tests/operator/operator.ts", "An erratic operator against real servers, in virtual time"],
     "upgrade": ["tests/torture/upgrade.ts", "A rolling upgrade and rollback under load"],
+    "previous-tests": ["tests/promises/previous_tests.ts", "The previous release's own tests against this program"],
     "overload": ["tests/torture/overload.ts", "More load than the cluster can handle"],
     "fuzz": ["tests/fuzz/fuzz.ts", "Mutated datagrams"],
     "consul": ["tests/consul/check.ts", "Real Consul clients, and Patroni under partitions (needs root)"],

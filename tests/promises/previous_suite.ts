@@ -1,0 +1,40 @@
+// Which tests of a release `deno task fault previous-tests` runs, and how today's program may differ from them.
+import type { Difference } from "./previous_verdict.ts";
+
+/**
+ * Files and folders of the release, slowest first. A filter selects tests by title, in files whose other tests read the
+ * source text or start third-party programs.
+ */
+export const SUITE: readonly (readonly [path: string, filter?: string])[] = [
+  ["tests/project/commands_test.ts"],
+  ["tests/consul/clients_test.ts", "a session lasts"],
+  ["tests/long/rotation_test.ts"],
+  ["tests/long/process_test.ts"],
+  ["tests/long/documents_test.ts"],
+  ["tests/cli"],
+  ["tests/http"],
+  ["tests/client"],
+  ["tests/consul/api_test.ts"],
+  ["tests/consul/cluster_test.ts"],
+  ["tests/consul/transactions_test.ts"],
+  ["tests/project/protocol_test.ts"],
+  ["tests/project/readme_test.ts", "the demo prints"],
+  ["tests/project/reference_test.ts", "json.md lists the fields"],
+];
+
+/** Files of the release that are left out, with the reason. The unit tests of a deleted internal module belong here. */
+export const OMITTED: Readonly<Record<string, string>> = {
+  "src/docs/internals/contributing.md": "its commands run the project's tests",
+  "src/docs/internals/testing.md": "its commands run the fault tests",
+};
+
+/**
+ * Internal exports that were renamed, such as `"src/a.ts#before": "src/b.ts#after"`. One that has only moved needs no
+ * entry, unless its name is ambiguous.
+ */
+export const RENAMED: Readonly<Record<string, string>> = {};
+
+/** Accepted differences by release. One that users can notice also belongs in the changelog. */
+export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
+  "0.4": [],
+};

@@ -1,0 +1,130 @@
+/**
+ * Runs a release's own command-line, HTTP, client and document tests against the working tree:
+ *
+ *   deno task fault previous-tests [--from VERSION] [PATH...]
+ *
+ * VERSION is "previous" (the default), a release or a commit. Each PATH is a test file or folder of that release.
+ *
+ * Fails if a test fails that previous_suite.ts does not accept, if an accepted one does not fail, if a file does not
+ * load, or if no test runs.
+ *
+ * @module
+ */
+import { cpSync, readdirSync, rmSync } from "node:fs";
+import { parseArgs } from "@std/cli/parse-args";
+import { checkOut, PREVIOUS_RELEASE } from "../support/releases.ts";
+import { runTests, type TestReport } from "../support/test_process.ts";
+import { relink, type Source } from "./previous_imports.ts";
+import { ACCEPTED, OMITTED, RENAMED, SUITE } from "./previous_suite.ts";
+import { problemsOf } from "./previous_verdict.ts";
+
+const FLAGS = ["-A", "--no-check", "--import-map=src/npm_import_map.json"];
+
+/** Up to 0.4, this class picks ports at random, even in the ranges that `freePorts` reserves for other processes. */
+const RESERVED_PORTS = `import { freePorts } from "../../src/cli/shared/local_cluster.ts";
+export class ReservedPorts {
+  constructor(count) { this.ports = freePorts(count); }
+  [Symbol.dispose]() {}
+}`;
+
+/**
+ * Fills `tree` with today's program and the release's tests and documents. None of the old program remains on disk.
+ * Returns the internal names that the tests import and that cannot be found today.
+ */
+async function assemble(version: string, tree: string): Promise<string[]> {
+  const old = `${tree}/release`;
+  Deno.mkdirSync(old);
+  await checkOut(version, old);
+  for (const path of ["src", "main.ts", "deno.json", "package.json"]) {
+    cpSync(path, `${tree}/${path}`, { recursive: true, verbatimSymlinks: true });
+  }
+  rmSync(`${tree}/src/docs`, { recursive: true });
+  for (const path of ["tests", "src/docs", "README.md"]) Deno.renameSync(`${old}/${path}`, `${tree}/${path}`);
+  for (const path of Object.keys(OMITTED)) rmSync(`${tree}/${path}`, { force: true });
+  const [before, now] = [entryPointsOf(old), entryPointsOf(tree)];
+  rmSync(old, { recursive: true });
+
+  const read = (path: string) => Deno.readTextFileSync(`${tree}/${path}`);
+  const source: Source = {
+    modules: new Map(modulesIn(tree, "src").map((path) => [path, read(path)])),
+    entryPoints: new Map([...before].map(([name, path]) => [path, now.get(name) ?? path])),
+    renamed: RENAMED,
+  };
+  const missing = new Set<string>();
+  for (const path of modulesIn(tree, "tests")) {
+    const picksAtRandom = path === "tests/support/ports.ts" && read(path).includes("Math.random");
+    const text = picksAtRandom ? RESERVED_PORTS : read(path);
+    Deno.writeTextFileSync(`${tree}/${path}`, relink(text, source, (name) => missing.add(name)));
+  }
+  return [...missing].sort();
+}
+
+function entryPointsOf(root: string): Map<string, string> {
+  const { exports } = JSON.parse(Deno.readTextFileSync(`${root}/deno.json`));
+  return new Map(Object.entries<string>(exports).map(([name, path]) => [name, path.replace("./", "")]));
+}
+
+function modulesIn(root: string, folder: string): string[] {
+  return readdirSync(`${root}/${folder}`, { recursive: true, encoding: "utf8" })
+    .filter((path) => path.endsWith(".ts")).map((path) => `${folder}/${path}`).sort();
+}
+
+function isUnder(file: string, path: string): boolean {
+  return `${file}/`.startsWith(`${path}/`);
+}
+
+/** Runs the suite in the current directory, or the part of it under `paths`. Returns the problems. */
+async function runSuite(version: string, paths: readonly string[]): Promise<string[]> {
+  const isSelected = (file: string) => paths.length === 0 || paths.some((path) => isUnder(file, path));
+  const files = modulesIn(".", "tests").filter((file) => file.endsWith("_test.ts") && isSelected(file));
+  const runs = SUITE.flatMap(([path, filter]) =>
+    files.filter((file) => isUnder(file, path)).map((file) => ({ file, filter }))
+  );
+  // Only older releases may lack a part of the suite.
+  const required = paths.length === 0 && version === PREVIOUS_RELEASE ? SUITE.map(([path]) => path) : paths;
+  const empty = required.filter((path) => !runs.some(({ file }) => isUnder(file, path)));
+  if (empty.length > 0) return empty.map((path) => `the suite has no tests of ${version} in ${path}`);
+
+  Deno.env.set("PAXOS_LONG", "1");
+  const reports = new Map<string, TestReport>();
+  const queue = runs.values();
+  await Promise.all(Array.from({ length: Math.ceil(1.5 * navigator.hardwareConcurrency) }, async () => {
+    for (const { file, filter } of queue) {
+      reports.set(file, await runTests([file], filter === undefined ? FLAGS : [...FLAGS, `--filter=${filter}`]));
+    }
+  }));
+
+  const accepted = (ACCEPTED[version] ?? []).filter(({ file }) => isSelected(file));
+  for (const { failed, errors } of reports.values()) if (failed > 0) console.log(`\n${errors}`);
+  for (const { file, test, reason } of accepted) console.log(`Accepted: ${file}: "${test}": ${reason}`);
+  const counts = (["passed", "failed", "ignored"] as const)
+    .map((what) => `${reports.values().reduce((sum, report) => sum + report[what], 0)} ${what}`);
+  console.log(`\nTests of ${version}: ${counts.join(" | ")} (${Math.round(performance.now() / 1000)}s)`);
+  return problemsOf(reports, accepted);
+}
+
+const { from, _: paths } = parseArgs(Deno.args, {
+  string: ["from", "_"],
+  default: { from: "previous" },
+  unknown: (arg: string) => {
+    if (!arg.startsWith("-")) return true;
+    console.error("Usage: deno task fault previous-tests [--from VERSION] [PATH...]");
+    Deno.exit(2);
+  },
+});
+const version = from === "previous" ? PREVIOUS_RELEASE : from;
+const [root, tree] = [Deno.cwd(), Deno.makeTempDirSync({ prefix: "paxos-previous-" })];
+try {
+  const missing = await assemble(version, tree);
+  if (missing.length > 0) {
+    console.log(`Missing or ambiguous internal names (see RENAMED in previous_suite.ts):\n  ${missing.join("\n  ")}\n`);
+  }
+  Deno.chdir(tree);
+  const problems = await runSuite(version, paths.map((path: unknown) => String(path).replace(/^\.\/|\/$/g, "")));
+  for (const problem of problems) console.error(`error: ${problem}`);
+  if (problems.length > 0) console.error("Fix the program, or update the lists in tests/promises/previous_suite.ts.");
+  Deno.exitCode = problems.length === 0 ? 0 : 1;
+} finally {
+  Deno.chdir(root);
+  Deno.removeSync(tree, { recursive: true });
+}
