@@ -10,7 +10,7 @@ import { type CommandLine, type Datagram, type Exchange, request, TRACE, UdpProb
 import { exportChecksOf, programsOf, verifyPrograms } from "./exports.ts";
 import { callNewCluster, makeCalls } from "./store_calls.ts";
 import { contentsOf } from "./store_contents.ts";
-import { lastingContents, STORE_CALLS } from "./store_script.ts";
+import { lastingContents, MORE_STORE_CALLS, STORE_CALLS } from "./store_script.ts";
 
 /** The recorder plays node B itself, to record peer messages. Without B, the cluster keeps protocol version 1. */
 const RUNNING = ["A", "C"];
@@ -111,6 +111,7 @@ await write("paxos.json", checkout.configuration);
 await recordPartialCluster();
 await recordFullCluster();
 await write("store.json", await callNewCluster(checkout.path, STORE_CALLS));
+await write("store_more.json", await callNewCluster(checkout.path, MORE_STORE_CALLS));
 await write("options.json", await recordOptions());
 await Deno.writeTextFile(new URL("exports.ts", folder), await exportChecksOf(checkout.path));
 for (const [file, text] of await programsOf(checkout.path)) {

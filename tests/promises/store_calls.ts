@@ -8,7 +8,10 @@ const OPEN_ID = "+";
 /** Text, or bytes that are not UTF-8. */
 export type Content = string | { readonly base64: string };
 
-/** Lease IDs and revisions vary between runs. So a call may save a field of its JSON reply, which later calls use as `$NAME`. */
+/**
+ * Lease IDs and revisions vary between runs. So a call may save a field of its JSON reply, which later calls use as
+ * `$NAME` within a string, or as `"#NAME"` in place of a number.
+ */
 export type Call = (CommandCall | DatagramCall | HttpCall) & {
   readonly saves?: readonly [name: string, field: string];
 };
@@ -62,7 +65,9 @@ export async function makeCalls(checkout: Checkout, calls: readonly Call[]): Pro
   const saved = new Map<string, unknown>();
   const recorded: RecordedCall[] = [];
   for (const call of calls) {
-    const given: Call = JSON.parse(JSON.stringify(call).replace(/\$([A-Z]+)/g, (_, name) => String(saved.get(name))));
+    const given: Call = JSON.parse(
+      JSON.stringify(call).replace(/\$([A-Z]+)|"#([A-Z]+)"/g, (_, text, number) => String(saved.get(text ?? number))),
+    );
     const reply = "args" in given
       ? await runCommand(checkout, given)
       : "request" in given

@@ -3,16 +3,17 @@ import type { RecordedCall, Reply } from "./store_calls.ts";
 
 /** JSON keys whose values vary between runs or are free text. Only their types are compared. */
 const VARYING: ReadonlySet<string> = new Set([
-  ...["revision", "resume_revision", "createRevision", "CreateIndex", "ModifyIndex"],
+  ...["revision", "resume_revision", "createRevision", "CreateIndex", "ModifyIndex", "through"],
+  ...["remaining_ms", "remainingMs"],
   ...["instance", "instance_number", "instanceNumber", "nodeInstanceNumber", "from", "next"],
   ...["node", "session", "cluster_id", "clusterId", "reason", "text", "What"],
 ]);
 
 const VARYING_PATHS: readonly RegExp[] = [
-  // The numbers in a row of a `list` response, and the instances in a `watch` response.
-  /\.rows\.\d+\.[234]$|\.updates\.\d+\.0$/,
+  // The numbers in a row of a `list` or `changes` response, and the instances in a `watch` response.
+  /\.(rows|changes)\.\d+\.[234]$|\.updates\.\d+\.0$/,
   // The port and the versions in Consul's description of an agent.
-  /^\.(Config\.Version|Member\.(Port|Tags\.(port|build|vsn)))$/,
+  /^\.(Config\.Version|(Member|\d+)\.(Port|Tags\.(port|build|vsn)))$/,
   /^\.Stats\.(build\.version|consul\.leader_addr|paxos\.protocol_version)$/,
 ];
 
@@ -44,9 +45,12 @@ function difference(was: unknown, now: unknown, path = ""): string | null {
   return null;
 }
 
-/** Masks random lease IDs, and keeps all 64 bits of Consul's flags. Returns the text itself if it is not JSON. */
+/** Masks random lease IDs and ports, and keeps all 64 bits of Consul's flags. Returns the text itself if it is not JSON. */
 function parse(text: string): unknown {
-  const masked = text.replace(/"(lease|id|ID|Session)":"[\w-]{16,}"/g, '"$1":"random"');
+  const masked = text.replace(/"(lease|id|ID|Session)":"[\w-]{16,}"/g, '"$1":"random"').replace(
+    /(?<="127\.0\.0\.1:)\d+/g,
+    "N",
+  );
   try {
     return JSON.parse(masked.replace(/"Flags":(\d+)/g, '"Flags":"number $1"'));
   } catch {

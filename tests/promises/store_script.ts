@@ -211,6 +211,32 @@ export const STORE_CALLS: readonly Call[] = [
   ...[...STORE_ROUTES, ...CONSUL_ROUTES, ...SECRET_COMMANDS],
 ];
 
+/** Calls on a second new cluster. They have their own file, because they were added after 0.4.0 was recorded. */
+export const MORE_STORE_CALLS: readonly Call[] = [
+  saving("START", "revision", http("GET", "/changes?key=p/a")),
+  saving("LEASE", "lease", paxos("lease grant 1h --name web --json")),
+  paxos("kv put p/a one --lease $LEASE"),
+  paxos("kv put p/dir/b - --binary", { input: BYTES }),
+  paxos("kv put p/dir/c three"),
+  paxos('kv list p/ --after-json "p/a" --json'),
+  paxos("watch --key p/a --from 0 --json", { stopsAfter: 1 }),
+  ...["show $LEASE", "list", "renew $LEASE"].map((line) => paxos(`lease ${line} --json`)),
+  datagram("changes", { key: "p/", prefix: true, after: "#START" }),
+  datagram("list", { key: "p/", prefix: true, local: false, limit: 1, after: "p/a" }),
+  datagram("list", { key: "p/", prefix: true, local: false, keysOnly: true, separator: "/" }),
+  datagram("list", { key: "p/", prefix: true, local: false, within: [["p/dir/c", false]] }),
+  datagram("leases", { limit: 1, maxKeys: 1 }),
+  http("GET", "/changes?key=p/a&after=$START"),
+  http("GET", "/leases?details&limit=1"),
+  http("GET", "/leases/$LEASE?details"),
+  http("GET", "/v1/status/peers"),
+  http("GET", "/v1/agent/members"),
+  http("GET", "/v1/kv/p/dir/c?consistent"),
+  consulTransaction({ Verb: "get-or-empty", Key: "p/absent" }),
+  http("DELETE", "/values?prefix=p/dir/&atomic=false"),
+  paxos("lease revoke $LEASE --json"),
+];
+
 /** Writes what the state files and the backup must keep. Leases are timed from a node's start, so none ends in a test. */
 export function lastingContents(prefix: string): Call[] {
   const everyByte = { base64: Uint8Array.from({ length: 256 }, (_, byte) => byte).toBase64() };

@@ -81,14 +81,16 @@ for (const release of releasesWith("contents.json")) {
   });
 }
 
-for (const release of releasesWith("store.json")) {
-  longTest(`the store commands, datagrams and routes of ${release} get the recorded replies`, async () => {
-    const recorded = read<RecordedCall[]>(release, "store.json");
-    const now = await callNewCluster(fromFileUrl(new URL("../..", here)), recorded.map(({ call }) => call));
-    const wrong = recorded.flatMap((was, index) => {
-      const difference = replyDifference(was, now[index]!.reply);
-      return difference === null ? [] : [`${JSON.stringify(was.call)}: ${difference}`];
+for (const file of ["store.json", "store_more.json"]) {
+  for (const release of releasesWith(file)) {
+    longTest(`the store commands, datagrams and routes of ${release}/${file} get the recorded replies`, async () => {
+      const recorded = read<RecordedCall[]>(release, file);
+      const now = await callNewCluster(fromFileUrl(new URL("../..", here)), recorded.map(({ call }) => call));
+      const wrong = recorded.flatMap((was, index) => {
+        const difference = replyDifference(was, now[index]!.reply);
+        return difference === null ? [] : [`${JSON.stringify(was.call)}: ${difference}`];
+      });
+      assertEquals(wrong, []);
     });
-    assertEquals(wrong, []);
-  });
+  }
 }
