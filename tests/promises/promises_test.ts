@@ -132,7 +132,7 @@ for (const release of releasesWith("commands.json")) {
         ...{ observed: a, feed: new EventFeed("A"), mayWrite: true },
       });
       for (const recorded of read<Exchange[]>(release, "http.json")) {
-        if (CORRECTED.has(recorded.path)) continue;
+        if (CORRECTED.has(`${release} ${recorded.path}`)) continue;
         const difference = httpDifference(recorded, await request(service.url, recorded));
         if (difference !== null) wrong.push(`${recorded.method} ${recorded.path}: ${difference}`);
       }
@@ -159,7 +159,7 @@ systemTest("every command and option of past releases still exists", async () =>
 });
 
 /** ed101d4 served metrics that `promtool` rejects. tests/http/metrics_test.ts checks the corrected formats. */
-const CORRECTED: ReadonlySet<string> = new Set(["/metrics"]);
+const CORRECTED: ReadonlySet<string> = new Set(["ed101d4 /metrics"]);
 
 /** Compares command output: JSON by its keys and values by their text. Explanatory sentences may change. */
 function outputDifference(recorded: string, now: string): string | null {
