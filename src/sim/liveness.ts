@@ -3,7 +3,7 @@ import { findMaster } from "./faults/targeted_faults.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
 import type { SimClient } from "./world/client.ts";
 import type { Member } from "../state/members.ts";
-import type { Datagram } from "./world/datagram.ts";
+import { APPLICATION, type Datagram } from "./world/datagram.ts";
 import type { WorldEvent } from "./world/events.ts";
 import type { Host } from "./world/host.ts";
 import { StatusCheck } from "./checkers/status.ts";
@@ -66,6 +66,8 @@ export class LivenessPhase implements Scheduler {
   readonly #commands: CustomCommands;
   readonly #statusCheck: StatusCheck;
   #drill: Drill | null = null;
+  /** The event at which a write of the storm's workload was last acknowledged. */
+  #backlogEvent = 0;
 
   /** The world's scheduler must delegate to this one from now on. `observe` is called for each event. */
   constructor(
@@ -146,6 +148,8 @@ export class LivenessPhase implements Scheduler {
       for (const { node } of world.hosts.values()) {
         if (node?.copies.isWaiting) lastEvent = world.events + limitEvents;
       }
+      // Nor is working off the hundreds of writes that a storm can leave queued.
+      lastEvent = Math.max(lastEvent, this.#backlogEvent + limitEvents);
       if (world.events > lastEvent) return `${limitEvents} events`;
       const next = this.#queue.nextMs;
       if (next === null || next > endMs) {
@@ -178,6 +182,7 @@ export class LivenessPhase implements Scheduler {
     const { id, type, from, to } = datagram;
     this.#statusCheck.observe(datagram);
     this.#drill?.observe(datagram);
+    if (acknowledgesWorkload(datagram)) this.#backlogEvent = this.world.events;
     const slowMs = from === this.#drill?.slowNode || to === this.#drill?.slowNode ? SLOW_LINK_MS : 0;
     this.#schedule({ kind: "deliver", datagram: id }, slowMs + (type === "accept" ? ACCEPT_DELAY_MS : DELAY_MS));
   }
@@ -346,6 +351,11 @@ export class LivenessPhase implements Scheduler {
       (mayJoin(host) || members.some(({ name }) => name === host.name)) && (this.#connected?.has(host.name) ?? true);
     return [...this.world.hosts.values()].filter((host) => host.up && !this.#hung.has(host.name) && isWanted(host));
   }
+}
+
+function acknowledgesWorkload({ to, content }: Datagram): boolean {
+  return to === APPLICATION && content.kind === "responses" &&
+    content.responses.some((response) => response.result === "proposed" && response.outcome === "chosen");
 }
 
 /** Whether the host has learned or accepted a protocol upgrade, after which the old release rejects its state file. */

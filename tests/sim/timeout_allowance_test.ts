@@ -7,15 +7,18 @@ import { MAX_TIMEOUT_MS } from "../../src/sim/timeout_allowance.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { scheduleOf } from "./shrink/schedule_builder.ts";
 
-/** A planted bug: the node estimates a round trip of seconds on any network. */
-class InflatedTimeoutNode extends FollowingNode {
-  constructor(options: NodeOptions) {
-    super(options);
-    Object.defineProperty(this.heartbeats.roundTrips, "quorumMs", { value: 4000 });
+/** A planted bug: the node estimates this round trip on any network. */
+function inflatedTo(roundTripMs: number): Subject {
+  class InflatedTimeoutNode extends FollowingNode {
+    constructor(options: NodeOptions) {
+      super(options);
+      Object.defineProperty(this.heartbeats.roundTrips, "quorumMs", { value: roundTripMs });
+    }
   }
+  return { nodeClass: InflatedTimeoutNode };
 }
 
-const INFLATED: Subject = { nodeClass: InflatedTimeoutNode };
+const INFLATED = inflatedTo(4000);
 const CALM = scheduleOf([], "liveness");
 const PARTITION = scheduleOf([{ kind: "cut", from: "A", to: "C" }, { kind: "cut", from: "C", to: "A" }], "liveness", 0);
 
@@ -29,8 +32,10 @@ Deno.test("an inflated timeout does not excuse slow writes in a partial partitio
 
 Deno.test("an inflated timeout does not skip the drill of a leader's crash", () => {
   assertEquals(replay(CALM, { faults: ["store"] }).violation, null);
-  const { violation } = replay(CALM, { ...INFLATED, faults: ["store"] });
-  assertEquals(violation?.rule, "watchers soon hear of an acknowledged write");
+  for (const roundTripMs of [200, 4000]) {
+    const { violation } = replay(CALM, { ...inflatedTo(roundTripMs), faults: ["store"] });
+    assertEquals(violation?.rule, "watchers soon hear of an acknowledged write");
+  }
 });
 
 Deno.test("the cap equals the longest timeout that round-trip samples cause in a correct node", () => {

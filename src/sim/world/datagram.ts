@@ -56,3 +56,6 @@ function encode(content: Content): string {
       return encodeResponses(content.responses, content.cluster)[0]!;
   }
 }
+
+/** The address from which workloads and drills send their requests. */
+export const APPLICATION = "application";

@@ -5,7 +5,7 @@ import type { ClientRequest } from "../../node/requests.ts";
 import type { History } from "../checkers/history.ts";
 import { historyViolation } from "../checkers/linearizability.ts";
 import { SimClient } from "./client.ts";
-import { type Content, Datagram } from "./datagram.ts";
+import { APPLICATION, type Content, Datagram } from "./datagram.ts";
 import type { Violation, WorldEvent } from "./events.ts";
 import { CLUSTER, Host } from "./host.ts";
 import { applyToHost } from "./host_events.ts";
@@ -195,7 +195,7 @@ export class World {
         return true;
       }
       case "request":
-        this.#request("application", host.name, event.request);
+        this.#request(APPLICATION, host.name, event.request);
         return true;
       case "resume":
         if (!host.paused) return false;
