@@ -1,5 +1,6 @@
 // Runs the `paxos` program of a checkout in child processes, both to record a release and to replay the recording.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
+import { until } from "../support/until.ts";
 
 export const CLUSTER = "recorded";
 export const NODES: readonly string[] = ["A", "B", "C"];
@@ -45,10 +46,7 @@ export class Checkout {
 
   /** Retries a command while the cluster is starting. */
   async succeed(...args: readonly string[]): Promise<void> {
-    const deadlineMs = performance.now() + 30_000;
-    while ((await this.run(...args)).code !== 0) {
-      if (performance.now() > deadlineMs) throw new Error(`paxos ${args.join(" ")} kept failing for 30 s`);
-    }
+    await until(`paxos ${args.join(" ")} succeeds`, () => this.run(...args), { holds: ({ code }) => code === 0 });
   }
 
   /** Starts nodes. Disposal stops the first one cleanly and kills the others, so that both kinds of file remain. */

@@ -1,4 +1,5 @@
 // Sends datagrams and HTTP requests to node A, both to record a release and to replay the recording.
+import { HANG_MS } from "../support/until.ts";
 
 /** A datagram from a client, or from node B, and what node A answers. */
 export interface Datagram {
@@ -60,7 +61,7 @@ export class UdpProbe implements Disposable {
     };
     const send = () => void this.#socket.send(new TextEncoder().encode(sent), this.#to);
     const again = setInterval(send, 200);
-    const late = setTimeout(() => reject(new Error(`no answer to ${sent}`)), 10_000);
+    const late = setTimeout(() => reject(new Error(`no answer to ${sent}`)), HANG_MS);
     send();
     return await promise.finally(() => {
       clearInterval(again);

@@ -19,9 +19,9 @@ import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Cluster } from "../support/cluster.ts";
 import { checkOut } from "../support/releases.ts";
+import { sleep, until } from "../support/until.ts";
 import { Ballast } from "./ballast.ts";
 import { SteadyLoad } from "./steady_load.ts";
-import { pause } from "./nemesis.ts";
 
 export interface UpgradeReport {
   /** Operations of clients, by kind and outcome. */
@@ -75,7 +75,7 @@ export async function upgrade(old: URL, master: boolean, secret: boolean, growth
   }
   for (const [name, program] of STEPS) {
     load.longestGapMs = 0;
-    await pause(STEP_MS);
+    await sleep(STEP_MS);
     await cluster.kill([name], "SIGTERM");
     programs.set(name, program);
     await cluster.start(name);
@@ -95,7 +95,7 @@ export async function upgrade(old: URL, master: boolean, secret: boolean, growth
   const ballast = new Ballast(growthBytes);
   load.longestGapMs = 0;
   await ballast.store(cluster.client);
-  await pause(STEP_MS);
+  await sleep(STEP_MS);
   gapsMs[`growth by ${growthBytes / 1e6} MB`] = Math.round(load.longestGapMs);
   const history = await load.end();
   for (const [index, client] of clients.entries()) {
@@ -103,11 +103,9 @@ export async function upgrade(old: URL, master: boolean, secret: boolean, growth
     if (outcome !== "chosen") violations.push(`the last write of client ${index} ended as ${outcome}`);
   }
   const last = `client ${clients.length - 1} is done`;
-  for (const untilMs = performance.now() + TIMEOUT_MS; watched.some((value) => value !== last); await pause(10)) {
-    if (performance.now() < untilMs) continue;
-    violations.push(`the watchers last saw ${JSON.stringify(watched)} instead of "${last}"`);
-    break;
-  }
+  const holds = (values: typeof watched) => values.every((value) => value === last);
+  await until(`the watchers see "${last}"`, () => watched, { holds, timeoutMs: TIMEOUT_MS })
+    .catch((error) => violations.push(error.message));
   for (const client of clients) client.close();
   violations.push(...await restartAndCheck(cluster, ballast));
   const checked = checkLinearizability(history, 1_000_000);

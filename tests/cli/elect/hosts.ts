@@ -110,7 +110,7 @@ export class Elect {
 
 /** `await using` stops the nodes and restores real time. */
 export class Hosts implements AsyncDisposable {
-  // Created before Math.random is seeded; otherwise parallel tests would pick the same ports.
+  // Created before the sockets become virtual, because it locks a range of real ports.
   readonly servers: Servers = new Servers();
   readonly runtime: VirtualRuntime = new VirtualRuntime();
   readonly runs: Run[] = [];
