@@ -2,7 +2,7 @@
 import type { PaxosClient } from "../../src/client/client.ts";
 import { Random } from "../../src/machine/random.ts";
 import { DEFAULT_QUOTA_BYTES, MAX_QUOTA_BYTES } from "../../src/state/limits.ts";
-import { pause } from "./nemesis.ts";
+import { sleep } from "../support/until.ts";
 
 export const BALLAST_PREFIX = "ballast/";
 const KEY_BYTES = 2000;
@@ -36,7 +36,7 @@ export class Ballast {
     const random = new Random(1);
     while (this.keys > 0 && !isOver()) {
       await this.#write(client, random.below(this.keys), 2000);
-      await pause(100);
+      await sleep(100);
     }
   }
 

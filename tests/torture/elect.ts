@@ -13,9 +13,9 @@ import { selfCommand } from "../../src/cli/shared/self.ts";
 import { join } from "../../src/platform/paths.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Cluster } from "../support/cluster.ts";
-import { until } from "../support/until.ts";
+import { sleep, until } from "../support/until.ts";
 import { FAULTY_NODE } from "./node.ts";
-import { Nemesis, pause } from "./nemesis.ts";
+import { Nemesis } from "./nemesis.ts";
 
 const HOSTS = ["web-1", "web-2", "web-3"];
 const TTL_SECONDS = 6;
@@ -92,7 +92,7 @@ class ElectTorture {
     while (!signal.aborted) {
       Deno.writeTextFileSync(this.#clockFile, this.random.pick(["+0", "+3600", "-3600", "+5", "-5"]));
       this.#countFault("clock steps");
-      await pause(this.random.between(500, 4000));
+      await sleep(this.random.between(500, 4000));
     }
   }
 
@@ -138,14 +138,14 @@ class ElectTorture {
   /** After a random delay, kills or suspends a contender, preferably the current holder. */
   async #signalContender(all: readonly Contender[], file: string): Promise<void> {
     const { random } = this;
-    await pause(random.between(0, 3000));
+    await sleep(random.between(0, 3000));
     const holder = this.#read(file).at(-1)?.name;
     const victim = all.find(({ name }) => name === holder) ?? random.pick(all);
     const what = random.pick(["SIGKILL", "SIGTERM", "SIGSTOP"] as const);
     this.#countFault(`${what} of a contender`);
     victim.signal(what);
     if (what !== "SIGSTOP") return;
-    await pause(random.between(0, 2000 * TTL_SECONDS));
+    await sleep(random.between(0, 2000 * TTL_SECONDS));
     victim.signal("SIGCONT");
   }
 
@@ -167,7 +167,7 @@ class ElectTorture {
     let holder = await next(-1);
     for (const signal of random.shuffled(["SIGTERM", "SIGKILL"] as const)) {
       if (holder === null) break;
-      await pause(random.between(500, 3000));
+      await sleep(random.between(500, 3000));
       // The holder may have changed.
       holder = this.#read(file).at(-1)!;
       const contender = all.get(holder.name)!;
@@ -285,7 +285,7 @@ if (import.meta.main) {
   const injectFaults = async () => {
     while (!end.signal.aborted && !isFaultFree) {
       await nemesis.injectFaults(FAULT_MS);
-      await pause(RECOVERY_MS);
+      await sleep(RECOVERY_MS);
     }
   };
   const injection = injectFaults();

@@ -1,8 +1,8 @@
 // HTTP load for the overload test: many connections that write new keys, half of them through each API.
 import type { PaxosClient } from "../../src/client/client.ts";
+import { sleep } from "../support/until.ts";
 import { CONSUL_API, NATIVE_API, outcomeOfWrite, type WriteOutcome } from "./http_apis.ts";
 import { HttpConnection, type HttpResult } from "./http_connection.ts";
-import { pause } from "./nemesis.ts";
 
 /** The service gives up on a write after five seconds, and must then say so. The rest allows for a busy host. */
 const ANSWER_MS = 60_000;
@@ -37,7 +37,7 @@ export class HttpCrowd {
 
   async #inBursts(act: (connection: HttpConnection) => Promise<unknown>): Promise<void> {
     const acts = [];
-    for (const connection of this.#connections) if (acts.push(act(connection)) % BURST === 0) await pause(40);
+    for (const connection of this.#connections) if (acts.push(act(connection)) % BURST === 0) await sleep(40);
     await Promise.all(acts);
   }
 
@@ -56,7 +56,7 @@ export class HttpCrowd {
         this.#violations.add(`unexpected answer: ${what}`);
       }
       // This is what Retry-After asks for.
-      if (result.status !== 200) await pause(1000);
+      if (result.status !== 200) await sleep(1000);
     }
     connection.close();
   }

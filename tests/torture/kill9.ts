@@ -5,9 +5,9 @@ import { Random } from "../../src/machine/random.ts";
 import { writeAddress } from "../../src/net/addresses.ts";
 import { StateStore } from "../../src/storage/state_store.ts";
 import { Cluster } from "../support/cluster.ts";
+import { sleep } from "../support/until.ts";
 import { ScriptedProposer } from "./scripted_proposer.ts";
 import { FAULTY_NODE } from "./node.ts";
-import { pause } from "./nemesis.ts";
 
 export interface KillReport {
   /** How many promises and votes the node sent. */
@@ -50,7 +50,7 @@ export async function killNode(kills: number, beforeStart: (path: string) => voi
       const vote = peer.nextVote();
       const started = cluster.start("A");
       if (run > 0 && run % RUNS_PER_STARTUP_KILL === 0) {
-        await Promise.race([started, pause(random.between(0, 300))]);
+        await Promise.race([started, sleep(random.between(0, 300))]);
         started.catch(() => {});
       } else {
         await started;
@@ -59,7 +59,7 @@ export async function killNode(kills: number, beforeStart: (path: string) => voi
           timeout.addEventListener("abort", () => reject(timeout.reason))
         );
         await Promise.race([vote, timedOut]);
-        await pause(random.between(0, LONGEST_RUN_MS));
+        await sleep(random.between(0, LONGEST_RUN_MS));
       }
       const [code] = await cluster.kill(["A"]);
       if (code !== 128 + 9) peer.violations.push(`run ${run}: the node exited unexpectedly with code ${code}`);

@@ -1,5 +1,6 @@
 import type { Random } from "../../src/machine/random.ts";
 import type { Cluster } from "../support/cluster.ts";
+import { sleep } from "../support/until.ts";
 import { NO_FAULTS } from "./faulty_socket.ts";
 import { mayLose, membersOf, removable } from "./losses.ts";
 
@@ -36,10 +37,10 @@ export class Nemesis {
   async injectFaults(ms: number): Promise<void> {
     const endMs = performance.now() + ms;
     const repeat = async (meanMs: number, act: () => Promise<void> | void) => {
-      await pause(this.random.wait(meanMs) % ms);
+      await sleep(this.random.wait(meanMs) % ms);
       do {
         await act();
-        await pause(Math.min(this.random.wait(meanMs), endMs - performance.now()));
+        await sleep(Math.min(this.random.wait(meanMs), endMs - performance.now()));
       } while (performance.now() < endMs);
     };
     await Promise.all([
@@ -70,7 +71,7 @@ export class Nemesis {
       this.counts.kills += victims.length;
       if (all) this.counts["all at once"]++;
       await this.cluster.kill(victims);
-      await pause(this.random.wait(500));
+      await sleep(this.random.wait(500));
       await this.#start(victims);
     });
   }
@@ -81,7 +82,7 @@ export class Nemesis {
       // A removed node may exit at any moment, and `Deno.kill` would then throw.
       const process = this.cluster.running.get(name!)!;
       void process.kill("SIGSTOP");
-      await pause(this.random.wait(700));
+      await sleep(this.random.wait(700));
       void process.kill("SIGCONT");
     });
   }
@@ -94,7 +95,7 @@ export class Nemesis {
     const others = shuffled.filter((name) => !part.includes(name));
     await this.#setFaults(part, { cuts: this.#portsOf(others) });
     if (this.random.chance(0.7)) await this.#setFaults(others, { cuts: this.#portsOf(part) });
-    await pause(this.random.wait(700));
+    await sleep(this.random.wait(700));
     await this.#setFaults(this.names, { cuts: [] });
   }
 
@@ -102,7 +103,7 @@ export class Nemesis {
     const { random, names } = this;
     this.counts["slow disks"]++;
     await this.#setFaults(random.chance(0.5) ? names : [random.pick(names)], { saveMs: random.between(20, 400) });
-    await pause(random.wait(700));
+    await sleep(random.wait(700));
     await this.#setFaults(names, { saveMs: 0 });
   }
 
@@ -175,9 +176,4 @@ export class Nemesis {
   #portsOf(names: readonly string[]): number[] {
     return names.map((name) => this.cluster.addresses[name]!.port);
   }
-}
-
-/** Sleeps for `ms`, and at least until the next turn of the event loop. */
-export function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, Math.max(ms, 0)));
 }

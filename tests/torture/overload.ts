@@ -17,10 +17,10 @@ import { MAX_HTTP_REQUESTS } from "../../src/http/admission.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
 import { residentMiB } from "../fuzz/live_node.ts";
 import { Cluster } from "../support/cluster.ts";
+import { sleep } from "../support/until.ts";
 import { CONSUL_API, NATIVE_API, outcomeOfWrite } from "./http_apis.ts";
 import { HttpConnection } from "./http_connection.ts";
 import { HttpCrowd } from "./http_crowd.ts";
-import { pause } from "./nemesis.ts";
 
 /** The number of responses of each kind. */
 export type ResponseCounts = Readonly<Record<string, number>>;
@@ -80,7 +80,7 @@ async function overload(seconds: number, times: number, master: boolean) {
   }
   const recoveryMs = performance.now() - beganMs;
   // Every save includes the overload's sessions until they become idle.
-  await pause(Math.max(OVERLOADED_IDLE_TIMEOUT_MS - recoveryMs, 0));
+  await sleep(Math.max(OVERLOADED_IDLE_TIMEOUT_MS - recoveryMs, 0));
   await bystanding;
   const after = await measure(cluster.cluster, nodes);
 
@@ -120,7 +120,7 @@ async function overloadHttp(cluster: Cluster, port: number, seconds: number) {
   const [quartersMiB] = await Promise.all([
     memoryByQuarter(cluster, seconds),
     crowd.run(seconds * 1000),
-    pause(STALL_MS).then(() => signalPeers("SIGCONT")),
+    sleep(STALL_MS).then(() => signalPeers("SIGCONT")),
   ]);
 
   const violations: string[] = [];
@@ -129,7 +129,7 @@ async function overloadHttp(cluster: Cluster, port: number, seconds: number) {
   for (const api of [NATIVE_API, CONSUL_API]) {
     const put = async () => outcomeOfWrite(api, await connection.ask(api.put("after", api.name), RECOVERY_MS));
     // A node that the load has held up refuses writes as stale for a moment.
-    while (await put() !== "chosen" && performance.now() - beganMs <= RECOVERY_MS) await pause(100);
+    while (await put() !== "chosen" && performance.now() - beganMs <= RECOVERY_MS) await sleep(100);
   }
   connection.close();
   const recoveryMs = performance.now() - beganMs;
@@ -151,7 +151,7 @@ function reportOf({ responses, refusalsMs }: HttpCrowd) {
 async function memoryByQuarter({ running }: Cluster, seconds: number): Promise<number[]> {
   const quartersMiB: number[] = [];
   for (let quarter = 0; quarter < 4; quarter++) {
-    await pause(seconds * 250);
+    await sleep(seconds * 250);
     quartersMiB.push(Math.max(...[...running.values()].map(({ pid }) => residentMiB(pid))));
   }
   return quartersMiB;

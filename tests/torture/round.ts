@@ -2,11 +2,10 @@ import type { Random } from "../../src/machine/random.ts";
 import type { ClientOperation, OperationOutcome, RecordedOperation } from "../../src/sim/checkers/history.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import type { Cluster } from "../support/cluster.ts";
-import { until } from "../support/until.ts";
+import { sleep, until } from "../support/until.ts";
 import type { ChainChecker } from "./chain_checker.ts";
 import { PATIENT_MS, type Target, type TortureClient } from "./clients.ts";
 import { wholeStateOf } from "./losses.ts";
-import { pause } from "./nemesis.ts";
 
 const OPERATIONS = ["read", "read", "write", "compareAndSet", "compareAndSet"] as const;
 /** Maximum delay between a client's operations. */
@@ -39,7 +38,7 @@ export class Round {
     const work = async (client: number) => {
       while (!isOver) {
         await this.perform(client, this.random.pick(OPERATIONS), this.random.pick(this.keys));
-        await pause(this.random.unit() * THINK_MS);
+        await sleep(this.random.unit() * THINK_MS);
       }
     };
     const report = (error: unknown) => this.checker.violations.push(`${this.name}: ${error}`);

@@ -1,6 +1,6 @@
 import type { PaxosClient } from "../../src/client/client.ts";
 import type { OperationOutcome, RecordedOperation } from "../../src/sim/checkers/history.ts";
-import { pause } from "./nemesis.ts";
+import { sleep } from "../support/until.ts";
 
 /** How long a client waits between two operations, in milliseconds. */
 const THINK_MS = 5;
@@ -22,7 +22,7 @@ export class SteadyLoad {
   /** Waits up to `limitMs` for another write to be chosen. The wait counts towards `longestGapMs`. */
   async nextWrite(limitMs: number): Promise<void> {
     const lastMs = this.#chosenAtMs;
-    while (this.#chosenAtMs === lastMs && performance.now() - lastMs < limitMs) await pause(THINK_MS);
+    while (this.#chosenAtMs === lastMs && performance.now() - lastMs < limitMs) await sleep(THINK_MS);
     this.longestGapMs = Math.max(this.longestGapMs, performance.now() - this.#chosenAtMs);
   }
 
@@ -37,7 +37,7 @@ export class SteadyLoad {
     for (let count = 0; !this.#isOver; count++) {
       if (count % 3 === 2) await this.#read(client, index);
       else await this.#write(client, index, `${index}.${count}`);
-      await pause(THINK_MS);
+      await sleep(THINK_MS);
     }
   }
 
