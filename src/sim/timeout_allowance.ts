@@ -1,4 +1,4 @@
-// A storm can leave a node with a high estimate of the round trip, so a deadline allows for its longer timeouts.
+// A storm can leave a node with a high estimate of the round trip, so some deadlines allow for its longer timeouts.
 // The simulator's own settings cap that allowance. Otherwise a bug that inflates the timeouts would excuse itself.
 import { STORM_SETTINGS } from "./faults/fault_profile.ts";
 import type { Host } from "./world/host.ts";
@@ -17,4 +17,9 @@ export function quorumLossAllowanceMs(hosts: readonly Host[]): number {
   const { retransmitMinMs } = STORM_SETTINGS;
   const reportedMs = Math.max(retransmitMinMs, ...hosts.map(({ node }) => node!.resendMs));
   return Math.round(RESENDS_TO_NOTICE * (Math.min(reportedMs, MAX_TIMEOUT_MS) - retransmitMinMs));
+}
+
+/** Whether a node's timeout or round-trip estimate is above `usualMs`, but no higher than a storm can explain. */
+export function isRaisedByStorm(reportedMs: number, usualMs: number): boolean {
+  return reportedMs > usualMs && reportedMs <= MAX_TIMEOUT_MS;
 }

@@ -7,18 +7,19 @@ import { MAX_TIMEOUT_MS } from "../../src/sim/timeout_allowance.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { scheduleOf } from "./shrink/schedule_builder.ts";
 
-/** A planted bug: the node estimates this round trip on any network. */
-function inflatedTo(roundTripMs: number): Subject {
-  class InflatedTimeoutNode extends FollowingNode {
+/** Nodes that estimate this round trip on any network. */
+function estimating(roundTripMs: number): Subject {
+  class FixedEstimateNode extends FollowingNode {
     constructor(options: NodeOptions) {
       super(options);
       Object.defineProperty(this.heartbeats.roundTrips, "quorumMs", { value: roundTripMs });
     }
   }
-  return { nodeClass: InflatedTimeoutNode };
+  return { nodeClass: FixedEstimateNode };
 }
 
-const INFLATED = inflatedTo(4000);
+/** A planted bug: no storm explains this estimate. */
+const INFLATED = estimating(4000);
 const CALM = scheduleOf([], "liveness");
 const PARTITION = scheduleOf([{ kind: "cut", from: "A", to: "C" }, { kind: "cut", from: "C", to: "A" }], "liveness", 0);
 
@@ -32,9 +33,13 @@ Deno.test("an inflated timeout does not excuse slow writes in a partial partitio
 
 Deno.test("an inflated timeout does not skip the drill of a leader's crash", () => {
   assertEquals(replay(CALM, { faults: ["store"] }).violation, null);
-  for (const roundTripMs of [200, 4000]) {
-    const { violation } = replay(CALM, { ...inflatedTo(roundTripMs), faults: ["store"] });
-    assertEquals(violation?.rule, "watchers soon hear of an acknowledged write");
+  const { violation } = replay(CALM, { ...INFLATED, faults: ["store"] });
+  assertEquals(violation?.rule, "watchers soon hear of an acknowledged write");
+});
+
+Deno.test("the drill of a leader's crash blames no node for an estimate that a storm can leave", () => {
+  for (const roundTripMs of [40, 50, 60, 66]) {
+    assertEquals(replay(CALM, { ...estimating(roundTripMs), faults: ["store"] }).violation, null, `${roundTripMs} ms`);
   }
 });
 

@@ -12,10 +12,6 @@ import type { World } from "../world/world.ts";
 /** How long a request may take in a drill. A restarted node and an election fit in it. */
 const TIMEOUT_MS = 5000;
 const RETRY_MS = 100;
-/** No round trip takes this long on a drill's network. */
-const SHORT_ROUND_TRIP_MS = 20;
-/** How long the nodes get to forget the storm's round trips. Several heartbeats fit in it. */
-const ESTIMATE_RECOVERY_MS = 15_000;
 
 type Unnamed<Request = ClientRequest> = Request extends unknown ? Omit<Request, "requestId"> : never;
 
@@ -68,12 +64,6 @@ export class Drill {
     if (!this.until(() => this.names.every((name) => this.node(name)?.voter.hasVote), TIMEOUT_MS)) {
       throw new Interruption();
     }
-  }
-
-  /** Lets the nodes' estimates of the round trip recover from the storm. One that stays high excuses nothing. */
-  awaitShortRoundTrips(): void {
-    const isShort = (name: string) => (this.node(name)?.heartbeats.roundTrips.quorumMs ?? 0) <= SHORT_ROUND_TRIP_MS;
-    this.until(() => this.names.every(isShort), ESTIMATE_RECOVERY_MS);
   }
 
   fail(rule: string, message: string): void {

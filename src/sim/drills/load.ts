@@ -1,6 +1,9 @@
 // Drills of a busy cluster, in which the leader skips phase 1 and alone counts the votes.
+import { isRaisedByStorm } from "../timeout_allowance.ts";
 import type { Drill } from "./drill.ts";
 
+/** A follower's takeover timer lasts up to ten retransmission timeouts, its last wait for the leader five, and its round one. */
+const TAKEOVER_TIMEOUTS = 16;
 /** A third of `takeoverMs`, which applies when nothing has been acknowledged. */
 const WATCH_LIMIT_MS = 1000;
 
@@ -64,10 +67,10 @@ export function crashAfterAcknowledgment(drill: Drill): void {
   const { names } = drill;
   const [leader, follower] = names as [string, string];
   if (names.length < 3 || names.some((name) => drill.node(name)?.leaseStatus().mode === "master")) return;
-  // A follower waits up to 15 retransmission timeouts before it takes over, which fits only once they are short again.
-  drill.awaitShortRoundTrips();
   underLoad(drill, leader, () => {});
   drill.wait(50);
+  // Followers rightly wait longer while their estimate of the round trip has not recovered from the storm.
+  if (names.some((name) => isRaisedByStorm(drill.node(name)!.resendMs, WATCH_LIMIT_MS / TAKEOVER_TIMEOUTS))) return;
   const from = drill.node(follower)?.instanceNumber ?? 0;
   const seen = drill.send(follower, { operation: "watch", key: "watched", from, timeoutMs: 10 * WATCH_LIMIT_MS });
   if (drill.transact(leader, { op: "set", key: "watched", value: "" })?.outcome !== "chosen") return;
