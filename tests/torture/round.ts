@@ -32,8 +32,8 @@ export class Round {
     this.keys = [`${name}, a`, `${name}, b`];
   }
 
-  /** Keeps all clients busy during the faults, and checks the round. */
-  async run(injectFaults: () => Promise<void>): Promise<void> {
+  /** Keeps all clients busy during the faults, and checks the round. Returns the operations begun during the faults. */
+  async run(injectFaults: () => Promise<void>): Promise<RecordedOperation[]> {
     let isOver = false;
     const work = async (client: number) => {
       while (!isOver) {
@@ -46,8 +46,10 @@ export class Round {
     await injectFaults();
     isOver = true;
     await Promise.all(workers);
+    const duringFaults = [...this.history];
     await this.#serveEveryClient().catch(report);
     await this.finish();
+    return duringFaults;
   }
 
   /** Has the client with this index perform one operation, and records it. */

@@ -18,6 +18,7 @@ import { PaxosClient } from "../../src/client/client.ts";
 import { writeAddress } from "../../src/net/addresses.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Cluster } from "../support/cluster.ts";
+import { HANG_MS } from "../support/until.ts";
 import { Ballast } from "./ballast.ts";
 import { ChainChecker } from "./chain_checker.ts";
 import { httpClient, libraryClient } from "./clients.ts";
@@ -43,7 +44,7 @@ export interface TortureOptions {
 
 export interface TortureReport extends TortureOptions {
   readonly rounds: number;
-  /** Operations of clients, by interface, kind and outcome. */
+  /** Operations that clients began during faults, by interface, kind and outcome. */
   readonly operations: Readonly<Record<string, number>>;
   /** How many instances were chosen. */
   readonly instances: number;
@@ -101,14 +102,17 @@ export async function torture(
   let rounds = 0;
   try {
     const endMs = performance.now() + options.seconds * 1000;
-    while (performance.now() < endMs && violations().length === 0) {
+    // On a slow host, it may take more rounds until each kind of client has succeeded during faults.
+    const isCovered = () =>
+      clients.every(({ kind }) => counts.has(`${kind} read ok`) && counts.has(`${kind} write chosen`));
+    while (performance.now() < endMs + (isCovered() ? 0 : HANG_MS) && violations().length === 0) {
       const round = new Round(`round ${++rounds}`, cluster, checker, clients, random);
-      await round.run(async () => {
+      const duringFaults = await round.run(async () => {
         let isOver = false;
         const faults = nemesis.injectFaults(roundMs).finally(() => isOver = true);
         await Promise.all([faults, ballast.churn(cluster.client, () => isOver)]);
       });
-      for (const { client, operation, outcome } of round.history) {
+      for (const { client, operation, outcome } of duringFaults) {
         const kind = `${clients[client]!.kind} ${operation.type} ${outcome.type}`;
         counts.set(kind, (counts.get(kind) ?? 0) + 1);
       }
