@@ -2,6 +2,7 @@
 import { corrupted, isCorrupt } from "../checkers/divergence.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Host } from "../world/host.ts";
+import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { World } from "../world/world.ts";
 import type { Driver } from "./drill.ts";
 
@@ -61,6 +62,8 @@ export class CorruptionCheck {
   /** Call this for each datagram that is sent. */
   observe({ from, type, content }: Datagram): void {
     if (from !== this.#outvoted) return;
+    // A node of an earlier cluster may run under the same name.
+    if (content.kind === "peer" && content.message.clusterId === EARLIER_CLUSTER) return;
     const isHarmless = content.kind === "responses"
       ? content.responses.every(({ result }) => result === "refused" || result === "redirected")
       : content.kind === "peer" && ["sync", "position", "position_request"].includes(content.message.type);

@@ -108,6 +108,8 @@ function mayBootstrap(host: Host): boolean {
  */
 export function mayLoseDisk(name: string, world: World, leaving: ReadonlySet<string>): boolean {
   if (chainOf(world) === undefined) return false;
+  // `ApartChecker` knows one cluster per name. An empty host may turn to another, while its clone stays.
+  if (world.options.apart && world.twins.get(name)?.event.kind === "clone") return false;
   const hosts = [...world.hosts.values()];
   const bootstrapping = hosts.filter((host) => host.name === name ? !host.joins : mayBootstrap(host));
   if (2 * bootstrapping.length > world.hosts.get(name)!.founders.size) return false;

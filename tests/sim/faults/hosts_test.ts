@@ -32,3 +32,14 @@ Deno.test("storms run nodes with the server's rollback check and, mostly, its se
   assert(nodes.every(({ options }) => options.recalls));
   assert(nodes.filter(({ options }) => options.maxSessions === undefined).length > 15);
 });
+
+longTest("checkers do not blame a node for the messages of another host under its name", () => {
+  const storms = [
+    ["files", 2000051, [[565, 2000063], [566, 2000064], [598, 2000095], [1104, 2000098]]],
+    ["corruption", 2000503, [[1488, 2000511], [1537, 2000533]]],
+  ] as const;
+  for (const [fault, seed, forks] of storms) {
+    const genes = { seed, forks: forks.map(([atEvent, seed]) => ({ atEvent, seed })) };
+    assertEquals(new Storm(genes, { faults: [fault] }).run().violation, null, fault);
+  }
+});
