@@ -15,8 +15,8 @@ const RESENDS_TO_NOTICE = 4;
 /** Returns how much longer than usual these running nodes may take to notice that they reach no quorum. */
 export function quorumLossAllowanceMs(hosts: readonly Host[]): number {
   const { retransmitMinMs } = STORM_SETTINGS;
-  const reportedMs = Math.max(retransmitMinMs, ...hosts.map(({ node }) => node!.resendMs));
-  return Math.round(RESENDS_TO_NOTICE * (Math.min(reportedMs, MAX_TIMEOUT_MS) - retransmitMinMs));
+  const raisedMs = hosts.map(({ node }) => node!.resendMs).filter((ms) => isRaisedByStorm(ms, retransmitMinMs));
+  return Math.round(RESENDS_TO_NOTICE * (Math.max(retransmitMinMs, ...raisedMs) - retransmitMinMs));
 }
 
 /** Whether a node's timeout or round-trip estimate is above `usualMs`, but no higher than a storm can explain. */

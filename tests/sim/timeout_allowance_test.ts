@@ -19,7 +19,7 @@ function estimating(roundTripMs: number): Subject {
 }
 
 /** A planted bug: no storm explains this estimate. */
-const INFLATED = estimating(4000);
+const INFLATED = estimating(2000);
 const CALM = scheduleOf([], "liveness");
 const PARTITION = scheduleOf([{ kind: "cut", from: "A", to: "C" }, { kind: "cut", from: "C", to: "A" }], "liveness", 0);
 
