@@ -140,10 +140,16 @@ let unusedPorts: number[] = [];
  */
 export function freePorts(count: number): number[] {
   const ports: number[] = [];
-  while (ports.length < count) {
+  for (let failures = 0; ports.length < count;) {
     if (unusedPorts.length === 0) unusedPorts = claimRange();
     const port = unusedPorts.shift()!;
-    if (isFree(port)) ports.push(port);
+    try {
+      openSocket({ hostname: "127.0.0.1", port }).close();
+      Deno.listen({ hostname: "127.0.0.1", port }).close();
+      ports.push(port);
+    } catch (error) {
+      if (++failures > 2 * PORTS.perRange) throw error;
+    }
   }
   return ports;
 }
@@ -160,15 +166,5 @@ function claimRange(): number[] {
     } catch (error) {
       if (tried === ranges) throw error;
     }
-  }
-}
-
-function isFree(port: number): boolean {
-  try {
-    openSocket({ hostname: "127.0.0.1", port }).close();
-    Deno.listen({ hostname: "127.0.0.1", port }).close();
-    return true;
-  } catch {
-    return false;
   }
 }
