@@ -40,6 +40,10 @@ if (part !== null && !PARTS.includes(part)) {
   console.error(`error: the long suite has no part "${part}". Use one of ${PARTS.join(", ")}.`);
   Deno.exit(2);
 }
+if (args.some((arg) => arg.startsWith("-"))) {
+  console.error(`Usage: deno task test [PATH...]\n       deno task test-long [--part ${PARTS.join("|")}] [PATH...]`);
+  Deno.exit(2);
+}
 const paths = args.map((path) => path.replace(/^\.\/|\/$/g, ""));
 const files = testsIn("tests").sort()
   .filter((file) => paths.length === 0 || paths.some((path) => `${file}/`.startsWith(`${path}/`)))

@@ -6,7 +6,7 @@
  * VERSION is "previous" (the default), a release or a commit. Each PATH is a test file or folder of that release.
  *
  * Fails if a test fails that previous_suite.ts does not accept, if an accepted one does not fail, if a file does not
- * load, or if no test runs.
+ * load, if a test lacks a program, or if no test runs.
  *
  * @module
  */
@@ -100,7 +100,10 @@ async function runSuite(version: string, paths: readonly string[]): Promise<stri
   const counts = (["passed", "failed", "ignored"] as const)
     .map((what) => `${reports.values().reduce((sum, report) => sum + report[what], 0)} ${what}`);
   console.log(`\nTests of ${version}: ${counts.join(" | ")} (${Math.round(performance.now() / 1000)}s)`);
-  return problemsOf(reports, accepted);
+  const skipped = [...reports].flatMap(([file, { needs }]) =>
+    [...new Set(needs)].map((need) => `${file} skipped tests: provide ${need}`)
+  );
+  return [...skipped, ...problemsOf(reports, accepted)];
 }
 
 const { from, _: paths } = parseArgs(Deno.args, {
@@ -122,7 +125,9 @@ try {
   Deno.chdir(tree);
   const problems = await runSuite(version, paths.map((path: unknown) => String(path).replace(/^\.\/|\/$/g, "")));
   for (const problem of problems) console.error(`error: ${problem}`);
-  if (problems.length > 0) console.error("Fix the program, or update the lists in tests/promises/previous_suite.ts.");
+  if (problems.length > 0) {
+    console.error("Fix the program, or add { file, test, reason } to ACCEPTED in tests/promises/previous_suite.ts.");
+  } else console.log("ok: no difference other than the accepted ones");
   Deno.exitCode = problems.length === 0 ? 0 : 1;
 } finally {
   Deno.chdir(root);

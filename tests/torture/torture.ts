@@ -120,6 +120,9 @@ export async function torture(
         `${round.name}: ${round.history.length} operations, ${checker.next} instances, ${nemesis.counts.kills} kills`,
       );
     }
+    if (violations().length === 0 && !isCovered()) {
+      checker.violations.push("a kind of client never read or never wrote during faults: see the operations");
+    }
     for (const member of ballast.keys > 0 && violations().length === 0 ? membersOf(cluster, nemesis.names) : []) {
       if (cluster.running.has(member)) checker.violations.push(...await ballast.check(cluster.client, member));
     }
