@@ -93,10 +93,16 @@ async function runCommand(checkout: Checkout, { args, input = "", stopsAfter }: 
   return { code: (await child.status).code, content: contentOf(Uint8Array.from(printed)) };
 }
 
-async function sendDatagram({ nodes }: Checkout, { request }: DatagramCall, requestId: string): Promise<Reply> {
-  using probe = new UdpProbe(nodes.A!.port);
+async function sendDatagram(checkout: Checkout, { request }: DatagramCall, requestId: string): Promise<Reply> {
+  using probe = new UdpProbe(checkout.nodes.A!.port);
   const sent = JSON.stringify({ cluster: CLUSTER, requests: [{ ...request, requestId }] });
-  return { code: 0, content: await probe.ask(sent) };
+  const content = await probe.ask(sent);
+  const [{ updates, from, next }] = JSON.parse(content).responses;
+  // A watch's answer ends before an instance that the node missed during bootstrap. Like a client, ask again from there.
+  if (updates?.length === 0 && next > from) {
+    return await sendDatagram(checkout, { request: { ...request, from: next } }, requestId);
+  }
+  return { code: 0, content };
 }
 
 async function sendHttp({ url }: Checkout, { method, path, body }: HttpCall): Promise<Reply> {
