@@ -127,9 +127,12 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const capacity = new CapacityMonitor(name, () => hostLimits(options.stateDir), (event) => log.event(event));
   const timers = new Timers();
   const drops = new Drops((counts) => log.event({ kind: "dropped", counts }), timers);
-  const listed = (
-    peer: string,
-  ) => [node.state.members.find(peer)?.address, founders.get(peer), node.transfer.addressOf(peer)];
+  const listed = (peer: string) => [
+    node.state.members.find(peer)?.address,
+    founders.get(peer),
+    node.transfer.addressOf(peer),
+    node.identity.searchedAddressOf(peer),
+  ];
   const book = new AddressBook(
     (peer) => listed(peer).filter((text) => text !== undefined),
     undefined,

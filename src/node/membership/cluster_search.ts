@@ -14,30 +14,40 @@ import { storageIdsOf } from "./bootstrap.ts";
  * @internal
  */
 export class ClusterSearch {
-  /** The storage IDs in the member list of each peer that has answered the latest probe. */
-  readonly #answers = new Map<string, readonly string[]>();
+  /** The storage IDs in the member lists that each peer has sent since the latest probe. Two hosts may share its name. */
+  readonly #answers = new Map<string, ReadonlySet<string>>();
+  /** The members of other clusters that the answers to the latest probe list, with their addresses. */
+  #listed = new Map<string, string>();
+  /** Those of the probe before, which the latest one has asked too. */
+  #asked = new Map<string, string>();
 
   constructor(private readonly node: Context, private readonly own: Readonly<StorageIdentity>) {}
 
-  /** Asks the configured nodes and the known members for their snapshots. */
+  /** Asks every known node for its snapshot. A majority may need members that joined or moved after this node was configured. */
   probe(): void {
     const { name: self, out, peers, options: { founders } } = this.node;
     this.#answers.clear();
-    for (const name of new Set([...peers, ...founders.keys()])) {
+    [this.#asked, this.#listed] = [this.#listed, new Map()];
+    for (const name of new Set([...peers, ...founders.keys(), ...this.#asked.keys()])) {
       if (name === self) continue;
       out.sendWithoutClusterId(name, { type: "join", memory: this.#tag, address: "", instead: null });
     }
+  }
+
+  addressOf(name: string): string | undefined {
+    return this.#asked.get(name);
   }
 
   /** Counts a snapshot. Returns whether a majority of its cluster has now answered, and that cluster is another than this node's. */
   findsCluster(from: string, { answers, snapshot: { members: theirs } }: SnapshotHeader): boolean {
     if (answers !== this.#tag) return false;
     const storageIds = storageIdsOf(theirs);
-    this.#answers.set(from, storageIds);
-    const isSame = (others: readonly string[] = []) => others.some((id) => storageIds.includes(id));
+    const isSame = (others?: ReadonlySet<string>) => storageIds.some((id) => others?.has(id));
+    this.#answers.set(from, new Set([...this.#answers.get(from) ?? [], ...storageIds]));
+    if (isSame(new Set(storageIdsOf(this.node.state.members.save())))) return false;
+    for (const { name, address } of theirs.members) this.#listed.set(name, address);
     // That cluster may have admitted this node, and have no reachable majority without it.
-    return !isSame(storageIdsOf(this.node.state.members.save())) &&
-      isMajority(theirs, ({ name, memory }) => memory === this.own.storageId || isSame(this.#answers.get(name)));
+    return isMajority(theirs, ({ name, memory }) => memory === this.own.storageId || isSame(this.#answers.get(name)));
   }
 
   /** Tells the answers to a probe from those to a request for a seat, which a cluster with an ID sends only as an invitation. */

@@ -101,6 +101,15 @@ export class Identity {
     return this.#intervalsAlone >= PATIENCE_INTERVALS && this.#isAlone;
   }
 
+  /**
+   * Returns the address of a member of the cluster that a search has found.
+   *
+   * @internal
+   */
+  searchedAddressOf(name: string): string | undefined {
+    return this.isSearching ? this.#search.addressOf(name) : undefined;
+  }
+
   get #isAlone(): boolean {
     return !this.own.wasMember && !this.node.state.members.isFounding && !this.#hearsMajority;
   }

@@ -178,3 +178,28 @@ Deno.test("a node that follows a dead cluster counts its own seat towards the li
   assert(cluster.runUntil(() => voter.isMember, 15_000), "C still follows the dead cluster");
   choose(cluster, "C", "x");
 });
+
+Deno.test("a node that follows a dead cluster also asks the members that joined the live one later (M13)", () => {
+  const { snapshot, instanceNumber } = JSON.parse(recreated().oldDisk);
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of "ABC") cluster.start(name, { newestVersion: 2 });
+  cluster.run(1000);
+  cluster.start("D", { join: true, newestVersion: 2 });
+  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000));
+  cluster.crash("C");
+  cluster.disks.delete("C");
+  for (const name of "ABD") cluster.cut(name, "C");
+  cluster.start("C");
+  const node = cluster.node("C");
+  const message = { snapshot, instanceNumber, lease: "none", answers: null, clusterId: "first" } as const;
+  cluster.send("E", "C", { type: "snapshot", ...message });
+  assert(cluster.runUntil(() => node.state.clusterId === "first", 100));
+  cluster.heal();
+  cluster.cut("C", "D");
+  cluster.run(10_000);
+  assertEquals(node.state.clusterId, "first", "A and B are no majority of four");
+  assertEquals(node.identity.searchedAddressOf("D"), cluster.node("A").state.members.find("D")!.address);
+  cluster.heal();
+  assert(cluster.runUntil(() => node.voter.isMember, 15_000), "C still follows the dead cluster");
+  choose(cluster, "C", "x");
+});
