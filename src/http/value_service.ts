@@ -82,6 +82,9 @@ export class ValueService {
     let found = after === undefined
       ? await this.options.polls.read(source.readId, source.read)
       : await this.#waitForChange(key, after, isLocal, source, request.signal);
+    if (after !== undefined && isLocal && await this.#isMissingBecauseBehind(key, after, found)) {
+      found = await this.#waitForChange(key, after, isLocal, source, request.signal, true);
+    }
     const writtenAt = after === undefined ? null : await this.#instanceOfRevision(key, after, found, isLocal);
     if (writtenAt !== null) {
       found = await this.#waitForChange(key, writtenAt, isLocal, source, request.signal);
@@ -102,6 +105,15 @@ export class ValueService {
     }
     if (key === ALL_VALUES) return readResponse(request.headers, this.#tagOfAll(value, latest), value, TYPES.json);
     return readResponse(request.headers, latest, value, TYPES[format]);
+  }
+
+  /** Whether the local copy lacks the key and is older than the client's ETag. A 404 would then report a deletion that never happened. */
+  async #isMissingBecauseBehind(key: string, after: number, found: Found | string): Promise<boolean> {
+    if (typeof found === "string" || found.outcome !== "value") return false;
+    if (found.value !== null || found.nodeInstanceNumber > after) return false;
+    // Only a quorum can tell that the ETag is from another cluster, so that this node would wait for it in vain.
+    const latest = await this.options.polls.read(`get text false ${key}`, () => this.#get(key, "text"));
+    return latest.outcome !== "value" || latest.nodeInstanceNumber > after;
   }
 
   /** Returns the instance of the value if `after` is its revision instead of an ETag; otherwise `null`. */
@@ -146,6 +158,7 @@ export class ValueService {
     isLocal: boolean,
     source: { readonly readId: string; readonly read: () => Promise<Found> },
     signal: AbortSignal,
+    isBehind = false,
   ): Promise<Found | "timeout" | "busy"> {
     return this.options.polls.until({
       ...(key === ALL_VALUES ? { key: "", prefix: true } : { key }),
@@ -157,6 +170,7 @@ export class ValueService {
         // Answering with the client's own ETag would make it poll in a tight loop.
         if (key === ALL_VALUES) return this.#all?.text !== found.value || this.#all.tag !== tagOf(after);
         const { instanceNumber, nodeInstanceNumber } = found;
+        if (isBehind && nodeInstanceNumber <= after) return false;
         // Waiting for an ETag of another cluster would hide changes, or a return to an older value.
         const isForeign = (!isLocal && after >= nodeInstanceNumber) ||
           maySpanRecovery(after, nodeInstanceNumber);
@@ -164,7 +178,8 @@ export class ValueService {
         if (instanceNumber === null) return hasChanged || nodeInstanceNumber - 1 !== after;
         return hasChanged || instanceNumber > after || (isForeign && instanceNumber !== after);
       },
-      timeoutMs: LONG_POLL_MS,
+      // Asking the quorum has taken part of the time that proxies allow.
+      timeoutMs: LONG_POLL_MS - (isBehind ? TIMEOUT_MS : 0),
       signal,
     }).then((found) => found === "cut_off" ? CUT_OFF : found);
   }

@@ -3,7 +3,6 @@ import { linesOf } from "../../src/cli/shared/lines.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { ask } from "../consul/programs.ts";
 import { longTest } from "../permissions.ts";
-import { until } from "../support/until.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { HttpCluster, pollsOf } from "./service.ts";
 
@@ -94,8 +93,6 @@ for (const master of [false, true]) {
     const url = http.url("", name);
     const [{ index }, sessions] = [await ask(url, "GET", "kv/k"), await ask(url, "GET", "session/list")];
     const get = async (path: string) => (await http.ask("GET", path, { name }))[0];
-    // A follower learns a write after its client does. Until then, a local poll would end at once with 404.
-    await until("the follower has the key", () => get("/values/k?local"), { holds: (status) => status === 200 });
     const paths = [
       ...[`/values/k?after=${tag}`, `/values?prefix=k&after=${index}`],
       ...[`/v1/kv/k?index=${index}`, `/v1/kv/?recurse&index=${index}`, `/v1/session/list?index=${sessions.index}`],
