@@ -22,6 +22,7 @@ import { RequestCounts } from "./request_counts.ts";
 import { HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
 import { PauseDetector } from "./pause_detector.ts";
 import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
+import type { Clocks } from "../platform/clock.ts";
 import { ValueService } from "./value_service.ts";
 import { LongPolls } from "./long_polls.ts";
 import { CHECK_INTERVAL_MS, QuorumMonitor } from "./quorum_monitor.ts";
@@ -71,6 +72,8 @@ export interface HttpOptions {
   /** The bearer token required to read and write values. */
   readonly token?: string;
   readonly adapter?: Adapter;
+  /** The clocks that reveal a pause of the process. */
+  readonly clocks?: Clocks;
   readonly warn?: (text: string) => void;
 }
 
@@ -89,7 +92,7 @@ export class HttpService {
   readonly #values: ValueService;
   readonly #health: Health;
   readonly #requests: RequestCounts = new RequestCounts();
-  readonly #pauseDetector: PauseDetector = new PauseDetector();
+  readonly #pauseDetector: PauseDetector;
   readonly #quorumTimer: ReturnType<typeof setInterval>;
   readonly #stopping: AbortController = new AbortController();
 
@@ -113,6 +116,7 @@ export class HttpService {
   private constructor(options: HttpOptions, readonly client: PaxosClient, localNode: LocalNode) {
     const { feed, observed: { node }, address: { host, port }, name, configuration, certificate, token } = options;
     this.#options = options;
+    this.#pauseDetector = new PauseDetector(options.clocks);
     this.#hosts = [host, ...options.hosts ?? [], ...Array.from(configuration.nodes.values(), ({ host }) => host)];
     const stopping = this.#stopping.signal;
     const quorum = new QuorumMonitor(node, client, stopping);

@@ -10,8 +10,7 @@ async function send(http: HttpCluster, method: string, path: string, body = ""):
   const head = `${method} ${path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: ${body.length}`;
   await connection.write(new TextEncoder().encode(`${head}\r\n\r\n${body}`));
   const answer = await new Response(connection.readable).text();
-  const result: [number, string] = [Number(answer.split(" ")[1]), answer.slice(answer.indexOf("\r\n\r\n") + 4)];
-  return result[1].startsWith("this node was paused") ? await send(http, method, path, body) : result;
+  return [Number(answer.split(" ")[1]), answer.slice(answer.indexOf("\r\n\r\n") + 4)];
 }
 
 const PATHS = ["a/../b", "a/%2e%2e/b", "a/.%2E/b", "./b", "b/.", "..", ".", "../txn", "a\\b", "a//b", "/b", "b#c", "é"];

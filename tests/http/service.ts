@@ -26,6 +26,9 @@ export function pollsOf(
   return { client, reads, name: node.name, node, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
 }
 
+/** The nodes share the test's event loop. With real clocks, they would take a busy test for a pause, and refuse its writes. */
+const STOPPED_CLOCKS = { monotonicMs: () => 0, wallMs: () => 0 };
+
 /** Three nodes in this process, each with its HTTP service. */
 export class HttpCluster implements AsyncDisposable {
   readonly servers: Servers = new Servers();
@@ -49,7 +52,7 @@ export class HttpCluster implements AsyncDisposable {
     for (const name of names) {
       const [observed, feed, address] = [servers.running.get(name)!, new EventFeed(name), { host, port: 0 }];
       const own = { address, name, configuration, observed, feed, mayWrite, adapter: CONSUL_API };
-      cluster.#services.set(name, await HttpService.start({ ...own, ...more }));
+      cluster.#services.set(name, await HttpService.start({ ...own, clocks: STOPPED_CLOCKS, ...more }));
     }
     return cluster;
   }
