@@ -1,6 +1,7 @@
 // Unmodified Consul clients. Each scenario takes the URLs of three nodes, and passes against Consul too.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
+import { HttpCluster } from "../http/service.ts";
 import { openTofu } from "./opentofu.ts";
 import { all, ask, Programs, until } from "./programs.ts";
 
@@ -12,6 +13,13 @@ export const SCENARIOS = [
   { name: "two runs of OpenTofu take turns on a state of 2 MB", needs: ["tofu"], run: openTofu },
   { name: "a session lasts twice its TTL, and its lock delay follows", needs: [], run: sessionExpiry },
 ];
+
+export async function inBothModes(run: (urls: Urls) => Promise<void>): Promise<void> {
+  await all([false, true].map(async (master) => {
+    await using http = await HttpCluster.start({ master });
+    await run(http.urls);
+  }));
+}
 
 async function consulCommand(urls: Urls): Promise<void> {
   await using programs = new Programs();

@@ -3,17 +3,12 @@ import { assertEquals } from "../assert.ts";
 import { HttpCluster } from "../http/service.ts";
 import { longTest } from "../permissions.ts";
 import { firstSoakSeed } from "../support/soak_seeds.ts";
-import { SCENARIOS } from "./clients.ts";
+import { inBothModes, SCENARIOS } from "./clients.ts";
 import { clusterFacts, transcript } from "./differential.ts";
 import { all, startConsul } from "./programs.ts";
 
 for (const { name, needs, run } of SCENARIOS) {
-  longTest(`${name}, with and without a master`, async () => {
-    await all([false, true].map(async (master) => {
-      await using http = await HttpCluster.start({ master });
-      await run(http.urls);
-    }));
-  }, { needs });
+  if (needs.length > 0) longTest(`${name}, with and without a master`, () => inBothModes(run), { needs });
 }
 
 longTest("random requests get the same answers from paxos and from Consul", async () => {

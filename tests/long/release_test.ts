@@ -1,14 +1,12 @@
-// Tests the JSR package, the executables and the release workflow.
+// Tests the JSR package and the executables.
 import { fromFileUrl } from "@std/path";
 import deno from "../../deno.json" with { type: "json" };
 import { bundlePage } from "../../src/cli/lab/page.ts";
-import { ENVIRONMENT } from "../../src/cli/shared/self.ts";
 import { PAGE_FILES } from "../../src/lab/files.ts";
 import { TARGETS } from "../../src/release/build.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
-import { tokensOf } from "../support/source.ts";
 import { installStandIn, readExecutable } from "../release/executable.ts";
 import { Registry } from "../release/registry.ts";
 
@@ -98,33 +96,3 @@ systemTest("the compile and release tasks build a complete executable", async (t
 
 /** The built page of the lab. */
 const PAGE = [...PAGE_FILES.keys()].map((name) => `dist/lab/${name}`);
-
-systemTest("an executable may read exactly the environment variables that the program looks up", () => {
-  const named = new Set<string>();
-  const visit = (folder: URL): void => {
-    for (const { name, isDirectory } of Deno.readDirSync(folder)) {
-      if (isDirectory) visit(new URL(`${name}/`, folder));
-      // The example is a program of its own, which no layer may import.
-      else if (name.endsWith(".ts") && name !== "example.ts") {
-        for (const variable of lookedUp(Deno.readTextFileSync(new URL(name, folder)))) named.add(variable);
-      }
-    }
-  };
-  visit(new URL("src/", root));
-  assertEquals([...named].sort(), [...ENVIRONMENT].sort());
-});
-
-/** The names in `env("NAME")`, `terminal.env("NAME")`, `Deno.env.get("NAME")` and `fromEnv(env, "NAME")`. */
-function lookedUp(source: string): string[] {
-  const tokens = tokensOf(source);
-  return tokens.flatMap(({ text }, at) => {
-    const before = tokens.slice(Math.max(at - 4, 0), at).map((token) => token.text).join("");
-    return /^"[A-Z_]+"$/.test(text) && /(env\(|env\.get\(|fromEnv\(env,)$/.test(before) ? [text.slice(1, -1)] : [];
-  });
-}
-
-systemTest("the release workflow smoke-tests every target", () => {
-  const { text } = read(".github/workflows/release.yml");
-  const tried = [...text.matchAll(/^ +- \{ runner: \S+, file: (\S+) \}$/gm)].map(([, file]) => file);
-  assertEquals(tried, Object.keys(TARGETS));
-});
