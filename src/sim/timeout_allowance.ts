@@ -9,6 +9,9 @@ import type { Host } from "./world/host.ts";
  */
 export const MAX_TIMEOUT_MS: number = STORM_SETTINGS.retransmitMaxMs;
 
+/** The estimate of the round trip that leads to that timeout. */
+export const MAX_ROUND_TRIP_MS: number = 0.8 * MAX_TIMEOUT_MS;
+
 /** Three unanswered requests, with their jitter. */
 const RESENDS_TO_NOTICE = 4;
 
@@ -20,6 +23,6 @@ export function quorumLossAllowanceMs(hosts: readonly Host[]): number {
 }
 
 /** Whether a node's timeout or round-trip estimate is above `usualMs`, but no higher than a storm can explain. */
-export function isRaisedByStorm(reportedMs: number, usualMs: number): boolean {
-  return reportedMs > usualMs && reportedMs <= MAX_TIMEOUT_MS;
+export function isRaisedByStorm(reportedMs: number, usualMs: number, maxMs: number = MAX_TIMEOUT_MS): boolean {
+  return reportedMs > usualMs && reportedMs <= maxMs;
 }

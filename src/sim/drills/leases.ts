@@ -1,7 +1,7 @@
 // Drills of key leases: they end neither early nor never, and their remains count against the store's limit.
 import { LEASED_RESERVE_BYTES } from "../../state/limits.ts";
 import type { Step } from "../../state/steps.ts";
-import { isRaisedByStorm } from "../timeout_allowance.ts";
+import { isRaisedByStorm, MAX_ROUND_TRIP_MS } from "../timeout_allowance.ts";
 import type { Drill } from "./drill.ts";
 
 /** Pauses a majority for longer than a lease lasts. Its holder renews soon after they continue. */
@@ -9,7 +9,11 @@ export function pauseMajority(drill: Drill): void {
   const { names } = drill;
   const [lease, ttlMs] = ["paused", 2000];
   // Until its estimate of the round trip has recovered from the storm, a node takes a pause this short for a slow decision.
-  if (names.some((name) => isRaisedByStorm(drill.node(name)!.heartbeats.roundTrips.quorumMs, ttlMs / 100))) return;
+  if (
+    names.some((name) =>
+      isRaisedByStorm(drill.node(name)!.heartbeats.roundTrips.quorumMs, ttlMs / 100, MAX_ROUND_TRIP_MS)
+    )
+  ) return;
   if (drill.transact(names[0]!, { op: "grant", lease, ttlMs })?.outcome !== "chosen") return;
   drill.wait(ttlMs / 10);
   const majority = names.slice(-(Math.floor(names.length / 2) + 1));
