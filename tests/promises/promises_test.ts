@@ -12,6 +12,7 @@ import { Servers } from "../support/servers.ts";
 import { type CommandLine, type Datagram, type Exchange, request, TRACE, UdpProbe } from "./conversation.ts";
 import { corrected, jsonDifference, withoutNumbers } from "./differences.ts";
 import { copy, here, namesIn, read, releasesWith } from "./recordings.ts";
+import { askPastGaps } from "./store_calls.ts";
 
 /** Bootstrap without waiting for node B, which is not running. */
 const QUICK = { config: { foundingMs: 50 } };
@@ -119,7 +120,7 @@ for (const release of releasesWith("commands.json")) {
       const ask = async (probe: UdpProbe, { sent, answer }: Datagram) => {
         // Acceptors vote only in their current instance, whose number varies between runs.
         const here = sent.replace(/(?<="(?:prepare|accept)","instanceNumber":)\d+/, String(a.node.instanceNumber));
-        const difference = jsonDifference(JSON.parse(answer), JSON.parse(await probe.ask(here)), true);
+        const difference = jsonDifference(JSON.parse(answer), JSON.parse(await askPastGaps(probe, here)), true);
         if (difference !== null) wrong.push(`${sent}: ${difference}`);
       };
       const isPeer = ({ sent }: Datagram) => sent.includes('"from":"B"');

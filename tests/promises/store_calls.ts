@@ -93,16 +93,18 @@ async function runCommand(checkout: Checkout, { args, input = "", stopsAfter }: 
   return { code: (await child.status).code, content: contentOf(Uint8Array.from(printed)) };
 }
 
-async function sendDatagram(checkout: Checkout, { request }: DatagramCall, requestId: string): Promise<Reply> {
-  using probe = new UdpProbe(checkout.nodes.A!.port);
+async function sendDatagram({ nodes }: Checkout, { request }: DatagramCall, requestId: string): Promise<Reply> {
+  using probe = new UdpProbe(nodes.A!.port);
   const sent = JSON.stringify({ cluster: CLUSTER, requests: [{ ...request, requestId }] });
-  const content = await probe.ask(sent);
-  const [{ updates, from, next }] = JSON.parse(content).responses;
-  // A watch's answer ends before an instance that the node missed during bootstrap. Like a client, ask again from there.
-  if (updates?.length === 0 && next > from) {
-    return await sendDatagram(checkout, { request: { ...request, from: next } }, requestId);
-  }
-  return { code: 0, content };
+  return { code: 0, content: await askPastGaps(probe, sent) };
+}
+
+/** A watch's answer ends before an instance that the node missed during bootstrap. Like a client, this asks again from there. */
+export async function askPastGaps(probe: UdpProbe, sent: string): Promise<string> {
+  const answer = await probe.ask(sent);
+  const { updates, from, next } = JSON.parse(answer).responses?.[0] ?? {};
+  const again = updates?.length === 0 && next > from ? sent.replace(/(?<="from":)\d+/, next) : sent;
+  return again === sent ? answer : await askPastGaps(probe, again);
 }
 
 async function sendHttp({ url }: Checkout, { method, path, body }: HttpCall): Promise<Reply> {
