@@ -34,7 +34,11 @@ export class ReservedPorts {
 async function assemble(version: string, tree: string): Promise<string[]> {
   const old = `${tree}/release`;
   Deno.mkdirSync(old);
-  await checkOut(version, old);
+  await checkOut(version, old).catch(({ message }) => {
+    console.error(`error: ${message}`);
+    rmSync(tree, { recursive: true });
+    Deno.exit(2);
+  });
   for (const path of ["src", "main.ts", "deno.json", "package.json"]) {
     cpSync(path, `${tree}/${path}`, { recursive: true, verbatimSymlinks: true });
   }
