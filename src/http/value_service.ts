@@ -42,6 +42,11 @@ type Found =
     readonly revision?: number;
   };
 
+type Source = { readonly readId: string; readonly read: () => Promise<Found> };
+
+/** How long a local poll waits for its node to reach the client's ETag. It may never do so, if that is from another cluster. */
+const CATCH_UP_MS = 1000;
+
 /** `store` holds the options of a write that needs protocol version 3. */
 type Write =
   | { readonly value: string | null; readonly store: null }
@@ -82,8 +87,12 @@ export class ValueService {
     let found = after === undefined
       ? await this.options.polls.read(source.readId, source.read)
       : await this.#waitForChange(key, after, isLocal, source, request.signal);
-    if (after !== undefined && isLocal && await this.#isMissingBecauseBehind(key, after, found)) {
-      found = await this.#waitForChange(key, after, isLocal, source, request.signal, true);
+    // A node that has yet to learn the key's creation would report a deletion.
+    if (
+      isLocal && after !== undefined && isMissingBefore(after, found) &&
+      await this.#catchesUp(key, after, source, request.signal)
+    ) {
+      found = await this.#waitForChange(key, after, isLocal, source, request.signal);
     }
     const writtenAt = after === undefined ? null : await this.#instanceOfRevision(key, after, found, isLocal);
     if (writtenAt !== null) {
@@ -107,13 +116,12 @@ export class ValueService {
     return readResponse(request.headers, latest, value, TYPES[format]);
   }
 
-  /** Whether the local copy lacks the key and is older than the client's ETag. A 404 would then report a deletion that never happened. */
-  async #isMissingBecauseBehind(key: string, after: number, found: Found | string): Promise<boolean> {
-    if (typeof found === "string" || found.outcome !== "value") return false;
-    if (found.value !== null || found.nodeInstanceNumber > after) return false;
-    // Only a quorum can tell that the ETag is from another cluster, so that this node would wait for it in vain.
-    const latest = await this.options.polls.read(`get text false ${key}`, () => this.#get(key, "text"));
-    return latest.outcome !== "value" || latest.nodeInstanceNumber > after;
+  /** Returns whether the local copy soon includes instance `after`. */
+  async #catchesUp(key: string, after: number, source: Source, signal: AbortSignal): Promise<boolean> {
+    const { node, polls } = this.options;
+    const isNew = () => node.instanceNumber > after;
+    await polls.until({ key, local: true, ...source, isNew, timeoutMs: CATCH_UP_MS, signal });
+    return isNew();
   }
 
   /** Returns the instance of the value if `after` is its revision instead of an ETag; otherwise `null`. */
@@ -156,9 +164,8 @@ export class ValueService {
     key: string,
     after: number,
     isLocal: boolean,
-    source: { readonly readId: string; readonly read: () => Promise<Found> },
+    source: Source,
     signal: AbortSignal,
-    isBehind = false,
   ): Promise<Found | "timeout" | "busy"> {
     return this.options.polls.until({
       ...(key === ALL_VALUES ? { key: "", prefix: true } : { key }),
@@ -170,7 +177,6 @@ export class ValueService {
         // Answering with the client's own ETag would make it poll in a tight loop.
         if (key === ALL_VALUES) return this.#all?.text !== found.value || this.#all.tag !== tagOf(after);
         const { instanceNumber, nodeInstanceNumber } = found;
-        if (isBehind && nodeInstanceNumber <= after) return false;
         // Waiting for an ETag of another cluster would hide changes, or a return to an older value.
         const isForeign = (!isLocal && after >= nodeInstanceNumber) ||
           maySpanRecovery(after, nodeInstanceNumber);
@@ -178,8 +184,7 @@ export class ValueService {
         if (instanceNumber === null) return hasChanged || nodeInstanceNumber - 1 !== after;
         return hasChanged || instanceNumber > after || (isForeign && instanceNumber !== after);
       },
-      // Asking the quorum has taken part of the time that proxies allow.
-      timeoutMs: LONG_POLL_MS - (isBehind ? TIMEOUT_MS : 0),
+      timeoutMs: LONG_POLL_MS,
       signal,
     }).then((found) => found === "cut_off" ? CUT_OFF : found);
   }
@@ -265,4 +270,9 @@ async function writeOf(request: Request, query: URLSearchParams): Promise<Write>
     throw new RequestError("the value is not UTF-8 text: encode it, for example with base64, or add ?binary");
   }
   return Object.keys(store).length === 0 ? { value, store: null } : { value, store };
+}
+
+function isMissingBefore(instanceNumber: number, found: Found | string): boolean {
+  return typeof found !== "string" && found.outcome === "value" && found.value === null &&
+    found.nodeInstanceNumber <= instanceNumber;
 }

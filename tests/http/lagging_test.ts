@@ -1,13 +1,14 @@
 // Local long polls on a node that is behind its client.
 import { ValueService } from "../../src/http/value_service.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { Scheduler } from "../support/scheduler.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { pollsOf } from "./service.ts";
 
-const settle = () => new Promise((resolve) => setImmediate(resolve));
-
-/** Node A has missed the creation of the value. Node B stands for the quorum. */
-function setUp({ hasQuorum = true } = {}) {
+/** Node A has missed the creation of the value. */
+function setUp() {
+  const time = new Scheduler(1);
+  const pass = (ms: number) => time.run(time.sleep(ms));
   const cluster = new VirtualCluster();
   const instances = new Map<string | null, number>();
   const write = (value: string) => {
@@ -16,9 +17,8 @@ function setUp({ hasQuorum = true } = {}) {
     instances.set(value, Object(answers[0]).instanceNumber);
     return instances.get(value)!;
   };
-  const text = (key: string, isLocal: boolean) => {
-    if (!isLocal && !hasQuorum) return { outcome: "unknown" };
-    const { state, instanceNumber: nodeInstanceNumber } = cluster.node(isLocal ? "A" : "B");
+  const text = (key: string) => {
+    const { state, instanceNumber: nodeInstanceNumber } = cluster.node("A");
     const value = state.read(key);
     return { outcome: "value", value, instanceNumber: instances.get(value) ?? null, nodeInstanceNumber };
   };
@@ -33,27 +33,29 @@ function setUp({ hasQuorum = true } = {}) {
     const response = await service.answer(new Request(url), url, null);
     ended.push([response.status, await response.text()]);
   };
-  return { cluster, write, tag, poll, ended, [Symbol.dispose]: () => stopping.abort() };
+  return { cluster, write, tag, poll, ended, pass, [Symbol.dispose]: () => (stopping.abort(), time[Symbol.dispose]()) };
 }
 
-for (const hasQuorum of [true, false]) {
-  Deno.test(`a local poll reports no deletion of a key that its node has yet to learn (quorum: ${hasQuorum})`, async () => {
-    using a = setUp({ hasQuorum });
-    const polled = a.poll(a.tag);
-    await settle();
-    a.cluster.heal();
-    assert(a.cluster.runUntil(() => a.cluster.node("A").state.read("") === "first"));
-    await settle();
-    assertEquals(a.ended, []);
-    a.write("second");
-    a.cluster.run(3000);
-    await polled;
-    assertEquals(a.ended, [[200, "second"]]);
-  });
-}
-
-Deno.test("a local poll for a missing key does not wait for an ETag of another cluster", async () => {
+Deno.test("a local poll reports no deletion of a key that its node is about to learn", async () => {
   using a = setUp();
-  await a.poll(a.tag + 100);
+  a.poll(a.tag);
+  await a.pass(500);
+  a.cluster.heal();
+  assert(a.cluster.runUntil(() => a.cluster.node("A").state.read("") === "first"));
+  await a.pass(5000);
+  assertEquals(a.ended, []);
+  a.write("second");
+  a.cluster.run(3000);
+  await a.pass(1);
+  assertEquals(a.ended, [[200, "second"]]);
+});
+
+Deno.test("a local poll for a missing key gives up on an ETag of another cluster, even if the key appears", async () => {
+  using a = setUp();
+  a.poll(a.tag + 100);
+  await a.pass(500);
+  a.cluster.heal();
+  assert(a.cluster.runUntil(() => a.cluster.node("A").state.read("") === "first"));
+  await a.pass(1000);
   assertEquals(a.ended, [[404, "there is no value\n"]]);
 });
