@@ -123,7 +123,8 @@ export class Drill {
     const endMs = this.world.nowMs + TIMEOUT_MS;
     for (let node = first; this.world.nowMs < endMs;) {
       const responseOf = this.send(node, requestFor(node));
-      this.until(() => responseOf() !== undefined, endMs - this.world.nowMs);
+      // A redirect may name a master that has been removed and exits. A client would then try another node.
+      this.until(() => responseOf() !== undefined || this.node(node) === null, endMs - this.world.nowMs);
       const response = responseOf();
       if (response?.result === "proposed" && response.outcome !== "unknown") return response;
       if (node !== first || response?.result !== "redirected") this.wait(RETRY_MS);

@@ -12,6 +12,8 @@ function underLoad(drill: Drill, first: string, script: () => void): void {
   let node = first;
   let responseOf: ReturnType<Drill["send"]> | null = null;
   drill.background = () => {
+    // A master that has just been removed exits without answering.
+    if (node !== first && drill.node(node) === null) [node, responseOf] = [first, null];
     const response = responseOf?.();
     if (responseOf !== null && response === undefined) return;
     if (response?.result === "redirected") node = response.master;
