@@ -87,7 +87,11 @@ async function runSuite(version: string, paths: readonly string[]): Promise<stri
   // Only older releases may lack a part of the suite.
   const required = paths.length === 0 && version === PREVIOUS_RELEASE ? SUITE.map(([path]) => path) : paths;
   const empty = required.filter((path) => !runs.some(({ file }) => isUnder(file, path)));
-  if (empty.length > 0) return empty.map((path) => `the suite has no tests of ${version} in ${path}`);
+  if (empty.length > 0) {
+    return empty.map((path) =>
+      `the suite has no tests of ${version} in ${path}: use a path from SUITE in tests/promises/previous_suite.ts`
+    );
+  }
 
   Deno.env.set("PAXOS_LONG", "1");
   const reports = new Map<string, TestReport>();
@@ -107,7 +111,9 @@ async function runSuite(version: string, paths: readonly string[]): Promise<stri
   const skipped = [...reports].flatMap(([file, { needs }]) =>
     [...new Set(needs)].map((need) => `${file} skipped tests: provide ${need}`)
   );
-  return [...skipped, ...problemsOf(reports, accepted)];
+  const differences = problemsOf(reports, accepted);
+  const advice = "fix the program, or add { file, test, reason } to ACCEPTED in tests/promises/previous_suite.ts";
+  return [...skipped, ...differences, ...differences.length > 0 ? [advice] : []];
 }
 
 const { from, _: paths } = parseArgs(Deno.args, {
@@ -116,7 +122,7 @@ const { from, _: paths } = parseArgs(Deno.args, {
   unknown: (arg: string) => {
     if (!arg.startsWith("-")) return true;
     console.error("Usage: deno task fault previous-tests [--from VERSION] [PATH...]");
-    Deno.exit(2);
+    Deno.exit(arg === "--help" ? 0 : 2);
   },
 });
 const version = from === "previous" ? PREVIOUS_RELEASE : from;
@@ -129,9 +135,7 @@ try {
   Deno.chdir(tree);
   const problems = await runSuite(version, paths.map((path: unknown) => String(path).replace(/^\.\/|\/$/g, "")));
   for (const problem of problems) console.error(`error: ${problem}`);
-  if (problems.length > 0) {
-    console.error("Fix the program, or add { file, test, reason } to ACCEPTED in tests/promises/previous_suite.ts.");
-  } else console.log("ok: no difference other than the accepted ones");
+  if (problems.length === 0) console.log("ok: no difference other than the accepted ones");
   Deno.exitCode = problems.length === 0 ? 0 : 1;
 } finally {
   Deno.chdir(root);
