@@ -1,5 +1,5 @@
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { assertEquals } from "../assert.ts";
+import { assertEquals, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 
 systemTest("freePorts gives no port twice, even to a process that starts its search at the same range", async () => {
@@ -23,5 +23,17 @@ systemTest("freePorts skips ports that another program has bound", () => {
     assertEquals(freePorts(1), [port + 3]);
   } finally {
     udp.close();
+  }
+});
+
+systemTest("freePorts reports the cause if no TCP port can be bound", () => {
+  const { listen } = Deno;
+  Deno.listen = () => {
+    throw new Error("TCP is blocked");
+  };
+  try {
+    assertThrows(() => freePorts(1), Error, "TCP is blocked");
+  } finally {
+    Deno.listen = listen;
   }
 });

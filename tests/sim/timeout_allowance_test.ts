@@ -3,7 +3,7 @@ import type { NodeOptions } from "../../src/node/ports.ts";
 import { Replay, replay } from "../../src/sim/shrink/replay.ts";
 import { shrink } from "../../src/sim/shrink/shrink.ts";
 import type { Subject } from "../../src/sim/subject.ts";
-import { MAX_TIMEOUT_MS } from "../../src/sim/timeout_allowance.ts";
+import { MAX_ROUND_TRIP_MS, MAX_TIMEOUT_MS } from "../../src/sim/timeout_allowance.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { scheduleOf } from "./shrink/schedule_builder.ts";
 
@@ -47,10 +47,11 @@ Deno.test("the cap equals the longest timeout that round-trip samples cause in a
   const { hosts } = new Replay({ ...CALM, shortcuts: [] }, {}).world;
   const node = hosts.get("A")!.node!;
   const hello = hosts.get("B")!.node!.heartbeats.helloTo("A");
-  let longestMs = 0;
+  let [longestMs, roundTripMs] = [0, 0];
   for (let sampleMs = 0; sampleMs <= 10 * MAX_TIMEOUT_MS; sampleMs++) {
     node.heartbeats.roundTrips.hear("B", { ...hello, echoMs: node.env.now() - sampleMs });
     longestMs = Math.max(longestMs, node.resendMs);
+    roundTripMs = Math.max(roundTripMs, node.heartbeats.roundTrips.quorumMs);
   }
-  assertEquals(longestMs, MAX_TIMEOUT_MS);
+  assertEquals([longestMs, roundTripMs], [MAX_TIMEOUT_MS, MAX_ROUND_TRIP_MS]);
 });

@@ -90,6 +90,8 @@ export class Network {
         const fake = this.#fakes.get(keyOf(to));
         fake?.(new TextDecoder().decode(bytes), (text) => inbox.put([new TextEncoder().encode(text), to]));
         const target = this.#sockets.get(keyOf(to));
+        // Fake nodes never stop, so among them an unknown address is the sender's mistake.
+        if (this.#fakes.size > 0 && !fake && !target) throw new Error(`no fake node listens at ${keyOf(to)}`);
         if (target?.isOpen && !this.isCut(addr.hostname, to.hostname) && !this.#random.chance(this.loss)) {
           const copy = bytes.slice();
           scheduler.schedule(this.latencyMs(), () => target.put([copy, addr]), target.process);

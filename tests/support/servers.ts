@@ -6,6 +6,7 @@ import type { Machine } from "../../src/storage/atomic_file.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import type { NodeEvent } from "../../src/server/log.ts";
 import { loadComposition } from "../../src/cli/shared/node_file.ts";
+import type { ServerOptions } from "../../src/server/assembly.ts";
 import { Server } from "../../src/server/server.ts";
 import { statePath } from "../../src/storage/state_store.ts";
 import type { Nodes } from "./cluster.ts";
@@ -17,6 +18,8 @@ export interface StartOptions {
   /** Replaces the file system. */
   readonly machine?: Machine;
   readonly createMachine?: () => StateMachine;
+  /** Replaces the class that `master` selects. */
+  readonly nodeClass?: ServerOptions["composition"]["nodeClass"];
   /** Extra configuration keys. */
   readonly config?: Readonly<Record<string, unknown>>;
 }
@@ -44,13 +47,17 @@ export class Servers implements AsyncDisposable {
 
   async start(
     name: string,
-    { join = false, master = false, machine, createMachine, config = {} }: StartOptions = {},
+    { join = false, master = false, machine, createMachine, nodeClass, config = {} }: StartOptions = {},
   ): Promise<Server> {
     const nodes = { ...this.nodes, ...(name in this.nodes ? {} : this.other) };
     const configuration = parseConfiguration(JSON.stringify({ cluster: this.cluster, nodes, ...config }), "test.json");
     const server = await Server.start({
       ...{ name, configuration, join, stateDir: this.directory },
-      composition: { ...await loadComposition(undefined, master), ...(createMachine && { createMachine }) },
+      composition: {
+        ...await loadComposition(undefined, master),
+        ...(createMachine && { createMachine }),
+        ...(nodeClass && { nodeClass }),
+      },
       log: {
         showsMessages: false,
         sent: () => {},
