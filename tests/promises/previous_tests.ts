@@ -122,7 +122,7 @@ const { from, _: paths } = parseArgs(Deno.args, {
   unknown: (arg: string) => {
     if (!arg.startsWith("-")) return true;
     console.error("Usage: deno task fault previous-tests [--from VERSION] [PATH...]");
-    Deno.exit(arg === "--help" ? 0 : 2);
+    Deno.exit(arg === "--help" || arg === "-h" ? 0 : 2);
   },
 });
 const version = from === "previous" ? PREVIOUS_RELEASE : from;
