@@ -84,22 +84,9 @@ export class ValueService {
     if (after === null) return text(400, "use the number of an instance, as in ?after=7");
     const isLocal = query.has("local");
     const source = { readId: `get ${format} ${isLocal} ${key}`, read: () => this.#get(key, format, isLocal) };
-    let found = after === undefined
+    const found = after === undefined
       ? await this.options.polls.read(source.readId, source.read)
-      : await this.#waitForChange(key, after, isLocal, source, request.signal);
-    // A node that has yet to learn the key's creation would report a deletion.
-    if (
-      isLocal && after !== undefined && isMissingBefore(after, found) &&
-      await this.#catchesUp(key, after, source, request.signal)
-    ) {
-      found = await this.#waitForChange(key, after, isLocal, source, request.signal);
-    }
-    const writtenAt = after === undefined ? null : await this.#instanceOfRevision(key, after, found, isLocal);
-    if (writtenAt !== null) {
-      found = await this.#waitForChange(key, writtenAt, isLocal, source, request.signal);
-      // A replaced cluster's ETag may equal the revision by chance. A 304 would keep that client on its old value.
-      if (found === "timeout") found = await this.options.polls.read(source.readId, source.read);
-    }
+      : await this.#poll(key, after, isLocal, source, request.signal);
     if (found === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
     if (found === "timeout") return notModified(tagOf(after!));
     if (found.outcome !== "value") {
@@ -114,6 +101,35 @@ export class ValueService {
     }
     if (key === ALL_VALUES) return readResponse(request.headers, this.#tagOfAll(value, latest), value, TYPES.json);
     return readResponse(request.headers, latest, value, TYPES[format]);
+  }
+
+  /** Waits for a change since `after`, which is an ETag or the key's current revision. */
+  async #poll(
+    key: string,
+    after: number,
+    isLocal: boolean,
+    source: Source,
+    signal: AbortSignal,
+  ): Promise<Found | "timeout" | "busy"> {
+    const { node, polls } = this.options;
+    const read = () => polls.read(source.readId, source.read);
+    const waitAfter = (instanceNumber: number) => this.#waitForChange(key, instanceNumber, isLocal, source, signal);
+    // A local poll would take a revision for an instance that its node has yet to learn, and wait for that.
+    let writtenAt = isLocal && key !== ALL_VALUES && after >= node.instanceNumber
+      ? await this.#instanceOfRevision(key, after, await read(), isLocal)
+      : null;
+    if (writtenAt === null) {
+      let found = await waitAfter(after);
+      // A node that has yet to learn the key's creation would report a deletion.
+      if (isLocal && isMissingBefore(after, found) && await this.#catchesUp(key, after, source, signal)) {
+        found = await waitAfter(after);
+      }
+      writtenAt = await this.#instanceOfRevision(key, after, found, isLocal);
+      if (writtenAt === null) return found;
+    }
+    const found = await waitAfter(writtenAt);
+    // A replaced cluster's ETag may equal the revision by chance. A 304 would keep that client on its old value.
+    return found === "timeout" ? await read() : found;
   }
 
   /** Returns whether the local copy soon includes instance `after`. */

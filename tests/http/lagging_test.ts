@@ -1,5 +1,6 @@
-// Local long polls on a node that is behind its client.
+// Local long polls after a position that their node has not reached.
 import { ValueService } from "../../src/http/value_service.ts";
+import { revisionAt } from "../../src/state/steps.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { Scheduler } from "../support/scheduler.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
@@ -22,11 +23,19 @@ function setUp() {
     const value = state.read(key);
     return { outcome: "value", value, instanceNumber: instances.get(value) ?? null, nodeInstanceNumber };
   };
+  const entry = (key: string) => {
+    const { value, instanceNumber, ...found } = text(key);
+    const entries = value === null ? [] : [{ text: value, instanceNumber, revision: revisionAt(instanceNumber!) }];
+    return { ...found, entries };
+  };
   cluster.run(3000);
   cluster.isolate("A");
   const tag = write("first");
   const stopping = new AbortController();
-  const service = new ValueService({ ...pollsOf(cluster.node("A"), {}, stopping.signal), reads: { text } as never });
+  const service = new ValueService({
+    ...pollsOf(cluster.node("A"), {}, stopping.signal),
+    reads: { text, entry } as never,
+  });
   const ended: [number, string][] = [];
   const poll = async (after: number) => {
     const url = new URL(`http://localhost/value?local&after=${after}`);
@@ -58,4 +67,19 @@ Deno.test("a local poll for a missing key gives up on an ETag of another cluster
   assert(a.cluster.runUntil(() => a.cluster.node("A").state.read("") === "first"));
   await a.pass(1000);
   assertEquals(a.ended, [[404, "there is no value\n"]]);
+});
+
+Deno.test("a local poll after a key's current revision sees the next change", async () => {
+  using a = setUp();
+  a.cluster.heal();
+  assert(a.cluster.runUntil(() => a.cluster.node("A").state.read("") === "first"));
+  a.poll(revisionAt(a.tag));
+  // Not a revision of the key, so it counts as the ETag of a node that is far ahead.
+  a.poll(revisionAt(a.tag, 1));
+  await a.pass(5000);
+  assertEquals(a.ended, []);
+  a.write("second");
+  a.cluster.run(3000);
+  await a.pass(1);
+  assertEquals(a.ended, [[200, "second"]]);
 });
