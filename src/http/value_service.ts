@@ -42,7 +42,7 @@ type Found =
     readonly revision?: number;
   };
 
-type Source = { readonly readId: string; readonly read: () => Promise<Found> };
+type Source = { readonly key: string; readonly format: Format; readonly isLocal: boolean };
 
 /** How long a local poll waits for its node to reach the client's ETag. It may never do so, if that is from another cluster. */
 const CATCH_UP_MS = 1000;
@@ -82,11 +82,8 @@ export class ValueService {
     allowHarmless(query, "read", "after", "local", ...key === ALL_VALUES ? ["prefix", "recurse", "recursive"] : []);
     const after = query.has("after") ? instanceSeen(query.get("after")!) : undefined;
     if (after === null) return text(400, "use the number of an instance, as in ?after=7");
-    const isLocal = query.has("local");
-    const source = { readId: `get ${format} ${isLocal} ${key}`, read: () => this.#get(key, format, isLocal) };
-    const found = after === undefined
-      ? await this.options.polls.read(source.readId, source.read)
-      : await this.#poll(key, after, isLocal, source, request.signal);
+    const source: Source = { key, format, isLocal: query.has("local") };
+    const found = await (after === undefined ? this.#sharedGet(source) : this.#poll(source, after, request.signal));
     if (found === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
     if (found === "timeout") return notModified(tagOf(after!));
     if (found.outcome !== "value") {
@@ -104,57 +101,54 @@ export class ValueService {
   }
 
   /** Waits for a change since `after`, which is an ETag or the key's current revision. */
-  async #poll(
-    key: string,
-    after: number,
-    isLocal: boolean,
-    source: Source,
-    signal: AbortSignal,
-  ): Promise<Found | "timeout" | "busy"> {
-    const { node, polls } = this.options;
-    const read = () => polls.read(source.readId, source.read);
-    const waitAfter = (instanceNumber: number) => this.#waitForChange(key, instanceNumber, isLocal, source, signal);
-    // A local poll would take a revision for an instance that its node has yet to learn, and wait for that.
-    let writtenAt = isLocal && key !== ALL_VALUES && after >= node.instanceNumber
-      ? await this.#instanceOfRevision(key, after, await read(), isLocal)
-      : null;
+  async #poll(source: Source, after: number, signal: AbortSignal): Promise<Found | "timeout" | "busy"> {
+    const { node, stopping } = this.options;
+    // On its own, a node cannot tell an instance that it has yet to learn from a revision or another cluster's ETag.
+    const isAmbiguous = () => source.isLocal && source.key !== ALL_VALUES && after >= node.instanceNumber;
+    let writtenAt = isAmbiguous() ? await this.#instanceOfRevision(source, after, await this.#sharedGet(source)) : null;
     if (writtenAt === null) {
-      let found = await waitAfter(after);
+      let found = await this.#waitForChange(source, after, signal);
       // A node that has yet to learn the key's creation would report a deletion.
-      if (isLocal && isMissingBefore(after, found) && await this.#catchesUp(key, after, source, signal)) {
-        found = await waitAfter(after);
+      if (source.isLocal && isMissingBefore(after, found) && await this.#catchesUp(source, after, signal)) {
+        found = await this.#waitForChange(source, after, signal);
       }
-      writtenAt = await this.#instanceOfRevision(key, after, found, isLocal);
+      // After a 304 the client repeats its number. If the cluster has not reached it either, that hides every change.
+      if (found === "timeout" && isAmbiguous() && node.health.isInTouch && !signal.aborted && !stopping.aborted) {
+        const current = await this.#sharedGet({ ...source, isLocal: false });
+        if (current.outcome === "value" && after >= current.nodeInstanceNumber) return current;
+      }
+      writtenAt = await this.#instanceOfRevision(source, after, found);
       if (writtenAt === null) return found;
     }
-    const found = await waitAfter(writtenAt);
+    const found = await this.#waitForChange(source, writtenAt, signal);
     // A replaced cluster's ETag may equal the revision by chance. A 304 would keep that client on its old value.
-    return found === "timeout" ? await read() : found;
+    return found === "timeout" ? await this.#sharedGet(source) : found;
   }
 
   /** Returns whether the local copy soon includes instance `after`. */
-  async #catchesUp(key: string, after: number, source: Source, signal: AbortSignal): Promise<boolean> {
+  async #catchesUp(source: Source, after: number, signal: AbortSignal): Promise<boolean> {
     const { node, polls } = this.options;
     const isNew = () => node.instanceNumber > after;
-    await polls.until({ key, local: true, ...source, isNew, timeoutMs: CATCH_UP_MS, signal });
+    await polls.until({ key: source.key, local: true, ...this.#reader(source), isNew, timeoutMs: CATCH_UP_MS, signal });
     return isNew();
   }
 
   /** Returns the instance of the value if `after` is its revision instead of an ETag; otherwise `null`. */
-  async #instanceOfRevision(
-    key: string,
-    after: number,
-    found: Found | string,
-    isLocal: boolean,
-  ): Promise<number | null> {
+  async #instanceOfRevision(source: Source, after: number, found: Found | string): Promise<number | null> {
     if (typeof found === "string" || found.outcome !== "value" || found.instanceNumber !== instanceOf(after)) {
       return null;
     }
-    const exact = await this.options.polls.read(
-      `get binary ${isLocal} ${key}`,
-      () => this.#get(key, "binary", isLocal),
-    );
+    const exact = await this.#sharedGet({ ...source, format: "binary" });
     return exact.outcome === "value" && exact.revision === after ? found.instanceNumber : null;
+  }
+
+  #reader({ key, format, isLocal }: Source): { readId: string; read: () => Promise<Found> } {
+    return { readId: `get ${format} ${isLocal} ${key}`, read: () => this.#get(key, format, isLocal) };
+  }
+
+  #sharedGet(source: Source): Promise<Found> {
+    const { readId, read } = this.#reader(source);
+    return this.options.polls.read(readId, read);
   }
 
   /** Keeps the ETag of `/values` stable while its content is unchanged. */
@@ -176,18 +170,13 @@ export class ValueService {
   }
 
   /** Waits for a change after instance `after` and returns the new value. */
-  #waitForChange(
-    key: string,
-    after: number,
-    isLocal: boolean,
-    source: Source,
-    signal: AbortSignal,
-  ): Promise<Found | "timeout" | "busy"> {
+  #waitForChange(source: Source, after: number, signal: AbortSignal): Promise<Found | "timeout" | "busy"> {
+    const { key, isLocal } = source;
     return this.options.polls.until({
       ...(key === ALL_VALUES ? { key: "", prefix: true } : { key }),
       from: after + 1,
       local: isLocal,
-      ...source,
+      ...this.#reader(source),
       isNew: (found, hasChanged) => {
         if (found.outcome !== "value") return true;
         // Answering with the client's own ETag would make it poll in a tight loop.

@@ -1,4 +1,5 @@
 // Local long polls after a position that their node has not reached.
+import { LONG_POLL_MS } from "../../src/http/store.ts";
 import { ValueService } from "../../src/http/value_service.ts";
 import { revisionAt } from "../../src/state/steps.ts";
 import { assert, assertEquals } from "../assert.ts";
@@ -18,13 +19,13 @@ function setUp() {
     instances.set(value, Object(answers[0]).instanceNumber);
     return instances.get(value)!;
   };
-  const text = (key: string) => {
-    const { state, instanceNumber: nodeInstanceNumber } = cluster.node("A");
+  const text = (key: string, isLocal: boolean) => {
+    const { state, instanceNumber: nodeInstanceNumber } = cluster.node(isLocal ? "A" : "B");
     const value = state.read(key);
     return { outcome: "value", value, instanceNumber: instances.get(value) ?? null, nodeInstanceNumber };
   };
-  const entry = (key: string) => {
-    const { value, instanceNumber, ...found } = text(key);
+  const entry = (key: string, isLocal: boolean) => {
+    const { value, instanceNumber, ...found } = text(key, isLocal);
     const entries = value === null ? [] : [{ text: value, instanceNumber, revision: revisionAt(instanceNumber!) }];
     return { ...found, entries };
   };
@@ -42,44 +43,66 @@ function setUp() {
     const response = await service.answer(new Request(url), url, null);
     ended.push([response.status, await response.text()]);
   };
-  return { cluster, write, tag, poll, ended, pass, [Symbol.dispose]: () => (stopping.abort(), time[Symbol.dispose]()) };
+  const heal = () => {
+    cluster.heal();
+    assert(cluster.runUntil(() => cluster.node("A").state.read("") === "first"));
+  };
+  const assertWaitsForNextWrite = async () => {
+    await pass(5000);
+    assertEquals(ended, []);
+    write("second");
+    cluster.run(3000);
+    await pass(1);
+    assertEquals(ended, [[200, "second"]]);
+  };
+  const dispose = () => (stopping.abort(), time[Symbol.dispose]());
+  return { cluster, heal, assertWaitsForNextWrite, write, tag, poll, ended, pass, [Symbol.dispose]: dispose };
 }
 
 Deno.test("a local poll reports no deletion of a key that its node is about to learn", async () => {
   using a = setUp();
   a.poll(a.tag);
   await a.pass(500);
-  a.cluster.heal();
-  assert(a.cluster.runUntil(() => a.cluster.node("A").state.read("") === "first"));
-  await a.pass(5000);
-  assertEquals(a.ended, []);
-  a.write("second");
-  a.cluster.run(3000);
-  await a.pass(1);
-  assertEquals(a.ended, [[200, "second"]]);
+  a.heal();
+  await a.assertWaitsForNextWrite();
 });
 
 Deno.test("a local poll for a missing key gives up on an ETag of another cluster, even if the key appears", async () => {
   using a = setUp();
   a.poll(a.tag + 100);
   await a.pass(500);
-  a.cluster.heal();
-  assert(a.cluster.runUntil(() => a.cluster.node("A").state.read("") === "first"));
+  a.heal();
   await a.pass(1000);
   assertEquals(a.ended, [[404, "there is no value\n"]]);
 });
 
 Deno.test("a local poll after a key's current revision sees the next change", async () => {
   using a = setUp();
-  a.cluster.heal();
-  assert(a.cluster.runUntil(() => a.cluster.node("A").state.read("") === "first"));
+  a.heal();
   a.poll(revisionAt(a.tag));
   // Not a revision of the key, so it counts as the ETag of a node that is far ahead.
   a.poll(revisionAt(a.tag, 1));
-  await a.pass(5000);
-  assertEquals(a.ended, []);
+  await a.assertWaitsForNextWrite();
+});
+
+Deno.test("a local poll after an outdated revision or another cluster's ETag times out with the value", async () => {
+  using a = setUp();
+  a.heal();
   a.write("second");
   a.cluster.run(3000);
-  await a.pass(1);
-  assertEquals(a.ended, [[200, "second"]]);
+  a.poll(revisionAt(a.tag));
+  a.poll(a.tag + 100);
+  await a.pass(LONG_POLL_MS + 1);
+  assertEquals(a.ended, [[200, "second"], [200, "second"]]);
+});
+
+Deno.test("a local poll on a lagging node times out with 304 instead of an older value", async () => {
+  using a = setUp();
+  a.heal();
+  a.cluster.run(3000);
+  a.cluster.isolate("A");
+  a.poll(a.write("second"));
+  assert(a.cluster.node("A").health.isInTouch);
+  await a.pass(LONG_POLL_MS + 1);
+  assertEquals(a.ended, [[304, ""]]);
 });
