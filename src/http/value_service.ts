@@ -107,7 +107,8 @@ export class ValueService {
     const isAmbiguous = () => source.isLocal && source.key !== ALL_VALUES && after >= node.instanceNumber;
     let writtenAt = isAmbiguous() ? await this.#instanceOfRevision(source, after, await this.#sharedGet(source)) : null;
     if (writtenAt === null) {
-      let found = await this.#waitForChange(source, after, signal);
+      // Leave time for the quorum read below.
+      let found = await this.#waitForChange(source, after, signal, LONG_POLL_MS - (isAmbiguous() ? TIMEOUT_MS : 0));
       // A node that has yet to learn the key's creation would report a deletion.
       if (source.isLocal && isMissingBefore(after, found) && await this.#catchesUp(source, after, signal)) {
         found = await this.#waitForChange(source, after, signal);
@@ -170,7 +171,12 @@ export class ValueService {
   }
 
   /** Waits for a change after instance `after` and returns the new value. */
-  #waitForChange(source: Source, after: number, signal: AbortSignal): Promise<Found | "timeout" | "busy"> {
+  #waitForChange(
+    source: Source,
+    after: number,
+    signal: AbortSignal,
+    timeoutMs: number = LONG_POLL_MS,
+  ): Promise<Found | "timeout" | "busy"> {
     const { key, isLocal } = source;
     return this.options.polls.until({
       ...(key === ALL_VALUES ? { key: "", prefix: true } : { key }),
@@ -189,7 +195,7 @@ export class ValueService {
         if (instanceNumber === null) return hasChanged || nodeInstanceNumber - 1 !== after;
         return hasChanged || instanceNumber > after || (isForeign && instanceNumber !== after);
       },
-      timeoutMs: LONG_POLL_MS,
+      timeoutMs,
       signal,
     }).then((found) => found === "cut_off" ? CUT_OFF : found);
   }

@@ -1,5 +1,5 @@
 // Local long polls after a position that their node has not reached.
-import { LONG_POLL_MS } from "../../src/http/store.ts";
+import { LONG_POLL_MS, TIMEOUT_MS } from "../../src/http/store.ts";
 import { ValueService } from "../../src/http/value_service.ts";
 import { revisionAt } from "../../src/state/steps.ts";
 import { assert, assertEquals } from "../assert.ts";
@@ -19,7 +19,9 @@ function setUp() {
     instances.set(value, Object(answers[0]).instanceNumber);
     return instances.get(value)!;
   };
+  const quorumReads: string[] = [];
   const text = (key: string, isLocal: boolean) => {
+    if (!isLocal) quorumReads.push(key);
     const { state, instanceNumber: nodeInstanceNumber } = cluster.node(isLocal ? "A" : "B");
     const value = state.read(key);
     return { outcome: "value", value, instanceNumber: instances.get(value) ?? null, nodeInstanceNumber };
@@ -56,7 +58,19 @@ function setUp() {
     assertEquals(ended, [[200, "second"]]);
   };
   const dispose = () => (stopping.abort(), time[Symbol.dispose]());
-  return { cluster, heal, assertWaitsForNextWrite, write, tag, poll, ended, pass, [Symbol.dispose]: dispose };
+  return {
+    cluster,
+    stopping,
+    quorumReads,
+    heal,
+    assertWaitsForNextWrite,
+    write,
+    tag,
+    poll,
+    ended,
+    pass,
+    [Symbol.dispose]: dispose,
+  };
 }
 
 Deno.test("a local poll reports no deletion of a key that its node is about to learn", async () => {
@@ -91,8 +105,8 @@ Deno.test("a local poll after an outdated revision or another cluster's ETag tim
   a.write("second");
   a.cluster.run(3000);
   a.poll(revisionAt(a.tag));
-  a.poll(a.tag + 100);
-  await a.pass(LONG_POLL_MS + 1);
+  a.poll(a.cluster.node("B").instanceNumber);
+  await a.pass(LONG_POLL_MS - TIMEOUT_MS + 1);
   assertEquals(a.ended, [[200, "second"], [200, "second"]]);
 });
 
@@ -106,3 +120,17 @@ Deno.test("a local poll on a lagging node times out with 304 instead of an older
   await a.pass(LONG_POLL_MS + 1);
   assertEquals(a.ended, [[304, ""]]);
 });
+
+for (const reason of ["has reached the ETag", "is cut off", "stops"]) {
+  Deno.test(`a local poll asks no quorum if its node ${reason}`, async () => {
+    using a = setUp();
+    a.heal();
+    if (reason === "is cut off") a.cluster.isolate("A");
+    a.cluster.run(LONG_POLL_MS);
+    a.poll(reason === "has reached the ETag" ? a.tag : a.tag + 100);
+    await a.pass(1);
+    if (reason === "stops") a.stopping.abort();
+    await a.pass(LONG_POLL_MS);
+    assertEquals([a.ended, a.quorumReads], [[[304, ""]], []]);
+  });
+}
