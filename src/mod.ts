@@ -177,13 +177,8 @@ export type {
 export type { Chain };
 export type { ChainState, Snapshot } from "./state/chain_state.ts";
 export type { IdleSessions } from "./node/idle_sessions.ts";
-export type {
-  DecidingNode,
-  Decision,
-  Decisions,
-  /** @deprecated */ MAX_DECISIONS,
-  PromiseRecord,
-} from "./node/decisions.ts";
+export type { DecidingNode, Decisions, /** @deprecated */ MAX_DECISIONS } from "./node/decisions.ts";
+export type { Decision, PromiseRecord } from "./protocol/decision.ts";
 export type { Steppable } from "./node/effect_loop.ts";
 export type { Entry, Holder, SessionTag, Update } from "./state/entry.ts";
 export type { LeaseGuard } from "./node/lease_guard.ts";
@@ -211,7 +206,7 @@ export type {
   SnapshotMessage,
   StateChecksum,
   SyncMessage,
-} from "./node/messages.ts";
+} from "./protocol/messages.ts";
 export type {
   /** @deprecated */ decodeState,
   /** @deprecated */ encodeState,
@@ -285,7 +280,7 @@ export type {
   ValueResult,
   VersionReport,
   WatchRequest,
-} from "./node/requests.ts";
+} from "./protocol/requests.ts";
 export type {
   CheckStep,
   DeleteStep,
@@ -302,7 +297,7 @@ export type {
   Step,
   StepFailure,
   Tombstone,
-} from "./state/steps.ts";
+} from "./state/store/steps.ts";
 export type { /** @deprecated */ NEWEST_VERSION, Rules, /** @deprecated */ rulesOf } from "./state/rules.ts";
 export type { VoterStatus } from "./node/membership/voter.ts";
 export type { /** @deprecated */ NO_SERVICE, Service } from "./node/service.ts";
@@ -329,7 +324,7 @@ export type {
   VersionedMachine,
   VERSIONS,
 } from "./state/state_machine.ts";
-export type { Diagnostic, DiagnosticKind } from "./node/diagnostic.ts";
+export type { Diagnostic, DiagnosticKind } from "./protocol/diagnostic.ts";
 export type { /** @deprecated */ CHECKSUM_INSTANCES } from "./node/peers/state_checksums.ts";
 export type { /** @deprecated */ ALL_VALUES } from "./state/limits.ts";
 export type { NamedValue } from "./state/values.ts";

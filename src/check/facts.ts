@@ -1,5 +1,5 @@
 // A host's observable history. Invariants are checked against these facts only, so verdicts can be cached.
-import type { PeerMessage } from "../node/messages.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
 import type { NodeState } from "../node/node_state.ts";
 import { formatProposalId, type ProposalId } from "../paxos/proposal_id.ts";
 import type { Violation } from "../sim/world/events.ts";

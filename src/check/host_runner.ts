@@ -1,5 +1,5 @@
 import type { EffectLoop } from "../node/effect_loop.ts";
-import type { PeerMessage } from "../node/messages.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
 import { encodeState } from "../node/node_state.ts";
 import type { Effect, Input, Outside, Store } from "../node/ports.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";

@@ -2,7 +2,7 @@
 import type { Snapshot } from "../state/chain_state.ts";
 import { describeEntry, type Entry } from "../state/entry.ts";
 import type { Member } from "../state/members.ts";
-import type { PeerMessage } from "../node/messages.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
 import { compareProposalIds, formatProposalId, type ProposalId } from "../paxos/proposal_id.ts";
 import type { Bug } from "../sim/bugs/bug.ts";
 import type { Violation } from "../sim/world/events.ts";

@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../node/messages.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
 import type { Violation } from "../sim/world/events.ts";
 import { type Facts, factsOf, type HostHistory, ownVotes } from "./facts.ts";
 import { HostRunner, type Outcome } from "./host_runner.ts";

@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../node/messages.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
 import { MAX_SESSIONS } from "../state/limits.ts";
 import type { Bug } from "../sim/bugs/bug.ts";
 import type { Cluster } from "../sim/world/cluster.ts";

@@ -1,5 +1,5 @@
 // Assigns an integer ID to every possible move, so that the search compares only integers.
-import type { PeerMessage } from "../node/messages.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
 import { CLUSTER } from "../sim/world/host.ts";
 import { decodeDatagram, encodePeerMessage } from "../wire/datagram.ts";
 import { storageIdOf, WINDOW_MS } from "./names.ts";

@@ -8,9 +8,9 @@ import { counted } from "./shared/counted.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
 import { awaitWrite, failureText, reportFailedRead, WRITE_EXIT } from "./shared/requests.ts";
-import { answersOf, askNodes } from "./shared/reports.ts";
+import { answersOf, askNodes } from "./diagnosis/reports.ts";
 import { asTyped } from "./shared/self.ts";
-import { shortages } from "./shared/usage.ts";
+import { shortages } from "./diagnosis/usage.ts";
 
 const STATUS_MS = 600;
 

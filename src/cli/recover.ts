@@ -1,16 +1,16 @@
 import { nodeAddress } from "../config/configuration.ts";
 import { writeAddress } from "../net/addresses.ts";
-import { instanceAfterRecovery, MAX_SKIP_TO } from "../node/instance_numbers.ts";
+import { instanceAfterRecovery, MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
 import { ConfigurationError, UsageError } from "../platform/errors.ts";
 import { installState, recoveredState } from "../storage/recovery.ts";
-import { isIntact, localSurvivors, readSurvivor, segmentsOf } from "./backup/survivors.ts";
+import { isIntact, localSurvivors, readSurvivor, segmentsOf } from "../backup/survivors.ts";
 import { TaskProgress } from "./backup/task_progress.ts";
 import { warnIfAheadOfClock } from "./shared/advance.ts";
 import { withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
-import { commandLine } from "./shared/findings.ts";
-import { answersOf, askNodes } from "./shared/reports.ts";
+import { commandLine } from "./diagnosis/findings.ts";
+import { answersOf, askNodes } from "./diagnosis/reports.ts";
 import { asTyped } from "./shared/self.ts";
 import { stateDirectory } from "./shared/state_directory.ts";
 

@@ -3,7 +3,7 @@ import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
-import { answersOf, askNodes, membersOf } from "./shared/reports.ts";
+import { answersOf, askNodes, membersOf } from "./diagnosis/reports.ts";
 
 const [POLL_MS, STATUS_TIMEOUT_MS] = [50, 500];
 

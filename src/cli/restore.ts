@@ -1,8 +1,8 @@
 import { ConfigurationError, UsageError } from "../platform/errors.ts";
-import { inputOf } from "./backup/input.ts";
-import type { Backup, Items } from "./backup/item.ts";
+import { inputOf } from "./backup/open_input.ts";
+import type { Backup, Items } from "../backup/item.ts";
 import { LOAD_EXIT_CODES, LOAD_OPTIONS, LoadCommand } from "./backup/load_command.ts";
-import { exportFormat, readAs } from "./import/formats.ts";
+import { exportFormat, readAs } from "../backup/import/formats.ts";
 import { type Command, command } from "./shared/command.ts";
 
 export const restore: Command = command({

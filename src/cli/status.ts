@@ -5,11 +5,11 @@ import { withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { colours, escapeForTerminal } from "./shared/escape.ts";
 import { textField } from "./shared/listing.ts";
-import { commandLine, type Finding, findingsOf, noticesOf } from "./shared/findings.ts";
-import { type Answer, answersOf, askNodes, membersOf, type NodeReport } from "./shared/reports.ts";
+import { commandLine, type Finding, findingsOf, noticesOf } from "./diagnosis/findings.ts";
+import { type Answer, answersOf, askNodes, membersOf, type NodeReport } from "./diagnosis/reports.ts";
 import { asTyped } from "./shared/self.ts";
-import { adviceOf, missingConfiguration, summaryOf } from "./shared/summary.ts";
-import { usageSummary } from "./shared/usage.ts";
+import { adviceOf, missingConfiguration, summaryOf } from "./diagnosis/summary.ts";
+import { usageSummary } from "./diagnosis/usage.ts";
 
 const TIMEOUT_MS = 1000;
 

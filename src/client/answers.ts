@@ -1,5 +1,5 @@
 // Converts node responses and timeouts into client outcomes.
-import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../node/requests.ts";
+import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../protocol/requests.ts";
 import { isIpv6, isLoopback } from "../net/addresses.ts";
 import { legacyCauseOf } from "./legacy_causes.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause } from "./outcomes.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ClientResponse, ExplainedResult, StatusResult } from "../node/requests.ts";
+import type { ClientResponse, ExplainedResult, StatusResult } from "../protocol/requests.ts";
 import type { NodeAddress } from "../net/addresses.ts";
 import { currentNodes, loadConfiguration } from "../config/configuration.ts";
 import { ConfigurationError, type ReportedError } from "../platform/errors.ts";
@@ -49,17 +49,17 @@ export type {
   SetStep,
   Step,
   StepFailure,
-} from "../state/steps.ts";
+} from "../state/store/steps.ts";
 export type { UpdateOptions } from "./options.ts";
 export type { QuotaOutcome, UpdateOutcome } from "./outcomes.ts";
 export type { ValueChange } from "./update.ts";
 export type { Answer, Arguments, Names } from "../machine/definition.ts";
 export type { AuthFailure, AuthFailure as Objection };
 export type { Straggler, Trouble, TroubleKind } from "../deprecated.ts";
-export type { PeerReport, SecretsReport, StaleKeyClient } from "../node/requests.ts";
-export type { Decision, PromiseRecord } from "../node/decisions.ts";
+export type { PeerReport, SecretsReport, StaleKeyClient } from "../protocol/requests.ts";
+export type { Decision, PromiseRecord } from "../protocol/decision.ts";
 export type { Member } from "../state/members.ts";
-export type { Diagnostic, DiagnosticKind } from "../node/diagnostic.ts";
+export type { Diagnostic, DiagnosticKind } from "../protocol/diagnostic.ts";
 export type { ProposalId } from "../paxos/proposal_id.ts";
 export { ConfigurationError, type ReportedError, WatchGapError, WatchRefusedError };
 

@@ -1,6 +1,6 @@
 // Keeps a long-running client attached to the live cluster when members move, or when the cluster is recovered or re-created.
 import type { NodeAddress } from "../net/addresses.ts";
-import type { ClientResponse, StatusResult } from "../node/requests.ts";
+import type { ClientResponse, StatusResult } from "../protocol/requests.ts";
 import { platform } from "../platform/platform.ts";
 import type { BestResponse, Verdict } from "./failover.ts";
 import type { NodeList } from "./node_list.ts";

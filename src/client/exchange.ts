@@ -1,5 +1,5 @@
 // Retransmits requests until they are answered or time out.
-import { type ClientRequest, type ClientResponse, OPEN_ID } from "../node/requests.ts";
+import { type ClientRequest, type ClientResponse, OPEN_ID } from "../protocol/requests.ts";
 import type { Connection } from "../net/connection.ts";
 import { receiveAll } from "../net/datagram_socket.ts";
 import { platform } from "../platform/platform.ts";

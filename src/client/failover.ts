@@ -1,5 +1,5 @@
 // Hedged requests: tries one node after another while earlier requests stay open. The first final response wins.
-import type { ClientResponse, RedirectedResult } from "../node/requests.ts";
+import type { ClientResponse, RedirectedResult } from "../protocol/requests.ts";
 import type { Exchange, Question } from "./exchange.ts";
 import { isLongPoll, workOf } from "./retry_timing.ts";
 

@@ -1,5 +1,5 @@
-import type { ClientResponse } from "../node/requests.ts";
-import { OVER_BUDGET } from "../node/responses.ts";
+import type { ClientResponse } from "../protocol/requests.ts";
+import { OVER_BUDGET } from "../protocol/responses.ts";
 import type { Question } from "./exchange.ts";
 import type { BestResponse, Verdict } from "./failover.ts";
 import { pause } from "./call_timers.ts";

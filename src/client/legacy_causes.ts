@@ -1,4 +1,4 @@
-import type { ClientResponse } from "../node/requests.ts";
+import type { ClientResponse } from "../protocol/requests.ts";
 import { causeOfResult } from "../state/result_causes.ts";
 import { ASK_OVER_TCP } from "../wire/large_answers.ts";
 

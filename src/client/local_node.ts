@@ -1,4 +1,4 @@
-import type { ClientRequest, ClientResponse } from "../node/requests.ts";
+import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 
 /**
  * A node in the client's own process. Requests and responses reach it as objects, which neither side may change.

@@ -1,5 +1,5 @@
 // The results of the client. "Not chosen" is final: such a value will not be chosen later either.
-import type { StepFailure } from "../state/steps.ts";
+import type { StepFailure } from "../state/store/steps.ts";
 import { ReportedError } from "../platform/errors.ts";
 
 /**

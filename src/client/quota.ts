@@ -1,6 +1,6 @@
 // Reads and sets the limit on the size of the store.
 import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
-import type { StatusResult } from "../node/requests.ts";
+import type { StatusResult } from "../protocol/requests.ts";
 import { noAnswer, refusedRead } from "./answers.ts";
 import type { Verdict } from "./failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS } from "./options.ts";

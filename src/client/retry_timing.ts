@@ -1,4 +1,4 @@
-import type { ClientRequest, ClientResponse } from "../node/requests.ts";
+import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 
 /** Minimum retransmission delay. */
 const MIN_RETRY_MS = 50;

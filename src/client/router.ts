@@ -1,4 +1,4 @@
-import type { ClientResponse, StatusResult } from "../node/requests.ts";
+import type { ClientResponse, StatusResult } from "../protocol/requests.ts";
 import { resolveAddress } from "../net/addresses.ts";
 import { openSocket } from "../net/datagram_socket.ts";
 import { MessageSecurity } from "../security/message_security.ts";

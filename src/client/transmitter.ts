@@ -1,5 +1,5 @@
 // Sends a client's requests: directly to a node in this process, otherwise over UDP first and then over TCP.
-import type { ClientRequest, ClientResponse } from "../node/requests.ts";
+import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 import type { AddressBook } from "../net/address_book.ts";
 import { isLoopback } from "../net/addresses.ts";
 import type { Connection } from "../net/connection.ts";

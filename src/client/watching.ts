@@ -1,5 +1,5 @@
 // Turns a series of long polls into a stream of events.
-import type { ClientResponse } from "../node/requests.ts";
+import type { ClientResponse } from "../protocol/requests.ts";
 import { judgeUpdates } from "./answers.ts";
 import type { ClusterTracker } from "./cluster_tracker.ts";
 import type { Question } from "./exchange.ts";

@@ -1,8 +1,8 @@
 // The requests that change the cluster: updates, removals of members, and moves of the instance number.
 import type { Update } from "../state/entry.ts";
-import type { ClientResponse, StatusResult } from "../node/requests.ts";
+import type { ClientResponse, StatusResult } from "../protocol/requests.ts";
 import { jsonBytes, MAX_COMMAND_BYTES, stepsTooLarge, tooLarge } from "../state/limits.ts";
-import { isRenewal, type Step } from "../state/steps.ts";
+import { isRenewal, type Step } from "../state/store/steps.ts";
 import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "./answers.ts";
 import type { Verdict } from "./failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, type ProposeOptions } from "./options.ts";

@@ -4,8 +4,8 @@ import { bodyOf, decodeKey, parseNumber, RequestError, validate } from "../http/
 import { notAllowed, text } from "../http/responses.ts";
 import { type Route, type StoreOptions, TIMEOUT_MS, type Wait } from "../http/store.ts";
 import { keyError } from "../state/limits.ts";
-import { folderOf } from "../state/listing.ts";
-import { revisionAt } from "../state/steps.ts";
+import { folderOf } from "../state/store/listing.ts";
+import { revisionAt } from "../state/store/steps.ts";
 import { execute } from "./operations.ts";
 import { redirectToCleanPath } from "./paths.ts";
 import { booleanResponse, failureOf, pairOf, read, type View, waitOf } from "./protocol.ts";

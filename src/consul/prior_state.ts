@@ -3,12 +3,12 @@ import type { KvEntry } from "../client/client.ts";
 import { entryOf } from "../client/kv/encoding.ts";
 import { RequestError } from "../http/requests.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
-import { type Change, isKeyChange } from "../state/changes.ts";
-import { Contents } from "../state/contents.ts";
+import { type Change, isKeyChange } from "../state/store/changes.ts";
+import { Contents } from "../state/store/contents.ts";
 import type { Draft } from "../state/draft.ts";
-import { MAX_LIST_BYTES, take } from "../state/listing.ts";
-import { instanceOf, type KeyAttributes, POSITIONS, revisionAt, revisionOf, type Row } from "../state/steps.ts";
-import type { Table } from "../state/table.ts";
+import { MAX_LIST_BYTES, take } from "../state/store/listing.ts";
+import { instanceOf, type KeyAttributes, POSITIONS, revisionAt, revisionOf, type Row } from "../state/store/steps.ts";
+import type { Table } from "../state/store/table.ts";
 import { DELETES, GETS, type Operation, selectionOf } from "./operations.ts";
 import { resultsTooLarge } from "./protocol.ts";
 

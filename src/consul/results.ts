@@ -1,7 +1,7 @@
 // The results of a transaction, computed from the keys as they were before it.
 import { encodeValue } from "../client/kv/encoding.ts";
 import { RequestError } from "../http/requests.ts";
-import { compareKeys } from "../state/key_order.ts";
+import { compareKeys } from "../state/store/key_order.ts";
 import { CHECKS, DELETES, GETS, type Operation, SETS } from "./operations.ts";
 import { flagsToJson, type Pair, pairOf, resultsTooLarge } from "./protocol.ts";
 

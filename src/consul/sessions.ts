@@ -4,7 +4,7 @@ import { bodyOf, decodeKey, parseDuration, RequestError, validate } from "../htt
 import { json, notAllowed, text } from "../http/responses.ts";
 import { CUT_OFF, type Route, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
 import { ALL_VALUES } from "../state/limits.ts";
-import { MAX_LIST_BYTES, take } from "../state/listing.ts";
+import { MAX_LIST_BYTES, take } from "../state/store/listing.ts";
 import { listOf, oneOf, record, type Shape, text as textShape, whole } from "../wire/shapes.ts";
 import { leaseId } from "../wire/store_shapes.ts";
 import { booleanResponse, commit, failureOf, parseBody, requireQuorum, respond, waitOf } from "./protocol.ts";

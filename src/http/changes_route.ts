@@ -1,7 +1,7 @@
 // `/changes`: a long poll for the changes of a key or prefix above a revision.
 import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, updatesOf } from "../client/kv/changes.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
-import { revisionAt } from "../state/steps.ts";
+import { revisionAt } from "../state/store/steps.ts";
 import { allowOnly } from "./parameters.ts";
 import { parseNumber, RequestError } from "./requests.ts";
 import { json, notAllowed, text, TRY_AGAIN } from "./responses.ts";

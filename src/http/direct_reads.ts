@@ -2,7 +2,7 @@ import { judgeValue, nodeTimeoutMs } from "../client/answers.ts";
 import type { GetOutcome, KvListing, KvReadOutcome, PaxosClient } from "../client/client.ts";
 import { entryOf } from "../client/kv/encoding.ts";
 import type { LocalNode } from "../client/local_node.ts";
-import type { ClientRequest, ClientResponse } from "../node/requests.ts";
+import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 import { platform } from "../platform/platform.ts";
 
 /** A read is late at the second check after its start. */

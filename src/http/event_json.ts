@@ -1,5 +1,5 @@
 // Events of a node as JSON, for `serve --log json` and `/events`.
-import type { Slice } from "../node/messages.ts";
+import type { Slice } from "../protocol/messages.ts";
 import { describeEntry, type Entry } from "../state/entry.ts";
 import { describeApplied, whyNoEffect } from "../state/entry_text.ts";
 import type { NodeState } from "../node/node_state.ts";

@@ -1,6 +1,6 @@
 // Health checks for operators, load balancers and service managers.
 import type { PaxosClient } from "../client/client.ts";
-import type { StatusResult } from "../node/requests.ts";
+import type { StatusResult } from "../protocol/requests.ts";
 import { text, TRY_AGAIN } from "./responses.ts";
 
 const STATUS_TIMEOUT_MS = 1000;

@@ -2,7 +2,7 @@ import type { PaxosClient } from "../client/client.ts";
 import type { LocalNode } from "../client/local_node.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { defaultKeyValue } from "../service/replies.ts";
-import type { StatusResult } from "../node/requests.ts";
+import type { StatusResult } from "../protocol/requests.ts";
 import { isIpv6, isLoopback } from "../net/addresses.ts";
 import type { ClusterConfiguration } from "../config/configuration.ts";
 import { BACKLOG } from "../net/connection_listener.ts";

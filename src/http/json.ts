@@ -1,6 +1,6 @@
 // The JSON output shared by the HTTP API and `--json`.
 import type { ProposeOutcome } from "../client/client.ts";
-import type { CapacityReport, SecretsReport, StatusResult, StoreUsage } from "../node/requests.ts";
+import type { CapacityReport, SecretsReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
 import { proposalIdToJson, transferToJson } from "./field_json.ts";
 
 /** The value of the default key, and the instance that chose it. */

@@ -1,5 +1,5 @@
-import { maySpanRecovery } from "../node/instance_numbers.ts";
-import type { UpdatesResult } from "../node/requests.ts";
+import { maySpanRecovery } from "../protocol/instance_numbers.ts";
+import type { UpdatesResult } from "../protocol/requests.ts";
 import type { Target } from "../service/watch/subscriptions.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import type { QuorumMonitor } from "./quorum_monitor.ts";

@@ -1,5 +1,5 @@
 // Renders a node's metrics in the Prometheus text format or as OpenMetrics 1.0.
-import type { CapacityReport, StatusResult } from "../node/requests.ts";
+import type { CapacityReport, StatusResult } from "../protocol/requests.ts";
 import type { Traffic } from "../server/messenger.ts";
 import { VERSION } from "../version.ts";
 import type { Counts } from "./counts.ts";

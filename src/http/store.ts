@@ -1,5 +1,5 @@
 // What the routes of the key-value store share: reads that can wait for a change, and the status of each outcome.
-import { maySpanRecovery } from "../node/instance_numbers.ts";
+import { maySpanRecovery } from "../protocol/instance_numbers.ts";
 import type {
   GetOutcome,
   KvListing,
@@ -12,7 +12,7 @@ import type {
 import { type Span, spanOf } from "../client/kv/lists.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { excerptOf } from "../state/limits.ts";
-import { revisionAt } from "../state/steps.ts";
+import { revisionAt } from "../state/store/steps.ts";
 import type { DirectReads } from "./direct_reads.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";

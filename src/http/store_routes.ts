@@ -1,6 +1,6 @@
 // The routes for several keys at once: prefixes, transactions and leases.
-import { revisionAt } from "../state/steps.ts";
-import type { Step } from "../state/steps.ts";
+import { revisionAt } from "../state/store/steps.ts";
+import type { Step } from "../state/store/steps.ts";
 import { leaseId, steps } from "../wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
 import { pageOf, withNextPage } from "./pages.ts";

@@ -1,8 +1,8 @@
 import type { GetOutcome, KvPutOptions, ProposeOutcome } from "../client/client.ts";
 import { textOf } from "../client/kv/encoding.ts";
-import { maySpanRecovery } from "../node/instance_numbers.ts";
+import { maySpanRecovery } from "../protocol/instance_numbers.ts";
 import { ALL_VALUES, jsonBytes, keyError, tooLarge } from "../state/limits.ts";
-import { instanceOf } from "../state/steps.ts";
+import { instanceOf } from "../state/store/steps.ts";
 import { leaseId } from "../wire/store_shapes.ts";
 import {
   type Condition,

@@ -1,5 +1,5 @@
 import type { LeaseGuard } from "./lease_guard.ts";
-import type { Slice } from "./messages.ts";
+import type { Slice } from "../protocol/messages.ts";
 import type { NodeView } from "./node_view.ts";
 import type { PendingUpdates } from "./pending_updates.ts";
 import type { Sizes } from "./sizes.ts";

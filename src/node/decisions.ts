@@ -1,5 +1,6 @@
 import { type ProposalId, sameProposalId } from "../paxos/proposal_id.ts";
 import type { Chosen, PaxosInstance } from "../paxos/instance.ts";
+import type { Decision, PromiseRecord } from "../protocol/decision.ts";
 import { describeEntry, type Entry } from "../state/entry.ts";
 import { describeApplied } from "../state/entry_text.ts";
 import type { UpdateResult } from "../state/sessions.ts";
@@ -15,32 +16,6 @@ export interface DecidingNode {
   /** The members that decide the current instance. */
   readonly state: { readonly members: { readonly names: readonly string[] } };
   /** Whether the current proposal uses promises from an earlier instance. */
-  readonly promisedEarlier: boolean;
-}
-
-/** The part of a promise that determines which value is proposed. */
-export interface PromiseRecord {
-  /** The acceptor that promised. */
-  readonly acceptor: string;
-  /** The highest proposal it had accepted in this instance before. */
-  readonly acceptedId: ProposalId | null;
-}
-
-/** How an instance was decided, as seen by one node. */
-export interface Decision {
-  /** The instance. */
-  readonly instanceNumber: number;
-  /** The proposal that was chosen. */
-  readonly proposalId: ProposalId;
-  /** The entry as `describeEntry` words it. Long ones are cut off. */
-  readonly text: string;
-  /** The entry for people, with its conditions and the updates that had no effect. Absent if it equals `text`, and from nodes before 0.4. */
-  readonly description?: string;
-  /** The acceptors whose votes this node had seen when it learned the decision. Perhaps only the proposer has seen a quorum. */
-  readonly acceptedBy: readonly string[];
-  /** The promises behind the proposal; `null` on nodes that did not make it. */
-  readonly promises: readonly PromiseRecord[] | null;
-  /** Whether phase 1 was skipped by reusing promises from an earlier instance. */
   readonly promisedEarlier: boolean;
 }
 

@@ -1,8 +1,8 @@
 // Filters incoming peer messages, and routes those that are not part of Paxos.
 import type { Parts } from "./parts.ts";
-import { type ChainMessage, isTransfer, type PeerMessage } from "./messages.ts";
+import { type ChainMessage, isTransfer, type PeerMessage } from "../protocol/messages.ts";
 import type { ClientAddress } from "./ports.ts";
-import type { ClientRequest } from "./requests.ts";
+import type { ClientRequest } from "../protocol/requests.ts";
 
 /** The single entry point for requests from clients. */
 export function serve(node: Parts, from: ClientAddress, request: ClientRequest): void {

@@ -1,5 +1,5 @@
 import type { Holder } from "../state/entry.ts";
-import type { LeaseView } from "./messages.ts";
+import type { LeaseView } from "../protocol/messages.ts";
 
 /** Restricts voting while a lease may be valid. This base class only waits out a lease left from an earlier run with a master. */
 export class LeaseGuard {

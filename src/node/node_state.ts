@@ -3,7 +3,7 @@ import { compareProposalIds } from "../paxos/proposal_id.ts";
 import type { Snapshot } from "../state/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
 import type { LogState } from "./log/segment.ts";
-import type { PeerProgress } from "./messages.ts";
+import type { PeerProgress } from "../protocol/messages.ts";
 import { NEWEST_VERSION } from "../state/rules.ts";
 import { sameDurableState } from "../chain/effect_loop.ts";
 import type { DurableState } from "../chain/ports.ts";

@@ -1,6 +1,6 @@
-import type { PeerMessage } from "./messages.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
 import type { ClientAddress, Effect } from "./ports.ts";
-import { type ClientResponse, OPEN_ID } from "./requests.ts";
+import { type ClientResponse, OPEN_ID } from "../protocol/requests.ts";
 import { BaseOutbox } from "../chain/outbox.ts";
 
 /** The outbox of a `Chain`. It adds the cluster ID, and holds back messages to peers that may belong to another cluster. */

@@ -1,12 +1,12 @@
 import type { Entry, Update } from "../state/entry.ts";
-import { OVERHEAD_BYTES } from "../state/changes.ts";
+import { OVERHEAD_BYTES } from "../state/store/changes.ts";
 import { FULL_INSTANCE_WEIGHT, MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "../state/limits.ts";
 import type { MemberChange, Members } from "../state/members.ts";
 import type { ClientAddress } from "./ports.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { footprintOf } from "../state/footprint.ts";
 import { updateBytes } from "../state/sizes.ts";
-import { POSITIONS } from "../state/steps.ts";
+import { POSITIONS } from "../state/store/steps.ts";
 
 /** The client to answer. */
 export interface Asker {

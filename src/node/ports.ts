@@ -1,8 +1,8 @@
 // The interface between a node and its host: inputs, effects and the clock.
 import type { Entry } from "../state/entry.ts";
-import type { PeerMessage } from "./messages.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
 import type { NodeState } from "./node_state.ts";
-import type { ClientRequest, ClientResponse } from "./requests.ts";
+import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 import type { Sizes } from "./sizes.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import type { StateMachine } from "../state/state_machine.ts";

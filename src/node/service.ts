@@ -1,5 +1,5 @@
 import type { ClientAddress } from "./ports.ts";
-import type { ClientRequest } from "./requests.ts";
+import type { ClientRequest } from "../protocol/requests.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 
 /** The chain's interface to the layer that serves clients. */

@@ -1,6 +1,6 @@
 // How a node reports an authentication failure over TCP, and how a client interprets it. The report is itself unauthenticated, so it is
 // only a diagnostic: it never decides an outcome or changes how a client protects its messages.
-import type { ClientResponse } from "../node/requests.ts";
+import type { ClientResponse } from "../protocol/requests.ts";
 import { decodeDatagram } from "../wire/datagram.ts";
 import type { Refusal, Refused } from "./message_security.ts";
 

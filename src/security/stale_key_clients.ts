@@ -1,4 +1,4 @@
-import type { StaleKeyClient } from "../node/requests.ts";
+import type { StaleKeyClient } from "../protocol/requests.ts";
 import { fingerprintIn, isSigned, type MessageSecurity, type Protection } from "./message_security.ts";
 
 /** How long to report a client after its last request, in milliseconds. */

@@ -1,5 +1,5 @@
 // Builds a server's parts from its configuration.
-import { isTransfer, type PeerMessage } from "../node/messages.ts";
+import { isTransfer, type PeerMessage } from "../protocol/messages.ts";
 import type { Owner } from "../node/node_state.ts";
 import type { NodeOptions } from "../node/ports.ts";
 import { rulesOf } from "../state/rules.ts";

@@ -2,7 +2,7 @@ import { statfsSync } from "node:fs";
 import { totalmem } from "node:os";
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
-import type { CapacityReport, StatusResult } from "../node/requests.ts";
+import type { CapacityReport, StatusResult } from "../protocol/requests.ts";
 import { capacityOf, type HostLimits, nearlyFull, shortagesOf } from "../service/capacity.ts";
 import type { NodeEvent } from "./log.ts";
 

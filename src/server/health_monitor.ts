@@ -1,4 +1,4 @@
-import type { Diagnostic, DiagnosticKind } from "../node/diagnostic.ts";
+import type { Diagnostic, DiagnosticKind } from "../protocol/diagnostic.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../platform/clock.ts";
 import type { Refused } from "../security/message_security.ts";
 import { isClientName } from "../security/secret.ts";

@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../node/messages.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
 import type { Input } from "../node/ports.ts";
 import {
   ANY_CLUSTER,

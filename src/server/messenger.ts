@@ -1,6 +1,6 @@
-import type { PeerMessage } from "../node/messages.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
 import type { ClientAddress, Input } from "../node/ports.ts";
-import type { ClientRequest, ClientResponse, ProposedResult } from "../node/requests.ts";
+import type { ClientRequest, ClientResponse, ProposedResult } from "../protocol/requests.ts";
 import { encodePeerMessage } from "../wire/datagram.ts";
 import { encodeText } from "../platform/bytes.ts";
 import { InboundFilter, type InboundOptions } from "./inbound_filter.ts";

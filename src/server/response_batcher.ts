@@ -1,5 +1,5 @@
 import type { ClientAddress } from "../node/ports.ts";
-import type { ClientResponse } from "../node/requests.ts";
+import type { ClientResponse } from "../protocol/requests.ts";
 import { encodeResponses, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
 import { shortAnswer } from "../wire/large_answers.ts";
 import { formatAddress, isLoopback } from "../net/addresses.ts";

@@ -1,8 +1,8 @@
 // Runs one node: drives its effect loop with a real socket, state file and clock, and shuts it down.
 import { EffectLoop } from "../node/effect_loop.ts";
-import { isFetch } from "../node/messages.ts";
+import { isFetch } from "../protocol/messages.ts";
 import type { Announcement, Outside, Store } from "../node/ports.ts";
-import type { ClientRequest, ClientResponse } from "../node/requests.ts";
+import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { formatAddress } from "../net/addresses.ts";
 import { RESOLVE_INTERVAL_MS } from "../net/listener.ts";

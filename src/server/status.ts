@@ -1,4 +1,4 @@
-import type { ClientResponse, PeerReport, StatusResult } from "../node/requests.ts";
+import type { ClientResponse, PeerReport, StatusResult } from "../protocol/requests.ts";
 import { formatAddress } from "../net/addresses.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../security/secret_file.ts";
 import { SILENT_INTERVALS } from "../service/health.ts";

@@ -1,7 +1,7 @@
 import { type MemberChange, OPEN_SEAT } from "../state/members.ts";
 import type { Poll } from "../node/peers/polls.ts";
 import type { Asker } from "../node/pending_updates.ts";
-import type { AdvanceRequest, ClientResult, RemoveRequest } from "../node/requests.ts";
+import type { AdvanceRequest, ClientResult, RemoveRequest } from "../protocol/requests.ts";
 import { rulesOf } from "../state/rules.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, respond } from "./replies.ts";

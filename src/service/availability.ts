@@ -1,6 +1,6 @@
 // What clients hear from a node that has no state to serve: it differs from that of the majority, or has not arrived yet.
 import type { Asker } from "../node/pending_updates.ts";
-import type { ClientRequest } from "../node/requests.ts";
+import type { ClientRequest } from "../protocol/requests.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond } from "./replies.ts";
 

@@ -1,5 +1,5 @@
 // Estimates the memory and disk space that a store needs, and compares that with what its host has.
-import type { CapacityReport, StoreUsage, TransferReport } from "../node/requests.ts";
+import type { CapacityReport, StoreUsage, TransferReport } from "../protocol/requests.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_KEYS } from "../state/limits.ts";
 

@@ -1,6 +1,6 @@
 import type { ClientAddress } from "../node/ports.ts";
 import type { Asker } from "../node/pending_updates.ts";
-import type { ClientRequest, ClientResult, ValueResult } from "../node/requests.ts";
+import type { ClientRequest, ClientResult, ValueResult } from "../protocol/requests.ts";
 import type { Service } from "../node/service.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";

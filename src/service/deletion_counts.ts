@@ -1,7 +1,7 @@
 // Counts the keys that a transaction has deleted. The count comes from the history, so it adds nothing to the replicated state.
-import { type InstanceChanges, isKeyChange } from "../state/changes.ts";
-import type { History } from "../state/history.ts";
-import { instanceOf, revisionOf } from "../state/steps.ts";
+import { type InstanceChanges, isKeyChange } from "../state/store/changes.ts";
+import type { History } from "../state/store/history.ts";
+import { instanceOf, revisionOf } from "../state/store/steps.ts";
 
 /** The counts of an instance by revision, so that a batch of deletions needs only one pass. */
 let last: { readonly record: InstanceChanges; readonly counts: ReadonlyMap<number, number> } | undefined;

@@ -1,8 +1,8 @@
 import { excerptOf, MAX_DATAGRAM_BYTES, maxLeaseBytesOf } from "../state/limits.ts";
 import type { Poll } from "../node/peers/polls.ts";
 import type { Asker } from "../node/pending_updates.ts";
-import type { PeerReport, StatusResult, StoreUsage } from "../node/requests.ts";
-import type { Diagnostic } from "../node/diagnostic.ts";
+import type { PeerReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
+import type { Diagnostic } from "../protocol/diagnostic.ts";
 import { storeOf } from "../state/values.ts";
 import { describeTransfer } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";

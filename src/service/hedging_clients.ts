@@ -1,7 +1,7 @@
 // Recognizes the clients of 0.1 and 0.2, which send one removal to all nodes.
 import { setBounded } from "../node/bounded_map.ts";
 import type { ClientAddress } from "../node/ports.ts";
-import type { RemoveRequest } from "../node/requests.ts";
+import type { RemoveRequest } from "../protocol/requests.ts";
 
 /** A removal follows its status request at once, so few addresses need to be remembered. */
 const MAX_ADDRESSES = 64;

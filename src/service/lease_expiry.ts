@@ -1,8 +1,8 @@
-import { isKeyChange } from "../state/changes.ts";
+import { isKeyChange } from "../state/store/changes.ts";
 import type { Entry } from "../state/entry.ts";
-import type { History } from "../state/history.ts";
-import type { StoredLease } from "../state/store.ts";
-import { isInstanceFull } from "../state/transactions.ts";
+import type { History } from "../state/store/history.ts";
+import type { StoredLease } from "../state/store/store.ts";
+import { isInstanceFull } from "../state/store/transactions.ts";
 import type { ChainView } from "./chain_view.ts";
 import { Countdowns } from "./countdowns.ts";
 

@@ -1,5 +1,5 @@
 // Decides whether the cluster can have a quota, and says what is in the way.
-import type { Diagnostic } from "../node/diagnostic.ts";
+import type { Diagnostic } from "../protocol/diagnostic.ts";
 import { holdsQuota } from "../node/peers/heartbeats.ts";
 import { causeOfResult } from "../state/result_causes.ts";
 import { USUAL_MACHINE } from "../state/state_machine.ts";

@@ -1,6 +1,6 @@
 import type { Poll } from "../node/peers/polls.ts";
 import type { Asker } from "../node/pending_updates.ts";
-import type { LeasesRequest, ListRequest } from "../node/requests.ts";
+import type { LeasesRequest, ListRequest } from "../protocol/requests.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond, respondValue } from "./replies.ts";
 import { respondList } from "./store_replies.ts";

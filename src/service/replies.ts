@@ -1,8 +1,8 @@
-import { OVER_BUDGET } from "../node/responses.ts";
+import { OVER_BUDGET } from "../protocol/responses.ts";
 import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { describeBuiltInError, refusalOf } from "../state/machine_errors.ts";
 import type { Asker } from "../node/pending_updates.ts";
-import type { ClientResult, RedirectedResult, ValueResult } from "../node/requests.ts";
+import type { ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
 import { valueBytes } from "../state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
 import { budgetOf } from "./answer_budget.ts";

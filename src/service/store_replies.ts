@@ -1,11 +1,11 @@
 // Answers that need the built-in store and protocol version 3.
-import { OVER_BUDGET } from "../node/responses.ts";
+import { OVER_BUDGET } from "../protocol/responses.ts";
 import { holdsQuota } from "../node/peers/heartbeats.ts";
 import type { Asker } from "../node/pending_updates.ts";
-import type { LeasesRequest, LeasesResult, ListedResult, ListRequest } from "../node/requests.ts";
-import { type Listing, MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../state/listing.ts";
-import type { KeyLease, KeyLeaseDetails } from "../state/steps.ts";
-import type { Store, StoredLease } from "../state/store.ts";
+import type { LeasesRequest, LeasesResult, ListedResult, ListRequest } from "../protocol/requests.ts";
+import { type Listing, MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../state/store/listing.ts";
+import type { KeyLease, KeyLeaseDetails } from "../state/store/steps.ts";
+import type { Store, StoredLease } from "../state/store/store.ts";
 import { storeOf } from "../state/values.ts";
 import { budgetOf } from "./answer_budget.ts";
 import type { ChainView } from "./chain_view.ts";

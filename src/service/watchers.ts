@@ -1,11 +1,11 @@
-import { Groups } from "../state/groups.ts";
+import { Groups } from "../state/store/groups.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientAddress } from "../node/ports.ts";
-import type { ChangesRequest, ChangesResult, GapResult, UpdatesResult, WatchRequest } from "../node/requests.ts";
-import { type InstanceChanges, isSkip } from "../state/changes.ts";
+import type { ChangesRequest, ChangesResult, GapResult, UpdatesResult, WatchRequest } from "../protocol/requests.ts";
+import { type InstanceChanges, isSkip } from "../state/store/changes.ts";
 import { MIN_HISTORY_BYTES } from "../state/limits.ts";
 import type { UpdateResult } from "../state/sessions.ts";
-import { revisionAt } from "../state/steps.ts";
+import { revisionAt } from "../state/store/steps.ts";
 import { overrides } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirectToServingPeer } from "./availability.ts";

@@ -7,12 +7,12 @@ import type {
   ProposedResult,
   ProposeRequest,
   RemoveRequest,
-} from "../node/requests.ts";
+} from "../protocol/requests.ts";
 import { causeOfResult, failedStepOf } from "../state/result_causes.ts";
 import { truncatedResult } from "../state/results.ts";
 import { NO_ROOM, type UpdateResult } from "../state/sessions.ts";
 import { updateBytes } from "../state/sizes.ts";
-import { revisionOf, type Step } from "../state/steps.ts";
+import { revisionOf, type Step } from "../state/store/steps.ts";
 import { Administration } from "./administration.ts";
 import type { ChainView } from "./chain_view.ts";
 import { deletedCountOf } from "./deletion_counts.ts";

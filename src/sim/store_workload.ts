@@ -1,8 +1,8 @@
 import { Random } from "../machine/random.ts";
 import type { Update } from "../state/entry.ts";
-import type { ClientRequest } from "../node/requests.ts";
-import { type KeyConditions, revisionAt, revisionOf, type SetStep, type Step } from "../state/steps.ts";
-import type { Store } from "../state/store.ts";
+import type { ClientRequest } from "../protocol/requests.ts";
+import { type KeyConditions, revisionAt, revisionOf, type SetStep, type Step } from "../state/store/steps.ts";
+import type { Store } from "../state/store/store.ts";
 import type { Span } from "./faults/fault_profile.ts";
 import { NODE_TIMEOUT_MS } from "./world/client.ts";
 import type { WorldEvent } from "./world/events.ts";

@@ -3,9 +3,9 @@ import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
 import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
 import type { Applied, CommandPlace } from "./state_machine.ts";
-import { POSITIONS } from "./steps.ts";
-import type { StoreRunner } from "./store_runner.ts";
-import { isInstanceFull } from "./transactions.ts";
+import { POSITIONS } from "./store/steps.ts";
+import type { StoreRunner } from "./store/store_runner.ts";
+import { isInstanceFull } from "./store/transactions.ts";
 
 /** What a batch needs from the replicated state. */
 interface State {

@@ -1,19 +1,19 @@
 import { Batch } from "./batch.ts";
-import type { KeyChange } from "./changes.ts";
-import { Contents } from "./contents.ts";
+import type { KeyChange } from "./store/changes.ts";
+import { Contents } from "./store/contents.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry, Update } from "./entry.ts";
-import { LeaseClock } from "./lease_clock.ts";
-import type { Listing, Selection } from "./listing.ts";
+import { LeaseClock } from "./store/lease_clock.ts";
+import type { Listing, Selection } from "./store/listing.ts";
 import { MachineRunner } from "./machine_runner.ts";
 import type { Members } from "./members.ts";
 import { type Rules, rulesOf } from "./rules.ts";
 import { type Head, MISSING, type Snapshot } from "./snapshot.ts";
 import { Sessions, type SessionsState, type UpdateResult } from "./sessions.ts";
 import { type StateMachine, USUAL_MACHINE } from "./state_machine.ts";
-import { POSITIONS, revisionAt, type Row } from "./steps.ts";
-import type { Store } from "./store.ts";
-import { StoreRunner } from "./store_runner.ts";
+import { POSITIONS, revisionAt, type Row } from "./store/steps.ts";
+import type { Store } from "./store/store.ts";
+import { StoreRunner } from "./store/store_runner.ts";
 import { isCustomized, storeOf, Values } from "./values.ts";
 
 export type { Snapshot };

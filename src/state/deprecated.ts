@@ -5,8 +5,8 @@ import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
 import type { SessionsState, UpdateResult } from "./session_records.ts";
 import type { MachineIdentity, RunningMachine, StateMachine } from "./state_machine.ts";
-import type { Store } from "./store.ts";
-import { revisionAt } from "./steps.ts";
+import type { Store } from "./store/store.ts";
+import { revisionAt } from "./store/steps.ts";
 
 /**
  * The `ChainState` that holds the sessions.

@@ -1,7 +1,7 @@
 // The content of an instance, and its description.
 import type { MemberChange } from "./members.ts";
 import type { Command } from "./state_machine.ts";
-import type { Step } from "./steps.ts";
+import type { Step } from "./store/steps.ts";
 
 /** Identifies an update, so that it is applied only once. The sequence number grows within a session. */
 export type SessionTag = readonly [openedAt: number, id: string, sequence: number];

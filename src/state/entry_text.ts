@@ -4,7 +4,7 @@ import type { Entry, Update } from "./entry.ts";
 import { quote } from "./quote.ts";
 import { NO_ROOM, type UpdateResult } from "./sessions.ts";
 import type { Command } from "./state_machine.ts";
-import type { Step } from "./steps.ts";
+import type { Step } from "./store/steps.ts";
 
 const MAX_REASON_LENGTH = 160;
 /** Maximum number of a transaction's steps, and of an entry's expiries, that are described. */

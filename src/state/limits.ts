@@ -2,7 +2,7 @@
 //
 // A store has no quota under protocol versions 1 to 3 (releases 0.1 to 0.3), nor does a custom state machine. Their whole state is saved
 // and sent at once, so the small limits still apply to them.
-import type { Step } from "./steps.ts";
+import type { Step } from "./store/steps.ts";
 
 /** The largest datagram that a node sends, in bytes. */
 export const MAX_DATAGRAM_BYTES = 60_000;

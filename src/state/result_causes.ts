@@ -1,4 +1,4 @@
-import type { StepFailure } from "./steps.ts";
+import type { StepFailure } from "./store/steps.ts";
 
 /**
  * Returns the error code of a rejected update. Sessions replicate only the result string, whose wording is fixed by

@@ -1,7 +1,7 @@
 // The session table and the results of updates, as plain data.
 import type { Update } from "./entry.ts";
 import type { Applied } from "./state_machine.ts";
-import type { StoreState } from "./store.ts";
+import type { StoreState } from "./store/store.ts";
 
 /** The last update of a session, with its instance and its result. A write to the store has its position as the result. */
 export type SessionState = readonly [

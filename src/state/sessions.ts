@@ -5,7 +5,7 @@ import { truncatedResult } from "./results.ts";
 import type { SessionState, SessionTable, UpdateResult } from "./session_records.ts";
 import { valueBytes } from "./sizes.ts";
 import type { Applied, StateMachine } from "./state_machine.ts";
-import { isRenewal, POSITIONS, revisionAt } from "./steps.ts";
+import { isRenewal, POSITIONS, revisionAt } from "./store/steps.ts";
 
 export { MAX_SESSIONS } from "./limits.ts";
 export type * from "./session_records.ts";

@@ -1,7 +1,7 @@
 // Computes JSON sizes without serializing. They must be exact, because all nodes evict sessions based on them.
 import type { Update } from "./entry.ts";
 import { jsonBytes } from "./limits.ts";
-import type { KeyAttributes, KeyLease } from "./steps.ts";
+import type { KeyAttributes, KeyLease } from "./store/steps.ts";
 
 const NOT_PRINTABLE_ASCII = /[^ -~]/;
 

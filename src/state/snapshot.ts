@@ -1,6 +1,6 @@
-import type { Digest, InstanceChanges } from "./changes.ts";
-import type { Contents } from "./contents.ts";
-import type { LeaseClockState } from "./lease_clock.ts";
+import type { Digest, InstanceChanges } from "./store/changes.ts";
+import type { Contents } from "./store/contents.ts";
+import type { LeaseClockState } from "./store/lease_clock.ts";
 import type { MemberList } from "./members.ts";
 import type { SessionsState } from "./sessions.ts";
 import type { RunningMachine } from "./state_machine.ts";

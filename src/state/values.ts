@@ -1,8 +1,8 @@
 import { ALL_VALUES } from "./limits.ts";
 import { quote } from "./quote.ts";
 import { type Applied, type Command, PLACE, type StateMachine, VERSIONS } from "./state_machine.ts";
-import { revisionOf, type Row } from "./steps.ts";
-import { Store } from "./store.ts";
+import { revisionOf, type Row } from "./store/steps.ts";
+import { Store } from "./store/store.ts";
 
 /** A value with its key and the instance that set it. */
 export type NamedValue = readonly [key: string, value: string, instanceNumber: number];

@@ -1,5 +1,5 @@
 // Prepares a new cluster from what is left of one that has lost its majority.
-import { instanceAfter, instanceAfterRecovery, MAX_SKIP_TO } from "../node/instance_numbers.ts";
+import { instanceAfter, instanceAfterRecovery, MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
 import { randomId } from "../node/storage_id.ts";
 import type { NodeState } from "../node/node_state.ts";
 import { type LogState, type Segment, segmentName } from "../node/log/segment.ts";

@@ -1,7 +1,7 @@
 import type { PaxosMessage } from "../paxos/messages.ts";
 import type { Entry } from "../state/entry.ts";
 import type { Chain } from "../node/chain.ts";
-import type { ChainMessage, PeerMessage, SnapshotMessage } from "../node/messages.ts";
+import type { ChainMessage, PeerMessage, SnapshotMessage } from "../protocol/messages.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** The timer that announces the latest decision. */

@@ -3,7 +3,7 @@ import { compareProposalIds } from "../paxos/proposal_id.ts";
 import type { Chain } from "../node/chain.ts";
 import type { Entry, Update } from "../state/entry.ts";
 import { reasonToDrop } from "../node/inbound.ts";
-import type { ChainMessage, PeerMessage, SnapshotMessage, SyncMessage } from "../node/messages.ts";
+import type { ChainMessage, PeerMessage, SnapshotMessage, SyncMessage } from "../protocol/messages.ts";
 import type { Constructor } from "./constructor.ts";
 import { DistinguishedLearner } from "./distinguished_learner.ts";
 import { GroupCommit } from "./group_commit.ts";

@@ -1,6 +1,6 @@
 // Schemas of client requests and responses. Unknown keys are rejected in requests, to expose typos, and ignored in
 // responses, for forward compatibility.
-import { MAX_SKIP_TO } from "../node/instance_numbers.ts";
+import { MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
 import {
   anything,

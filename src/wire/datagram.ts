@@ -1,6 +1,6 @@
 // A datagram is one JSON object. It contains the name of the cluster, so that messages from other clusters are ignored.
-import type { PeerMessage } from "../node/messages.ts";
-import type { ClientRequest, ClientResponse } from "../node/requests.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
+import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 import { clientRequest, clientResponse } from "./client_shapes.ts";
 import { peerMessage } from "./peer_shapes.ts";
 import { withoutLaterKeys } from "./protocol_v1.ts";

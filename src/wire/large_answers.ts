@@ -1,5 +1,5 @@
 // Substitutes for responses that exceed the datagram size limit.
-import type { ClientResponse } from "../node/requests.ts";
+import type { ClientResponse } from "../protocol/requests.ts";
 import { truncatedV1Status } from "./protocol_v1.ts";
 
 /** Asks the client to retry over TCP. Clients of 0.2 match this exact text. */

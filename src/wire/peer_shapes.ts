@@ -1,5 +1,5 @@
 // Schemas of peer messages. Unknown keys are tolerated for forward compatibility.
-import { MAX_SKIP_TO } from "../node/instance_numbers.ts";
+import { MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
 import {
   anything,

@@ -1,5 +1,5 @@
 // Responses for clients of 0.1 (protocol version 1), which reject unknown keys and cannot use TCP.
-import { type ClientResponse, OPEN_ID } from "../node/requests.ts";
+import { type ClientResponse, OPEN_ID } from "../protocol/requests.ts";
 import { excerptOf } from "../state/limits.ts";
 
 /** The response keys added after protocol version 1, by result type. */

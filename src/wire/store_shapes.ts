@@ -1,6 +1,6 @@
 // Schemas of transactions and of the records of the built-in store.
 import { keyError, MAX_LEASE_MS, MAX_PREFIX_DELETIONS, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
-import type { Step } from "../state/steps.ts";
+import type { Step } from "../state/store/steps.ts";
 import { flag, listOf, oneOf, record, type Shape, text, tuple, variant, whole } from "./shapes.ts";
 
 export const revision: Shape = whole(0, Number.MAX_SAFE_INTEGER);

@@ -2,7 +2,7 @@
 import { addressAt } from "../../src/cli/bench/baseline_node.ts";
 import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import type { Update } from "../../src/state/entry.ts";
-import type { ClientResponse } from "../../src/node/requests.ts";
+import type { ClientResponse } from "../../src/protocol/requests.ts";
 import type { Cluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";

@@ -1,14 +1,14 @@
-import { fileInput, type Input } from "../../src/cli/backup/input.ts";
-import type { Item } from "../../src/cli/backup/item.ts";
-import { Spool } from "../../src/cli/backup/spool.ts";
-import { writeBackup } from "../../src/cli/backup/writer.ts";
-import { readAs } from "../../src/cli/import/formats.ts";
+import { fileInput, type Input } from "../../src/backup/input.ts";
+import type { Item } from "../../src/backup/item.ts";
+import { Spool } from "../../src/backup/spool.ts";
+import { writeBackup } from "../../src/backup/writer.ts";
+import { readAs } from "../../src/backup/import/formats.ts";
 import { parseJson } from "../../src/config/json_document.ts";
-import { JsonScanner } from "../../src/cli/backup/json_scanner.ts";
+import { JsonScanner } from "../../src/backup/json_scanner.ts";
 import { MAX_FILE_BYTES } from "../../src/config/text_file.ts";
 import { Random } from "../../src/machine/random.ts";
 import { ConfigurationError } from "../../src/platform/errors.ts";
-import { compareKeys } from "../../src/state/key_order.ts";
+import { compareKeys } from "../../src/state/store/key_order.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 

@@ -1,5 +1,5 @@
 // Reproduces the faults that `paxos doctor` diagnoses, with real processes, sockets and files.
-import type { Finding } from "../../src/cli/shared/findings.ts";
+import type { Finding } from "../../src/cli/diagnosis/findings.ts";
 import { programName } from "../../src/cli/shared/self.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
 import { join } from "../../src/platform/paths.ts";

@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
 import { parseEnv } from "node:util";
-import { Collector } from "../../src/cli/import/collector.ts";
-import { readDirectory } from "../../src/cli/import/directory.ts";
-import { anyFormat, exportFormat, type Format, readAs, type Recognizer } from "../../src/cli/import/formats.ts";
+import { Collector } from "../../src/backup/import/collector.ts";
+import { readDirectory } from "../../src/backup/import/directory.ts";
+import { anyFormat, exportFormat, type Format, readAs, type Recognizer } from "../../src/backup/import/formats.ts";
 import { Random } from "../../src/machine/random.ts";
 import { ConfigurationError } from "../../src/platform/errors.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";

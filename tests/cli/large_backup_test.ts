@@ -1,17 +1,17 @@
 // `backup`, `restore` and `recover` with stores of many pages and segments.
 import { writeFile } from "../../src/cli/backup/output.ts";
-import { copyStore, InconsistentCopy } from "../../src/cli/backup/store_copy.ts";
+import { copyStore, InconsistentCopy } from "../../src/backup/store_copy.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import type { KvStep } from "../../src/client/kv/types.ts";
 import { withContents } from "../../src/node/log/change_log.ts";
 import { StateError } from "../../src/platform/errors.ts";
-import type { Contents } from "../../src/state/contents.ts";
+import type { Contents } from "../../src/state/store/contents.ts";
 import { type Head, MISSING } from "../../src/state/snapshot.ts";
 import type { FileSystem } from "../../src/storage/atomic_file.ts";
 import { installState, recoveredState } from "../../src/storage/recovery.ts";
 import { readState } from "../../src/storage/saved_state.ts";
 import { segmentDirectory, SegmentStore } from "../../src/storage/segment_files.ts";
-import { localSurvivors, readSurvivor } from "../../src/cli/backup/survivors.ts";
+import { localSurvivors, readSurvivor } from "../../src/backup/survivors.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";

@@ -2,13 +2,13 @@
 import { checkSegments, leftoversOf } from "../../src/cli/doctor/segments.ts";
 import { ClusterLog } from "../../src/cli/serve/cluster_log.ts";
 import { nodeLog } from "../../src/cli/serve/node_log.ts";
-import { findingsOf } from "../../src/cli/shared/findings.ts";
+import { findingsOf } from "../../src/cli/diagnosis/findings.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { encodeValue } from "../../src/client/kv/encoding.ts";
 import { Health } from "../../src/http/health.ts";
 import { statusToJson } from "../../src/http/json.ts";
 import { segmentNames } from "../../src/node/log/segment.ts";
-import type { PeerMessage } from "../../src/node/messages.ts";
+import type { PeerMessage } from "../../src/protocol/messages.ts";
 import { StateDamage } from "../../src/node/node_state.ts";
 import { describeMessage } from "../../src/sim/report/describe_messages.ts";
 import { readState } from "../../src/storage/saved_state.ts";

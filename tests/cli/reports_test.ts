@@ -1,11 +1,11 @@
 // The findings and summaries derived from status reports taken right after a fault.
 import { diagnoseUnresponsive } from "../../src/cli/doctor/diagnosis.ts";
 import type { GetOutcome } from "../../src/client/client.ts";
-import { findingsOf } from "../../src/cli/shared/findings.ts";
-import type { NodeReport } from "../../src/cli/shared/reports.ts";
-import { adviceOf, missingConfiguration, reasonsToWait, summaryOf } from "../../src/cli/shared/summary.ts";
+import { findingsOf } from "../../src/cli/diagnosis/findings.ts";
+import type { NodeReport } from "../../src/cli/diagnosis/reports.ts";
+import { adviceOf, missingConfiguration, reasonsToWait, summaryOf } from "../../src/cli/diagnosis/summary.ts";
 import { REACH_MS } from "../../src/service/health.ts";
-import type { VersionReport } from "../../src/node/requests.ts";
+import type { VersionReport } from "../../src/protocol/requests.ts";
 import { MasterNode } from "../../src/mod.ts";
 import { builtInConfiguration, parseConfiguration } from "../../src/config/configuration.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";

@@ -1,5 +1,5 @@
 // Secret rotation and its failure modes, with real nodes that each have their own secret file.
-import type { Finding } from "../../src/cli/shared/findings.ts";
+import type { Finding } from "../../src/cli/diagnosis/findings.ts";
 import { fingerprintsOf } from "../../src/cli/secret/steps.ts";
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";

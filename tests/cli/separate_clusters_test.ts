@@ -1,9 +1,9 @@
 // What `status` and `doctor` advise when one configuration has two clusters, a clone or a removed member.
 import { ClusterLog } from "../../src/cli/serve/cluster_log.ts";
-import { COMPARE_CLUSTERS } from "../../src/cli/shared/clusters.ts";
-import { findingsOf } from "../../src/cli/shared/findings.ts";
-import type { NodeReport } from "../../src/cli/shared/reports.ts";
-import { adviceOf, summaryOf } from "../../src/cli/shared/summary.ts";
+import { COMPARE_CLUSTERS } from "../../src/cli/diagnosis/clusters.ts";
+import { findingsOf } from "../../src/cli/diagnosis/findings.ts";
+import type { NodeReport } from "../../src/cli/diagnosis/reports.ts";
+import { adviceOf, summaryOf } from "../../src/cli/diagnosis/summary.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";

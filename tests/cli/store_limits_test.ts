@@ -1,11 +1,11 @@
 // Commands at the edges of a store: the largest value, unprintable keys, and clusters without a quota.
-import { copyStore, InconsistentCopy } from "../../src/cli/backup/store_copy.ts";
+import { copyStore, InconsistentCopy } from "../../src/backup/store_copy.ts";
 import { checkSmallStore } from "../../src/cli/shared/small_store.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { entryOf } from "../../src/client/kv/encoding.ts";
 import { UsageError } from "../../src/platform/errors.ts";
 import { MAX_UPDATE_BYTES } from "../../src/state/limits.ts";
-import { revisionAt } from "../../src/state/steps.ts";
+import { revisionAt } from "../../src/state/store/steps.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { VirtualNetwork, withSessions } from "../client/virtual.ts";
 import { longTest } from "../permissions.ts";

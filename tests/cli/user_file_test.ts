@@ -1,6 +1,6 @@
 import { BaseOutbox } from "../../src/chain/outbox.ts";
-import { readLoadMessage } from "../../src/cli/shared/load_messages.ts";
-import { describeUserError, importUserFile, loadError, withoutRealTime } from "../../src/cli/shared/user_file.ts";
+import { readLoadMessage } from "../../src/cli/user_code/load_messages.ts";
+import { describeUserError, importUserFile, loadError, withoutRealTime } from "../../src/cli/user_code/user_file.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Outbox } from "../../src/node/outbox.ts";
 import { ConfigurationError } from "../../src/platform/errors.ts";

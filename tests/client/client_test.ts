@@ -1,6 +1,6 @@
 import { ConfigurationError } from "../../src/client/client.ts";
 import type { ProposeOutcome, StatusResult } from "../../src/client/client.ts";
-import type { ClientResult } from "../../src/node/requests.ts";
+import type { ClientResult } from "../../src/protocol/requests.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { RESPONSES } from "../wire/samples.ts";
 import { CHOSEN, REFUSED, silent, toMaster, UNKNOWN, value, VirtualNetwork, withSessions } from "./virtual.ts";

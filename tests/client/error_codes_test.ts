@@ -1,5 +1,5 @@
 import { legacyCauseOf } from "../../src/client/legacy_causes.ts";
-import type { ClientResponse } from "../../src/node/requests.ts";
+import type { ClientResponse } from "../../src/protocol/requests.ts";
 import type { Command } from "../../src/state/state_machine.ts";
 import { decodeDatagram, encodeResponses } from "../../src/wire/datagram.ts";
 import { shortAnswer } from "../../src/wire/large_answers.ts";

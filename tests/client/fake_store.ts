@@ -1,5 +1,5 @@
 // A scripted node backed by the real `Values`, for client calls that make several requests.
-import type { ClientRequest, ClientResult } from "../../src/node/requests.ts";
+import type { ClientRequest, ClientResult } from "../../src/protocol/requests.ts";
 import type { Command } from "../../src/state/state_machine.ts";
 import { Values } from "../../src/state/values.ts";
 import { type Script, withSessions } from "./virtual.ts";

@@ -3,10 +3,10 @@ import { type KvEntry, type KvUpdate, type PaxosClient, WatchGapError } from "..
 import { entryOf } from "../../src/client/kv/encoding.ts";
 import { Mirror } from "../../src/client/kv/mirror.ts";
 import { Random } from "../../src/machine/random.ts";
-import type { ChangesRequest, ClientRequest } from "../../src/node/requests.ts";
+import type { ChangesRequest, ClientRequest } from "../../src/protocol/requests.ts";
 import { platform } from "../../src/platform/platform.ts";
-import { compareKeys } from "../../src/state/key_order.ts";
-import { instanceOf, revisionAt, type Row } from "../../src/state/steps.ts";
+import { compareKeys } from "../../src/state/store/key_order.ts";
+import { instanceOf, revisionAt, type Row } from "../../src/state/store/steps.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { Site } from "../operator/site.ts";
 import { RESPONSES } from "../wire/samples.ts";

@@ -1,4 +1,4 @@
-import { OVER_BUDGET } from "../../src/node/responses.ts";
+import { OVER_BUDGET } from "../../src/protocol/responses.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { VirtualNetwork } from "./virtual.ts";
 

@@ -2,7 +2,7 @@
 import { LeaseLists } from "../../src/client/kv/lease_lists.ts";
 import { type Ask, Lists } from "../../src/client/kv/lists.ts";
 import { deleteInBatches } from "../../src/client/kv/prefix_deletion.ts";
-import type { ClientResponse } from "../../src/node/requests.ts";
+import type { ClientResponse } from "../../src/protocol/requests.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 
 /** Returns lists whose requests get these responses, and the limit that each request had. */

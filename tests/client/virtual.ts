@@ -1,6 +1,6 @@
 // Scripted nodes for client tests, in virtual time.
 import { PaxosClient } from "../../src/client/client.ts";
-import type { ClientRequest, ClientResult } from "../../src/node/requests.ts";
+import type { ClientRequest, ClientResult } from "../../src/protocol/requests.ts";
 import { decodeDatagram, encodeResponses } from "../../src/wire/datagram.ts";
 import { VirtualRuntime } from "../support/virtual_runtime.ts";
 

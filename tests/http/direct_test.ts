@@ -4,7 +4,7 @@ import { PaxosClient } from "../../src/client/client.ts";
 import type { LocalNode } from "../../src/client/local_node.ts";
 import { DirectReads } from "../../src/http/direct_reads.ts";
 import { targetOf } from "../../src/http/request_target.ts";
-import type { ClientRequest, ClientResult } from "../../src/node/requests.ts";
+import type { ClientRequest, ClientResult } from "../../src/protocol/requests.ts";
 import { platform } from "../../src/platform/platform.ts";
 import { MAX_READS } from "../../src/service/reads.ts";
 import { assert, assertEquals } from "../assert.ts";

@@ -1,5 +1,5 @@
 import type { StatusOptions, StatusResult } from "../../src/client/client.ts";
-import type { Diagnostic } from "../../src/node/diagnostic.ts";
+import type { Diagnostic } from "../../src/protocol/diagnostic.ts";
 import { Health } from "../../src/http/health.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";

@@ -3,7 +3,7 @@ import { metricsText, metricsType } from "../../src/http/metrics.ts";
 import { RequestCounts } from "../../src/http/request_counts.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { DEFAULT_SETTINGS } from "../../src/node/ports.ts";
-import type { StatusResult } from "../../src/node/requests.ts";
+import type { StatusResult } from "../../src/protocol/requests.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { MetricsError, readMetrics } from "./open_metrics.ts";
 

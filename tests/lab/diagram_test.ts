@@ -22,7 +22,7 @@ import {
 import { Run } from "../../src/lab/model/run.ts";
 import { DEFAULT_START } from "../../src/lab/model/start.ts";
 import { PAXOS_VISIBILITY } from "../../src/lab/model/visibility.ts";
-import { placeMessages, placeNodes, type Wire } from "../../src/lab/page/geometry.ts";
+import { placeMessages, placeNodes, type Wire } from "../../src/lab/page/drawing/geometry.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { scaledTest } from "../permissions.ts";

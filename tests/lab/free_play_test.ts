@@ -18,7 +18,7 @@ import { decodeRun, encodeRun } from "../../src/lab/link.ts";
 import { Run } from "../../src/lab/model/run.ts";
 import { DEFAULT_START, STRATEGIES } from "../../src/lab/model/start.ts";
 import { verdictOf } from "../../src/lab/model/verdict.ts";
-import { actionsFor, explain, type Selection } from "../../src/lab/page/selection.ts";
+import { actionsFor, explain, type Selection } from "../../src/lab/page/views/selection.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { scaledTest } from "../permissions.ts";

@@ -1,5 +1,5 @@
 // Rolling upgrades of state machines, and nodes with mismatched machines.
-import { summaryOf } from "../../src/cli/shared/summary.ts";
+import { summaryOf } from "../../src/cli/diagnosis/summary.ts";
 import { dryRun } from "../../src/cli/sim/dry_run.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import { PlainNode } from "../../src/mod.ts";

@@ -1,6 +1,7 @@
 // The decision records behind `paxos explain`.
 import { explanationLines, forcingPromise } from "../../src/cli/explain/explanation.ts";
-import { type Decision, MAX_DECISIONS } from "../../src/node/decisions.ts";
+import type { Decision } from "../../src/protocol/decision.ts";
+import { MAX_DECISIONS } from "../../src/node/decisions.ts";
 import { MasterNode, PlainNode } from "../../src/mod.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { accept, accepted, id, nack, promise } from "../paxos/ids.ts";

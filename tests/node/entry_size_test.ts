@@ -1,7 +1,7 @@
 // Entries grow on slow links. All rates are in virtual time, at a round trip of 100 ms unless a test says otherwise.
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import { jsonBytes, MAX_DATAGRAM_BYTES } from "../../src/state/limits.ts";
-import { POSITIONS } from "../../src/state/steps.ts";
+import { POSITIONS } from "../../src/state/store/steps.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { ClosedLoop } from "../support/closed_loop.ts";

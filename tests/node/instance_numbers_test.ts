@@ -1,9 +1,9 @@
 // Where a rebuilt cluster continues.
 import { Random } from "../../src/machine/random.ts";
-import { instanceAfterRecovery, MAX_SKIP_TO, maySpanRecovery } from "../../src/node/instance_numbers.ts";
+import { instanceAfterRecovery, MAX_SKIP_TO, maySpanRecovery } from "../../src/protocol/instance_numbers.ts";
 import { ChainState } from "../../src/state/chain_state.ts";
 import { Members } from "../../src/state/members.ts";
-import { POSITIONS, revisionAt } from "../../src/state/steps.ts";
+import { POSITIONS, revisionAt } from "../../src/state/store/steps.ts";
 import { recoveredState } from "../../src/storage/recovery.ts";
 import { assert } from "../assert.ts";
 

@@ -1,5 +1,5 @@
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
-import { MAX_SKIP_TO } from "../../src/node/instance_numbers.ts";
+import { MAX_SKIP_TO } from "../../src/protocol/instance_numbers.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { formatResult } from "../support/story.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";

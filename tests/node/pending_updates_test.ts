@@ -3,9 +3,9 @@ import { ChainState } from "../../src/state/chain_state.ts";
 import type { Update } from "../../src/state/entry.ts";
 import { jsonBytes, MAX_COMMAND_BYTES, MAX_DATAGRAM_BYTES, tooLarge } from "../../src/state/limits.ts";
 import { Members, NO_SEAT } from "../../src/state/members.ts";
-import type { PeerMessage } from "../../src/node/messages.ts";
+import type { PeerMessage } from "../../src/protocol/messages.ts";
 import { MAX_PROPOSALS, PendingUpdates, type Proposal } from "../../src/node/pending_updates.ts";
-import { POSITIONS } from "../../src/state/steps.ts";
+import { POSITIONS } from "../../src/state/store/steps.ts";
 import { encodePeerMessage } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 

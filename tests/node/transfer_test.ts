@@ -1,10 +1,10 @@
 // Catching up under a quota, in virtual time.
 import { FollowingNode, MasterNode, Values } from "../../src/mod.ts";
-import type { PeerMessage, Slice } from "../../src/node/messages.ts";
+import type { PeerMessage, Slice } from "../../src/protocol/messages.ts";
 import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
 import { Stage } from "../../src/node/transfer/stage.ts";
-import type { Cursor } from "../../src/state/changes.ts";
-import type { Row } from "../../src/state/steps.ts";
+import type { Cursor } from "../../src/state/store/changes.ts";
+import type { Row } from "../../src/state/store/steps.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";

@@ -7,7 +7,7 @@ import { Identity } from "../../src/node/membership/identity.ts";
 import { MemberChanges } from "../../src/node/membership/member_changes.ts";
 import type { MemberChange } from "../../src/state/members.ts";
 import { RollbackDetector } from "../../src/node/membership/rollback_detector.ts";
-import type { Hello } from "../../src/node/messages.ts";
+import type { Hello } from "../../src/protocol/messages.ts";
 import { Lease } from "../../src/strategies/lease/lease.ts";
 import type { Action } from "./mistakes.ts";
 import type { Chain } from "../../src/node/chain.ts";

@@ -1,6 +1,6 @@
 // What an erratic operator does. Each action begins with a healthy cluster and makes only the copies that safety.md calls detectable.
 import { PaxosClient } from "../../src/client/client.ts";
-import { instanceAfterRecovery } from "../../src/node/instance_numbers.ts";
+import { instanceAfterRecovery } from "../../src/protocol/instance_numbers.ts";
 import { decodeState } from "../../src/node/node_state.ts";
 import { installState, recoveredState } from "../../src/storage/recovery.ts";
 import { segmentNames } from "../../src/node/log/segment.ts";

@@ -5,7 +5,7 @@ import { importsOf, type Token, tokensOf } from "../support/source.ts";
 export type Files = ReadonlyMap<string, string>;
 
 /** The node and the layers whose types appear in its interface. */
-const NODE = ["chain", "state", "node"];
+const NODE = ["chain", "state", "protocol", "node"];
 const CONSENSUS = ["paxos", ...NODE, "service", "strategies", "mod.ts", "wire"];
 /** The layers that use the operating system and that servers and clients share. */
 const SYSTEM = ["platform", "net", "security", "config"];
@@ -15,12 +15,13 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   paxos: [],
   chain: ["paxos"],
   state: [],
-  node: ["paxos", "chain", "state"],
+  protocol: ["paxos", "chain", "state"],
+  node: ["paxos", "chain", "state", "protocol"],
   service: ["paxos", ...NODE],
   strategies: ["paxos", ...NODE],
   "deprecated.ts": NODE,
   "mod.ts": ["paxos", ...NODE, "service", "strategies", "deprecated.ts"],
-  wire: ["paxos", ...NODE],
+  wire: ["paxos", "state", "protocol"],
   machine: NODE,
   platform: NODE,
   net: ["platform"],
@@ -28,7 +29,9 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   config: [...NODE, "platform", "net"],
   storage: ["paxos", ...NODE, "platform"],
   server: [...CONSENSUS, ...SYSTEM, "storage", "version.ts"],
-  client: ["paxos", ...NODE, "wire", "machine", "deprecated.ts", ...SYSTEM],
+  client: ["paxos", "state", "protocol", "wire", "machine", "deprecated.ts", ...SYSTEM],
+  jobs: ["client"],
+  backup: [...NODE, "wire", "platform", "config", "storage", "client", "jobs"],
   http: [...CONSENSUS, ...SYSTEM, "server", "client", "version.ts"],
   consul: [...NODE, "wire", "net", "service", "client", "http", "version.ts"],
   sim: [...CONSENSUS, "machine"],
@@ -45,6 +48,8 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     "storage",
     "server",
     "client",
+    "jobs",
+    "backup",
     "http",
     "consul",
     "sim",
@@ -64,6 +69,7 @@ export const PURE: readonly string[] = [
   "paxos",
   "chain",
   "state",
+  "protocol",
   "node",
   "service",
   "strategies",
@@ -174,7 +180,7 @@ function targetsOf(path: string, source: string): string[] {
 
 function checkImport(path: string, specifier: string): string | null {
   if (specifier.startsWith("node:")) {
-    return [...SYSTEM, "storage", "server", "cli"].includes(layerOf(path))
+    return [...SYSTEM, "storage", "server", "backup", "cli"].includes(layerOf(path))
       ? null
       : `it imports ${specifier}, which only the system layers and the command line may use`;
   }

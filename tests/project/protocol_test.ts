@@ -2,7 +2,7 @@
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
-import { loadComposition } from "../../src/cli/shared/node_file.ts";
+import { loadComposition } from "../../src/cli/user_code/node_file.ts";
 import { MessageSecurity } from "../../src/security/message_security.ts";
 import { Server } from "../../src/server/server.ts";
 import { statePath, StateStore } from "../../src/storage/state_store.ts";

@@ -1,13 +1,13 @@
 // Checks that the reference pages list exactly the JSON fields, routes, variables and exit codes of the program.
 import { reportToJson } from "../../src/cli/bench/report.ts";
-import { ELECT_EXIT } from "../../src/cli/elect/contender.ts";
+import { ELECT_EXIT } from "../../src/jobs/contender.ts";
 import { EXIT } from "../../src/cli/shared/command.ts";
 import { entryOf } from "../../src/client/kv/encoding.ts";
 import { entryToJson } from "../../src/http/store_json.ts";
 import { outcomeToJson, statusToJson } from "../../src/http/json.ts";
 import { eventFields, logLine } from "../../src/http/event_json.ts";
 import { transferToJson } from "../../src/http/field_json.ts";
-import type { Diagnostic } from "../../src/node/diagnostic.ts";
+import type { Diagnostic } from "../../src/protocol/diagnostic.ts";
 import type { NodeEvent } from "../../src/server/log.ts";
 import { join } from "../../src/platform/paths.ts";
 import { assert, assertEquals } from "../assert.ts";

@@ -12,8 +12,10 @@ const ALLOWED = [
   /^main\.ts$/,
   /^src\/(cli|client|config|net|platform|security|wire)\//,
   // Constants and small functions that clients share with nodes.
-  /^src\/node\/(instance_numbers|ports|requests|responses)\.ts$/,
-  /^src\/state\/(entry|key_order|limits|listing|result_causes|sizes|steps)\.ts$/,
+  /^src\/node\/ports\.ts$/,
+  /^src\/protocol\/(instance_numbers|requests|responses)\.ts$/,
+  /^src\/state\/(entry|limits|result_causes|sizes)\.ts$/,
+  /^src\/state\/store\/(key_order|listing|steps)\.ts$/,
   /^src\/http\/\w*json\.ts$/,
   /^@std\/(cli\/parse-args|jsonc\/parse|path\/posix\/.+)$/,
 ];

@@ -1,5 +1,5 @@
 // Inbound filtering, response batching and TCP fallback, over a fake socket.
-import type { PeerMessage } from "../../src/node/messages.ts";
+import type { PeerMessage } from "../../src/protocol/messages.ts";
 import type { Input } from "../../src/node/ports.ts";
 import { AddressBook } from "../../src/net/address_book.ts";
 import { type DatagramSocket, maxDatagramBytes } from "../../src/net/datagram_socket.ts";

@@ -1,5 +1,5 @@
 // The estimates of memory and disk space, and what the log makes of them.
-import type { StoreUsage } from "../../src/node/requests.ts";
+import type { StoreUsage } from "../../src/protocol/requests.ts";
 import { CapacityMonitor } from "../../src/server/capacity_monitor.ts";
 import { capacityOf, type HostLimits, shortagesOf } from "../../src/service/capacity.ts";
 import { assertEquals, assertMatch } from "../assert.ts";

@@ -1,9 +1,9 @@
 // The request for changes.
-import type { ChangesRequest, ClientResponse } from "../../src/node/requests.ts";
+import type { ChangesRequest, ClientResponse } from "../../src/protocol/requests.ts";
 import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
 import { WINDOW_MS } from "../../src/service/answer_budget.ts";
 import { MAX_SCANNED } from "../../src/service/watch/change_reader.ts";
-import { revisionAt, revisionOf, type Step } from "../../src/state/steps.ts";
+import { revisionAt, revisionOf, type Step } from "../../src/state/store/steps.ts";
 import { Values } from "../../src/state/values.ts";
 import { assert, assertEquals } from "../assert.ts";
 import Counter from "../support/counter.ts";

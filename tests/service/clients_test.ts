@@ -1,5 +1,5 @@
 // The responses that clients get to their updates.
-import type { ProposeRequest } from "../../src/node/requests.ts";
+import type { ProposeRequest } from "../../src/protocol/requests.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { MAX_PROPOSALS } from "../../src/node/pending_updates.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";

@@ -1,5 +1,5 @@
 // Status requests.
-import type { StatusResult } from "../../src/node/requests.ts";
+import type { StatusResult } from "../../src/protocol/requests.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { prepare } from "../paxos/ids.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";

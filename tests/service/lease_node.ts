@@ -5,8 +5,8 @@ import { ChainState } from "../../src/state/chain_state.ts";
 import type { Entry, Update } from "../../src/state/entry.ts";
 import { Members } from "../../src/state/members.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
-import type { Step } from "../../src/state/steps.ts";
-import type { Store, StoredLease } from "../../src/state/store.ts";
+import type { Step } from "../../src/state/store/steps.ts";
+import type { Store, StoredLease } from "../../src/state/store/store.ts";
 import { assert } from "../assert.ts";
 
 /** A node whose proposals are all chosen, each after a millisecond. */

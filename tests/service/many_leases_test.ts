@@ -1,7 +1,7 @@
 // Lease expiry does work in proportion to the change, not to the number of leases.
 import { Random } from "../../src/machine/random.ts";
 import { Heap, type HeapNode } from "../../src/service/heap.ts";
-import { LeaseClock } from "../../src/state/lease_clock.ts";
+import { LeaseClock } from "../../src/state/store/lease_clock.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { LeaseNode } from "./lease_node.ts";
 

@@ -1,5 +1,5 @@
 // Linearizable quorum reads.
-import type { Position } from "../../src/node/messages.ts";
+import type { Position } from "../../src/protocol/messages.ts";
 import { MAX_POLLS, MAX_READS } from "../../src/service/reads.ts";
 import { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import { assert, assertEquals } from "../assert.ts";

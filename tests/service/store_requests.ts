@@ -1,8 +1,8 @@
 // Requests to the store of a virtual cluster.
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
-import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
+import type { ClientRequest, ClientResponse } from "../../src/protocol/requests.ts";
 import type { Update } from "../../src/state/entry.ts";
-import type { Step } from "../../src/state/steps.ts";
+import type { Step } from "../../src/state/store/steps.ts";
 import { assertEquals } from "../assert.ts";
 import { elect } from "../support/masters.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";

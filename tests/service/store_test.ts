@@ -3,7 +3,7 @@ import { Random } from "../../src/machine/random.ts";
 import type { Update } from "../../src/state/entry.ts";
 import { MAX_STATE_BYTES } from "../../src/state/limits.ts";
 import { storedBytes } from "../../src/state/sizes.ts";
-import { keyValueOf, type Step } from "../../src/state/steps.ts";
+import { keyValueOf, type Step } from "../../src/state/store/steps.ts";
 import { decodeDatagram } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";

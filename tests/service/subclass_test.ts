@@ -3,7 +3,7 @@ import { ChainState } from "../../src/state/chain_state.ts";
 import type { Update } from "../../src/state/entry.ts";
 import { Members } from "../../src/state/members.ts";
 import type { Applied, Command } from "../../src/state/state_machine.ts";
-import type { Step } from "../../src/state/steps.ts";
+import type { Step } from "../../src/state/store/steps.ts";
 import { type NamedValue, Values } from "../../src/state/values.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";

@@ -1,5 +1,5 @@
 // Watch requests.
-import type { UpdatesResult } from "../../src/node/requests.ts";
+import type { UpdatesResult } from "../../src/protocol/requests.ts";
 import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
 import { MAX_RECENT, MAX_WATCHERS } from "../../src/service/watchers.ts";
 import { assertEquals } from "../assert.ts";

@@ -1,10 +1,10 @@
 // Pages of keys, against a model that filters a sorted list.
 import { spanOf } from "../../src/client/kv/lists.ts";
 import { Random } from "../../src/machine/random.ts";
-import { compareKeys } from "../../src/state/key_order.ts";
-import { folderOf, seekIn, type Selection, takeRows } from "../../src/state/listing.ts";
-import { revisionAt, type Row } from "../../src/state/steps.ts";
-import { Store } from "../../src/state/store.ts";
+import { compareKeys } from "../../src/state/store/key_order.ts";
+import { folderOf, seekIn, type Selection, takeRows } from "../../src/state/store/listing.ts";
+import { revisionAt, type Row } from "../../src/state/store/steps.ts";
+import { Store } from "../../src/state/store/store.ts";
 import { assert, assertEquals } from "../assert.ts";
 
 const PARTS = ["a", "b", "/", "/", "\udfff", "\uffff", "😀"];

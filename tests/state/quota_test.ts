@@ -1,15 +1,15 @@
 // The store under a quota: its limits, its digest and its history.
 import { Random } from "../../src/machine/random.ts";
 import { ChainState } from "../../src/state/chain_state.ts";
-import type { Cursor } from "../../src/state/changes.ts";
-import { Contents } from "../../src/state/contents.ts";
-import { leaseHash, rowHash } from "../../src/state/digest.ts";
+import type { Cursor } from "../../src/state/store/changes.ts";
+import { Contents } from "../../src/state/store/contents.ts";
+import { leaseHash, rowHash } from "../../src/state/store/digest.ts";
 import type { Entry, Update } from "../../src/state/entry.ts";
 import { DEFAULT_QUOTA_BYTES, jsonBytes, MAX_CHANGE_BYTES } from "../../src/state/limits.ts";
 import { Members } from "../../src/state/members.ts";
 import { causeOfResult } from "../../src/state/result_causes.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
-import type { Row, Step } from "../../src/state/steps.ts";
+import type { Row, Step } from "../../src/state/store/steps.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 
 class Replica {

@@ -1,8 +1,8 @@
 import { Random } from "../../src/machine/random.ts";
-import { leaseHash } from "../../src/state/digest.ts";
+import { leaseHash } from "../../src/state/store/digest.ts";
 import { jsonBytes, stepsTooLarge } from "../../src/state/limits.ts";
 import { leaseBytes, measureList, updateBytes, valueBytes } from "../../src/state/sizes.ts";
-import type { Step } from "../../src/state/steps.ts";
+import type { Step } from "../../src/state/store/steps.ts";
 import { assertEquals } from "../assert.ts";
 
 const bytesOf = (data: unknown) => new TextEncoder().encode(JSON.stringify(data)).length;

@@ -1,6 +1,6 @@
 import { Random } from "../../src/machine/random.ts";
-import { compareKeys } from "../../src/state/key_order.ts";
-import { SortedMap } from "../../src/state/sorted_map.ts";
+import { compareKeys } from "../../src/state/store/key_order.ts";
+import { SortedMap } from "../../src/state/store/sorted_map.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 

@@ -9,7 +9,7 @@ import { ChainState } from "../../src/state/chain_state.ts";
 import type { Entry } from "../../src/state/entry.ts";
 import { Members } from "../../src/state/members.ts";
 import { type Head, MISSING } from "../../src/state/snapshot.ts";
-import type { Step } from "../../src/state/steps.ts";
+import type { Step } from "../../src/state/store/steps.ts";
 import type { Machine } from "../../src/storage/atomic_file.ts";
 import { StateStore } from "../../src/storage/state_store.ts";
 import { assert } from "../assert.ts";

@@ -7,7 +7,7 @@ import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { readFormat1 } from "../../src/storage/format_1.ts";
 import { readState } from "../../src/storage/saved_state.ts";
 import { newestText } from "../../src/storage/state_slots.ts";
-import type { InstanceChanges } from "../../src/state/changes.ts";
+import type { InstanceChanges } from "../../src/state/store/changes.ts";
 import { StateStore } from "../../src/storage/state_store.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";

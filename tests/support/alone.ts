@@ -1,7 +1,7 @@
 // Drives a single node without a cluster, and formats its effects as text.
 import type { PaxosMessage } from "../../src/paxos/messages.ts";
 import type { Entry, Update } from "../../src/state/entry.ts";
-import type { PeerMessage } from "../../src/node/messages.ts";
+import type { PeerMessage } from "../../src/protocol/messages.ts";
 import { DEFAULT_SETTINGS, type Effect, type NodeOptions } from "../../src/node/ports.ts";
 import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";

@@ -5,7 +5,7 @@ import type { StateMachine } from "../../src/state/state_machine.ts";
 import type { Machine } from "../../src/storage/atomic_file.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import type { NodeEvent } from "../../src/server/log.ts";
-import { loadComposition } from "../../src/cli/shared/node_file.ts";
+import { loadComposition } from "../../src/cli/user_code/node_file.ts";
 import type { ServerOptions } from "../../src/server/assembly.ts";
 import { Server } from "../../src/server/server.ts";
 import { statePath } from "../../src/storage/state_store.ts";

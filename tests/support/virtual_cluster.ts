@@ -3,7 +3,7 @@
 import { EffectLoop } from "../../src/node/effect_loop.ts";
 import type { Entry, Update } from "../../src/state/entry.ts";
 import { ChangeLog } from "../../src/node/log/change_log.ts";
-import { isFetch, type PeerMessage } from "../../src/node/messages.ts";
+import { isFetch, type PeerMessage } from "../../src/protocol/messages.ts";
 import { decodeState, encodeState } from "../../src/node/node_state.ts";
 import {
   type Announcement,
@@ -14,7 +14,7 @@ import {
 } from "../../src/node/ports.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
-import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
+import type { ClientRequest, ClientResponse } from "../../src/protocol/requests.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";

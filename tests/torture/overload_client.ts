@@ -4,7 +4,7 @@
 //
 // Prints the number of responses of each kind as one line of JSON.
 import type { NodeAt } from "../../src/cli/bench/load.ts";
-import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
+import type { ClientRequest, ClientResponse } from "../../src/protocol/requests.ts";
 import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import { decodeDatagram, encodeRequests } from "../../src/wire/datagram.ts";
 

@@ -1,5 +1,5 @@
 // A scripted proposer that runs instances through the node under test and checks that it keeps its promises.
-import type { PeerMessage } from "../../src/node/messages.ts";
+import type { PeerMessage } from "../../src/protocol/messages.ts";
 import { compareProposalIds, type ProposalId } from "../../src/paxos/proposal_id.ts";
 import { type DatagramSocket, openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
 import { decodeDatagram, encodePeerMessage } from "../../src/wire/datagram.ts";

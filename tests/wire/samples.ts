@@ -1,7 +1,7 @@
 // A sample of each message, request and response. The mapped types enforce that none is missing.
 import type { Entry, Update } from "../../src/state/entry.ts";
-import type { PeerMessage } from "../../src/node/messages.ts";
-import type { ClientRequest, ClientResponse } from "../../src/node/requests.ts";
+import type { PeerMessage } from "../../src/protocol/messages.ts";
+import type { ClientRequest, ClientResponse } from "../../src/protocol/requests.ts";
 import { id } from "../paxos/ids.ts";
 
 const UPDATE: Update = {

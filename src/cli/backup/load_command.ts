@@ -8,11 +8,11 @@ import { counted } from "../shared/counted.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import type { Items, Origin, ReadOptions } from "./item.ts";
-import { Loader, needsBatches } from "./load.ts";
+import type { Items, Origin, ReadOptions } from "../../backup/item.ts";
+import { Loader, needsBatches } from "../../backup/load.ts";
 import { LoadReport, type Wording } from "./load_report.ts";
-import { type PlanOptions, planWrites, WRITES } from "./plan.ts";
-import { ReadError } from "./store_contents.ts";
+import { type PlanOptions, planWrites, WRITES } from "../../backup/plan.ts";
+import { ReadError } from "../../backup/store_contents.ts";
 import { TaskProgress } from "./task_progress.ts";
 
 export const LOAD_OPTIONS = {

@@ -2,8 +2,8 @@
 import { EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { textField } from "../shared/listing.ts";
-import type { LoadListener, Unwritten } from "./load.ts";
-import type { Action, Change } from "./plan.ts";
+import type { LoadListener, Unwritten } from "../../backup/load.ts";
+import type { Action, Change } from "../../backup/plan.ts";
 
 export interface Wording {
   /** Such as "the backup". */

@@ -1,16 +1,16 @@
 // What `backup` and `kv export` do.
 import type { PaxosClient } from "../../client/client.ts";
 import { osReason, ReportedError } from "../../platform/errors.ts";
-import type { Item } from "./item.ts";
+import type { Item } from "../../backup/item.ts";
 import { writeFile } from "./output.ts";
-import { type Failure, ReadError, readPage } from "./store_contents.ts";
-import { copyStore, InconsistentCopy, type StoreCopy } from "./store_copy.ts";
+import { type Failure, ReadError, readPage } from "../../backup/store_contents.ts";
+import { copyStore, InconsistentCopy, type StoreCopy } from "../../backup/store_copy.ts";
 import { TaskProgress } from "./task_progress.ts";
-import { writeBackup } from "./writer.ts";
+import { writeBackup } from "../../backup/writer.ts";
 import { timeoutMs, withClient } from "../shared/cluster.ts";
 import { EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
-import { commandLine } from "../shared/findings.ts";
+import { commandLine } from "../diagnosis/findings.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { asTyped, quoted } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";

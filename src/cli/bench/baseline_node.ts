@@ -1,8 +1,8 @@
 // The benchmark's baseline: minimal replication with a fixed leader, two followers and one disk write per batch. It has
 // no elections or catch-up. Each level adds one guarantee, using the real node's code.
 import type { Update } from "../../state/entry.ts";
-import type { PeerMessage } from "../../node/messages.ts";
-import type { ClientRequest, ClientResponse, ProposeRequest } from "../../node/requests.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { ClientRequest, ClientResponse, ProposeRequest } from "../../protocol/requests.ts";
 import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
 import { type DatagramSocket, receiveAll } from "../../net/datagram_socket.ts";
 import { StateStore } from "../../storage/state_store.ts";

@@ -15,7 +15,7 @@ import { type Command, command, EXIT } from "../shared/command.ts";
 import { LocalCluster } from "../shared/local_cluster.ts";
 import { type ResourceUsage, resourceUsage } from "./processes.ts";
 import { Progress } from "../shared/progress.ts";
-import { answersOf, askNodes } from "../shared/reports.ts";
+import { answersOf, askNodes } from "../diagnosis/reports.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 /** Stays below the cluster's session limit. */

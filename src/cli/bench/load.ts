@@ -1,5 +1,5 @@
 // A closed-loop load generator. It is lighter than the real client, so that the cluster is the bottleneck.
-import type { ClientRequest, ClientResponse, OpenedResult } from "../../node/requests.ts";
+import type { ClientRequest, ClientResponse, OpenedResult } from "../../protocol/requests.ts";
 import { type DatagramSocket, receiveAll } from "../../net/datagram_socket.ts";
 import type { CipherNegotiation } from "../../security/version_1_negotiation.ts";
 import { PLAIN } from "../../security/message_security.ts";

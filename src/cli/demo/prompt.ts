@@ -3,8 +3,8 @@ import type { PaxosClient } from "../../client/client.ts";
 import { describeText } from "../../state/entry_text.ts";
 import { explainInstance } from "../explain/explain.ts";
 import type { LocalCluster } from "../shared/local_cluster.ts";
-import { answersOf, askNodes } from "../shared/reports.ts";
-import { summaryOf } from "../shared/summary.ts";
+import { answersOf, askNodes } from "../diagnosis/reports.ts";
+import { summaryOf } from "../diagnosis/summary.ts";
 import { type Consoles, formatLine, roundOf } from "./consoles.ts";
 import { HELP, type Input, parseInput } from "./input.ts";
 

@@ -2,8 +2,8 @@
 import type { GetOutcome } from "../../client/client.ts";
 import { formatAddress } from "../../net/addresses.ts";
 import { type Inspection, probeWrite } from "./inspection.ts";
-import { backupSteps, commandLine, type Finding, type StartOptions, unreachable } from "../shared/findings.ts";
-import { answersOf, membersOf, type NodeReport, reachedBy } from "../shared/reports.ts";
+import { backupSteps, commandLine, type Finding, type StartOptions, unreachable } from "../diagnosis/findings.ts";
+import { answersOf, membersOf, type NodeReport, reachedBy } from "../diagnosis/reports.ts";
 
 export interface NodeProbe extends Inspection {
   readonly name: string;

@@ -5,7 +5,7 @@ import { inspectNode } from "./inspection.ts";
 import { leftoversOf } from "./segments.ts";
 import { statePath } from "../../storage/state_store.ts";
 import { withClient } from "../shared/cluster.ts";
-import { splitOf } from "../shared/clusters.ts";
+import { splitOf } from "../diagnosis/clusters.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
@@ -16,11 +16,11 @@ import {
   noticesOf,
   recoverySteps,
   unresponsiveMembers,
-} from "../shared/findings.ts";
-import { askNodes, membersOf, type NodeReport } from "../shared/reports.ts";
+} from "../diagnosis/findings.ts";
+import { askNodes, membersOf, type NodeReport } from "../diagnosis/reports.ts";
 import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
-import { adviceOf, missingConfiguration, summaryOf } from "../shared/summary.ts";
+import { adviceOf, missingConfiguration, summaryOf } from "../diagnosis/summary.ts";
 import { secretWarnings } from "../../security/secret.ts";
 
 /** Timeouts for the status request, and for follow-up requests to an unresponsive node. */

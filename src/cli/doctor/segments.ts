@@ -6,7 +6,7 @@ import { exists } from "../../storage/atomic_file.ts";
 import { readState } from "../../storage/saved_state.ts";
 import { SegmentStore } from "../../storage/segment_files.ts";
 import { REAL_HOST } from "../../storage/state_store.ts";
-import type { Notice } from "../shared/findings.ts";
+import type { Notice } from "../diagnosis/findings.ts";
 import { quoted } from "../shared/self.ts";
 
 /** How long one node's segments are read. `doctor` must end soon, however large the store is. */

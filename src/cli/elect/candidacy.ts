@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import type { ValueCalls } from "../../client/same_cluster.ts";
-import { type Contender, ELECT_EXIT, type Log } from "./contender.ts";
+import { type Contender, ELECT_EXIT, type Log } from "../../jobs/contender.ts";
 import type { Lease } from "../../client/leases/election.ts";
 import type { GuardedCommand } from "./guarded.ts";
 

@@ -6,8 +6,8 @@ import { ConfigurationError, isNamed, osReason, UsageError } from "../../platfor
 import { dirname, join } from "../../platform/paths.ts";
 import { VERSION } from "../../version.ts";
 import { asTyped } from "../shared/self.ts";
-import { importUserFile, UserFileError, userFileError } from "../shared/user_file.ts";
-import { findInSources, formatPlace } from "../shared/user_sources.ts";
+import { importUserFile, UserFileError, userFileError } from "../user_code/user_file.ts";
+import { findInSources, formatPlace } from "../user_code/user_sources.ts";
 
 /** Matches comments and strings. */
 const NOT_CODE = /\/\/.*|\/\*[^]*?\*\/|(["'`]).*?\1/g;

@@ -3,8 +3,8 @@ import { BaseHooks } from "../../chain/hooks.ts";
 import { ExerciseChain } from "../../exercises/exercise_chain.ts";
 import { compose, type PartName, WITH_LEASE } from "../../exercises/parts.ts";
 import { editDistance } from "../../platform/spelling.ts";
-import { superHints } from "../shared/overrides.ts";
-import { findInSources, formatPlace } from "../shared/user_sources.ts";
+import { superHints } from "../user_code/overrides.ts";
+import { findInSources, formatPlace } from "../user_code/user_sources.ts";
 import type { Answer } from "./files.ts";
 
 /** The timers of the chain and of the shipped parts. */

@@ -8,7 +8,7 @@ import { ConfigurationError } from "../../platform/errors.ts";
 import { wrap } from "../help.ts";
 import { type Colours, colours, escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { withoutRealTime } from "../shared/user_file.ts";
+import { withoutRealTime } from "../user_code/user_file.ts";
 import { type Answer, blame, partsOf } from "./files.ts";
 
 /** The slowest goal takes a second or two. */

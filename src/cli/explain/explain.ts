@@ -6,7 +6,7 @@ import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { type Explanation, explanationJson, explanationLines } from "./explanation.ts";
-import { askNodes, membersOf } from "../shared/reports.ts";
+import { askNodes, membersOf } from "../diagnosis/reports.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { readText } from "../../config/text_file.ts";
 

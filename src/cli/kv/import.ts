@@ -1,10 +1,10 @@
 import { UsageError } from "../../platform/errors.ts";
-import { inputOf } from "../backup/input.ts";
-import type { Backup, Item, Items, ReadOptions } from "../backup/item.ts";
+import { inputOf } from "../backup/open_input.ts";
+import type { Backup, Item, Items, ReadOptions } from "../../backup/item.ts";
 import { LOAD_EXIT_CODES, LOAD_OPTIONS, LoadCommand } from "../backup/load_command.ts";
-import { Collector } from "../import/collector.ts";
-import { isDirectory, readDirectory } from "../import/directory.ts";
-import { anyFormat, FORMATS, readAs } from "../import/formats.ts";
+import { Collector } from "../../backup/import/collector.ts";
+import { isDirectory, readDirectory } from "../../backup/import/directory.ts";
+import { anyFormat, FORMATS, readAs } from "../../backup/import/formats.ts";
 import { refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command } from "../shared/command.ts";
 import { STANDARD_INPUT } from "../shared/requests.ts";

@@ -1,7 +1,7 @@
 import { type KvChange, type KvUpdate, WatchGapError } from "../../client/client.ts";
 import { entryToJson, updateToJson } from "../../http/store_json.ts";
 import { UsageError } from "../../platform/errors.ts";
-import { instanceOf } from "../../state/steps.ts";
+import { instanceOf } from "../../state/store/steps.ts";
 import { warnIfInit } from "../shared/child.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";

@@ -71,7 +71,7 @@ export async function bundlePage(published: string | null = null): Promise<void>
   if (!HAS_SOURCES) {
     throw new ConfigurationError("The page can only be built in a checkout: deno task paxos lab --build");
   }
-  Deno.mkdirSync(new URL(PAGE), { recursive: true });
+  Deno.mkdirSync(new URL("styles/", PAGE), { recursive: true });
   for (const name of PAGE_FILES.keys()) {
     if (!GENERATED.includes(name)) Deno.copyFileSync(new URL(name, SOURCES), new URL(name, PAGE));
   }

@@ -6,9 +6,9 @@ import { readSecrets, SECRET_FILE, type Secrets } from "../../security/secret.ts
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
-import { commandLine, unresponsiveMembers } from "../shared/findings.ts";
-import { askNodes } from "../shared/reports.ts";
-import { describeSecrets, secretUses } from "../shared/secret_uses.ts";
+import { commandLine, unresponsiveMembers } from "../diagnosis/findings.ts";
+import { askNodes } from "../diagnosis/reports.ts";
+import { describeSecrets, secretUses } from "../diagnosis/secret_uses.ts";
 import { asTyped } from "../shared/self.ts";
 import { fingerprintsOf, lockoutsAfter, secretsAfter, type Step, STEPS } from "./steps.ts";
 import { writeSecrets } from "./write_secrets.ts";

@@ -3,8 +3,8 @@ import crypto from "node:crypto";
 import { ReportedError } from "../../platform/errors.ts";
 import { fingerprintOf } from "../../security/encrypted.ts";
 import { newSecret, NONE, type Secrets } from "../../security/secret.ts";
-import { answersOf, type NodeReport } from "../shared/reports.ts";
-import { describeStaleKeyClient, staleKeyClientsOf } from "../shared/secret_uses.ts";
+import { answersOf, type NodeReport } from "../diagnosis/reports.ts";
+import { describeStaleKeyClient, staleKeyClientsOf } from "../diagnosis/secret_uses.ts";
 
 /** The steps, with their help. */
 export const STEPS = {

@@ -1,7 +1,7 @@
 import type { Entry } from "../../state/entry.ts";
-import { instanceAfter } from "../../node/instance_numbers.ts";
-import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../node/messages.ts";
-import type { ClientRequest, ClientResponse } from "../../node/requests.ts";
+import { instanceAfter } from "../../protocol/instance_numbers.ts";
+import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../protocol/messages.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import type { Message, NodeEvent } from "../../server/log.ts";
 
 /** Printed once, so that nobody takes the log for all of the traffic. */

@@ -1,6 +1,6 @@
 // The output of `paxos serve`: one line per event, as text or JSON.
 import type { LeaseEvent } from "../../node/ports.ts";
-import type { ClientRequest, ClientResponse } from "../../node/requests.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import type { Message, NodeEvent, NodeLog } from "../../server/log.ts";
 import { eventFields, loggedMessage, logLine, MAX_EXCERPT_LENGTH } from "../../http/event_json.ts";
 import {

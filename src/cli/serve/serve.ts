@@ -4,7 +4,7 @@ import { type ClusterConfiguration, loadConfiguration } from "../../config/confi
 import { ReportedError, UsageError } from "../../platform/errors.ts";
 import type { NodeLog } from "../../server/log.ts";
 import { logLine } from "../../http/event_json.ts";
-import { blameNodeFile, loadComposition } from "../shared/node_file.ts";
+import { blameNodeFile, loadComposition } from "../user_code/node_file.ts";
 import { Server } from "../../server/server.ts";
 import type { Given } from "../shared/arguments.ts";
 import { type Command, command, CONFIG, type Description, EXIT } from "../shared/command.ts";

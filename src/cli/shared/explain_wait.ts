@@ -18,8 +18,8 @@ export async function explainWait<T>(
   let isWaiting = true;
   const stopTimer = platform.startTimer(NOTICE_DELAY_MS, async () => {
     // Most commands end sooner, and need not load these.
-    const { askNodes } = await import("./reports.ts");
-    const { missingConfiguration, reasonsToWait } = await import("./summary.ts");
+    const { askNodes } = await import("../diagnosis/reports.ts");
+    const { missingConfiguration, reasonsToWait } = await import("../diagnosis/summary.ts");
     const reports = await askNodes(client, { timeoutMs: NOTICE_DELAY_MS, reach: false });
     if (!isWaiting) return;
     const missing = missingConfiguration(reports, configuration);

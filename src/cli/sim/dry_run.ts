@@ -4,7 +4,7 @@ import { Random } from "../../machine/random.ts";
 import { MachineRunner } from "../../state/machine_runner.ts";
 import { NEWEST_VERSION, type Rules, rulesOf } from "../../state/rules.ts";
 import type { StateMachine } from "../../state/state_machine.ts";
-import { withStubbedGlobals } from "../shared/stubbed_globals.ts";
+import { withStubbedGlobals } from "../user_code/stubbed_globals.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 
 /** Commands per round. Each round starts afresh, since some bugs need an empty state and others a large one. */

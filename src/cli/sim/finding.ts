@@ -7,7 +7,7 @@ import { MAX_REPLAYED_EVENTS, shrinkInSteps, type Shrunk, type Steps } from "../
 import type { Subject } from "../../sim/subject.ts";
 import { tellStory } from "../../sim/report/story.ts";
 import { asTyped, quoted } from "../shared/self.ts";
-import { withStubbedTimers } from "../shared/stubbed_globals.ts";
+import { withStubbedTimers } from "../user_code/stubbed_globals.ts";
 import { nextTurn, type SeedOutcome, type SimJob } from "./job.ts";
 
 /** A failing seed with its shrunk counterexample. */

@@ -1,9 +1,9 @@
 // The job description and messages shared by `paxos sim` and its workers.
 import { ReplicatedValue } from "../../service/replicated_value.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
-import { loadComposition } from "../shared/node_file.ts";
-import { withStubbedTimers } from "../shared/stubbed_globals.ts";
-import { describeUserError } from "../shared/user_file.ts";
+import { loadComposition } from "../user_code/node_file.ts";
+import { withStubbedTimers } from "../user_code/stubbed_globals.ts";
+import { describeUserError } from "../user_code/user_file.ts";
 import { findBug } from "../../sim/bugs/index.ts";
 import type { ExtraFault } from "../../sim/faults/extra_faults.ts";
 import type { Search } from "../../sim/search.ts";

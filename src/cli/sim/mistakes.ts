@@ -3,9 +3,9 @@ import type { Effect } from "../../node/ports.ts";
 import { runStorm } from "../../sim/storm.ts";
 import type { Genes, Subject } from "../../sim/subject.ts";
 import type { NodeClass } from "../../sim/world/host.ts";
-import { withStubbedTimers, withWatchedGlobals } from "../shared/stubbed_globals.ts";
-import { blameUserFile, realTimeHint } from "../shared/user_file.ts";
-import { formatPlace, userFrame, withPlaceFirst } from "../shared/user_sources.ts";
+import { withStubbedTimers, withWatchedGlobals } from "../user_code/stubbed_globals.ts";
+import { blameUserFile, realTimeHint } from "../user_code/user_file.ts";
+import { formatPlace, userFrame, withPlaceFirst } from "../user_code/user_sources.ts";
 import { nextTurn } from "./job.ts";
 
 /** Maximum number of stacks to take for each global function. A node may read the clock in every step. */

@@ -14,10 +14,10 @@ import { reportDryRun } from "./dry_run_report.ts";
 import { type Shard, sweep } from "./pool.ts";
 import { type Finding, findingLines, replayCommand, shrinkFailure } from "./finding.ts";
 import { labCommand } from "./lab_command.ts";
-import { asyncWarnings, superHints } from "../shared/overrides.ts";
+import { asyncWarnings, superHints } from "../user_code/overrides.ts";
 import { blamingUserFile, runWarnings } from "./mistakes.ts";
 import { onStopSignal } from "../shared/signals.ts";
-import { withStubbedTimers } from "../shared/stubbed_globals.ts";
+import { withStubbedTimers } from "../user_code/stubbed_globals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { writeTraceFile } from "../shared/trace_file.ts";
 

@@ -1,6 +1,6 @@
 import type { PaxosClient, WatchEvent } from "../../client/client.ts";
 import type { WatchOptions } from "../../client/options.ts";
-import { FALLBACK_GAP } from "../../node/instance_numbers.ts";
+import { FALLBACK_GAP } from "../../protocol/instance_numbers.ts";
 import { ReportedError } from "../../platform/errors.ts";
 
 const READ_MS = 60_000;

@@ -1,8 +1,8 @@
 // The request for changes of the built-in store, and its answers.
-import type { ChangesResult, ClientResponse, GapResult } from "../../node/requests.ts";
-import type { KeyChange } from "../../state/changes.ts";
-import { compareKeys } from "../../state/key_order.ts";
-import { revisionOf } from "../../state/steps.ts";
+import type { ChangesResult, ClientResponse, GapResult } from "../../protocol/requests.ts";
+import type { KeyChange } from "../../state/store/changes.ts";
+import { compareKeys } from "../../state/store/key_order.ts";
+import { revisionOf } from "../../state/store/steps.ts";
 import { refusedRead } from "../answers.ts";
 import type { Verdict } from "../failover.ts";
 import type { CallOptions } from "../options.ts";

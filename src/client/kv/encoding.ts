@@ -1,6 +1,6 @@
 // Converts values between bytes and their stored form: UTF-8 stays text, and anything else is base64.
 import { jsonBytes, MAX_UPDATE_BYTES } from "../../state/limits.ts";
-import { keyValueOf, type Row } from "../../state/steps.ts";
+import { keyValueOf, type Row } from "../../state/store/steps.ts";
 import type { KvEntry } from "./types.ts";
 
 /** Leaves room for the key and the other fields of the update. */

@@ -1,5 +1,5 @@
-import type { ClientResponse } from "../../node/requests.ts";
-import type { KeyLeaseOptions } from "../../state/steps.ts";
+import type { ClientResponse } from "../../protocol/requests.ts";
+import type { KeyLeaseOptions } from "../../state/store/steps.ts";
 import { refusedRead } from "../answers.ts";
 import type { Verdict } from "../failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../options.ts";

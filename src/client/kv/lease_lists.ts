@@ -1,6 +1,6 @@
 // Reads key leases, in pages if there are many.
-import type { LeasesResult } from "../../node/requests.ts";
-import { compareKeys } from "../../state/key_order.ts";
+import type { LeasesResult } from "../../protocol/requests.ts";
+import { compareKeys } from "../../state/store/key_order.ts";
 import { refusedRead } from "../answers.ts";
 import type { ReadFailure } from "../outcomes.ts";
 import {

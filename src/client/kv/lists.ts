@@ -1,8 +1,8 @@
 // Reads keys, in pages if there are many.
-import type { ClientResponse, LeasesResult, ListedResult } from "../../node/requests.ts";
+import type { ClientResponse, LeasesResult, ListedResult } from "../../protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../../state/limits.ts";
-import { MAX_LIST_BYTES, seekIn, type Selection, takeRows } from "../../state/listing.ts";
-import { revisionAt } from "../../state/steps.ts";
+import { MAX_LIST_BYTES, seekIn, type Selection, takeRows } from "../../state/store/listing.ts";
+import { revisionAt } from "../../state/store/steps.ts";
 import { nodeTimeoutMs, refusedRead } from "../answers.ts";
 import type { Question } from "../exchange.ts";
 import type { Verdict } from "../failover.ts";

@@ -1,5 +1,5 @@
-import type { ClientResponse } from "../../node/requests.ts";
-import type { Step } from "../../state/steps.ts";
+import type { ClientResponse } from "../../protocol/requests.ts";
+import type { Step } from "../../state/store/steps.ts";
 import type { ClusterTracker } from "../cluster_tracker.ts";
 import type { Question } from "../exchange.ts";
 import type { Verdict } from "../failover.ts";

@@ -1,5 +1,5 @@
 // The arguments and results of `client.kv`.
-import type { KeyConditions, KeyLease, KeyLeaseDetails, KeyValue, SetStep, Step } from "../../state/steps.ts";
+import type { KeyConditions, KeyLease, KeyLeaseDetails, KeyValue, SetStep, Step } from "../../state/store/steps.ts";
 import type { CallOptions } from "../options.ts";
 import type { GetOutcome, ProposeOutcome } from "../outcomes.ts";
 

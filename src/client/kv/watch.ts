@@ -1,6 +1,6 @@
 // `kv.watch`: lists once, and then follows the changes of the store.
-import type { ClientResponse } from "../../node/requests.ts";
-import { instanceOf, revisionAt } from "../../state/steps.ts";
+import type { ClientResponse } from "../../protocol/requests.ts";
+import { instanceOf, revisionAt } from "../../state/store/steps.ts";
 import { refusedRead } from "../answers.ts";
 import type { Verdict } from "../failover.ts";
 import { type ReadFailure, WatchGapError, WatchRefusedError } from "../outcomes.ts";

@@ -1,6 +1,6 @@
 // The messages in flight, with their contents.
 import type { Entry } from "../../state/entry.ts";
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
 import type { TrueChain } from "../../sim/checkers/true_chain.ts";
 import type { Datagram } from "../../sim/world/datagram.ts";

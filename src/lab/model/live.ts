@@ -1,6 +1,6 @@
 // Shows real nodes like simulated ones, from their events (`paxos serve --http`, `/events`).
 import type { Entry } from "../../state/entry.ts";
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
 import { drinkIn, drinkOf } from "./node_views.ts";

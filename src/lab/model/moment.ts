@@ -1,5 +1,5 @@
 // The visible state of a run at one moment, as plain data.
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Act, Letter } from "../../sim/shrink/schedule.ts";
 

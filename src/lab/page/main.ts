@@ -6,20 +6,20 @@
 import { CHALLENGES } from "../lessons/challenges.ts";
 import { LESSONS } from "../lessons/index.ts";
 import { h } from "./dom.ts";
-import { HomeView } from "./home_view.ts";
+import { HomeView } from "./views/home_view.ts";
 import { keepFocus } from "./keys.ts";
-import { LessonView } from "./lesson_view.ts";
-import { LiveView } from "./live_view.ts";
+import { LessonView } from "./views/lesson_view.ts";
+import { LiveView } from "./views/live_view.ts";
 import { MOVED } from "./places.ts";
-import { PlayView } from "./play_view.ts";
+import { PlayView } from "./views/play_view.ts";
 import { PUZZLE_NAMES } from "../puzzles/names.ts";
 import { decodeMoves, decodeRun, decodeRunOrStory, playMoves } from "../link.ts";
 import { PUZZLES } from "../puzzles/puzzles.ts";
-import { QuizView } from "./quiz_view.ts";
-import { PuzzleView } from "./puzzle_view.ts";
-import { StoryView } from "./story_view.ts";
-import type { View } from "./view.ts";
-import { WatchView } from "./watch_view.ts";
+import { QuizView } from "./views/quiz_view.ts";
+import { PuzzleView } from "./views/puzzle_view.ts";
+import { StoryView } from "./views/story_view.ts";
+import type { View } from "./views/view.ts";
+import { WatchView } from "./views/watch_view.ts";
 
 async function viewFor(hash: string): Promise<View> {
   if (hash === "#live") return new LiveView();

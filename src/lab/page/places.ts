@@ -2,7 +2,7 @@
 import { LESSONS } from "../lessons/index.ts";
 import { PATH } from "../lessons/path.ts";
 import { NUMBERED_PUZZLES, PUZZLE_NAMES } from "../puzzles/names.ts";
-import { type Choice, goTo } from "./caption.ts";
+import { type Choice, goTo } from "./drawing/caption.ts";
 import { h } from "./dom.ts";
 import { finished } from "./progress.ts";
 

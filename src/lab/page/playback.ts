@@ -3,7 +3,7 @@ import type { Moment } from "../model/moment.ts";
 import type { Run } from "../model/run.ts";
 import type { Visibility } from "../model/visibility.ts";
 import type { Player } from "./player.ts";
-import { isVisible } from "./stage.ts";
+import { isVisible } from "./drawing/stage.ts";
 
 /** Maximum number of invisible events skipped by one step. */
 const MAX_SKIPPED = 200;

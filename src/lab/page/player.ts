@@ -2,7 +2,7 @@
 import { disagreement } from "../model/actions.ts";
 import type { Moment } from "../model/moment.ts";
 import type { Visibility } from "../model/visibility.ts";
-import { isVisible, type Stage } from "./stage.ts";
+import { isVisible, type Stage } from "./drawing/stage.ts";
 
 /** The duration of a message and of an event on the screen, in milliseconds. */
 const [FLIGHT_MS, ACT_MS] = [900, 500];

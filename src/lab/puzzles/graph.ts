@@ -1,5 +1,5 @@
 // The state graph of a puzzle.
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
 import type { Schedule } from "../../sim/shrink/schedule.ts";
 import type { Subject } from "../../sim/subject.ts";

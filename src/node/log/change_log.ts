@@ -1,4 +1,4 @@
-import { Contents } from "../../state/contents.ts";
+import { Contents } from "../../state/store/contents.ts";
 import { type Head, MISSING } from "../../state/snapshot.ts";
 import { type NodeState, StateDamage } from "../node_state.ts";
 import type { Parts } from "../parts.ts";

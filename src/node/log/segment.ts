@@ -1,5 +1,5 @@
 // The change log as plain data: immutable segment files, and the part in the state file.
-import type { InstanceChanges, Page } from "../../state/changes.ts";
+import type { InstanceChanges, Page } from "../../state/store/changes.ts";
 
 /** Changes in order, and then a page as it was when the segment was written. Later changes may therefore be older than the page. */
 export interface Segment {

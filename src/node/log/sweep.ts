@@ -1,6 +1,6 @@
-import { type Change, type Cursor, type InstanceChanges, isKeyChange, weightOf } from "../../state/changes.ts";
-import type { Contents } from "../../state/contents.ts";
-import { compareKeys, isBefore } from "../../state/key_order.ts";
+import { type Change, type Cursor, type InstanceChanges, isKeyChange, weightOf } from "../../state/store/changes.ts";
+import type { Contents } from "../../state/store/contents.ts";
+import { compareKeys, isBefore } from "../../state/store/key_order.ts";
 import type { Sizes } from "../sizes.ts";
 import { type LogState, type Segment, segmentName } from "./segment.ts";
 

@@ -1,4 +1,4 @@
-import type { Applicant, JoinMessage } from "../messages.ts";
+import type { Applicant, JoinMessage } from "../../protocol/messages.ts";
 import { NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";

@@ -1,8 +1,8 @@
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { type MemberList, NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
-import type { PeerMessage, SnapshotHeader } from "../messages.ts";
+import type { PeerMessage, SnapshotHeader } from "../../protocol/messages.ts";
 import type { NodeState } from "../node_state.ts";
-import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
+import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";

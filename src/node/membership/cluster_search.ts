@@ -1,6 +1,6 @@
 import type { Member, MemberList } from "../../state/members.ts";
 import type { Context } from "../context.ts";
-import type { SnapshotHeader } from "../messages.ts";
+import type { SnapshotHeader } from "../../protocol/messages.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 import { storageIdsOf } from "./bootstrap.ts";
 

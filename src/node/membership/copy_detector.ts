@@ -1,5 +1,5 @@
-import type { Diagnostic } from "../diagnostic.ts";
-import type { Hello } from "../messages.ts";
+import type { Diagnostic } from "../../protocol/diagnostic.ts";
+import type { Hello } from "../../protocol/messages.ts";
 import type { NodeState } from "../node_state.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Context } from "../context.ts";

@@ -1,8 +1,8 @@
-import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
+import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Entry } from "../../state/entry.ts";
-import type { Hello, PeerMessage, SnapshotHeader } from "../messages.ts";
+import type { Hello, PeerMessage, SnapshotHeader } from "../../protocol/messages.ts";
 import type { ClientAddress } from "../ports.ts";
-import type { ClientRequest } from "../requests.ts";
+import type { ClientRequest } from "../../protocol/requests.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Context } from "../context.ts";
 import { randomId, type StorageIdentity } from "../storage_id.ts";

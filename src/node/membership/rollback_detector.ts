@@ -1,5 +1,5 @@
 import { compareProposalIds, type ProposalId } from "../../paxos/proposal_id.ts";
-import type { ChainMessage, Hello, PeerProgress, Place, Progress } from "../messages.ts";
+import type { ChainMessage, Hello, PeerProgress, Place, Progress } from "../../protocol/messages.ts";
 import { ROLLBACK_CHECK_TIMEOUT, withoutV1Peers } from "../versions/protocol_v1.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";

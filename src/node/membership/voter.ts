@@ -1,6 +1,6 @@
-import type { Diagnostic } from "../diagnostic.ts";
+import type { Diagnostic } from "../../protocol/diagnostic.ts";
 import { invariant } from "../../chain/invariant.ts";
-import type { JoinMessage, SnapshotHeader } from "../messages.ts";
+import type { JoinMessage, SnapshotHeader } from "../../protocol/messages.ts";
 import type { NodeState } from "../node_state.ts";
 import { type MemberChange, OPEN_SEAT } from "../../state/members.ts";
 import type { Context } from "../context.ts";

@@ -1,5 +1,5 @@
 import { setBounded } from "../bounded_map.ts";
-import type { Hello } from "../messages.ts";
+import type { Hello } from "../../protocol/messages.ts";
 import { RoundTrips } from "./round_trips.ts";
 import type { NodeView } from "../node_view.ts";
 import { MAX_PAUSE_INTERVALS } from "../versions/protocol_v1.ts";

@@ -1,4 +1,4 @@
-import type { Probe } from "../messages.ts";
+import type { Probe } from "../../protocol/messages.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 

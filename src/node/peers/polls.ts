@@ -1,4 +1,4 @@
-import type { Position, PositionMessage, PositionRequestMessage } from "../messages.ts";
+import type { Position, PositionMessage, PositionRequestMessage } from "../../protocol/messages.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { QuorumCheck } from "./quorum_check.ts";
 import type { Context } from "../context.ts";

@@ -1,5 +1,5 @@
 import type { Heartbeats } from "./heartbeats.ts";
-import type { PeerMessage, Position } from "../messages.ts";
+import type { PeerMessage, Position } from "../../protocol/messages.ts";
 import type { Context } from "../context.ts";
 
 /** Number of unanswered requests after which a peer counts as unreachable. */

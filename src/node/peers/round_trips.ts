@@ -1,4 +1,4 @@
-import type { Hello } from "../messages.ts";
+import type { Hello } from "../../protocol/messages.ts";
 import type { NodeView } from "../node_view.ts";
 
 /** The estimate is the minimum of this many samples, which filters out scheduling delays. */

@@ -1,5 +1,5 @@
-import type { Hello, PeerMessage, StateChecksum } from "../messages.ts";
-import type { Diagnostic } from "../diagnostic.ts";
+import type { Hello, PeerMessage, StateChecksum } from "../../protocol/messages.ts";
+import type { Diagnostic } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
 import type { NodeState } from "../node_state.ts";
 import { checksumText, comparedState, fnv1a } from "./checksum.ts";

@@ -1,8 +1,8 @@
-import type { Cursor, InstanceChanges } from "../../state/changes.ts";
-import type { Contents } from "../../state/contents.ts";
+import type { Cursor, InstanceChanges } from "../../state/store/changes.ts";
+import type { Contents } from "../../state/store/contents.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
-import type { Fetch, PeerMessage, Slice } from "../messages.ts";
+import type { Fetch, PeerMessage, Slice } from "../../protocol/messages.ts";
 
 /** Maximum number of tracked peers. Without a secret, senders can invent names. */
 const MAX_KNOWN = 256;

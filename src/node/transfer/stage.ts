@@ -1,8 +1,8 @@
-import { type Cursor, type Digest, type InstanceChanges, weightOf } from "../../state/changes.ts";
-import { Contents } from "../../state/contents.ts";
+import { type Cursor, type Digest, type InstanceChanges, weightOf } from "../../state/store/changes.ts";
+import { Contents } from "../../state/store/contents.ts";
 import { historyWeightOf } from "../../state/limits.ts";
-import { revisionOf, type Row } from "../../state/steps.ts";
-import type { Slice } from "../messages.ts";
+import { revisionOf, type Row } from "../../state/store/steps.ts";
+import type { Slice } from "../../protocol/messages.ts";
 
 /**
  * What a transfer has received so far: the changes that the node has missed, or a new copy of the store. Nothing else sees it until it

@@ -1,12 +1,12 @@
-import type { Digest } from "../../state/changes.ts";
+import type { Digest } from "../../state/store/changes.ts";
 import type { MemberList } from "../../state/members.ts";
 import { type Head, MISSING } from "../../state/snapshot.ts";
 import type { Context } from "../context.ts";
-import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
+import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Bootstrap } from "../membership/bootstrap.ts";
 import type { Identity } from "../membership/identity.ts";
-import { isTransfer, type PeerMessage, type SnapshotMessage, type SyncMessage } from "../messages.ts";
-import type { TransferReport } from "../status_reports.ts";
+import { isTransfer, type PeerMessage, type SnapshotMessage, type SyncMessage } from "../../protocol/messages.ts";
+import type { TransferReport } from "../../protocol/status_reports.ts";
 import type { MachineVersions } from "../versions/machine_versions.ts";
 import { isPrematureSnapshot } from "../versions/protocol_v1.ts";
 import type { Upgrade } from "../versions/upgrade.ts";

@@ -1,12 +1,12 @@
 import type { Snapshot } from "../../state/chain_state.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
-import type { PeerMessage } from "../messages.ts";
-import type { StatusResult } from "../requests.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
 import { rulesOf } from "../../state/rules.ts";
 import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } from "../../state/state_machine.ts";
 import { isRows } from "../../state/values.ts";
-import type { Diagnostic } from "../diagnostic.ts";
+import type { Diagnostic } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
 import { ALIKE_VERSION } from "./upgrade.ts";
 import { UpgradeSchedule } from "./upgrade_schedule.ts";

@@ -1,5 +1,5 @@
 // Workarounds for peers of 0.1, which only speak protocol version 1. They send no `hello`, and log and drop every one they receive.
-import type { PeerMessage } from "../messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 
 /** Version 1 peers never answer a rollback check, so it times out after this multiple of `foundingMs`. */
 export const ROLLBACK_CHECK_TIMEOUT = 5;

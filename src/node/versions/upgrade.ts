@@ -1,9 +1,9 @@
 import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
-import type { Hello, PeerMessage } from "../messages.ts";
-import type { VersionReport } from "../requests.ts";
+import type { Hello, PeerMessage } from "../../protocol/messages.ts";
+import type { VersionReport } from "../../protocol/requests.ts";
 import { NEWEST_VERSION } from "../../state/rules.ts";
-import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../diagnostic.ts";
+import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
 import { UpgradeSchedule } from "./upgrade_schedule.ts";
 

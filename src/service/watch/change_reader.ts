@@ -1,8 +1,8 @@
 // Answers `changes` from the store's history.
-import type { ChangesResult, GapResult } from "../../node/requests.ts";
+import type { ChangesResult, GapResult } from "../../protocol/requests.ts";
 import { DEFAULT_SIZES } from "../../node/sizes.ts";
-import { changeBytes, type InstanceChanges, isKeyChange, isSkip, type KeyChange } from "../../state/changes.ts";
-import { instanceOf, revisionAt, revisionOf } from "../../state/steps.ts";
+import { changeBytes, type InstanceChanges, isKeyChange, isSkip, type KeyChange } from "../../state/store/changes.ts";
+import { instanceOf, revisionAt, revisionOf } from "../../state/store/steps.ts";
 import { budgetOf } from "../answer_budget.ts";
 import type { ChainView } from "../chain_view.ts";
 import { matches, type Target } from "./subscriptions.ts";

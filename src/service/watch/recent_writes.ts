@@ -1,11 +1,11 @@
 // Answers `watch`, which every state machine and protocol version has, and which also reports writes that change no row.
 // It serves `client.watch`, and `kv.watch` in clients of 0.3. Watches by revision use `change_reader.ts`.
-import type { UpdatesResult } from "../../node/requests.ts";
-import { type InstanceChanges, isKeyChange, isSkip, type KeyChange, weightOf } from "../../state/changes.ts";
-import { History } from "../../state/history.ts";
+import type { UpdatesResult } from "../../protocol/requests.ts";
+import { type InstanceChanges, isKeyChange, isSkip, type KeyChange, weightOf } from "../../state/store/changes.ts";
+import { History } from "../../state/store/history.ts";
 import { MIN_HISTORY_BYTES } from "../../state/limits.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
-import { revisionOf } from "../../state/steps.ts";
+import { revisionOf } from "../../state/store/steps.ts";
 import { Values } from "../../state/values.ts";
 import type { ChainView } from "../chain_view.ts";
 import { MAX_SCANNED } from "./change_reader.ts";

@@ -1,4 +1,4 @@
-import { type InstanceChanges, isKeyChange, type KeyChange } from "../../state/changes.ts";
+import { type InstanceChanges, isKeyChange, type KeyChange } from "../../state/store/changes.ts";
 import type { ChainView } from "../chain_view.ts";
 
 /** A key, or with `prefix` all keys that begin with it. */

@@ -1,7 +1,8 @@
 // Planted bugs in proposing and in advancing to the next instance.
 import type { Entry } from "../../state/entry.ts";
-import { type Decision, Decisions } from "../../node/decisions.ts";
-import type { PeerMessage, SnapshotMessage } from "../../node/messages.ts";
+import type { Decision } from "../../protocol/decision.ts";
+import { Decisions } from "../../node/decisions.ts";
+import type { PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
 import { PendingUpdates } from "../../node/pending_updates.ts";
 import { FollowingNode, MasterNode, PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip } from "../../strategies/single_round_trip.ts";

@@ -1,5 +1,5 @@
 // Planted bugs that stall a cluster, or misreport its status, during a partial network partition.
-import type { JoinMessage } from "../../node/messages.ts";
+import type { JoinMessage } from "../../protocol/messages.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
 import { QuorumCheck } from "../../node/peers/quorum_check.ts";
 import { Health } from "../../service/health.ts";

@@ -1,6 +1,6 @@
 // Planted bugs in master leases, which result in two masters at once or none at all.
 import type { Entry } from "../../state/entry.ts";
-import type { LeaseView, SnapshotMessage } from "../../node/messages.ts";
+import type { LeaseView, SnapshotMessage } from "../../protocol/messages.ts";
 import type { Outside } from "../../node/ports.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import { MasterNode } from "../../mod.ts";

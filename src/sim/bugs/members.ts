@@ -1,7 +1,7 @@
 // Planted bugs in bootstrap, membership changes and recovery from disk loss.
 import { Bootstrap } from "../../node/membership/bootstrap.ts";
 import { OPEN_SEAT } from "../../state/members.ts";
-import type { Hello, JoinMessage } from "../../node/messages.ts";
+import type { Hello, JoinMessage } from "../../protocol/messages.ts";
 import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
 import { Voter } from "../../node/membership/voter.ts";
 import { PlainNode, PlainNodeBase } from "../../mod.ts";

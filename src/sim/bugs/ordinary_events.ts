@@ -1,7 +1,7 @@
 // Planted bugs that show only when a feature meets a restart, a pause, load or a full table.
 import { FollowingNode } from "../../mod.ts";
 import { InstanceSkip } from "../../node/instance_skip.ts";
-import type { ChainMessage, PeerMessage } from "../../node/messages.ts";
+import type { ChainMessage, PeerMessage } from "../../protocol/messages.ts";
 import { LeaseExpiry } from "../../service/lease_expiry.ts";
 import { ChainState } from "../../state/chain_state.ts";
 import type { Update } from "../../state/entry.ts";

@@ -1,6 +1,6 @@
 // Planted bugs in counting votes and selecting the value to propose.
 import type { Entry } from "../../state/entry.ts";
-import type { ChainMessage } from "../../node/messages.ts";
+import type { ChainMessage } from "../../protocol/messages.ts";
 import type { AcceptorState } from "../../paxos/acceptor.ts";
 import { PaxosInstance } from "../../paxos/instance.ts";
 import { Learner } from "../../paxos/learner.ts";

@@ -1,5 +1,5 @@
 // Planted bugs that cause stale reads.
-import type { Position } from "../../node/messages.ts";
+import type { Position } from "../../protocol/messages.ts";
 import type { Poll } from "../../node/peers/polls.ts";
 import { Reads } from "../../service/reads.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";

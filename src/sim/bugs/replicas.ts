@@ -2,7 +2,7 @@
 import { PlainNode } from "../../mod.ts";
 import { Identity } from "../../node/membership/identity.ts";
 import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
-import type { SnapshotHeader } from "../../node/messages.ts";
+import type { SnapshotHeader } from "../../protocol/messages.ts";
 import type { PartClasses } from "../../node/part_classes.ts";
 import { StateChecksums } from "../../node/peers/state_checksums.ts";
 import type { Subject } from "../subject.ts";

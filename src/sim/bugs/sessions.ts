@@ -2,9 +2,9 @@
 import { ChainState } from "../../state/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
 import { Members } from "../../state/members.ts";
-import type { SnapshotMessage } from "../../node/messages.ts";
+import type { SnapshotMessage } from "../../protocol/messages.ts";
 import type { Asker } from "../../node/pending_updates.ts";
-import type { ProposedResult, ProposeRequest } from "../../node/requests.ts";
+import type { ProposedResult, ProposeRequest } from "../../protocol/requests.ts";
 import { Sessions, type SessionState, type UpdateResult } from "../../state/sessions.ts";
 import type { Command } from "../../state/state_machine.ts";
 import { Values } from "../../state/values.ts";

@@ -1,14 +1,14 @@
 // Planted bugs in catching up by slices.
 import { FollowingNode } from "../../mod.ts";
-import type { Slice } from "../../node/messages.ts";
+import type { Slice } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { PartClasses } from "../../node/part_classes.ts";
 import type { Input } from "../../node/ports.ts";
 import { Donor } from "../../node/transfer/donor.ts";
 import { Stage } from "../../node/transfer/stage.ts";
 import { Transfer } from "../../node/transfer/transfer.ts";
-import type { Cursor } from "../../state/changes.ts";
-import type { Contents } from "../../state/contents.ts";
+import type { Cursor } from "../../state/store/changes.ts";
+import type { Contents } from "../../state/store/contents.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../state/limits.ts";
 import type { Subject } from "../subject.ts";
 import { withParts } from "../with_parts.ts";

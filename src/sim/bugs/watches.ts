@@ -2,7 +2,7 @@
 import { PlainNode } from "../../mod.ts";
 import { ChangeReader } from "../../service/watch/change_reader.ts";
 import { Watchers } from "../../service/watchers.ts";
-import { type InstanceChanges, isKeyChange } from "../../state/changes.ts";
+import { type InstanceChanges, isKeyChange } from "../../state/store/changes.ts";
 import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
 
 /** Treats the deletions of the oldest instance as compacted already. */

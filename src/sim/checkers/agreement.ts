@@ -1,6 +1,6 @@
 import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
 import { describeEntry, type Entry } from "../../state/entry.ts";
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
 import type { Violation } from "../world/events.ts";

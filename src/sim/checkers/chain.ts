@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Effect } from "../../node/ports.ts";
 import { OTHER_KEYS } from "../../node/transfer/transfer.ts";
 import type { Violation } from "../world/events.ts";

@@ -1,8 +1,8 @@
 import type { Snapshot } from "../../state/chain_state.ts";
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
-import type { ClientRequest, ClientResponse } from "../../node/requests.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import type { Violation } from "../world/events.ts";
 

@@ -1,5 +1,5 @@
 // Checks that a replica is declared wrong exactly if it is.
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Snapshot } from "../../state/chain_state.ts";
 import type { MemberList } from "../../state/members.ts";
 import type { Violation } from "../world/events.ts";

@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
 import type { Violation } from "../world/events.ts";

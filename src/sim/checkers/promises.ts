@@ -1,5 +1,5 @@
 import { compareProposalIds, formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker } from "./checker.ts";
 

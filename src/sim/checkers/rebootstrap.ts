@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Violation } from "../world/events.ts";
 import type { Host } from "../world/host.ts";
 import type { Checker } from "./checker.ts";

@@ -1,8 +1,8 @@
 // A sequential specification of the built-in store. It shares no logic with the real one, and ignores size limits.
 import type { Update } from "../../state/entry.ts";
 import type { SessionsState } from "../../state/sessions.ts";
-import { instanceOf, type KeyValue, keyValueOf, type Row, type Step } from "../../state/steps.ts";
-import type { StoredLease } from "../../state/store.ts";
+import { instanceOf, type KeyValue, keyValueOf, type Row, type Step } from "../../state/store/steps.ts";
+import type { StoredLease } from "../../state/store/store.ts";
 
 type Key = { readonly [Field in keyof KeyValue]: KeyValue[Field] | undefined } & { readonly key: string };
 

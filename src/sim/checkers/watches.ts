@@ -1,7 +1,7 @@
-import { instanceAfter } from "../../node/instance_numbers.ts";
-import type { ChangesRequest, ClientRequest, ClientResponse } from "../../node/requests.ts";
-import { isKeyChange, type KeyChange } from "../../state/changes.ts";
-import { instanceOf, revisionOf } from "../../state/steps.ts";
+import { instanceAfter } from "../../protocol/instance_numbers.ts";
+import type { ChangesRequest, ClientRequest, ClientResponse } from "../../protocol/requests.ts";
+import { isKeyChange, type KeyChange } from "../../state/store/changes.ts";
+import { instanceOf, revisionOf } from "../../state/store/steps.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker } from "./checker.ts";
 import type { TrueChain } from "./true_chain.ts";

@@ -1,8 +1,8 @@
 import type { Update } from "../../state/entry.ts";
-import type { ClientRequest, ClientResponse, ProposedResult } from "../../node/requests.ts";
+import type { ClientRequest, ClientResponse, ProposedResult } from "../../protocol/requests.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import type { Member } from "../../state/members.ts";
-import type { Step } from "../../state/steps.ts";
+import type { Step } from "../../state/store/steps.ts";
 import { textOf } from "../checkers/true_chain.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { WorldEvent } from "../world/events.ts";

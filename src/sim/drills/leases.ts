@@ -1,6 +1,6 @@
 // Drills of key leases: they end neither early nor never, and their remains count against the store's limit.
 import { LEASED_RESERVE_BYTES } from "../../state/limits.ts";
-import type { Step } from "../../state/steps.ts";
+import type { Step } from "../../state/store/steps.ts";
 import { isRaisedByStorm, MAX_ROUND_TRIP_MS } from "../timeout_allowance.ts";
 import type { Drill } from "./drill.ts";
 

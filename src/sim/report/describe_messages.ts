@@ -1,8 +1,8 @@
 // Describes messages, and the entries and values in them, in words.
 import type { Entry } from "../../state/entry.ts";
 import { describeKey, describeParts, describeUpdate } from "../../state/entry_text.ts";
-import type { Fetch, LeaseView, PeerMessage, Place, Slice, SnapshotMessage } from "../../node/messages.ts";
-import type { ClientRequest, ClientResult } from "../../node/requests.ts";
+import type { Fetch, LeaseView, PeerMessage, Place, Slice, SnapshotMessage } from "../../protocol/messages.ts";
+import type { ClientRequest, ClientResult } from "../../protocol/requests.ts";
 import { formatCommand } from "../../machine/calls.ts";
 import type { Command } from "../../state/state_machine.ts";
 import type { NamedValue } from "../../state/values.ts";

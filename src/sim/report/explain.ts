@@ -1,8 +1,8 @@
 // Explains from a trace why an instance was decided as it was.
-import type { Decision } from "../../node/decisions.ts";
+import type { Decision } from "../../protocol/decision.ts";
 import { describeEntry, type Entry } from "../../state/entry.ts";
 import { describeApplied } from "../../state/entry_text.ts";
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import { compareProposalIds, formatProposalId, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
 import { decodeDatagram } from "../../wire/datagram.ts";
 import { name as isName, proposalId as isProposalId } from "../../wire/peer_shapes.ts";

@@ -1,4 +1,4 @@
-import type { ClientRequest, ClientResponse, ProposedResult } from "../../node/requests.ts";
+import type { ClientRequest, ClientResponse, ProposedResult } from "../../protocol/requests.ts";
 import { NO_ROOM } from "../../state/sessions.ts";
 import type { ClientOperation, OperationOutcome, RecordedOperation } from "../checkers/history.ts";
 

@@ -1,7 +1,7 @@
 import { FollowingNode } from "../../mod.ts";
 import { type Clocks, envOf } from "../../node/clock.ts";
 import { EffectLoop } from "../../node/effect_loop.ts";
-import { isFetch } from "../../node/messages.ts";
+import { isFetch } from "../../protocol/messages.ts";
 import { ChangeLog } from "../../node/log/change_log.ts";
 import {
   checkInvariants,

@@ -5,7 +5,7 @@ import type { SegmentFiles } from "../../node/log/segment.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Sizes } from "../../node/sizes.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
-import type { Contents } from "../../state/contents.ts";
+import type { Contents } from "../../state/store/contents.ts";
 import { MAX_ENTRY_BYTES } from "../../state/limits.ts";
 import { type Head, MISSING } from "../../state/snapshot.ts";
 

@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import { decodeState } from "../../node/node_state.ts";
 import type { Announcement } from "../../node/ports.ts";
 import type { Checker } from "../checkers/checker.ts";

@@ -1,5 +1,5 @@
 // The frozen message schema of protocol version 1. Nodes of that version drop messages with unknown keys.
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import {
   anything,
   listOf,

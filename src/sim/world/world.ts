@@ -1,7 +1,7 @@
 import type { NodeState } from "../../node/node_state.ts";
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Input, Outside } from "../../node/ports.ts";
-import type { ClientRequest } from "../../node/requests.ts";
+import type { ClientRequest } from "../../protocol/requests.ts";
 import type { History } from "../checkers/history.ts";
 import { historyViolation } from "../checkers/linearizability.ts";
 import { SimClient } from "./client.ts";

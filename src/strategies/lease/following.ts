@@ -1,7 +1,7 @@
 import type { PaxosMessage } from "../../paxos/messages.ts";
 import type { Chain } from "../../node/chain.ts";
 import type { Entry } from "../../state/entry.ts";
-import type { SnapshotMessage } from "../../node/messages.ts";
+import type { SnapshotMessage } from "../../protocol/messages.ts";
 import type { Constructor } from "../constructor.ts";
 import type { Lease } from "./lease.ts";
 import { LeaseTracking } from "./lease_tracking.ts";

@@ -1,7 +1,7 @@
 import type { AcceptMessage } from "../../paxos/messages.ts";
 import type { Chain } from "../../node/chain.ts";
 import type { Entry, Holder } from "../../state/entry.ts";
-import type { PeerMessage } from "../../node/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Constructor } from "../constructor.ts";
 import type { Leasing } from "./master_lease.ts";

@@ -1,7 +1,7 @@
 // What a node knows about the lease, measured by its own clock. The safety of the chain does not depend on it.
 import type { Holder } from "../../state/entry.ts";
 import { LeaseGuard } from "../../node/lease_guard.ts";
-import type { LeaseView } from "../../node/messages.ts";
+import type { LeaseView } from "../../protocol/messages.ts";
 
 /** Everything that a node knows about the lease, as plain data. Times are in milliseconds on its own clock. */
 export interface LeaseState {

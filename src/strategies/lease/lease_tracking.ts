@@ -1,5 +1,5 @@
 import type { Chain } from "../../node/chain.ts";
-import type { SnapshotMessage } from "../../node/messages.ts";
+import type { SnapshotMessage } from "../../protocol/messages.ts";
 import type { Constructor } from "../constructor.ts";
 import { Lease } from "./lease.ts";
 

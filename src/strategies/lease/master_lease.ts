@@ -1,7 +1,7 @@
 import type { AcceptMessage } from "../../paxos/messages.ts";
 import { sameProposalId } from "../../paxos/proposal_id.ts";
 import type { Entry, Holder } from "../../state/entry.ts";
-import type { SnapshotMessage } from "../../node/messages.ts";
+import type { SnapshotMessage } from "../../protocol/messages.ts";
 import type { LeaseEvent } from "../../node/ports.ts";
 import type { Chain } from "../../node/chain.ts";
 import { rulesOf } from "../../state/rules.ts";

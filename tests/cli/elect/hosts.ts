@@ -1,9 +1,9 @@
 // Hosts that run `paxos elect` in virtual time, with real nodes and clients and fake commands.
 import { Candidacy } from "../../../src/cli/elect/candidacy.ts";
-import type { Log } from "../../../src/cli/elect/contender.ts";
+import type { Log } from "../../../src/jobs/contender.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
-import { Job, type JobOptions } from "../../../src/cli/elect/job.ts";
-import { Service, type ServiceOptions } from "../../../src/cli/elect/service.ts";
+import { Job, type JobOptions } from "../../../src/jobs/job.ts";
+import { Service, type ServiceOptions } from "../../../src/jobs/service.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { Volume } from "../../operator/volume.ts";
 import { Servers } from "../../support/servers.ts";

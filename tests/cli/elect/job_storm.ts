@@ -1,7 +1,7 @@
 // Simulates a cron job on several hosts in virtual time, with crashes, pauses, clock skew and cluster outages.
 import type { ProposeOutcome } from "../../../src/client/client.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
-import { Job, type JobOptions } from "../../../src/cli/elect/job.ts";
+import { Job, type JobOptions } from "../../../src/jobs/job.ts";
 import { EventQueue } from "../../../src/sim/world/event_queue.ts";
 import { Random } from "../../../src/machine/random.ts";
 

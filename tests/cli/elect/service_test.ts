@@ -1,4 +1,4 @@
-import { Service } from "../../../src/cli/elect/service.ts";
+import { Service } from "../../../src/jobs/service.ts";
 import { assertEquals } from "../../assert.ts";
 
 Deno.test("a service gives up on an unresponsive cluster after --wait, even if its TTL is longer", () => {

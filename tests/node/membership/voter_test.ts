@@ -1,5 +1,5 @@
 // How a node becomes a voter: bootstrap, admission and recovery from disk loss.
-import type { JoinMessage } from "../../../src/node/messages.ts";
+import type { JoinMessage } from "../../../src/protocol/messages.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { prepare } from "../../paxos/ids.ts";

@@ -3,7 +3,7 @@ import { FollowingNode, MasterNode } from "../../../src/mod.ts";
 import { checksumText, fnv1a } from "../../../src/node/peers/checksum.ts";
 import type { Snapshot } from "../../../src/state/chain_state.ts";
 import { NEWEST_VERSION, rulesOf } from "../../../src/state/rules.ts";
-import { findingsOf, recoverySteps } from "../../../src/cli/shared/findings.ts";
+import { findingsOf, recoverySteps } from "../../../src/cli/diagnosis/findings.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";

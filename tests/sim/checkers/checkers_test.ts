@@ -2,7 +2,7 @@
 import { ChainState } from "../../../src/state/chain_state.ts";
 import type { Entry } from "../../../src/state/entry.ts";
 import { Members } from "../../../src/state/members.ts";
-import type { ChainMessage } from "../../../src/node/messages.ts";
+import type { ChainMessage } from "../../../src/protocol/messages.ts";
 import type { NodeState } from "../../../src/node/node_state.ts";
 import type { Effect } from "../../../src/node/ports.ts";
 import { PlainNode } from "../../../src/mod.ts";

@@ -1,6 +1,6 @@
 // What one node knows of the lease, by its own clock.
 import type { Holder } from "../../../src/state/entry.ts";
-import type { LeaseView } from "../../../src/node/messages.ts";
+import type { LeaseView } from "../../../src/protocol/messages.ts";
 import { Lease, LEASE_MARGIN } from "../../../src/strategies/lease/lease.ts";
 import { assert, assertEquals } from "../../assert.ts";
 

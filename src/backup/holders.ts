@@ -1,0 +1,25 @@
+// Recognizes the keys of elections and locks. Writing or deleting one would stop its holder, or let a second one start.
+import { ELECTION_FLAGS } from "../client/leases/holder_writes.ts";
+import { parseRecord } from "../jobs/record.ts";
+import type { Item } from "./item.ts";
+import type { StoredItem } from "./store_contents.ts";
+
+/** Consul's clients set these on the key that lists a semaphore's holders, which has no session itself. */
+const SEMAPHORE_FLAGS = String(0xe0f69a2baa414de0n);
+
+/** The jobs of releases before 0.4 have no flags, but their values tell. */
+export function isHeld({ value, flags, lease, lockIndex }: StoredItem): boolean {
+  if (flags === ELECTION_FLAGS || flags === SEMAPHORE_FLAGS) return true;
+  return (lease !== undefined && lockIndex !== undefined) || !!parseRecord(value)?.run;
+}
+
+/** Whether this is the record of a job that nobody runs any more. */
+export function isFinishedJob({ value }: Item): boolean {
+  const state = parseRecord(value)?.state;
+  return state === "over" || state === "failed";
+}
+
+/** Whether the key only names a holder. Restored later, it would delay the next election. A job's record prevents a repetition. */
+export function namesHolder({ value, flags }: Item): boolean {
+  return flags === ELECTION_FLAGS && parseRecord(value) === null;
+}

@@ -1,0 +1,139 @@
+// Recognizes the format of an input, and reads it.
+import { isEmpty } from "../../config/json_document.ts";
+import { JsonScanner, UndecodableText } from "../json_scanner.ts";
+import { lineOf, notUtf8 } from "../../config/text_file.ts";
+import { ConfigurationError } from "../../platform/errors.ts";
+import { decodeChunks, type Input } from "../input.ts";
+import type { Backup, ReadOptions } from "../item.ts";
+import { FIELDS, readBackup } from "../reader.ts";
+import { Collector } from "./collector.ts";
+import { MAX_ENV_UNITS, readEnvFile } from "./env_file.ts";
+import { readConsul, readEtcd } from "./exports.ts";
+import { readNestedJson } from "./nested_json.ts";
+
+export const FORMATS = ["paxos", "consul", "etcd", "json", "env"] as const;
+export type Format = typeof FORMATS[number];
+
+/** Returns the format of an input that begins with `head`. */
+export type Recognizer = (head: string, source: string) => Format;
+
+/** The format is recognized within this many characters, because a pipe cannot be read twice. */
+const HEAD_UNITS = 65_536;
+
+/** Reads and checks the whole input. Throws a `ConfigurationError` if it is invalid. */
+export function readAs(input: Input, expected: Format | Recognizer, options: ReadOptions): Backup {
+  const { source } = input;
+  const rest = decodeChunks(input, options.onProgress);
+  using _ = { [Symbol.dispose]: () => void rest.return() };
+  const head = extend("", rest, HEAD_UNITS, source);
+  if (head.length <= HEAD_UNITS && head.trim() === "") throw new ConfigurationError(isEmpty(source));
+  const isGuess = typeof expected !== "string";
+  const format = isGuess ? expected(head, source) : expected;
+  function* chunks(): Generator<string, void> {
+    yield head;
+    yield* rest;
+  }
+  const scanner = new JsonScanner(chunks(), source);
+  if (format === "paxos") return readBackup(scanner, options);
+  return Collector.collect(source, options, (keys) => {
+    if (format === "consul") return readConsul(scanner, keys, isGuess);
+    if (format === "etcd") return readEtcd(scanner, keys);
+    if (format === "json") {
+      const outline = new Outline();
+      readNestedJson(scanner, keys, (name, first) => outline.add(name, first));
+      // What tells an export from other JSON may come after the head.
+      if (isGuess && outline.format !== "json") throw ambiguous(source, outline.format ?? "paxos");
+      return;
+    }
+    const text = extend(head, rest, MAX_ENV_UNITS, source);
+    if (text.length > MAX_ENV_UNITS) keys.refuse(0, `a .env file may have ${MAX_ENV_UNITS} characters: split it`);
+    readEnvFile(text, keys);
+  });
+}
+
+/** Recognizes what a store has exported. Any other input is read as a backup, so that a damaged one is refused. */
+export const exportFormat: Recognizer = (head, source) => {
+  const { first, format } = outlineOf(head, source);
+  if (first !== "{" && first !== "[" && /^(export )?\w+=/m.test(head)) {
+    throw new ConfigurationError(`${source} is no backup. To load a .env file: paxos kv import FILE`);
+  }
+  return first === "[" ? "consul" : format === "etcd" ? format : "paxos";
+};
+
+/** Recognizes every format, and throws if two are possible. */
+export const anyFormat: Recognizer = (head, source) => {
+  const { first, format, isListing } = outlineOf(head, source);
+  if (isListing) {
+    throw new ConfigurationError(`${source} is the output of kv list, which cannot be imported. Use paxos kv export.`);
+  }
+  if (first === "{") {
+    if (format === null) throw ambiguous(source, "paxos");
+    return format;
+  }
+  if (/\.(ya?ml|toml|ini|xml|hcl|csv|properties)$/i.test(source)) {
+    throw new ConfigurationError(`${source} is in a format that paxos cannot read. Convert it to JSON.`);
+  }
+  return first === "[" ? "consul" : /\.jsonc?$/i.test(source) ? "json" : "env";
+};
+
+function ambiguous(source: string, format: Format): ConfigurationError {
+  return new ConfigurationError(
+    `${source} may be an export of ${format}, or other JSON with the same names. Add --format ${format} or --format json.`,
+  );
+}
+
+/** Appends chunks until the text is longer than `units`. */
+function extend(text: string, chunks: Iterator<string>, units: number, source: string): string {
+  try {
+    for (let next; text.length <= units && !(next = chunks.next()).done;) text += next.value;
+    return text;
+  } catch (error) {
+    if (!(error instanceof UndecodableText)) throw error;
+    throw new ConfigurationError(notUtf8(source, lineOf(text, text.length) + error.linesBefore));
+  }
+}
+
+/** The members at the top of a JSON object that tell its format. */
+class Outline {
+  /** The first character of the document. */
+  first = "";
+  /** The first character of each value. */
+  readonly #known = new Map<string, string>();
+  #hasOthers = false;
+
+  add(name: string, first: string): void {
+    if (FIELDS.includes(name) || ["header", "kvs", "count", "resume_revision"].includes(name)) {
+      this.#known.set(name, first);
+    } else this.#hasOthers = true;
+  }
+
+  get isListing(): boolean {
+    return this.#known.has("resume_revision");
+  }
+
+  /** `null` if it may be a backup that was written by hand. */
+  get format(): "paxos" | "etcd" | "json" | null {
+    const known = this.#known;
+    if (known.get("header") === "{" && known.get("kvs") === "[") return "etcd";
+    if (known.get("values") !== "{") return "json";
+    if (known.get("cluster") === '"' && known.has("instance") && known.has("value")) return "paxos";
+    return this.#hasOthers && !known.has("cluster_id") ? "json" : null;
+  }
+}
+
+function outlineOf(head: string, source: string): Outline {
+  const outline = new Outline();
+  const scanner = new JsonScanner([head].values(), source);
+  try {
+    outline.first = scanner.peek();
+    for (const [name] of scanner.members()) {
+      outline.add(name, scanner.peek());
+      // etcd omits an empty list.
+      if (scanner.json().includes('"raft_term":') && name === "header") outline.add("kvs", "[");
+    }
+  } catch (error) {
+    // The head ends anywhere, and the reader of the format reports real errors.
+    if (!(error instanceof ConfigurationError)) throw error;
+  }
+  return outline;
+}

@@ -1,0 +1,67 @@
+// Reads a file or standard input once, in chunks, so that pipes work too.
+import { Buffer } from "node:buffer";
+import { UndecodableText } from "./json_scanner.ts";
+import { encodingOf, lineOf } from "../config/text_file.ts";
+import { ConfigurationError, isNamed, osReason } from "../platform/errors.ts";
+import type { OnProgress } from "./item.ts";
+
+const CHUNK_BYTES = 65_536;
+
+export interface Input {
+  /** The path, or another name for messages. */
+  readonly source: string;
+  /** The size in bytes; `null` for a pipe. */
+  readonly size: number | null;
+  readonly chunks: Iterable<Uint8Array>;
+}
+
+export function fileInput(path: string, what: string, advice: string): Input {
+  const attempt = <T>(run: () => T) => explained(`${what} ${path}`, advice, run);
+  function* chunks(): Generator<Uint8Array, void> {
+    using file = attempt(() => Deno.openSync(path));
+    yield* chunksOf((buffer) => attempt(() => file.readSync(buffer)));
+  }
+  const { isFile, size } = attempt(() => Deno.statSync(path));
+  return { source: path, size: isFile ? size : null, chunks: chunks() };
+}
+
+export function* chunksOf(read: (buffer: Uint8Array) => number | null): Generator<Uint8Array, undefined> {
+  const buffer = new Uint8Array(CHUNK_BYTES);
+  for (let count = read(buffer); count !== null; count = read(buffer)) yield buffer.slice(0, count);
+}
+
+/** Reports an error of the operating system as one of the input. */
+export function explained<T>(subject: string, advice: string, run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    if (isNamed(error, "NotCapable")) throw error;
+    throw new ConfigurationError(`Cannot read ${subject}: ${osReason(error)}. ${advice}.`, { cause: error });
+  }
+}
+
+/** Decodes UTF-8 or UTF-16, with or without a byte-order mark. Throws `UndecodableText` at anything else. */
+export function* decodeChunks({ source, chunks, size }: Input, onProgress?: OnProgress): Generator<string, void> {
+  let done = 0;
+  let decoder: TextDecoder | undefined;
+  let start: Uint8Array = new Uint8Array();
+  const decode = (bytes: Uint8Array, stream: boolean): string => {
+    if (decoder === undefined && bytes[0] === 0x1f && bytes[1] === 0x8b) {
+      throw new ConfigurationError(`${source} is compressed. Pipe it through gunzip, and name the file -.`);
+    }
+    decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
+    try {
+      return decoder.decode(bytes, { stream });
+    } catch {
+      // The chunk may begin within a character, which is not the error.
+      const text = new TextDecoder(decoder.encoding).decode(bytes).replace(/^\ufffd+/, "");
+      throw new UndecodableText(lineOf(text, Math.max(text.indexOf("\ufffd"), 0)) - 1);
+    }
+  };
+  for (const chunk of chunks) {
+    onProgress?.("reading bytes", done += chunk.length, size);
+    if (decoder !== undefined) yield decode(chunk, true);
+    else if ((start = Buffer.concat([start, chunk])).length >= 2) yield decode(start, true);
+  }
+  yield decode(decoder === undefined ? start : new Uint8Array(), false);
+}

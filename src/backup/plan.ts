@@ -1,0 +1,201 @@
+// Compares items with the store, before anything is written.
+import type { CallOptions, PaxosClient } from "../client/client.ts";
+import { ELECTION_FLAGS } from "../client/leases/holder_writes.ts";
+import { compareKeys } from "../state/store/key_order.ts";
+import {
+  itemTooLarge,
+  keyError,
+  MAX_KEY_UNITS,
+  MAX_KEYS,
+  MAX_QUOTA_BYTES,
+  MAX_SHORT_KEY_UNITS,
+  MAX_STATE_BYTES,
+} from "../state/limits.ts";
+import { storedBytes } from "../state/sizes.ts";
+import { isFinishedJob, isHeld, namesHolder } from "./holders.ts";
+import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
+import { Spool } from "./spool.ts";
+import { KeyLookup, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
+
+/**
+ * What to do with a key. `shrink` replaces a value with a smaller one. These keys stay as they are: `same` has the value already,
+ * `conflict` has another, `held` belongs to an election or a lock, and `expiring` is of a kind that backups omit.
+ */
+export type Action = "create" | "replace" | "shrink" | "delete" | "same" | "conflict" | "held" | "expiring";
+
+export const WRITES: readonly Action[] = ["delete", "shrink", "replace", "create"];
+
+/** A key that the input lacks has the empty value. The revision is that of the stored key, which may become a lock before the write. */
+export type Change = readonly [action: Action, item: Item, revision?: number | undefined];
+
+export interface PlanOptions extends CallOptions {
+  readonly overwrite: boolean;
+  /** Delete the keys with this prefix that the input lacks. */
+  readonly deletePrefix?: string;
+}
+
+export class Plan implements Disposable {
+  readonly counts: Record<Action, number> = {
+    ...{ create: 0, replace: 0, shrink: 0, delete: 0 },
+    ...{ same: 0, conflict: 0, held: 0, expiring: 0 },
+  };
+  /** The size of all writes in one transaction. */
+  bytes = 0;
+  /** Why the cluster cannot take the items; `null` if it can. */
+  problem: string | null = null;
+  /** One for each item of the source, in their order. */
+  readonly #actions: Action[] = [];
+  readonly #revisions: number[] = [];
+  readonly #others = new Spool<readonly [key: string, action: Action, revision: number]>();
+
+  constructor(private readonly source: Items, readonly hasTransactions: boolean) {}
+
+  get writes(): number {
+    return WRITES.reduce((sum, action) => sum + this.counts[action], 0);
+  }
+
+  /** Call this for each item of the source, and then for other keys. */
+  add([action, item, revision]: Change): void {
+    if (this.#actions.length < this.source.count) {
+      this.#revisions.push(revision ?? 0);
+      this.#actions.push(action);
+    } else this.#others.add([item.key, action, revision ?? 0]);
+    this.counts[action]++;
+    if (WRITES.includes(action)) this.bytes += stepBytes(item);
+  }
+
+  /** Yields the keys that the source lacks, and then its own. */
+  *select(...wanted: Action[]): Generator<Change, void> {
+    for (const [key, action, revision] of this.#others) {
+      if (wanted.includes(action)) yield [action, { key, value: "" }, revision];
+    }
+    if (!this.#actions.some((action) => wanted.includes(action))) return;
+    let index = 0;
+    for (const item of this.source.items()) {
+      const action = this.#actions[index]!;
+      if (wanted.includes(action)) yield [action, item, this.#revisions[index]];
+      index++;
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#others[Symbol.dispose]();
+  }
+}
+
+/** A custom state machine may accept writes although it cannot list its keys. */
+const UNLISTED: StorePage = { items: [], more: false, instance: 0, node: "", hasTransactions: false };
+
+/** Decides what to write, and whether the cluster can take it. Throws a `ReadError`. */
+export async function planWrites(
+  client: PaxosClient,
+  source: Items,
+  { overwrite, deletePrefix, ...options }: PlanOptions,
+  onProgress?: OnProgress,
+): Promise<Plan> {
+  const first = await readPage(client, options).catch((error) => {
+    if (error instanceof ReadError && error.failure.outcome === "refused" && error.failure.cause === "refused") {
+      return UNLISTED;
+    }
+    throw error;
+  });
+  const usage = await usageOf(client, first, options);
+  const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
+  let [bytes, done] = [before.bytes, 0];
+  using owned = new DisposableStack();
+  const plan = owned.use(new Plan(source, first.hasTransactions));
+  const lookup = new KeyLookup(client, options, first);
+  for (const item of source.items()) {
+    onProgress?.("comparing", done++, source.count);
+    const old = await lookup.find(item.key);
+    const action = actionFor(item, old, overwrite);
+    plan.add([action, item, old?.revision]);
+    if (!WRITES.includes(action)) continue;
+    bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
+    plan.problem ??= problemWith(item, first.hasTransactions, usage?.quota !== undefined);
+  }
+  if (deletePrefix !== undefined && !first.hasTransactions) {
+    plan.problem =
+      "--delete needs protocol version 3 to tell elections from data: start all members, and give running elections one ttl to notice";
+  } else if (deletePrefix !== undefined) {
+    for await (const old of missingFrom(source, client, { ...options, prefix: deletePrefix }, onProgress)) {
+      const action = actionForMissing(old);
+      plan.add([action, { key: old.key, value: "" }, old.revision]);
+      if (action === "delete") bytes -= sizeOf(old);
+    }
+  }
+  if (bytes > Math.max(usage?.quota ?? MAX_STATE_BYTES, before.bytes)) plan.problem = tooFull(bytes, usage?.quota);
+  const keys = before.keys + plan.counts.create - plan.counts.delete;
+  if (keys > Math.max(MAX_KEYS, before.keys)) {
+    plan.problem = `the store would have ${keys} keys, and ${MAX_KEYS} is the limit: ${REMOVE_KEYS}`;
+  }
+  owned.move();
+  return plan;
+}
+
+function actionFor(item: Item, old: StoredItem | undefined, overwrite: boolean): Action {
+  if (old === undefined) return namesHolder(item) ? "held" : "create";
+  const isSame = old.value === item.value && old.binary === item.binary && (old.flags ?? "0") === (item.flags ?? "0");
+  if (isHeld(item) || (isHeld(old) && !isFinishedJob(old))) return old.value === item.value ? "same" : "held";
+  // An equal value that has got a lease since the backup would expire.
+  if (isSame && (old.lease === undefined || !overwrite)) return "same";
+  return !overwrite ? "conflict" : sizeOf(item) < sizeOf(old) ? "shrink" : "replace";
+}
+
+function actionForMissing(old: StoredItem | undefined): Action {
+  return old !== undefined && isHeld(old) ? "held" : old?.lease === undefined ? "delete" : "expiring";
+}
+
+/** Decides again on changes whose conditions have failed. Throws a `ReadError`. */
+export async function reconsider(
+  client: PaxosClient,
+  changes: readonly Change[],
+  { overwrite, deletePrefix: _, ...options }: PlanOptions,
+): Promise<Change[]> {
+  const lookup = new KeyLookup(client, options, await readPage(client, options));
+  const decided: Change[] = [];
+  for (const [action, item] of changes.toSorted((a, b) => compareKeys(a[1].key, b[1].key))) {
+    const old = await lookup.find(item.key);
+    decided.push([action === "delete" ? actionForMissing(old) : actionFor(item, old, overwrite), item, old?.revision]);
+  }
+  return decided;
+}
+
+/** Yields the stored keys with the prefix that the source lacks. */
+async function* missingFrom(
+  source: Items,
+  client: PaxosClient,
+  options: CallOptions & { readonly prefix: string },
+  onProgress?: OnProgress,
+): AsyncGenerator<StoredItem, void> {
+  const items = Iterator.from(source.items());
+  let [next, count] = [items.next(), 0];
+  for (let page = await readPage(client, options);; page = await readPage(client, options, page.items.at(-1)!.key)) {
+    for (const old of page.items) {
+      while (!next.done && compareKeys(next.value.key, old.key) < 0) next = items.next();
+      if (next.value?.key !== old.key) yield old;
+    }
+    onProgress?.("looking for keys to delete", count += page.items.length, null);
+    if (!page.more) return;
+  }
+}
+
+const REMOVE_KEYS = "remove keys from the file or the cluster";
+
+function tooFull(bytes: number, quota: number | undefined): string {
+  const raise = quota === undefined ? "see paxos quota" : `raise it with paxos quota ${quotaFor(bytes, quota) / 1e6}MB`;
+  const advice = bytes > MAX_QUOTA_BYTES ? REMOVE_KEYS : `${REMOVE_KEYS}, or ${raise}`;
+  return `the store would hold ${bytes} bytes, and ${quota ?? MAX_STATE_BYTES} is the limit: ${advice}`;
+}
+
+function problemWith(item: Item, hasTransactions: boolean, hasQuota: boolean): string | null {
+  if (!hasTransactions && (item.binary || (item.flags && item.flags !== ELECTION_FLAGS))) {
+    return "it has binary values or flags, which need protocol version 3: see paxos status";
+  }
+  const invalid = keyError(item.key, hasQuota ? MAX_KEY_UNITS : MAX_SHORT_KEY_UNITS);
+  return invalid === null ? itemTooLarge(item) : `${item.key}: ${invalid}`;
+}
+
+function sizeOf(item: Item): number {
+  return storedBytes(item.key, item.value, item.flags === "0" ? { ...item, flags: "" } : item);
+}

@@ -1,0 +1,114 @@
+// Reads the store of a cluster of any release, for backups and for loading them.
+import { Buffer } from "node:buffer";
+import type { CallOptions, GetOutcome, PaxosClient } from "../client/client.ts";
+import type { KvEntry } from "../client/kv/types.ts";
+import type { StoreUsage } from "../protocol/status_reports.ts";
+import { compareKeys } from "../state/store/key_order.ts";
+import { ALL_VALUES } from "../state/limits.ts";
+import type { Item } from "./item.ts";
+
+export type StoredItem = Item & Pick<Partial<KvEntry>, "lease" | "createRevision" | "lockIndex" | "revision">;
+export type Failure = Exclude<GetOutcome, { outcome: "value" }>;
+export type PageOptions = CallOptions & { readonly local?: boolean; readonly prefix?: string };
+
+/** Consecutive keys. */
+export interface StorePage {
+  readonly items: readonly StoredItem[];
+  readonly more: boolean;
+  /** The node's instance number when the values were read. */
+  readonly instance: number;
+  readonly node: string;
+  /** Whether the cluster has transactions. Otherwise it has only text. */
+  readonly hasTransactions: boolean;
+}
+
+/** Ends a task of many requests at the first one that fails. */
+export class ReadError extends Error {
+  constructor(readonly failure: Failure) {
+    super(failure.reason);
+  }
+}
+
+/** Returns a successful outcome. Throws any other as a `ReadError`. */
+export function orThrow<T extends { readonly outcome: "value" }>(found: T | Failure): T {
+  if (found.outcome !== "value") throw new ReadError(found);
+  return found;
+}
+
+export function itemOf({ key, text, bytes, flags, lease, createRevision, lockIndex, revision }: KvEntry): StoredItem {
+  return {
+    key,
+    value: text ?? Buffer.from(bytes).toString("base64"),
+    ...(text === null && { binary: true }),
+    ...(flags && { flags }),
+    ...(lease && { lease, createRevision }),
+    ...(lockIndex && { lockIndex }),
+    revision,
+  };
+}
+
+/** Reads the first page, or the one after a key. A store without a quota is one page. Throws a `ReadError`. */
+export async function readPage(
+  client: PaxosClient,
+  { prefix = "", ...options }: PageOptions,
+  after?: string,
+): Promise<StorePage> {
+  const pages = client.kv.pages(prefix, { ...options, ...(after !== undefined && { after }) });
+  const found = (await pages.next()).value!;
+  await pages.return();
+  // Text reads would silently miss binary values, so they are no fallback for other failures.
+  if (after === undefined && found.outcome === "refused" && found.unsupported) {
+    return await readTexts(client, prefix, options);
+  }
+  const { entries, more, nodeInstanceNumber: instance, node } = orThrow(found);
+  return { items: entries.map(itemOf), more, instance, node, hasTransactions: true };
+}
+
+async function readTexts(client: PaxosClient, prefix: string, options: PageOptions): Promise<StorePage> {
+  const answers = await Promise.all([ALL_VALUES, ""].map((key) => client.get({ ...options, key })));
+  const [named, unnamed] = [orThrow(answers[0]!), orThrow(answers[1]!)];
+  const values: Record<string, string> = {
+    ...(unnamed.value !== null && { "": unnamed.value }),
+    ...JSON.parse(named.value ?? "{}"),
+  };
+  const keys = Object.keys(values).filter((key) => key.startsWith(prefix));
+  const items = keys.sort(compareKeys).map((key) => ({ key, value: values[key]! }));
+  const instance = Math.min(named.nodeInstanceNumber, unnamed.nodeInstanceNumber);
+  return { items, more: false, instance, node: named.node, hasTransactions: false };
+}
+
+/** Returns the size and limits of the store from which a page came; `undefined` if its release has no transactions. */
+export async function usageOf(
+  client: PaxosClient,
+  { node, hasTransactions }: StorePage,
+  options: CallOptions,
+): Promise<StoreUsage | undefined> {
+  if (!hasTransactions) return undefined;
+  const status = await client.status(node, options);
+  if (status === null) throw new ReadError({ outcome: "unknown", reason: `node ${node} has stopped answering` });
+  return status.usage;
+}
+
+/** Looks up keys in ascending order, and skips the pages between them. */
+export class KeyLookup {
+  #page: Pick<StorePage, "items" | "more">;
+  #index = 0;
+
+  constructor(private readonly client: PaxosClient, private readonly options: CallOptions, first: StorePage) {
+    this.#page = first;
+  }
+
+  /** Throws a `ReadError`. */
+  async find(key: string): Promise<StoredItem | undefined> {
+    for (;; this.#index++) {
+      while (this.#index === this.#page.items.length) {
+        if (!this.#page.more) return undefined;
+        const [last, near] = [this.#page.items.at(-1)!.key, key.slice(0, -1)];
+        this.#page = await readPage(this.client, this.options, compareKeys(near, last) > 0 ? near : last);
+        this.#index = 0;
+      }
+      const item = this.#page.items[this.#index]!;
+      if (compareKeys(item.key, key) >= 0) return item.key === key ? item : undefined;
+    }
+  }
+}

@@ -1,0 +1,87 @@
+import type { Segment } from "../node/log/segment.ts";
+import { DEFAULT_SIZES } from "../node/sizes.ts";
+import { ConfigurationError } from "../platform/errors.ts";
+import { ChainState } from "../state/chain_state.ts";
+import { type Cursor, OVERHEAD_BYTES } from "../state/store/changes.ts";
+import { rowHash } from "../state/store/digest.ts";
+import {
+  DEFAULT_QUOTA_BYTES,
+  itemTooLarge,
+  MAX_KEYS,
+  MAX_QUOTA_BYTES,
+  MAX_SHORT_KEY_UNITS,
+  MAX_STATE_BYTES,
+  stateTooLarge,
+} from "../state/limits.ts";
+import { Members } from "../state/members.ts";
+import { NEWEST_VERSION } from "../state/rules.ts";
+import { storedBytes } from "../state/sizes.ts";
+import { revisionAt, type Row } from "../state/store/steps.ts";
+import type { Survivor } from "../storage/recovery.ts";
+import { type Backup, type Item, quotaFor, type ReadOptions } from "./item.ts";
+
+/** Turns a backup into a state. For the ETags, its keys are written at `writtenAt`, an instance that the old cluster never reached. */
+export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onProgress }: ReadOptions): Survivor {
+  const { instance: instanceNumber = 0, quota: oldQuota, prefix } = backup.origin;
+  if (prefix) warn(`warning: ${backup.source} has only the keys that begin with ${prefix}`);
+  const refuse = (problem: string | null | undefined) => {
+    if (problem) throw new ConfigurationError(`Cannot load ${backup.source}: ${problem}.`);
+  };
+  const segments = () => segmentsOf(backup.items(), writtenAt);
+  let [sum, keys, bytes, longestKey, next] = [0, 0, 0, 0, 0];
+  for (const { page } of segments()) {
+    for (const row of page.rows) {
+      const [key, value, , , , attributes] = row;
+      const size = storedBytes(key, value, attributes);
+      if (size > MAX_STATE_BYTES) refuse(itemTooLarge({ key, value }));
+      [sum, bytes, longestKey] = [sum + rowHash(row) >>> 0, bytes + size, Math.max(longestKey, key.length)];
+    }
+    next++;
+    onProgress?.("measuring", keys += page.rows.length, backup.count);
+  }
+  if (bytes > MAX_QUOTA_BYTES) refuse(stateTooLarge(bytes, MAX_QUOTA_BYTES));
+  if (keys > MAX_KEYS) refuse(`it has ${keys} keys, and ${MAX_KEYS} is the limit`);
+
+  const state = new ChainState(new Members([]));
+  // Without a quota, the state also suits members that cannot hold one. The chain chooses it if they all can.
+  if (oldQuota === undefined && bytes <= MAX_STATE_BYTES && longestKey <= MAX_SHORT_KEY_UNITS) {
+    state.apply({ version: NEWEST_VERSION }, 0);
+    const steps = Array.from(backup.items(), (item) => ({ op: "set", ...item } as const));
+    const [result] = state.apply({ updates: [{ value: null, steps, session: [0, "recovery", 1] }] }, writtenAt);
+    if (!result!.applied) refuse(result!.result);
+    return { instanceNumber, snapshot: state.save() };
+  }
+  const quota = quotaFor(bytes, oldQuota);
+  if (quota !== (oldQuota ?? DEFAULT_QUOTA_BYTES)) {
+    warn(
+      `warning: the values take ${bytes} bytes, so the new cluster has a quota of ${quota / 1e6} MB: see paxos quota`,
+    );
+  }
+  state.apply({ version: NEWEST_VERSION, quota }, 0);
+  const snapshot = { ...state.head(), digest: { sum, keys, bytes } };
+  return { instanceNumber, snapshot, log: { generation: 1, first: 0, next, tail: [] }, segments };
+}
+
+/** Yields one sweep of pages, without changes. */
+function* segmentsOf(items: Iterable<Item>, instanceNumber: number): Generator<Segment, void> {
+  let cursor: Cursor = "";
+  let rows: Row[] = [];
+  let weight = 0;
+  const cut = (next: Cursor): Segment => {
+    const [page, pageWeight] = [{ cursor, next, rows, leases: [] }, weight];
+    [cursor, rows, weight] = [next, [], 0];
+    return { changes: [], weights: [], page, pageWeight, savedAt: 0, sweeps: Number(next === "") };
+  };
+  for (const item of items) {
+    if (weight >= 2 * DEFAULT_SIZES.segment) yield cut(`k${item.key}`);
+    rows.push(rowOf(item, instanceNumber));
+    weight += item.key.length + item.value.length + OVERHEAD_BYTES;
+  }
+  yield cut("");
+}
+
+function rowOf({ key, value, binary, flags = "0" }: Item, instanceNumber: number): Row {
+  if (!binary && flags === "0") return [key, value, instanceNumber];
+  const attributes = { ...(binary && { binary }), ...(flags !== "0" && { flags }) };
+  return [key, value, instanceNumber, 0, revisionAt(instanceNumber), attributes];
+}

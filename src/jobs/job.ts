@@ -1,0 +1,277 @@
+import type { GetOutcome, ProposeOutcome } from "../client/client.ts";
+import { type Contender, ELECT_EXIT, type Log, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
+import { Election, type Lease } from "../client/leases/election.ts";
+import { ResultWriter } from "./result_writer.ts";
+import { formatRecord, formatTime, type JobRecord, parseRecord } from "./record.ts";
+import { type ClassifierOptions, RunClassifier, type RunStatus } from "./run_classifier.ts";
+
+const SIGTERM = 15;
+/** How long to try to release the lease after a stop signal. */
+const RELEASE_MS = 5000;
+
+export interface JobOptions extends ClassifierOptions {
+  readonly ttlMs: number;
+  /** Interval between lease renewals. */
+  readonly renewMs: number;
+  /** Time limit for starting the command, and again for recording its result. */
+  readonly waitMs: number;
+  readonly name: string;
+  /** Random ID by which this process recognizes its own writes. */
+  readonly token: string;
+  /** The command line that deletes the key, for error messages. */
+  readonly deleteCommand: string;
+  /** Names the configuration in use, for error messages. */
+  readonly configHint: string;
+  readonly log: Log;
+}
+
+/** The result of the last read. */
+interface LastRead {
+  readonly instanceNumber: number | null;
+  readonly record: JobRecord | null;
+  readonly status: RunStatus;
+  readonly atMs: number;
+}
+
+/** Election logic for a cron job that is started on every host and must run on only one. */
+export class Job implements Contender {
+  readonly #election: Election;
+  readonly #classifier: RunClassifier;
+  #isRunning = false;
+  /** Set once the command has exited. */
+  #resultWriter: ResultWriter | null = null;
+  #code: number | null = null;
+  #lastRead: LastRead | null = null;
+  /** Due time of the run that this host claimed. */
+  #claimedMs = 0;
+  /** The previous run, if its host is presumed dead. */
+  #lost: JobRecord | null = null;
+  /** The instance of this host's last confirmed write. */
+  #instance: number | null = null;
+  /** Whether a read is needed to learn the outcome of the last write. */
+  #needsRead = false;
+  /** A probe write checks that the holder's missed renewals are not caused by a cluster outage. */
+  #probe: "needed" | "sent" | "passed" = "needed";
+  /** Deadline for starting the command. */
+  #untilMs: number;
+  #reason = "";
+
+  constructor(readonly options: JobOptions) {
+    this.#election = new Election(options.ttlMs, options.renewMs);
+    this.#classifier = new RunClassifier(options);
+    this.#untilMs = options.waitMs;
+  }
+
+  get lease(): Lease | null {
+    return this.#election.lease;
+  }
+
+  next(nowMs: number): Step {
+    if (this.#resultWriter !== null) return this.#resultWriter.next(nowMs) ?? { kind: "exit", code: this.#code ?? 0 };
+    if (this.#code !== null) return { kind: "exit", code: this.#code };
+    const step = this.#election.next(nowMs);
+    const { lease } = this.#election;
+    if (this.#isRunning) {
+      if (lease === null) return { kind: "stop" };
+    } else if (lease !== null && this.#election.isFresh(nowMs)) {
+      this.#isRunning = true;
+      this.#logStart(lease);
+      return { kind: "start", lease, run: formatTime(this.#claimedMs) };
+    } else if (lease === null && nowMs >= this.#untilMs && this.#reason !== "" && !this.#mayClaim(step.kind)) {
+      return { kind: "exit", code: this.#giveUp() };
+    }
+    if (this.#needsProbe(nowMs)) {
+      this.#probe = "sent";
+      // The value never equals the bare token, so this write goes through consensus but changes nothing.
+      const { token, ttlMs } = this.options;
+      return { kind: "write", value: token, condition: { expect: token }, timeoutMs: ttlMs };
+    }
+    if (step.kind === "wait") return step;
+    if (step.kind === "look" || this.#needsRead) {
+      const leftMs = this.#isRunning ? lease!.stopAtMs - nowMs : Math.max(this.#untilMs - nowMs, MIN_READ_TIMEOUT_MS);
+      return { kind: "read", timeoutMs: Math.min(leftMs, this.options.ttlMs) };
+    }
+    if (this.#instance === null) this.#claim(nowMs);
+    const { name, token } = this.options;
+    const value = formatRecord({ state: "running", ageMs: nowMs, name, run: { dueMs: this.#claimedMs, token } });
+    return { kind: "write", value, condition: step.condition, timeoutMs: step.timeoutMs };
+  }
+
+  onRead(found: GetOutcome, nowMs: number): void {
+    if (this.#resultWriter !== null) return void this.#resultWriter.onRead(found, nowMs);
+    if (found.outcome !== "value") {
+      this.#fail(`cannot read the value: ${found.reason}`);
+      this.#lastRead = null;
+      // The holder could not renew during the outage either, so restart its timeout.
+      if (this.lease === null) this.#election.forget();
+      return this.#election.notObserved(nowMs);
+    }
+    const { value, instanceNumber } = found;
+    const record = value === null ? null : parseRecord(value);
+    this.#needsRead = false;
+    if (record?.run?.token === this.options.token) {
+      this.#instance = instanceNumber;
+      if (this.lease !== null) this.#election.follow(instanceNumber!);
+      else this.#election.observed(instanceNumber, nowMs, true);
+      return;
+    }
+    this.#instance = null;
+    if (!this.#isRunning) return this.#contend(value, record, instanceNumber, nowMs);
+    this.#reason = `${record?.name ?? "another host"} has taken over`;
+    this.#election.lose();
+  }
+
+  onWrite(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void {
+    if (this.#resultWriter !== null) return this.#resultWriter.onWrite(outcome, nowMs);
+    if (this.#probe === "sent") return this.#probed(outcome, nowMs);
+    if (outcome.outcome === "chosen") {
+      this.#instance = outcome.instanceNumber;
+      const advice = this.#election.adviceOn(nowMs - sentAtMs);
+      if (advice !== null) this.options.log(advice, true);
+      return this.#election.tried(outcome, sentAtMs, nowMs);
+    }
+    this.#fail(`cannot write the value: ${outcome.reason}`);
+    this.#needsRead = true;
+    this.#election.notObserved(outcome.outcome === "unknown" ? nowMs : -Infinity);
+  }
+
+  onExit(code: number | null, nowMs: number): void {
+    const { retries, waitMs, ttlMs, log } = this.options;
+    if (code === null) {
+      const next = retries ? ". Another host may run it again" : "";
+      log(`the command was stopped, because the lease expired${this.#reason && `: ${this.#reason}`}${next}`, true);
+    }
+    this.#code = code ?? ELECT_EXIT.signal + SIGTERM;
+    this.#end(this.#code !== 0 && retries, nowMs, Math.max(waitMs, ttlMs));
+  }
+
+  onSignal(signal: number, nowMs: number): void {
+    if (this.#isRunning && this.#resultWriter === null) return;
+    if (this.#resultWriter !== null) {
+      this.#resultWriter.warnIfUnrecorded();
+      this.#resultWriter = null;
+      return;
+    }
+    this.#code = ELECT_EXIT.signal + signal;
+    // The command has not started, so another host may take the job immediately.
+    if (this.lease !== null) this.#end(true, nowMs, RELEASE_MS);
+  }
+
+  /** A cluster may serve reads while writes are stalled, including the holder's write of its result. */
+  #needsProbe(nowMs: number): boolean {
+    const isSuspect = this.#instance === null && this.lease === null && this.#lastRead?.status.kind === "busy" &&
+      nowMs >= this.#election.takeAtMs - this.options.ttlMs / 2;
+    if (!isSuspect) this.#probe = "needed";
+    return isSuspect && this.#probe === "needed";
+  }
+
+  #probed({ outcome }: ProposeOutcome, nowMs: number): void {
+    this.#probe = outcome === "unknown" ? "needed" : "passed";
+    if (outcome === "unknown") this.#election.forget();
+    else this.#election.spare(nowMs + this.options.ttlMs / 3);
+  }
+
+  /** Whether a last claim is allowed although the start deadline has passed. */
+  #mayClaim(step: string): boolean {
+    return step === "try" && !this.#needsRead;
+  }
+
+  #claim(nowMs: number): void {
+    const { status, record } = this.#lastRead!;
+    const isRetry = status.kind === "busy" && status.isOurs;
+    const dueMs = status.kind === "free" ? status.dueMs : isRetry ? record?.run?.dueMs : null;
+    this.#claimedMs = dueMs ?? this.#classifier.newRun(nowMs);
+    this.#lost = status.kind === "busy" ? record : null;
+  }
+
+  #contend(value: string | null, record: JobRecord | null, instanceNumber: number | null, nowMs: number): void {
+    const { ttlMs, waitMs, log } = this.options;
+    const status = this.#classifier.classify(value, instanceNumber, nowMs);
+    const before = this.#lastRead;
+    this.#lastRead = { instanceNumber, record, status, atMs: nowMs };
+    if (status.kind === "done") {
+      log(`${record!.name} has the job`, false);
+      // Only the holder's host warns, to avoid duplicate cron mail.
+      if (record!.run !== null && record!.name === this.options.name) this.#warnIfSkipped(record!.run.dueMs);
+      this.#code = 0;
+      return;
+    }
+    if (status.kind === "ahead" && !this.#toleratesFutureRun(status.dueMs, record!.name, nowMs)) return;
+    if (status.kind !== "busy") {
+      this.#reason = "no host is running the job";
+      log(`candidate: ${this.#reason}`, false);
+      return this.#election.observed(instanceNumber, nowMs, true);
+    }
+    this.#reason = `${record?.name ?? value} runs ${status.isOurs ? "this job" : "the job that was due before"}`;
+    log(`candidate: ${this.#reason}`, false);
+    // Stay on standby while the holder keeps renewing, in case it dies.
+    if (status.isOurs && before?.instanceNumber !== instanceNumber) this.#untilMs = nowMs + waitMs;
+    // Time in which this host was suspended or could not read does not count against the holder.
+    if (before !== null && nowMs - before.atMs > ttlMs / 2) this.#election.forget();
+    else if (before !== null) this.#election.excuse(nowMs - before.atMs);
+    this.#election.observed(instanceNumber, nowMs, false);
+  }
+
+  /** Warns that the last run is dated in the future. Returns whether to risk a duplicate run. */
+  #toleratesFutureRun(dueMs: number, name: string, nowMs: number): boolean {
+    const { wallMs, deleteCommand, retries, log } = this.options;
+    const [there, here] = [dueMs, Math.floor(wallMs + nowMs)].map(formatTime);
+    log(
+      `a clock is wrong: on ${name} it was ${there} when the job ran, and here it is ${here}. Set the clocks. To forget that run: ${deleteCommand}`,
+      true,
+    );
+    if (!retries) this.#code = ELECT_EXIT.notStarted;
+    return retries;
+  }
+
+  /** Logs why the command did not start in time, and returns the exit code. */
+  #giveUp(): number {
+    const { name, configHint, log } = this.options;
+    const { record = null, status } = this.#lastRead ?? {};
+    if (status?.kind === "busy" && status.isOurs && !this.#needsRead) return 0;
+    // If the previous run overran, only its host warns, to avoid duplicate cron mail.
+    const isElsewhere = !this.#needsRead && record !== null && record.name !== name;
+    const where = this.#lastRead === null ? `; ${configHint}` : "";
+    log(`the command was not started in time: ${this.#reason}${where}`, !isElsewhere);
+    return ELECT_EXIT.notStarted;
+  }
+
+  #logStart({ fence }: Lease): void {
+    const { log } = this.options;
+    this.#reason = "";
+    log(`elected: running the command, fencing token ${fence}`, false);
+    this.#warnIfSkipped(this.#claimedMs);
+    if (this.#lost === null) return;
+    const { name, run } = this.#lost;
+    const which = run === null ? "the last run" : `the run of ${formatTime(run.dueMs)}`;
+    const next = run?.dueMs === this.#claimedMs ? ". Running it again" : "";
+    log(`${which} never reported a result: ${name} may have died${next}`, true);
+  }
+
+  /** Warns if this invocation's run was merged into a later one, as happens after an outage. */
+  #warnIfSkipped(runMs: number): void {
+    const { dueMs } = this.#classifier;
+    if (runMs < dueMs + this.options.onceMs) return;
+    this.options.log(
+      `the run of ${formatTime(dueMs)} could not start in time: the run of ${formatTime(runMs)} takes its place`,
+      true,
+    );
+  }
+
+  #end(isFailed: boolean, nowMs: number, timeoutMs: number): void {
+    // Another host has taken over, so there is no result to record.
+    if (this.#instance === null) return;
+    const { token } = this.options;
+    const run = { dueMs: this.#claimedMs, token };
+    const untilMs = nowMs + timeoutMs;
+    this.#resultWriter = new ResultWriter(
+      { ...this.options, run, isFailed, instanceNumber: this.#instance, untilMs },
+      nowMs,
+    );
+  }
+
+  #fail(reason: string): void {
+    this.#reason = reason;
+    this.options.log(reason, false);
+  }
+}

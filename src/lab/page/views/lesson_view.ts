@@ -1,0 +1,186 @@
+import { LESSONS } from "../../lessons/index.ts";
+import type { Lesson, Option } from "../../lessons/lesson.ts";
+import { begin, LessonProgress } from "../../lessons/lesson_progress.ts";
+import type { Flight, Moment } from "../../model/moment.ts";
+import { PARTS } from "../../model/start.ts";
+import { verdictOf } from "../../model/verdict.ts";
+import { Caption, type Choice } from "../drawing/caption.ts";
+import { codePanel } from "./code_panel.ts";
+import { button, fill, h } from "../dom.ts";
+import { listen } from "../keys.ts";
+import { onward, PUZZLE_COUNT, puzzleIndex } from "../places.ts";
+import { Player } from "../player.ts";
+import { finish, remember } from "../progress.ts";
+import { scene, type View } from "./view.ts";
+import { Stage } from "../drawing/stage.ts";
+import { Timeline } from "../drawing/timeline.ts";
+
+const PAPER = "https://lamport.azurewebsites.net/pubs/paxos-simple.pdf";
+
+/** One lesson, step by step, or a puzzle that is written as one. */
+export class LessonView implements View {
+  readonly element: HTMLElement;
+  readonly title: string;
+  #progress: LessonProgress;
+  #stage: Stage;
+  #cases = h("div", { class: "cases" });
+  #parts = h("ol", { class: "parts", "aria-label": "The parts of the nodes" });
+  #timeline: Timeline;
+  #player: Player;
+  #caption = new Caption("Lesson");
+  #hasHint = false;
+  #hasGivenUp = false;
+  #ignoreKeys: () => void;
+
+  /** `number` counts from 1. */
+  constructor(lesson: Lesson, readonly kind: "lesson" | "puzzle", readonly number: number) {
+    const isLesson = kind === "lesson";
+    if (isLesson) remember("lesson", String(number));
+    this.#progress = new LessonProgress(lesson);
+    const isManual = lesson.steps.some(({ exercise, start }) => exercise && start?.byHand);
+    this.#stage = new Stage(isManual ? { flight: (flight) => void this.#deliver(flight) } : {});
+    this.#stage.marksDisagreement = !isLesson;
+    this.#player = new Player(this.#stage);
+    const place = isLesson ? `Lesson ${number} of ${LESSONS.length}` : `Puzzle ${number} of ${PUZZLE_COUNT}`;
+    this.title = `${place}: ${lesson.title}`;
+    this.element = scene(place, lesson.title, this.#caption.element, this.#stage.element, this.#cases);
+    this.#stage.element.before(this.#parts);
+    this.#timeline = new Timeline(this.#stage);
+    this.element.append(this.#timeline.element);
+    if (lesson.hasDiagram) this.#player.pace = 1.4;
+    if (isLesson) this.element.append(codePanel(lesson.id, this.#stage, () => this.#progress.run.start));
+    this.#ignoreKeys = listen({
+      onward: () => this.#caption.pressMain(),
+      back: () => this.#progress.step > 0 && this.#return(this.#progress.step - 1),
+      choose: (number) => this.#caption.press(number),
+    });
+    void this.#play();
+  }
+
+  leave(): void {
+    this.#ignoreKeys();
+    this.#player.skip();
+  }
+
+  /** Plays the events since the last action. The caption appears first if it announces them. */
+  async #play(): Promise<void> {
+    const { run, playedFrom, visibility, current, scene, reply } = this.#progress;
+    const moments = run.moments.slice(playedFrom);
+    this.#showSetting();
+    this.#stage.show(moments[0]!, visibility, { covers: scene.covers ?? [] });
+    if (moments.length > 1) {
+      const isAnnounced = scene === current && (current.announces || this.#progress.step === 0);
+      if (isAnnounced) this.#say([]);
+      // The reply may ask the student to watch.
+      else if (reply !== null) this.#caption.say([h("p", {}, reply)], []);
+      this.#caption.wait(() => this.#player.skip(), isAnnounced || reply !== null);
+    }
+    if (await this.#player.play(moments, visibility)) this.#updateCaption();
+  }
+
+  /** Shows which parts the nodes have, and the runs to compare. */
+  #showSetting(): void {
+    const { current: { cases = [] }, visibility, run: { start: { upTo } } } = this.#progress;
+    const parts = upTo === undefined ? [] : Object.keys(PARTS);
+    fill(this.#parts, ...parts.map((name, at) => h("li", {}, h(at <= parts.indexOf(upTo!) ? "b" : "s", {}, name))));
+    if (this.#progress.lesson.hasDiagram) this.#timeline.countsFrom = this.#progress.chartedFrom;
+    this.#stage.element.hidden = this.#timeline.element.hidden = cases.length > 0;
+    this.#cases.hidden = cases.length === 0;
+    fill(
+      this.#cases,
+      ...cases.map((one) => {
+        const stage = new Stage({}, "row");
+        stage.show(begin(one).last, visibility, { covers: one.covers ?? [], isOver: true });
+        return h("section", {}, h("h2", {}, one.label), stage.element);
+      }),
+    );
+  }
+
+  #updateCaption(): void {
+    const progress = this.#progress;
+    if (progress.isOver) return this.#next();
+    const { run, visibility, scene: { ring = [], covers = [] }, options, outcome, isLast } = progress;
+    this.#stage.show(run.last, visibility, { ring, covers });
+    const choices: Choice[] = options.map((option) => ({ label: option.label, act: () => this.#take(option) }));
+    if (outcome === "lost") choices.push({ label: "Again", act: () => this.#return(progress.step), isMain: true });
+    // After seeing the effect of one option, the student may try the others.
+    if (progress.isReady || progress.canContinue) {
+      const next = { label: "Continue", act: () => this.#next(), isMain: true };
+      choices.push(isLast ? onward(this.kind, this.number) : next);
+      if (isLast && !(this.#hasGivenUp && this.kind === "puzzle")) finish(this.kind, this.number);
+    }
+    this.#say(choices);
+  }
+
+  #say(choices: readonly Choice[]): void {
+    const { reply, current: { caption, notes = [], exercise }, step, lesson, canContinue, outcome, run } =
+      this.#progress;
+    // Emphasize the feedback, since the student has already read the question.
+    const isAnswered = reply !== null && canContinue;
+    const quiet = (label: string, act: () => void) => button(label, act, { class: "quiet" });
+    const help = exercise === undefined ? [] : [
+      !this.#hasHint && quiet("Hint", () => this.#hint()),
+      quiet("Show me", () => this.#solve()),
+      quiet("Start again", () => this.#return(step)),
+    ];
+    this.#caption.say(
+      [
+        reply !== null && !isAnswered && paragraph(reply, "reply"),
+        outcome === "lost" && paragraph(`Not this time. ${verdictOf(run.last)}`, "status lost"),
+        paragraph(caption, isAnswered ? "reply" : null),
+        ...isAnswered ? [paragraph(reply, null)] : notes.map((note) => paragraph(note, "question")),
+        exercise !== undefined && (this.#hasHint || outcome === "lost") && paragraph(exercise.hint, "reply"),
+      ],
+      choices,
+      step > 0 && quiet("Back", () => this.#return(step - 1)),
+      ...help,
+      this.kind === "puzzle"
+        ? puzzleIndex(this.number)
+        : h("span", { class: "count" }, `Step ${step + 1} of ${lesson.steps.length}`),
+    );
+  }
+
+  #take(option: Option): void {
+    this.#progress.take(option);
+    void this.#play();
+  }
+
+  #next(): void {
+    this.#progress.next();
+    void this.#play();
+  }
+
+  #return(step: number): void {
+    this.#progress.return(step);
+    void this.#play();
+  }
+
+  #hint(): void {
+    this.#hasHint = true;
+    this.#updateCaption();
+  }
+
+  #solve(): void {
+    this.#hasGivenUp = true;
+    this.#progress.return(this.#progress.step);
+    this.#take({ label: "Show me", play: this.#progress.current.exercise!.solve });
+  }
+
+  /** The student delivers a message. */
+  async #deliver(letter: Flight): Promise<void> {
+    const { run, current: { exercise }, outcome, visibility } = this.#progress;
+    if (exercise === undefined || outcome !== null) return;
+    const moments = [run.last, run.act({ kind: "deliver", letter, again: false })];
+    if (moments[1] && await this.#player.play(moments as Moment[], visibility)) this.#updateCaption();
+  }
+}
+
+/** Renders the markup of a caption or a note, and links the paper. */
+function paragraph(text: string, style: string | null): HTMLElement {
+  const parts = text.split(/(\*.+?\*|`.+?`|Paxos Made Simple)/).map((part, at) => {
+    if (at % 2 === 0) return part;
+    if (/^\w/.test(part)) return h("a", { href: PAPER, target: "_blank" }, part);
+    return h(part.startsWith("*") ? "dfn" : "code", {}, part.slice(1, -1));
+  });
+  return h("p", { class: style }, ...parts);
+}

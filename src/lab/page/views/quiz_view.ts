@@ -1,0 +1,103 @@
+import { verdictOf } from "../../model/verdict.ts";
+import { Board, BOARD_VISIBILITY, shownFrom } from "../../puzzles/board.ts";
+import { momentOf, playOn, type Question, QUESTIONS, RIGHT_ANSWERS } from "../../puzzles/questions.ts";
+import { Caption, goTo } from "../drawing/caption.ts";
+import { h } from "../dom.ts";
+import { listen } from "../keys.ts";
+import { Player } from "../player.ts";
+import { Stage } from "../drawing/stage.ts";
+import { pathList } from "../places.ts";
+import { Timeline } from "../drawing/timeline.ts";
+import { scene, type View } from "./view.ts";
+
+/** The final quiz, in which the player decides what each node does. */
+export class QuizView implements View {
+  readonly element: HTMLElement;
+  readonly title = "Hold the line";
+  #stage = new Stage();
+  #player = new Player(this.#stage);
+  #caption = new Caption("Question");
+  /** A question that was answered wrongly comes again. */
+  #questions: Question[] = shuffle(QUESTIONS);
+  #rights = 0;
+  #ignoreKeys: () => void;
+
+  constructor() {
+    this.element = scene("", this.title, this.#caption.element, this.#stage.element);
+    this.element.append(new Timeline(this.#stage).element);
+    this.#ignoreKeys = listen({
+      onward: () => this.#caption.pressMain(),
+      back: () => {},
+      choose: (number) => this.#caption.press(number),
+    });
+    this.#ask();
+  }
+
+  leave(): void {
+    this.#ignoreKeys();
+    this.#player.skip();
+  }
+
+  #ask(): void {
+    const question = this.#questions[0]!;
+    const { text, right, wrong } = question;
+    this.#stage.show(momentOf(question).last, BOARD_VISIBILITY);
+    const answers = shuffle([right, wrong]);
+    this.#caption.say(
+      [
+        h("p", { class: "reply" }, "Somebody attacks these machines. Decide what each machine does."),
+        h("p", {}, text),
+      ],
+      answers.map((label) => ({ label, act: () => void this.#answer(question, label === right) })),
+      this.#count(),
+    );
+  }
+
+  #count(): HTMLElement {
+    return h("span", { class: "count" }, `${this.#rights} of ${RIGHT_ANSWERS} right answers`);
+  }
+
+  async #answer(question: Question, isRight: boolean): Promise<void> {
+    this.#questions.shift();
+    if (isRight) this.#rights++;
+    else this.#questions.push(question);
+    const { run, from } = playOn(question, isRight);
+    this.#caption.say([h("p", {}, isRight ? `Right. ${question.reason}` : "Watch what happens.")], []);
+    this.#caption.wait(() => this.#player.skip(), true);
+    if (!await this.#player.play(shownFrom(run, from), BOARD_VISIBILITY)) return;
+    this.#stage.show(run.last, BOARD_VISIBILITY, { isOver: true });
+    if (this.#rights === RIGHT_ANSWERS) return this.#win();
+    this.#caption.say(
+      [
+        h("p", {}, isRight ? `Right. ${question.reason}` : verdictOf(run.last)),
+        h("p", { class: "question" }, isRight ? "The attack fails." : question.reason),
+      ],
+      [{ label: "Next attack", act: () => this.#ask(), isMain: true }],
+      this.#count(),
+    );
+  }
+
+  #win(): void {
+    const { distances } = new Board({ missing: null, before: "" });
+    distances.search();
+    this.#caption.say(
+      [
+        h("p", { class: "won" }, "You held the line. Nobody got past your machines."),
+        h(
+          "p",
+          { class: "question" },
+          `With all rules on, this board has ${distances.size.toLocaleString("en")} positions. ` +
+            "No machines disagree in any. (B may restart once, and machines may ask again twice.)",
+        ),
+        h("p", { class: "status" }, "Where to go from here:"),
+        pathList(),
+      ],
+      [{ ...goTo("Free play", "#play"), isMain: false }],
+    );
+  }
+}
+
+function shuffle<T>(items: readonly T[]): T[] {
+  const left = [...items];
+  return items.map(() => left.splice(Math.floor(Math.random() * left.length), 1)[0]!);
+}

@@ -1,0 +1,266 @@
+// Applies updates and expiry to the built-in store, from protocol version 3 on.
+import { changeBytes, jsonBytesOf, OVERHEAD_BYTES } from "./changes.ts";
+import type { Draft } from "../draft.ts";
+import type { Entry, Update } from "../entry.ts";
+import {
+  FULL_INSTANCE_WEIGHT,
+  LEASED_RESERVE_BYTES,
+  MAX_CHANGE_BYTES,
+  MAX_KEYS,
+  maxLeaseBytesOf,
+  stateTooLarge,
+} from "../limits.ts";
+import { refusalOf } from "../machine_errors.ts";
+import type { Rules } from "../rules.ts";
+import type { Applied, Command } from "../state_machine.ts";
+import {
+  type KeyAttributes,
+  type KeyConditions,
+  revisionOf,
+  type Row,
+  type SetStep,
+  type Step,
+  type StepFailure,
+} from "./steps.ts";
+import type { Provisional, Store, StoredLease } from "./store.ts";
+import { quote } from "../quote.ts";
+
+/** The store with the state machine in front of it, during one update. */
+export interface Writer {
+  readonly store: Store;
+  readonly rules: Rules;
+  readonly quota: number | undefined;
+  readonly revision: number;
+  /** Returns the row against which to check these conditions. Throws if the state machine cannot tell. */
+  row(key: string, conditions: KeyConditions): Row | undefined;
+  /** Returns the keys with a prefix, whether stored or computed. */
+  keys(prefix: string): Iterable<string>;
+  /** Sets or deletes a key provisionally, unless the state machine refuses. Throws if that does. */
+  write(command: Command, attributes?: KeyAttributes): Applied;
+  endLease(lease: StoredLease): void;
+}
+
+type Failure = readonly [code: StepFailure, reason: string];
+
+const APPLIED: Applied = { applied: true };
+
+/** Sessions replicate this text. */
+const TOO_MANY_CHANGES = `the update changes more than ${MAX_CHANGE_BYTES} bytes of keys and values: split it`;
+
+/** Room beyond `MAX_KEYS` for keys with a lease. */
+const RESERVED_KEYS = 200;
+
+/** More changed keys always exceed `MAX_CHANGE_BYTES`. */
+const MAX_CHANGED_KEYS = MAX_CHANGE_BYTES / 12;
+
+/** Undoing more keys than this counts towards a full instance. A subclass of `Values` may apply plain writes twice, so they must not. */
+const FREE_ROLLBACK_KEYS = 16;
+
+/** A tombstone takes about this much besides its key. */
+const TOMBSTONE_BYTES = 30;
+
+/** Commits a plain write or a transaction, and returns its result. If that fails, rolls it back and returns the reason. */
+export function applyUpdate(writer: Writer, update: Update): Applied | string {
+  const { store } = writer;
+  const before = { rowBytes: store.rows.bytes, leaseBytes: store.leases.bytes, keys: store.rows.size };
+  const { steps, key = "" } = update;
+  let outcome: Applied | string;
+  try {
+    outcome = steps === undefined ? writer.write(update) : runSteps(writer, steps) ?? APPLIED;
+  } catch (error) {
+    outcome = refusalOf(error);
+  }
+  store.endEmptyLeases();
+  if (typeof outcome === "string") return rollBack(store, update, outcome);
+  const provisional = store.provisional(writer.revision);
+  const reason = excess(writer, update, before, provisional);
+  if (reason !== null) return rollBack(store, update, reason);
+  // Watchers hear of every plain write, even if its key did not exist or a subclass keeps it elsewhere.
+  if (steps === undefined && outcome.applied && !store.rows.replaced.has(key)) {
+    store.announce(key, update.value, writer.revision);
+  }
+  store.commit(writer.revision, provisional);
+  return outcome;
+}
+
+function rollBack(store: Store, { steps }: Update, reason: string): string {
+  const count = store.rows.replaced.size + store.leases.replaced.size;
+  if (count > FREE_ROLLBACK_KEYS) store.wastedWeight += count * OVERHEAD_BYTES;
+  // A short transaction can delete large values, which are measured and hashed again when they return.
+  for (const old of steps === undefined ? [] : store.rows.replaced.values()) store.wastedWeight += old?.[1].length ?? 0;
+  store.rollBack();
+  return reason;
+}
+
+/** Returns which limit the provisional changes exceed. Only growth is refused, so renewals, releases and deletions succeed in a full store. */
+function excess(
+  { store, rules, quota }: Writer,
+  { steps }: Update,
+  before: { readonly rowBytes: number; readonly leaseBytes: number; readonly keys: number },
+  { changes, weight }: Provisional,
+): string | null {
+  const { rows, leases } = store;
+  const maxBytes = quota ?? rules.maxStateBytes;
+  const maxLeaseBytes = maxLeaseBytesOf(quota);
+  const hasLease = steps?.some(usesLease) ?? false;
+  const isFull = store.bytes > maxBytes + (hasLease ? LEASED_RESERVE_BYTES : 0);
+  if (isFull && (rows.bytes > before.rowBytes || (rules.limitsLockDelays && store.mayDelayMoreKeys()))) {
+    return stateTooLarge(store.bytes, maxBytes);
+  }
+  if (leases.bytes > Math.max(before.leaseBytes, maxLeaseBytes)) {
+    return stateTooLarge(leases.bytes, maxLeaseBytes, "leases");
+  }
+  if (quota === undefined) return null;
+  if (rows.size > Math.max(before.keys, MAX_KEYS + (hasLease ? RESERVED_KEYS : 0))) {
+    return `the store would have ${rows.size} keys, and ${MAX_KEYS} is the limit`;
+  }
+  if (jsonBytesOf(changes, weight) > MAX_CHANGE_BYTES) return TOO_MANY_CHANGES;
+  // The end of a lease cannot be refused.
+  for (const key of leases.size === 0 ? [] : rows.replaced.keys()) {
+    const id = rows.get(key)?.[5]?.lease;
+    if (id === undefined || store.contents.leasedBytes(id) <= MAX_CHANGE_BYTES) continue;
+    return `the keys of lease ${id} would take more than ${MAX_CHANGE_BYTES} bytes: use several leases`;
+  }
+  return null;
+}
+
+/** Whether the instance can take no more updates. Those that fail count too, or a batch of them could block every node for seconds. */
+export function isInstanceFull({ contents, entryWeight, wastedWeight }: Store): boolean {
+  return contents.isSorted && entryWeight + wastedWeight >= FULL_INSTANCE_WEIGHT;
+}
+
+/** Ends the leases and lock delays that have not been renewed since a node found them overdue. */
+export function applyExpiry(
+  writer: Pick<Writer, "store" | "revision" | "endLease">,
+  expired: NonNullable<Entry["expired"]>,
+): void {
+  const { store } = writer;
+  let weight = 0;
+  for (const [id, timedRevision] of expired) {
+    const lease = store.leases.get(id);
+    if (lease?.revision !== timedRevision) continue;
+    // A node proposes the others again.
+    if (store.contents.isSorted && store.entryWeight + weight >= FULL_INSTANCE_WEIGHT) break;
+    weight += store.contents.leasedBytes(id) + changeBytes(lease);
+    if (lease.delayedKeys === undefined) writer.endLease(lease);
+    else store.leases.set(id, undefined);
+  }
+  store.commit(writer.revision);
+}
+
+function usesLease(step: Step): boolean {
+  return step.op === "set" && (step.lease !== undefined || step.ifLease !== undefined);
+}
+
+/** Returns why the state machine refuses a write of a transaction; `null` if it has applied it. */
+function write(writer: Writer, command: Command, attributes?: KeyAttributes): string | null {
+  const { applied, result = "the state machine has refused it" } = writer.write(command, attributes);
+  return applied ? null : result;
+}
+
+/** Returns why a step failed. `failedStepOf` parses this text, because sessions cache nothing else. */
+function runSteps(writer: Writer, steps: readonly Step[]): string | null {
+  for (const [index, step] of steps.entries()) {
+    const failure = ("key" in step ? check(step, writer.row(step.key, step)) : null) ?? run(writer, step);
+    if (typeof failure === "string") return failure;
+    if (failure !== null) return `steps[${index}] failed (${failure[0]}): ${failure[1]}`;
+    // Give up early, because undoing takes as long again.
+    if (writer.store.rows.replaced.size > MAX_CHANGED_KEYS) return TOO_MANY_CHANGES;
+  }
+  return null;
+}
+
+function check(step: KeyConditions & { readonly key: string }, row: Row | undefined): Failure | null {
+  const { key, ifRevision, ifValue, ifExists, ifLease } = step;
+  if (row === undefined) {
+    const isNeeded = ifRevision || ifExists || ifValue !== undefined || ifLease !== undefined;
+    return isNeeded ? ["missing", `the key ${quote(key)} does not exist`] : null;
+  }
+  const mismatch = (reason: string): Failure => ["mismatch", `the key ${quote(key)} ${reason}`];
+  if (ifExists === false || ifRevision === 0) return mismatch("exists");
+  if (ifRevision && ifRevision !== revisionOf(row)) {
+    return mismatch(`has revision ${revisionOf(row)}, not ${ifRevision}`);
+  }
+  if (ifValue !== undefined && (row[5]?.binary || ifValue !== row[1])) return mismatch("has another value");
+  return ifLease === undefined || ifLease === row[5]?.lease ? null : mismatch(`is not attached to lease ${ifLease}`);
+}
+
+/** Returns text if the state machine refuses the step. */
+function run(writer: Writer, step: Step): Failure | string | null {
+  const { store, revision } = writer;
+  switch (step.op) {
+    case "check":
+      return null;
+    case "set":
+      return set(writer, step);
+    case "delete":
+      return step.prefix ? deletePrefix(writer, step.key) : write(writer, { key: step.key, value: null });
+    case "grant": {
+      const { op: _, lease: id, ...options } = step;
+      if (store.leases.get(id) !== undefined) return ["lease_exists", `the lease ID ${id} is in use`];
+      store.leases.set(id, { id, createRevision: revision, revision, ...options });
+      return null;
+    }
+    default: {
+      const lease = store.lease(step.lease);
+      if (lease === undefined) return noLease(step.lease);
+      if (step.op === "renew") store.leases.set(lease.id, { ...lease, revision });
+      else writer.endLease(lease);
+      return null;
+    }
+  }
+}
+
+function deletePrefix(writer: Writer, prefix: string): string | null {
+  const keys: string[] = [];
+  let bytes = 0;
+  for (const key of writer.keys(prefix)) {
+    keys.push(key);
+    if ((bytes += key.length + TOMBSTONE_BYTES) <= MAX_CHANGE_BYTES) continue;
+    writer.store.wastedWeight += bytes;
+    return TOO_MANY_CHANGES;
+  }
+  for (const key of keys) {
+    const reason = write(writer, { key, value: null });
+    if (reason !== null) return reason;
+  }
+  return null;
+}
+
+function set(writer: Writer, step: SetStep): Failure | string | null {
+  const { store } = writer;
+  const { key, value, binary, flags = "0", acquire, keepLease } = step;
+  const old = store.rows.get(key);
+  const { lease: holder, lockIndex = 0 } = old?.[5] ?? {};
+  const lease = keepLease ? holder : step.lease;
+  const fail = (failure: Failure): Failure | string => {
+    const reason = store.refusal({ key, value });
+    return reason === null ? failure : String(reason);
+  };
+  if (lease !== undefined && store.lease(lease) === undefined) return fail(noLease(lease));
+  const isNewHolder = acquire === true && holder !== lease;
+  // A subclass may have brought back a row whose lease has ended.
+  if (isNewHolder && holder !== undefined && store.lease(holder) !== undefined) {
+    return fail(["locked", `lease ${holder} holds the key ${quote(key)}`]);
+  }
+  if (isNewHolder && store.isDelayed(key)) return fail(["locked", `the key ${quote(key)} is in its lock delay`]);
+  const attributes: Draft<KeyAttributes> = {};
+  if (binary) attributes.binary = true;
+  if (flags !== "0") attributes.flags = flags;
+  if (lease !== undefined) attributes.lease = lease;
+  if (isNewHolder || lockIndex > 0) attributes.lockIndex = lockIndex + Number(isNewHolder);
+  const refusal = write(writer, { key, value }, Object.keys(attributes).length > 0 ? attributes : undefined);
+  // Compared after the write, which a subclass may refuse or alter. A row that is put back counts as no change.
+  if (step.keepRevision && old !== undefined && hasSameContent(old, store.rows.get(key))) store.rows.set(key, old);
+  return refusal;
+}
+
+function hasSameContent(old: Row, row: Row | undefined): boolean {
+  if (old[1] !== row?.[1]) return false;
+  const [a, b] = [old[5], row[5]];
+  return a?.binary === b?.binary && a?.flags === b?.flags && a?.lease === b?.lease && a?.lockIndex === b?.lockIndex;
+}
+
+function noLease(id: string): Failure {
+  return ["no_lease", `lease ${id} has ended or never existed`];
+}
