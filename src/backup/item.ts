@@ -2,9 +2,13 @@
 import { DEFAULT_QUOTA_BYTES, MAX_QUOTA_BYTES } from "../state/limits.ts";
 import { valueBytes } from "../state/sizes.ts";
 import type { SetStep } from "../state/store/steps.ts";
+import { attributeBytes, CONTENT_NAMES, type ContentAttributes } from "../state/store/row.ts";
 
 /** A key with what a backup keeps of it. The unnamed value has the empty key. */
-export type Item = Pick<SetStep, "key" | "value" | "flags"> & { readonly binary?: true };
+export type Item = Pick<SetStep, "key" | "value"> & ContentAttributes;
+
+/** The attributes that have a section of texts in a backup. The section `binary` holds values instead. */
+export const TEXT_ATTRIBUTES = CONTENT_NAMES.filter((name) => name !== "binary");
 
 /** Where a backup comes from. Edited files may lack any of this. */
 export interface Origin {
@@ -41,8 +45,8 @@ export interface ReadOptions {
 export type OnProgress = (task: string, done: number, total: number | null) => void;
 
 /** Returns at least the size of a step that writes the item. */
-export function stepBytes({ key, value, binary, flags }: Item): number {
-  return valueBytes(key) + valueBytes(value) + STEP_BYTES + (binary ? 16 : 0) + (flags ? 32 : 0);
+export function stepBytes(item: Item): number {
+  return valueBytes(item.key) + valueBytes(item.value) + STEP_BYTES + attributeBytes(item);
 }
 
 /** More than the names in a step. It also covers the revisions in a row, which count towards `MAX_CHANGE_BYTES`. */

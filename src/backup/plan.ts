@@ -11,11 +11,11 @@ import {
   MAX_SHORT_KEY_UNITS,
   MAX_STATE_BYTES,
 } from "../state/limits.ts";
-import { storedBytes } from "../state/sizes.ts";
 import { isFinishedJob, isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { Spool } from "./spool.ts";
 import { KeyLookup, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
+import { CONTENT_NAMES, isSameContent, pickAttributes, storedBytes } from "../state/store/row.ts";
 
 /**
  * What to do with a key. `shrink` replaces a value with a smaller one. These keys stay as they are: `same` has the value already,
@@ -135,7 +135,7 @@ export async function planWrites(
 
 function actionFor(item: Item, old: StoredItem | undefined, overwrite: boolean): Action {
   if (old === undefined) return namesHolder(item) ? "held" : "create";
-  const isSame = old.value === item.value && old.binary === item.binary && (old.flags ?? "0") === (item.flags ?? "0");
+  const isSame = old.value === item.value && isSameContent(old, item);
   if (isHeld(item) || (isHeld(old) && !isFinishedJob(old))) return old.value === item.value ? "same" : "held";
   // An equal value that has got a lease since the backup would expire.
   if (isSame && (old.lease === undefined || !overwrite)) return "same";
@@ -189,7 +189,7 @@ function tooFull(bytes: number, quota: number | undefined): string {
 }
 
 function problemWith(item: Item, hasTransactions: boolean, hasQuota: boolean): string | null {
-  if (!hasTransactions && (item.binary || (item.flags && item.flags !== ELECTION_FLAGS))) {
+  if (!hasTransactions && CONTENT_NAMES.some((name) => item[name]) && !isSameContent(item, { flags: ELECTION_FLAGS })) {
     return "it has binary values or flags, which need protocol version 3: see paxos status";
   }
   const invalid = keyError(item.key, hasQuota ? MAX_KEY_UNITS : MAX_SHORT_KEY_UNITS);
@@ -197,5 +197,5 @@ function problemWith(item: Item, hasTransactions: boolean, hasQuota: boolean): s
 }
 
 function sizeOf(item: Item): number {
-  return storedBytes(item.key, item.value, item.flags === "0" ? { ...item, flags: "" } : item);
+  return storedBytes(item.key, item.value, pickAttributes(item));
 }

@@ -5,8 +5,9 @@ import { ConfigurationError } from "../platform/errors.ts";
 import type { Draft } from "../state/draft.ts";
 import { keyError, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
 import { quota as quotaShape, steps } from "../wire/store_shapes.ts";
-import type { Backup, Item, Origin, ReadOptions } from "./item.ts";
+import { type Backup, type Item, type Origin, type ReadOptions, TEXT_ATTRIBUTES } from "./item.ts";
 import { Spool } from "./spool.ts";
+import { type ContentAttributes, pickContent } from "../state/store/row.ts";
 
 /** A member of the document (object 0), or of the object with this number. A value that is no string has only an excerpt. */
 type Member = readonly [name: string, object: number, line: number, value: string | null, excerpt?: string];
@@ -19,7 +20,7 @@ interface Field {
   readonly object?: number;
 }
 
-const SECTIONS = ["values", "binary", "flags"] as const;
+const SECTIONS = ["values", "binary", ...TEXT_ATTRIBUTES] as const;
 export const FIELDS: readonly string[] = ["cluster", "cluster_id", "instance", "quota", "prefix", "value", ...SECTIONS];
 const NO_INSTANCE = "is ignored, because it is no integer: fencing tokens and ETags may repeat";
 const NO_QUOTA = `is ignored, because it is no number of bytes from ${MIN_QUOTA_BYTES} to ${MAX_QUOTA_BYTES}`;
@@ -40,7 +41,7 @@ export function readBackup(scanner: JsonScanner, { warn, onProgress }: ReadOptio
   const origin = document.checkFields(warn);
   let count = 0;
   for (const item of document.items(warn)) {
-    const problem = item.binary || item.flags !== undefined ? steps([{ op: "set", ...item }]) : null;
+    const problem = pickContent(item) ? steps([{ op: "set", ...item }]) : null;
     if (problem !== null) document.refuseKey(item.key, problem.replace("[0].", "its "));
     count++;
     onProgress?.("checking", count, document.size);
@@ -124,12 +125,15 @@ class BackupDocument {
     let key = "";
     let found: (Member | undefined)[] = [];
     const finish = (): Item | null => {
-      const [top, text, binary, flags] = found;
+      const [top, text, binary, ...texts] = found;
       if (isFlat) return top === undefined ? null : { key, value: this.#textOf("", top) };
       if (top !== undefined && !FIELDS.includes(key)) warn?.(this.#warning(key, top[2], NOTE));
       const value = text ? this.#textOf("values.", text) : key === "" && typeof unnamed === "string" ? unnamed : null;
       if (binary && value !== null) this.refuseKey(key, "it is both text and binary");
-      const attributes = flags && { flags: this.#textOf("flags.", flags) };
+      const attributes: Draft<ContentAttributes> = {};
+      for (const [index, name] of TEXT_ATTRIBUTES.entries()) {
+        if (texts[index]) attributes[name] = this.#textOf(`${name}.`, texts[index]);
+      }
       if (binary) return { key, value: this.#textOf("binary.", binary), binary: true, ...attributes };
       return value === null ? null : { key, value, ...attributes };
     };

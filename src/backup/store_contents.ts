@@ -6,8 +6,10 @@ import type { StoreUsage } from "../protocol/status_reports.ts";
 import { compareKeys } from "../state/store/key_order.ts";
 import { ALL_VALUES } from "../state/limits.ts";
 import type { Item } from "./item.ts";
+import { pickAttributes } from "../state/store/row.ts";
+import type { KeyAttributes } from "../state/store/steps.ts";
 
-export type StoredItem = Item & Pick<Partial<KvEntry>, "lease" | "createRevision" | "lockIndex" | "revision">;
+export type StoredItem = Item & KeyAttributes & Pick<Partial<KvEntry>, "createRevision" | "revision">;
 export type Failure = Exclude<GetOutcome, { outcome: "value" }>;
 export type PageOptions = CallOptions & { readonly local?: boolean; readonly prefix?: string };
 
@@ -35,14 +37,14 @@ export function orThrow<T extends { readonly outcome: "value" }>(found: T | Fail
   return found;
 }
 
-export function itemOf({ key, text, bytes, flags, lease, createRevision, lockIndex, revision }: KvEntry): StoredItem {
+export function itemOf(entry: KvEntry): StoredItem {
+  const { key, text, bytes, lease, createRevision, revision } = entry;
   return {
     key,
     value: text ?? Buffer.from(bytes).toString("base64"),
     ...(text === null && { binary: true }),
-    ...(flags && { flags }),
-    ...(lease && { lease, createRevision }),
-    ...(lockIndex && { lockIndex }),
+    ...pickAttributes(entry),
+    ...(lease && { createRevision }),
     revision,
   };
 }

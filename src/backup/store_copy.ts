@@ -20,6 +20,7 @@ import {
   type StorePage,
   usageOf,
 } from "./store_contents.ts";
+import { pickContent } from "../state/store/row.ts";
 
 /** The lasting keys of a store. They can be read repeatedly until the copy is disposed. */
 export interface StoreCopy extends Disposable {
@@ -116,9 +117,9 @@ class Copier {
       node: page.node,
       size: this.#size,
       *items() {
-        for (const [key, value, { lease, binary, flags } = {}] of records.latest()) {
+        for (const [key, value, { lease, ...rest } = {}] of records.latest()) {
           if (value === null || (lease !== undefined && !outlives(key, lease))) continue;
-          const item = { key, value, ...(binary && { binary }), ...(flags && { flags }) };
+          const item = { key, value, ...pickContent(rest) };
           if (!namesHolder(item)) yield item;
         }
       },

@@ -3,7 +3,6 @@ import { DEFAULT_SIZES } from "../node/sizes.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import { ChainState } from "../state/chain_state.ts";
 import { type Cursor, OVERHEAD_BYTES } from "../state/store/changes.ts";
-import { rowHash } from "../state/store/digest.ts";
 import {
   DEFAULT_QUOTA_BYTES,
   itemTooLarge,
@@ -15,10 +14,10 @@ import {
 } from "../state/limits.ts";
 import { Members } from "../state/members.ts";
 import { NEWEST_VERSION } from "../state/rules.ts";
-import { storedBytes } from "../state/sizes.ts";
 import { revisionAt, type Row } from "../state/store/steps.ts";
 import type { Survivor } from "../storage/recovery.ts";
 import { type Backup, type Item, quotaFor, type ReadOptions } from "./item.ts";
+import { createRow, pickContent, rowBytes, rowHash } from "../state/store/row.ts";
 
 /** Turns a backup into a state. For the ETags, its keys are written at `writtenAt`, an instance that the old cluster never reached. */
 export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onProgress }: ReadOptions): Survivor {
@@ -31,8 +30,8 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
   let [sum, keys, bytes, longestKey, next] = [0, 0, 0, 0, 0];
   for (const { page } of segments()) {
     for (const row of page.rows) {
-      const [key, value, , , , attributes] = row;
-      const size = storedBytes(key, value, attributes);
+      const [key, value] = row;
+      const size = rowBytes(row);
       if (size > MAX_STATE_BYTES) refuse(itemTooLarge({ key, value }));
       [sum, bytes, longestKey] = [sum + rowHash(row) >>> 0, bytes + size, Math.max(longestKey, key.length)];
     }
@@ -64,6 +63,7 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
 
 /** Yields one sweep of pages, without changes. */
 function* segmentsOf(items: Iterable<Item>, instanceNumber: number): Generator<Segment, void> {
+  const revision = revisionAt(instanceNumber);
   let cursor: Cursor = "";
   let rows: Row[] = [];
   let weight = 0;
@@ -74,14 +74,8 @@ function* segmentsOf(items: Iterable<Item>, instanceNumber: number): Generator<S
   };
   for (const item of items) {
     if (weight >= 2 * DEFAULT_SIZES.segment) yield cut(`k${item.key}`);
-    rows.push(rowOf(item, instanceNumber));
+    rows.push(createRow(item.key, item.value, revision, revision, pickContent(item)));
     weight += item.key.length + item.value.length + OVERHEAD_BYTES;
   }
   yield cut("");
-}
-
-function rowOf({ key, value, binary, flags = "0" }: Item, instanceNumber: number): Row {
-  if (!binary && flags === "0") return [key, value, instanceNumber];
-  const attributes = { ...(binary && { binary }), ...(flags !== "0" && { flags }) };
-  return [key, value, instanceNumber, 0, revisionAt(instanceNumber), attributes];
 }

@@ -4,7 +4,8 @@
 // - `values`: all other text values.
 // - `binary`: the values that are not UTF-8, in base64. Omitted if there are none.
 // - `flags`: the flags that are not 0, in decimal. Omitted if there are none.
-import type { Item, Origin } from "./item.ts";
+import { type Item, type Origin, TEXT_ATTRIBUTES } from "./item.ts";
+import { type ContentAttributes, pickContent } from "../state/store/row.ts";
 
 /** Lines are passed on once they are this long together. */
 const CHUNK_UNITS = 100_000;
@@ -37,15 +38,15 @@ export async function writeBackup(
     }
     text += isEmpty ? "}" : "\n  }";
   };
-  let [count, hasBinary, hasFlags] = [0, false, false];
-  await section("values", ({ key, value, binary, flags }) => {
+  let count = 0;
+  const present: ContentAttributes = {};
+  await section("values", (item) => {
     count++;
-    hasBinary ||= binary === true;
-    hasFlags ||= flags !== undefined;
-    return binary || key === "" ? undefined : value;
+    Object.assign(present, pickContent(item));
+    return item.binary || item.key === "" ? undefined : item.value;
   });
-  if (hasBinary) await section("binary", ({ value, binary }) => binary && value);
-  if (hasFlags) await section("flags", ({ flags }) => flags);
+  if (present.binary) await section("binary", ({ value, binary }) => binary && value);
+  for (const name of TEXT_ATTRIBUTES) if (name in present) await section(name, (item) => item[name]);
   await write(`${text}\n}`);
   return count;
 }

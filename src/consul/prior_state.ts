@@ -5,12 +5,12 @@ import { RequestError } from "../http/requests.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
 import { type Change, isKeyChange } from "../state/store/changes.ts";
 import { Contents } from "../state/store/contents.ts";
-import type { Draft } from "../state/draft.ts";
 import { MAX_LIST_BYTES, take } from "../state/store/listing.ts";
-import { instanceOf, type KeyAttributes, POSITIONS, revisionAt, revisionOf, type Row } from "../state/store/steps.ts";
+import { instanceOf, revisionAt, revisionOf, type Row } from "../state/store/steps.ts";
 import type { Table } from "../state/store/table.ts";
 import { DELETES, GETS, type Operation, selectionOf } from "./operations.ts";
 import { resultsTooLarge } from "./protocol.ts";
+import { createRow, pickAttributes } from "../state/store/row.ts";
 
 /** How long to wait for the local node before asking the others, whose history is limited too. */
 const CATCH_UP_MS = 500;
@@ -138,11 +138,8 @@ function notApplied(reason: string): RequestError {
 }
 
 /** The inverse of `entryOf`. */
-function rowOf({ key, text, bytes, revision, createRevision, flags, lease, lockIndex }: KvEntry): Row {
-  const attributes: Draft<KeyAttributes> = {};
-  if (text === null) attributes.binary = true;
-  if (flags !== undefined) attributes.flags = flags;
-  if (lease !== undefined) attributes.lease = lease;
-  if (lockIndex !== undefined) attributes.lockIndex = lockIndex;
-  return [key, text ?? bytes.toBase64(), instanceOf(revision), revision % POSITIONS, createRevision, attributes];
+function rowOf(entry: KvEntry): Row {
+  const { key, text, bytes, revision, createRevision } = entry;
+  const attributes = pickAttributes(text === null ? { ...entry, binary: true } : entry);
+  return createRow(key, text ?? bytes.toBase64(), revision, createRevision, attributes);
 }

@@ -4,6 +4,7 @@ import { RequestError } from "../http/requests.ts";
 import { compareKeys } from "../state/store/key_order.ts";
 import { CHECKS, DELETES, GETS, type Operation, SETS } from "./operations.ts";
 import { flagsToJson, type Pair, pairOf, resultsTooLarge } from "./protocol.ts";
+import { isSameContent } from "../state/store/row.ts";
 
 /** Operations may repeat a key, so the limit on one read does not bound the results. */
 const MAX_RESULTS_LENGTH = 4_000_000;
@@ -80,7 +81,7 @@ function select({ verb, key, flags, index, session }: Operation, pairs: Readonly
 /** Mirrors the store's `set` step. */
 function written({ verb, key, value, flags, session }: Operation, old: Pair | undefined, commit: Commit): Pair {
   const lease = verb === "lock" ? session : verb === "unlock" ? undefined : old?.lease;
-  const isSame = old !== undefined && old.lease === lease && (old.flags ?? "0") === flags && hasValue(old, value);
+  const isSame = old !== undefined && old.lease === lease && isSameContent(old, { flags }) && hasValue(old, value);
   if (isSame && commit.keepsRevisions) return old;
   return {
     key,

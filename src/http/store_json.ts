@@ -1,11 +1,28 @@
 // The JSON output of the key-value store, shared by the HTTP API and `paxos kv --json`.
 import type { KeyLease, KeyLeaseDetails, KvEntry, KvUpdate, ProposeOutcome } from "../client/client.ts";
 import { toBase64 } from "../client/kv/encoding.ts";
+import type { KeyAttributes } from "../state/store/steps.ts";
+
+/** The field that shows each attribute; `null` if there is none. */
+const FIELDS: Record<keyof KeyAttributes, string | null> = {
+  binary: null,
+  flags: null,
+  lease: "lease",
+  lockIndex: null,
+};
+const SHOWN = Object.entries(FIELDS).filter(([, field]) => field !== null) as [keyof KvEntry, string][];
 
 /** A binary value has `value: null` and its bytes in `base64`. */
 export function entryToJson(entry: KvEntry): Record<string, unknown> {
-  const { key, text, bytes, revision, lease = null } = entry;
-  return { key, value: text, ...(text === null && { base64: toBase64(bytes) }), revision, lease };
+  const { key, text, bytes, revision } = entry;
+  const json: Record<string, unknown> = {
+    key,
+    value: text,
+    ...(text === null && { base64: toBase64(bytes) }),
+    revision,
+  };
+  for (const [name, field] of SHOWN) json[field] = entry[name] ?? null;
+  return json;
 }
 
 export function updateToJson({ revision, written, deleted }: KvUpdate): Record<string, unknown> {

@@ -7,6 +7,7 @@ import type { Span } from "./faults/fault_profile.ts";
 import { NODE_TIMEOUT_MS } from "./world/client.ts";
 import type { WorldEvent } from "./world/events.ts";
 import type { World } from "./world/world.ts";
+import { attributesOf } from "../state/store/row.ts";
 
 /** These keys are disjoint from those of the register clients. */
 const KEYS = ["x/1", "x/2", "y/1"];
@@ -117,7 +118,7 @@ export class StoreWorkload {
     const lease = random.pick([...store?.leases.list.map(({ id }) => id) ?? [], "none"]);
     const conditions = random.pick<KeyConditions>([
       ...[{}, {}, { ifRevision: row ? revisionOf(row) : 0 }, { ifValue: row?.[1] ?? "" }],
-      ...[{ ifExists: random.chance(0.5) }, { ifLease: row?.[5]?.lease ?? lease }],
+      ...[{ ifExists: random.chance(0.5) }, { ifLease: attributesOf(row).lease ?? lease }],
     ]);
     return random.pick<Step>([
       { op: "set", key, value, ...conditions },

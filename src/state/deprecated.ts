@@ -7,6 +7,7 @@ import type { SessionsState, UpdateResult } from "./session_records.ts";
 import type { MachineIdentity, RunningMachine, StateMachine } from "./state_machine.ts";
 import type { Store } from "./store/store.ts";
 import { revisionAt } from "./store/steps.ts";
+import { watchedTextOf } from "./store/row.ts";
 
 /**
  * The `ChainState` that holds the sessions.
@@ -98,9 +99,7 @@ export class DeprecatedSessionMembers {
 
   /** @deprecated The keys and texts that the last entry wrote, alternating. Use a watch. */
   get changes(): readonly (string | null)[] | null {
-    return this.state.store?.entryChanges.flatMap((
-      row,
-    ) => [row[0], row[1] !== null && row[5]?.binary ? null : row[1]]) ?? null;
+    return this.state.store?.entryChanges.flatMap((row) => [row[0], watchedTextOf(row)]) ?? null;
   }
 
   /** @deprecated Use `state.hasCustomValues`. */

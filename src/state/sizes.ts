@@ -1,7 +1,7 @@
 // Computes JSON sizes without serializing. They must be exact, because all nodes evict sessions based on them.
 import type { Update } from "./entry.ts";
 import { jsonBytes } from "./limits.ts";
-import type { KeyAttributes, KeyLease } from "./store/steps.ts";
+import type { KeyLease } from "./store/steps.ts";
 
 const NOT_PRINTABLE_ASCII = /[^ -~]/;
 
@@ -34,7 +34,7 @@ function textBytes(text: string): number {
   return lastMeasured.bytes = bytes;
 }
 
-function scalarBytes(value: unknown): number {
+export function scalarBytes(value: unknown): number {
   if (typeof value === "string") return textBytes(value);
   if (typeof value === "boolean") return value ? 4 : 5;
   if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) return jsonBytes([value]) - 2;
@@ -72,17 +72,6 @@ export function updateBytes(update: Update): number {
     if (value !== undefined) bytes += key.length + '"":,'.length + valueBytes(value);
   }
   return bytes;
-}
-
-/**
- * Returns what a key counts towards the store's limit from protocol version 3 on. Revisions are free, so that a
- * backup always fits again. A key that has a lease, or was ever acquired, pays a flat rate, so that a release never grows it.
- */
-export function storedBytes(key: string, value: string, attributes?: KeyAttributes): number {
-  const bytes = scalarBytes(key) + scalarBytes(value) + "[,,0],".length;
-  if (attributes === undefined) return bytes;
-  const { binary, flags, lease, lockIndex } = attributes;
-  return bytes + (binary ? 16 : 0) + (flags ? 32 : 0) + (lease || lockIndex ? 80 : 0);
 }
 
 const REVISION_BYTES = valueBytes(Number.MAX_SAFE_INTEGER);

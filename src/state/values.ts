@@ -1,8 +1,9 @@
 import { ALL_VALUES } from "./limits.ts";
 import { quote } from "./quote.ts";
 import { type Applied, type Command, PLACE, type StateMachine, VERSIONS } from "./state_machine.ts";
-import { revisionOf, type Row } from "./store/steps.ts";
+import type { Row } from "./store/steps.ts";
 import { Store } from "./store/store.ts";
+import { attributesOf, createRevisionOf } from "./store/row.ts";
 
 /** A value with its key and the instance that set it. */
 export type NamedValue = readonly [key: string, value: string, instanceNumber: number];
@@ -53,13 +54,13 @@ export class Values implements StateMachine {
   read(key: string): string | null {
     const { rows, contents } = this.#store;
     if (key === ALL_VALUES) {
-      const shown = rows.list.filter((row) => row[0] !== "" && !row[5]?.binary);
+      const shown = rows.list.filter((row) => row[0] !== "" && !attributesOf(row).binary);
       // Without a quota, the table has this order anyway.
-      if (contents.isSorted) shown.sort((a, b) => (a[4] ?? revisionOf(a)) - (b[4] ?? revisionOf(b)));
+      if (contents.isSorted) shown.sort((a, b) => createRevisionOf(a) - createRevisionOf(b));
       return JSON.stringify(Object.fromEntries(shown));
     }
     const row = rows.get(key);
-    if (row?.[5]?.binary) throw new Error("the value is binary: read it with paxos kv get");
+    if (attributesOf(row).binary) throw new Error("the value is binary: read it with paxos kv get");
     return row?.[1] ?? null;
   }
 
@@ -76,7 +77,7 @@ export class Values implements StateMachine {
     const { key = "", expect, expectInstance } = command;
     if (key === ALL_VALUES) return `no value can be called ${quote(key)}`;
     if (expect !== undefined) {
-      if (this.#store.rows.get(key)?.[5]?.binary) return `the value is binary, not ${quote(expect)}`;
+      if (attributesOf(this.#store.rows.get(key)).binary) return `the value is binary, not ${quote(expect)}`;
       const value = this.read(key);
       if (expect !== value) return `the value is ${quote(value)}, not ${quote(expect)}`;
     }

@@ -2,18 +2,22 @@
 import { keyError, MAX_LEASE_MS, MAX_PREFIX_DELETIONS, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
 import type { Step } from "../state/store/steps.ts";
 import { flag, listOf, oneOf, record, type Shape, text, tuple, variant, whole } from "./shapes.ts";
+import { ATTRIBUTE_NAMES, ATTRIBUTES, CONTENT_NAMES } from "../state/store/row.ts";
 
 export const revision: Shape = whole(0, Number.MAX_SAFE_INTEGER);
 
-function matching(isValid: (text: string) => boolean, description: string): Shape {
-  return (json) => typeof json === "string" && isValid(json) ? null : ` must be ${description}`;
+function attribute(name: keyof typeof ATTRIBUTES): Shape {
+  const { isValid, expected } = ATTRIBUTES[name];
+  return (json) => isValid(json) ? null : ` must be ${expected}`;
 }
 
-export const leaseId: Shape = matching((id) => /^[\w-]{1,40}$/.test(id), "1 to 40 letters, digits, - or _");
-export const flags: Shape = matching(
-  (digits) => /^(0|[1-9]\d{0,19})$/.test(digits) && BigInt(digits) < 2n ** 64n,
-  "an unsigned 64-bit number, as decimal text",
-);
+function attributeShapes(names: typeof ATTRIBUTE_NAMES): Record<string, Shape> {
+  return Object.fromEntries(names.map((name) => [name, attribute(name)]));
+}
+
+export const leaseId: Shape = attribute("lease");
+export const flags: Shape = attribute("flags");
+const content = attributeShapes(CONTENT_NAMES);
 const conditions = { ifRevision: revision, ifValue: text(), ifExists: flag, ifLease: leaseId };
 const leaseOptions = {
   ttlMs: whole(1, MAX_LEASE_MS),
@@ -29,7 +33,7 @@ const stepFields = variant("op", {
   set: (op) =>
     record(
       { ...op, key, value: text() },
-      { ...conditions, binary: flag, flags, lease: leaseId, acquire: flag, keepLease: flag, keepRevision: flag },
+      { ...conditions, ...content, lease: leaseId, acquire: flag, keepLease: flag, keepRevision: flag },
     ),
   delete: (op) => record({ ...op, key }, { ...conditions, prefix: flag }),
   check: (op) => record({ ...op, key }, conditions),
@@ -61,7 +65,7 @@ export const steps: Shape = (json) =>
       ? ` may delete at most ${MAX_PREFIX_DELETIONS} prefixes`
       : null);
 
-const attributes = record({}, { binary: flag, flags, lease: leaseId, lockIndex: whole() }, "remove");
+const attributes = record({}, attributeShapes(ATTRIBUTE_NAMES), "remove");
 export const row: Shape = tuple([text(), text(), whole(), whole(), revision, attributes], 3);
 
 const leaseFields = { id: leaseId, createRevision: revision, revision };
@@ -81,7 +85,7 @@ export const storeState: Shape = record(
 
 export const quota: Shape = whole(MIN_QUOTA_BYTES, MAX_QUOTA_BYTES);
 export const digest: Shape = record({ sum: whole(), keys: whole(), bytes: whole() }, {}, "remove");
-export const cursor: Shape = matching((text) => /^([kl]|$)/.test(text), "a cursor");
+export const cursor: Shape = (json) => typeof json === "string" && /^([kl]|$)/.test(json) ? null : " must be a cursor";
 
 const storedLease = record(leaseFields, { ...leaseOptions, delayedKeys: listOf(key) }, "keep");
 const tombstone = tuple([key, () => null, whole(), whole()]);

@@ -15,7 +15,7 @@ const ALLOWED = [
   /^src\/node\/ports\.ts$/,
   /^src\/protocol\/(instance_numbers|requests|responses)\.ts$/,
   /^src\/state\/(entry|limits|result_causes|sizes)\.ts$/,
-  /^src\/state\/store\/(key_order|listing|steps)\.ts$/,
+  /^src\/state\/store\/(digest|key_order|listing|row|steps)\.ts$/,
   /^src\/http\/\w*json\.ts$/,
   /^@std\/(cli\/parse-args|jsonc\/parse|path\/posix\/.+)$/,
 ];

@@ -3,7 +3,7 @@ import { Random } from "../../src/machine/random.ts";
 import { ChainState } from "../../src/state/chain_state.ts";
 import type { Cursor } from "../../src/state/store/changes.ts";
 import { Contents } from "../../src/state/store/contents.ts";
-import { leaseHash, rowHash } from "../../src/state/store/digest.ts";
+import { leaseHash } from "../../src/state/store/digest.ts";
 import type { Entry, Update } from "../../src/state/entry.ts";
 import { DEFAULT_QUOTA_BYTES, jsonBytes, MAX_CHANGE_BYTES } from "../../src/state/limits.ts";
 import { Members } from "../../src/state/members.ts";
@@ -11,6 +11,7 @@ import { causeOfResult } from "../../src/state/result_causes.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import type { Row, Step } from "../../src/state/store/steps.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { rowHash } from "../../src/state/store/row.ts";
 
 class Replica {
   readonly state = new ChainState(new Members([]));

@@ -14,12 +14,13 @@ import {
 } from "../../src/state/limits.ts";
 import { causeOfResult, failedStepOf } from "../../src/state/result_causes.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
-import { storedBytes, updateBytes } from "../../src/state/sizes.ts";
+import { updateBytes } from "../../src/state/sizes.ts";
 import { POSITIONS, revisionAt, type SetStep, type Step } from "../../src/state/store/steps.ts";
 import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "../../src/sim/checkers/store_model.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
+import { storedBytes } from "../../src/state/store/row.ts";
 
 type Command = Omit<Update, "session">;
 

@@ -1,8 +1,9 @@
 import { type Cursor, type Digest, type InstanceChanges, weightOf } from "../../state/store/changes.ts";
 import { Contents } from "../../state/store/contents.ts";
 import { historyWeightOf } from "../../state/limits.ts";
-import { revisionOf, type Row } from "../../state/store/steps.ts";
+import type { Row } from "../../state/store/steps.ts";
 import type { Slice } from "../../protocol/messages.ts";
+import { isSameRow } from "../../state/store/row.ts";
 
 /**
  * What a transfer has received so far: the changes that the node has missed, or a new copy of the store. Nothing else sees it until it
@@ -81,7 +82,5 @@ export class Stage {
 }
 
 function shared(row: Row, own: Row | undefined): Row {
-  const isSame = own !== undefined && revisionOf(own) === revisionOf(row) && own[1] === row[1] && own[4] === row[4] &&
-    JSON.stringify(own[5]) === JSON.stringify(row[5]);
-  return isSame ? own : row;
+  return own !== undefined && isSameRow(own, row) ? own : row;
 }

@@ -10,6 +10,7 @@ import { Values } from "../../state/values.ts";
 import type { ChainView } from "../chain_view.ts";
 import { MAX_SCANNED } from "./change_reader.ts";
 import { matches, type Target } from "./subscriptions.ts";
+import { watchedTextOf } from "../../state/store/row.ts";
 
 /** The weight that each history of an earlier span keeps. */
 const MAX_EARLIER_WEIGHT = 1_000_000;
@@ -135,7 +136,7 @@ export function updatesOf([instanceNumber, changes]: InstanceChanges, target: Ta
   for (const change of changes) {
     if (!isKeyChange(change) || !matches(target, change[0])) continue;
     if (target.prefix) return [[instanceNumber, null]];
-    updates.push([instanceNumber, change[1] !== null && change[5]?.binary ? null : change[1]]);
+    updates.push([instanceNumber, watchedTextOf(change)]);
   }
   return updates;
 }

@@ -10,13 +10,14 @@ import {
   type StoredLease,
   weightOf,
 } from "./changes.ts";
-import { leaseHash, rowHash } from "./digest.ts";
+import { leaseHash } from "./digest.ts";
 import { Groups } from "./groups.ts";
 import { History } from "./history.ts";
 import { historyWeightOf } from "../limits.ts";
-import { leaseBytes, storedBytes, valueBytes } from "../sizes.ts";
+import { leaseBytes, valueBytes } from "../sizes.ts";
 import type { Row } from "./steps.ts";
 import { InsertionOrderTable, SortedTable, type Table } from "./table.ts";
+import { attributesOf, rowBytes, rowHash } from "./row.ts";
 
 /**
  * The keys and leases of the built-in store, with their indexes and recent changes.
@@ -67,9 +68,9 @@ export class Contents {
   }
 
   #accountRow(row: Row, sign: 1 | -1): number {
-    const { 0: key, 1: value, 5: attributes } = row;
-    const bytes = storedBytes(key, value, attributes);
-    const id = attributes?.lease;
+    const key = row[0];
+    const bytes = rowBytes(row);
+    const id = attributesOf(row).lease;
     if (id === undefined) return bytes;
     this.keysByLease[sign > 0 ? "add" : "remove"](id, key);
     // A lock delay names the key a second time.
@@ -118,7 +119,7 @@ export class Contents {
         else if (change[1] === null) rows.write(change[0], undefined);
         else {
           rows.write(change[0], change);
-          if (change[5]?.lease !== undefined) everLeased.add(change[0]);
+          if (attributesOf(change).lease !== undefined) everLeased.add(change[0]);
         }
       }
     });

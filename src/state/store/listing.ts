@@ -2,6 +2,7 @@
 import { compareKeys } from "./key_order.ts";
 import { valueBytes } from "../sizes.ts";
 import type { Row } from "./steps.ts";
+import { withValue } from "./row.ts";
 
 /** The size of a page as JSON, unless it has a single item. It keeps the node's pause short. */
 export const PAGE_BYTES = 500_000;
@@ -96,7 +97,7 @@ function* selected(seek: Seek, { key, prefix, keysOnly, after, separator }: Sele
       }
       if (name === after) continue;
       folder = folderOf(name, key, separator);
-      yield keysOnly ? row.with(1, "") as unknown as Row : row;
+      yield keysOnly ? withValue(row, "") : row;
     }
   }
 }

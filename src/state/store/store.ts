@@ -6,6 +6,7 @@ import { valueBytes } from "../sizes.ts";
 import type { Command } from "../state_machine.ts";
 import { instanceOf, type KeyAttributes, POSITIONS, revisionOf, type Row } from "./steps.ts";
 import type { Table } from "./table.ts";
+import { attributesOf, createRevisionOf, createRow, withValue } from "./row.ts";
 
 export type { StoredLease };
 
@@ -123,7 +124,7 @@ export class Store {
     const row = prefix ? undefined : this.rows.get(key);
     // Most reads ask for one key, which needs none of the generators.
     if (row !== undefined && selection.after === undefined) {
-      const found = selection.keysOnly ? row.with(1, "") as unknown as Row : row;
+      const found = selection.keysOnly ? withValue(row, "") : row;
       return { items: [found], bytes: valueBytes(found) + 1, next: undefined, revision: revisionOf(row) };
     }
     const seek = prefix && this.contents.isSorted
@@ -148,7 +149,7 @@ export class Store {
     if (attributes !== undefined && key === command.key && (!attributes.binary || value === command.value)) {
       return this.#put(key, value, revision, attributes);
     }
-    const lockIndex = rows.get(key)?.[5]?.lockIndex;
+    const lockIndex = attributesOf(rows.get(key)).lockIndex;
     this.#put(key, value, revision, lockIndex ? { lockIndex } : undefined);
   }
 
@@ -161,11 +162,8 @@ export class Store {
     const old = this.rows.get(name);
     // Sharing the old row's key would leave holes around it in the heap.
     const key = this.contents.isSorted ? unhashedCopy(name) : name;
-    const created = old === undefined ? revision : old[4] ?? revisionOf(old);
-    const [instanceNumber, position] = [instanceOf(revision), revision % POSITIONS];
-    if (attributes !== undefined) this.rows.set(name, [key, value, instanceNumber, position, created, attributes]);
-    else if (created !== revision) this.rows.set(name, [key, value, instanceNumber, position, created]);
-    else this.rows.set(name, position > 0 ? [key, value, instanceNumber, position] : [key, value, instanceNumber]);
+    const created = old === undefined ? revision : createRevisionOf(old);
+    this.rows.set(name, createRow(key, value, revision, created, attributes));
   }
 
   /** Ends a lease, and starts its lock delay. Its keys are released, unless `remove` deletes them. */
@@ -173,13 +171,14 @@ export class Store {
     // The order of the index depends on when this node last restored a snapshot.
     const keys = [...this.contents.keysByLease.get(lease.id) ?? []].sort();
     const delayedKeys = keys.filter((key) =>
-      lease.lockDelayMs && this.rows.get(key)![5]!.lockIndex && !this.isDelayed(key)
+      lease.lockDelayMs && attributesOf(this.rows.get(key)).lockIndex && !this.isDelayed(key)
     );
     for (const key of keys) {
       if (lease.behavior !== "release") remove(key);
-      const [, value = "", , , , { lease: holder, ...attributes } = {}] = this.rows.get(key) ?? [];
+      const row = this.rows.get(key);
+      const { lease: holder, ...attributes } = attributesOf(row);
       if (holder === lease.id) {
-        this.#put(key, value, revision, Object.keys(attributes).length > 0 ? attributes : undefined);
+        this.#put(key, row![1], revision, Object.keys(attributes).length > 0 ? attributes : undefined);
       }
     }
     this.leases.set(lease.id, delayedKeys.length > 0 ? { ...lease, revision, delayedKeys } : undefined);
@@ -191,17 +190,20 @@ export class Store {
    */
   mayDelayMoreKeys(): boolean {
     const wasDelayed = (key: string, old: Row | undefined) =>
-      [...this.contents.delays.get(key) ?? []].some((id) => this.leases.replaced.has(id) && id !== old?.[5]?.lease);
+      [...this.contents.delays.get(key) ?? []].some((id) =>
+        this.leases.replaced.has(id) && id !== attributesOf(old).lease
+      );
     return [...this.rows.replaced].some(([key, old]) => {
-      const id = this.rows.get(key)?.[5]?.lease;
-      return (id !== undefined && id !== old?.[5]?.lease && !!this.lease(id)?.lockDelayMs) || wasDelayed(key, old);
+      const id = attributesOf(this.rows.get(key)).lease;
+      return (id !== undefined && id !== attributesOf(old).lease && !!this.lease(id)?.lockDelayMs) ||
+        wasDelayed(key, old);
     });
   }
 
   /** Ends the `endsWhenEmpty` leases that the provisional changes have left without keys. */
   endEmptyLeases(): void {
     for (const old of this.leases.size === 0 ? [] : this.rows.replaced.values()) {
-      const id = old?.[5]?.lease;
+      const id = attributesOf(old).lease;
       if (id !== undefined && this.lease(id)?.endsWhenEmpty && !this.contents.keysByLease.has(id)) {
         this.leases.set(id, undefined);
       }

@@ -9,6 +9,7 @@ import type { Store, StoredLease } from "./store.ts";
 import { applyExpiry, applyUpdate, type Writer } from "./transactions.ts";
 import { quote } from "../quote.ts";
 import { overrides } from "../values.ts";
+import { attributesOf, hasAttributes, pickContent, withValue } from "./row.ts";
 
 /**
  * Runs the built-in store behind its state machine. Every write, also a step of a transaction or an expiry, passes through `Values.apply`,
@@ -73,9 +74,9 @@ export class StoreRunner implements Writer {
   /** Takes a checkpoint of a subclass's own state, which has a limit of its own. Returns the reason on failure. */
   keep(revision?: number): string | null {
     const { rules, store: { rows, rows: { list } } } = this;
-    const special = list.filter((row) => row[5] !== undefined && revisionOf(row) === revision);
+    const special = list.filter((row) => hasAttributes(row) && revisionOf(row) === revision);
     const keepsAttributes = () =>
-      special.every(([key, , , , , attributes]) => JSON.stringify(rows.get(key)?.[5]) === JSON.stringify(attributes))
+      special.every((row) => JSON.stringify(attributesOf(rows.get(row[0]))) === JSON.stringify(attributesOf(row)))
         ? null
         : "save() of the subclass of Values drops a key's lease, flags or binary mark: keep each row whole";
     // Only growth is refused, because an expiry may have exceeded the limit.
@@ -123,10 +124,10 @@ export class StoreRunner implements Writer {
   /** Returns a key as `read` presents it, or with the value that is `known` from reading all. */
   #present(key: string, known?: string | null): Row | undefined {
     const row = this.store.rows.get(key);
-    if (row?.[5]?.binary) return row;
+    if (attributesOf(row).binary) return row;
     const value = known === undefined ? this.runner.read(key, this.#place) : known;
     if (value === null) return undefined;
-    return row?.with(1, value) as Row | undefined ?? [key, value, this.runner.machine.decidedBy?.(key) ?? 0];
+    return row ? withValue(row, value) : [key, value, this.runner.machine.decidedBy?.(key) ?? 0];
   }
 
   /** Returns `null` if the subclass answers with something else than keys and their texts. */
@@ -168,8 +169,8 @@ export class StoreRunner implements Writer {
     store.pending = { command, revision: this.#revision, attributes };
     try {
       const outcome = this.runner.call(command, this.#place, this.rules);
-      const isSpecial = attributes?.lease ?? attributes?.binary ?? attributes?.flags;
-      if (!outcome.applied || !isSpecial || store.rows.get(command.key!)?.[5] === attributes) return outcome;
+      const isSpecial = attributes && (attributes.lease ?? pickContent(attributes));
+      if (!outcome.applied || !isSpecial || attributesOf(store.rows.get(command.key!)) === attributes) return outcome;
       const result = `the subclass of Values does not store the key ${quote(command.key!)} as given, ` +
         "so it cannot have a lease, flags or a binary value";
       return { applied: false, result };

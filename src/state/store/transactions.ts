@@ -24,6 +24,7 @@ import {
 } from "./steps.ts";
 import type { Provisional, Store, StoredLease } from "./store.ts";
 import { quote } from "../quote.ts";
+import { attributesOf, isUnchanged, pickContent } from "./row.ts";
 
 /** The store with the state machine in front of it, during one update. */
 export interface Writer {
@@ -117,7 +118,7 @@ function excess(
   if (jsonBytesOf(changes, weight) > MAX_CHANGE_BYTES) return TOO_MANY_CHANGES;
   // The end of a lease cannot be refused.
   for (const key of leases.size === 0 ? [] : rows.replaced.keys()) {
-    const id = rows.get(key)?.[5]?.lease;
+    const id = attributesOf(rows.get(key)).lease;
     if (id === undefined || store.contents.leasedBytes(id) <= MAX_CHANGE_BYTES) continue;
     return `the keys of lease ${id} would take more than ${MAX_CHANGE_BYTES} bytes: use several leases`;
   }
@@ -181,8 +182,10 @@ function check(step: KeyConditions & { readonly key: string }, row: Row | undefi
   if (ifRevision && ifRevision !== revisionOf(row)) {
     return mismatch(`has revision ${revisionOf(row)}, not ${ifRevision}`);
   }
-  if (ifValue !== undefined && (row[5]?.binary || ifValue !== row[1])) return mismatch("has another value");
-  return ifLease === undefined || ifLease === row[5]?.lease ? null : mismatch(`is not attached to lease ${ifLease}`);
+  if (ifValue !== undefined && (attributesOf(row).binary || ifValue !== row[1])) return mismatch("has another value");
+  return ifLease === undefined || ifLease === attributesOf(row).lease
+    ? null
+    : mismatch(`is not attached to lease ${ifLease}`);
 }
 
 /** Returns text if the state machine refuses the step. */
@@ -229,9 +232,9 @@ function deletePrefix(writer: Writer, prefix: string): string | null {
 
 function set(writer: Writer, step: SetStep): Failure | string | null {
   const { store } = writer;
-  const { key, value, binary, flags = "0", acquire, keepLease } = step;
+  const { key, value, acquire, keepLease } = step;
   const old = store.rows.get(key);
-  const { lease: holder, lockIndex = 0 } = old?.[5] ?? {};
+  const { lease: holder, lockIndex = 0 } = attributesOf(old);
   const lease = keepLease ? holder : step.lease;
   const fail = (failure: Failure): Failure | string => {
     const reason = store.refusal({ key, value });
@@ -244,21 +247,13 @@ function set(writer: Writer, step: SetStep): Failure | string | null {
     return fail(["locked", `lease ${holder} holds the key ${quote(key)}`]);
   }
   if (isNewHolder && store.isDelayed(key)) return fail(["locked", `the key ${quote(key)} is in its lock delay`]);
-  const attributes: Draft<KeyAttributes> = {};
-  if (binary) attributes.binary = true;
-  if (flags !== "0") attributes.flags = flags;
-  if (lease !== undefined) attributes.lease = lease;
-  if (isNewHolder || lockIndex > 0) attributes.lockIndex = lockIndex + Number(isNewHolder);
-  const refusal = write(writer, { key, value }, Object.keys(attributes).length > 0 ? attributes : undefined);
+  let attributes: Draft<KeyAttributes> | undefined = pickContent(step);
+  if (lease !== undefined) (attributes ??= {}).lease = lease;
+  if (isNewHolder || lockIndex > 0) (attributes ??= {}).lockIndex = lockIndex + Number(isNewHolder);
+  const refusal = write(writer, { key, value }, attributes);
   // Compared after the write, which a subclass may refuse or alter. A row that is put back counts as no change.
-  if (step.keepRevision && old !== undefined && hasSameContent(old, store.rows.get(key))) store.rows.set(key, old);
+  if (step.keepRevision && old !== undefined && isUnchanged(old, store.rows.get(key))) store.rows.set(key, old);
   return refusal;
-}
-
-function hasSameContent(old: Row, row: Row | undefined): boolean {
-  if (old[1] !== row?.[1]) return false;
-  const [a, b] = [old[5], row[5]];
-  return a?.binary === b?.binary && a?.flags === b?.flags && a?.lease === b?.lease && a?.lockIndex === b?.lockIndex;
 }
 
 function noLease(id: string): Failure {
