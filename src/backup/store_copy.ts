@@ -2,12 +2,12 @@
 //
 // Each page is followed by the changes up to its instance. The latest record of each key is then the store at the instance of the last page.
 import type { PaxosClient } from "../client/client.ts";
+import { ChangeCursor } from "../client/kv/change_cursor.ts";
 import { entryOf } from "../client/kv/encoding.ts";
 import { DEFAULT_TIMEOUT_MS } from "../client/options.ts";
-import type { KeyChange } from "../state/store/changes.ts";
 import { compareKeys } from "../state/store/key_order.ts";
 import { DEFAULT_QUOTA_BYTES } from "../state/limits.ts";
-import { revisionAt, revisionOf } from "../state/store/steps.ts";
+import { revisionAt } from "../state/store/steps.ts";
 import { namesHolder } from "./holders.ts";
 import type { Item, OnProgress, Origin } from "./item.ts";
 import { Spool } from "./spool.ts";
@@ -15,6 +15,7 @@ import {
   itemOf,
   orThrow,
   type PageOptions,
+  ReadError,
   readPage,
   type StoredItem,
   type StorePage,
@@ -47,8 +48,7 @@ type Record = readonly [key: string, value: string | null, rest?: Omit<StoredIte
 const MAX_ATTEMPTS = 3;
 /** Changes wait in memory up to this size, so that a key that is written all the time is spooled rarely. */
 const PENDING_BYTES = 8_000_000;
-/** The pause before asking a node that lags, or has used up its budget for large answers. */
-const BUSY_MS = 25;
+const REPLACED = "the cluster was recovered or re-created meanwhile";
 
 /** Throws a `ReadError` if a request fails, and `InconsistentCopy` if several attempts have missed changes. */
 export async function copyStore(client: PaxosClient, options: PageOptions, listener: CopyListener): Promise<StoreCopy> {
@@ -77,7 +77,6 @@ class Copier {
   #spooledBytes = 0;
   #size = 0;
   #hasLeases = false;
-  #clusterId: string | undefined;
   readonly #prefix: string;
   readonly #options: Omit<PageOptions, "prefix">;
 
@@ -90,13 +89,14 @@ class Copier {
     const [prefix, options] = [this.#prefix, this.#options];
     const read = (after?: string) => readPage(client, { ...options, prefix }, after);
     let page = await read();
-    const clusterId = this.#clusterId = client.clusterId;
+    const { clusterId } = client;
+    const cursor = new ChangeCursor(client, { key: prefix, prefix: true }, revisionAt(page.instance) - 1);
     const usage = await usageOf(client, page, options);
     const { quota = DEFAULT_QUOTA_BYTES, bytes = 0 } = usage ?? {};
     const maxBytes = 2 * (Math.max(quota, bytes) + PENDING_BYTES);
     for (let keys = 0, previous = page;; page = await read(previous.items.at(-1)!.key)) {
       for (const item of page.items) this.#add(item.key, item);
-      await this.#follow(previous, page);
+      await this.#follow(cursor, previous, page);
       if (this.#spooledBytes > maxBytes) {
         throw new InconsistentCopy("the store is written faster than it can be copied");
       }
@@ -107,7 +107,7 @@ class Copier {
     this.#spoolPending();
     // Without a quorum, every leased key is assumed to expire.
     const outlives = this.#hasLeases && !options.local ? await this.#findLasting() : () => false;
-    this.#checkCluster();
+    if (cursor.isReplaced()) throw new InconsistentCopy(REPLACED);
     return {
       origin: {
         ...(clusterId && { cluster_id: clusterId }),
@@ -150,44 +150,26 @@ class Copier {
   }
 
   /** Adds what has changed between two pages in the keys up to the end of the first. The others are read later. */
-  async #follow({ instance: from, items }: StorePage, { instance, node }: StorePage): Promise<void> {
-    this.#checkCluster();
-    if (instance < from) throw new InconsistentCopy(`node ${node} went back from instance ${from} to ${instance}`);
-    const last = revisionAt(instance) - 1;
-    for (let after = revisionAt(from) - 1; after < last;) {
-      const { changes, through } = await this.#changesAbove(after);
-      for (const change of changes) {
-        // An answer may end within a later instance.
-        if (revisionOf(change) > last) break;
-        if (compareKeys(change[0], items.at(-1)!.key) > 0) continue;
-        this.#change(change[0], change[1] === null ? null : itemOf(entryOf(change)));
-      }
-      after = through;
-    }
-  }
-
-  async #changesAbove(after: number): Promise<{ readonly changes: readonly KeyChange[]; readonly through: number }> {
+  async #follow(cursor: ChangeCursor, { instance: from, items }: StorePage, page: StorePage): Promise<void> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = this.#options;
-    const request = { key: this.#prefix, prefix: true, after, timeoutMs, ...(node !== undefined && { node }) };
-    for (const untilMs = performance.now() + timeoutMs;; await new Promise((resolve) => setTimeout(resolve, BUSY_MS))) {
-      const found = await this.client.changes(request);
-      this.#checkCluster();
-      if (found.outcome === "gap") {
+    const call = { timeoutMs, retryMs: timeoutMs, ...(node !== undefined && { node }) };
+    const stop = await cursor.advanceTo(revisionAt(page.instance) - 1, call, (change) => {
+      if (compareKeys(change[0], items.at(-1)!.key) > 0) return;
+      this.#change(change[0], change[1] === null ? null : itemOf(entryOf(change)));
+    });
+    switch (stop?.kind) {
+      case "stalled":
+        throw new ReadError(stop.failure);
+      case "replaced":
+        throw new InconsistentCopy(REPLACED);
+      case "gap":
         throw new InconsistentCopy("the nodes no longer have all changes since the last page");
-      }
-      if (found.outcome === "refused" && found.cause !== "busy") {
-        throw new InconsistentCopy(`the store may have changed between two pages, and ${found.reason}`);
-      }
-      if (found.outcome === "value" && found.through > after) return found;
-      if (found.outcome === "unknown" || performance.now() > untilMs) {
-        orThrow(found.outcome === "value" ? { outcome: "unknown", reason: "the nodes are too busy" } : found);
-      }
+      case "refused":
+        throw new InconsistentCopy(`the store may have changed between two pages, and ${stop.reason}`);
     }
-  }
-
-  #checkCluster(): void {
-    if (this.client.clusterId === (this.#clusterId ?? this.client.clusterId)) return;
-    throw new InconsistentCopy("the cluster was recovered or re-created meanwhile");
+    if (page.instance < from) {
+      throw new InconsistentCopy(`node ${page.node} went back from instance ${from} to ${page.instance}`);
+    }
   }
 
   /** Returns a test for the leased keys that the end of their lease only releases. */

@@ -1,9 +1,10 @@
 // Finds the keys of a transaction as they were just before it, without a condition that could make it retry.
 import type { KvEntry } from "../client/client.ts";
+import { ChangeCursor } from "../client/kv/change_cursor.ts";
 import { entryOf } from "../client/kv/encoding.ts";
 import { RequestError } from "../http/requests.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
-import { type Change, isKeyChange } from "../state/store/changes.ts";
+import { isKeyChange, type KeyChange } from "../state/store/changes.ts";
 import { Contents } from "../state/store/contents.ts";
 import { MAX_LIST_BYTES, take } from "../state/store/listing.ts";
 import { instanceOf, revisionAt, revisionOf, type Row } from "../state/store/steps.ts";
@@ -25,8 +26,8 @@ export class PriorState {
   readonly #rows = new Map<string, Row | undefined>();
   readonly #prefixes: string[] = [];
   readonly #clusterId: string | undefined;
-  /** The revision up to which the rows are current. */
-  #through: number;
+  /** The rows are current up to its position. */
+  readonly #cursor: ChangeCursor;
 
   /** Starts from the local copy; `null` if that may be far behind. Throws if the operations read too much. */
   static fromCopy(options: StoreOptions, operations: readonly Operation[]): PriorState | null {
@@ -53,11 +54,12 @@ export class PriorState {
 
   private constructor(
     private readonly options: StoreOptions,
-    private readonly operations: readonly Operation[],
+    operations: readonly Operation[],
     rows: Table<Row>,
     instanceNumber: number,
   ) {
-    this.#through = revisionAt(instanceNumber) - 1;
+    const target = { key: selectionOf(operations).key, prefix: true };
+    this.#cursor = new ChangeCursor(options.client, target, revisionAt(instanceNumber) - 1);
     this.#clusterId = options.node.state.clusterId;
     let room = MAX_LIST_BYTES;
     for (const [index, { verb, key }] of operations.entries()) {
@@ -90,41 +92,31 @@ export class PriorState {
 
   #followOwnHistory(revision: number): boolean {
     const { instanceNumber, stateChecksums, state: { store, clusterId } } = this.options.node;
-    const [first, last] = [instanceOf(this.#through + 1), instanceOf(revision)];
+    const [first, last] = [instanceOf(this.#cursor.position + 1), instanceOf(revision)];
     if (store === null || clusterId !== this.#clusterId || stateChecksums.outvotedAt !== undefined) return false;
     if (last < first || instanceNumber <= last || store.history.from(instanceNumber) > first) return false;
     for (const [[instanceNumber, changes]] of store.history.since(first)) {
       if (instanceNumber > last) break;
-      this.#apply(changes, revision);
+      for (const change of changes) if (isKeyChange(change) && revisionOf(change) < revision) this.#apply(change);
     }
     return true;
   }
 
   /** For a node that lags, or has caught up by a snapshot and so has a gap in its history. */
   async #followPeers(revision: number, reporter: string | null): Promise<boolean> {
-    const { client, name, node: { peers } } = this.options;
+    const { name, node: { peers } } = this.options;
     // The cluster was re-created meanwhile.
-    if (revision <= this.#through) return false;
-    const { key } = selectionOf(this.operations);
-    const deadlineMs = performance.now() + TIMEOUT_MS;
+    if (revision <= this.#cursor.position) return false;
+    const limits = { timeoutMs: PEER_TIMEOUT_MS, untilMs: performance.now() + TIMEOUT_MS };
     for (const node of new Set(reporter === null || reporter === name ? peers : [reporter, ...peers])) {
-      while (this.#through < revision - 1 && performance.now() < deadlineMs) {
-        const request = { key, prefix: true, after: this.#through };
-        // The client throws for a member whose address it lacks.
-        const found = await client.changes({ ...request, node, timeoutMs: PEER_TIMEOUT_MS }).catch(() => null);
-        if (found?.outcome !== "value" || found.through <= this.#through) break;
-        this.#apply(found.changes, revision);
-        this.#through = found.through;
-      }
+      // The client throws for a member whose address it lacks.
+      await this.#cursor.advanceTo(revision - 1, { ...limits, node }, (change) => this.#apply(change)).catch(() => {});
     }
-    return this.#through >= revision - 1;
+    return this.#cursor.position === revision - 1 && !this.#cursor.isReplaced();
   }
 
-  #apply(changes: readonly Change[], before: number): void {
-    for (const change of changes) {
-      if (!isKeyChange(change) || revisionOf(change) >= before || !this.#covers(change[0])) continue;
-      this.#rows.set(change[0], change[1] === null ? undefined : change);
-    }
+  #apply(change: KeyChange): void {
+    if (this.#covers(change[0])) this.#rows.set(change[0], change[1] === null ? undefined : change);
   }
 
   #covers(key: string): boolean {

@@ -6,14 +6,13 @@ import type { Verdict } from "../failover.ts";
 import { type ReadFailure, WatchGapError, WatchRefusedError } from "../outcomes.ts";
 import { pause } from "../call_timers.ts";
 import { WATCH_MS } from "../watching.ts";
+import { ChangeCursor, type ChangeSource } from "./change_cursor.ts";
 import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, updatesOf } from "./changes.ts";
 import { RETRY_MS, type Transport } from "./transport.ts";
 import type { Lists } from "./lists.ts";
 import { difference, Mirror } from "./mirror.ts";
 import type * as Kv from "./types.ts";
 
-/** How often a watcher asks while no node has room for it to wait. */
-const POLL_MS = 1000;
 /** Without `from`, a loop that has fallen this far behind skips to the latest state, as programs for 0.3 expect. */
 const MAX_LAG_MS = 1000;
 
@@ -26,14 +25,9 @@ class ChangesRefusedError extends WatchRefusedError {}
 export class KvWatch {
   readonly #call: { readonly node?: string; readonly signal?: AbortSignal };
   readonly #prefix: boolean;
-  /** Every change up to this revision has been received. */
-  #position = 0;
-  /** The cluster to which the position belongs. */
-  #epoch: number;
+  #cursor: ChangeCursor;
   /** The revision of the last listing, or of a later change. */
   #revision = 0;
-  /** Whether the last answer left out changes for lack of room. */
-  #hasMore = false;
 
   constructor(
     private readonly transport: Transport,
@@ -43,20 +37,20 @@ export class KvWatch {
   ) {
     this.#call = { ...(node !== undefined && { node }), ...(signal && { signal }) };
     this.#prefix = prefix;
-    this.#epoch = transport.tracker.epoch;
+    this.#cursor = this.#newCursor();
   }
 
   /** Yields every transaction above the revision; for 0, first the keys that exist. */
   async *updates(from: number): AsyncGenerator<Kv.KvUpdate, void, void> {
     try {
-      const last = this.#position = await this.#lastRevision();
+      const last = this.#cursor.position = await this.#lastRevision();
       if (!await this.#hasChanges()) {
         const reason = `that needs protocol version ${CHANGES_VERSION}: upgrade all members, and see paxos status`;
         throw new WatchRefusedError(`The keys cannot be watched from a revision: ${reason}.`);
       }
       if (from > last) throw new WatchGapError(gapText(from, notReached(last)));
-      this.#position = from;
-      if (from === 0) yield { written: (await this.#list()).view()(), deleted: [], revision: this.#position };
+      this.#cursor.position = from;
+      if (from === 0) yield { written: (await this.#list()).view()(), deleted: [], revision: this.#cursor.position };
       while (true) {
         for (const update of await this.#receive(true)) {
           this.#checkOpen();
@@ -77,7 +71,7 @@ export class KvWatch {
         const before = mirror?.view()();
         mirror = await this.#list();
         const canFollow = await this.#hasChanges();
-        const from = instanceOf(this.#position + 1);
+        const from = instanceOf(this.#cursor.position + 1);
         // Created before the yield, so that it notices if the cluster is replaced while the caller is busy.
         const events = this.transport.watch({ ...this.#call, key: this.key, prefix: this.#prefix, from });
         const change = this.#changeSince(before, mirror);
@@ -103,14 +97,14 @@ export class KvWatch {
     let lagMs = 0;
     while (true) {
       const askedMs = performance.now();
-      const hadMore = this.#hasMore;
+      const hadMore = this.#cursor.hasMore;
       const updates = await this.#receive(true);
       if (!hadMore) lagMs = Math.max(lagMs - (performance.now() - askedMs), 0);
       for (const [at, update] of updates.entries()) {
         this.#checkOpen();
-        const hasNext = at < updates.length - 1 || this.#hasMore;
+        const hasNext = at < updates.length - 1 || this.#cursor.hasMore;
         const isLate = lagMs > MAX_LAG_MS && hasNext;
-        const next = updates[at + 1]?.revision ?? this.#position + 1;
+        const next = updates[at + 1]?.revision ?? this.#cursor.position + 1;
         const change = isLate ? await this.#skip(mirror, updates.slice(at)) : changeOf(mirror, update, next);
         const beganMs = performance.now();
         if (change !== null) yield change;
@@ -125,7 +119,7 @@ export class KvWatch {
     const before = mirror.view()();
     // If a gap interrupts this, the mirror must still be what the caller has seen.
     const updates = received.concat(await this.#receiveUpTo(await this.#lastRevision()));
-    if (updates.length === 1) return changeOf(mirror, updates[0]!, this.#position + 1);
+    if (updates.length === 1) return changeOf(mirror, updates[0]!, this.#cursor.position + 1);
     for (const update of updates) mirror.apply(update);
     const change = this.#changeSince(before, mirror);
     return change && { ...change, gap: true };
@@ -136,7 +130,7 @@ export class KvWatch {
     const entries = mirror.view()();
     const { written, deleted } = difference(before ?? [], entries);
     if (before !== undefined && written.length + deleted.length === 0) return null;
-    const nodeInstanceNumber = instanceOf(this.#position + 1);
+    const nodeInstanceNumber = instanceOf(this.#cursor.position + 1);
     return { entries, revision: this.#revision, nodeInstanceNumber, written, deleted };
   }
 
@@ -157,14 +151,14 @@ export class KvWatch {
   /** The changes since the first page make the pages consistent. They are read after each page, before they leave the history. */
   async #readPages(): Promise<Mirror | ReadFailure> {
     const { key, lists } = this;
-    this.#epoch = this.transport.tracker.epoch;
+    this.#cursor = this.#newCursor();
     const pages: (readonly Kv.KvEntry[])[] = [];
     const latest = new Map<string, Kv.KvEntry | null>();
     for await (
       const page of this.#prefix ? lists.pages(key, this.#call) : [lists.read({ key, prefix: false }, this.#call)]
     ) {
       if (page.outcome !== "value") return page;
-      if (pages.push(page.entries) === 1) [this.#position, this.#revision] = [page.resumeRevision, 0];
+      if (pages.push(page.entries) === 1) [this.#cursor.position, this.#revision] = [page.resumeRevision, 0];
       this.#revision = Math.max(this.#revision, page.revision);
       for (const { written, deleted } of await this.#receiveUpTo(page.resumeRevision)) {
         for (const entry of written) latest.set(entry.key, entry);
@@ -190,7 +184,7 @@ export class KvWatch {
     const judge = (response: ClientResponse): Verdict<boolean | ReadFailure> => {
       if (response.result !== "status") return refusedRead(response);
       const value = (response.rules?.version ?? 1) >= CHANGES_VERSION;
-      const isCurrent = revisionAt(response.nodeInstanceNumber) > this.#position && response.votes;
+      const isCurrent = revisionAt(response.nodeInstanceNumber) > this.#cursor.position && response.votes;
       return { kind: value || isCurrent ? "final" : "inconclusive", value };
     };
     return this.#retry(() => this.transport.ask({ operation: "status", reach: false }, this.#call, judge));
@@ -198,36 +192,20 @@ export class KvWatch {
 
   async #receiveUpTo(revision: number): Promise<Kv.KvUpdate[]> {
     const batches = [];
-    while (this.#position < revision) batches.push(await this.#receive(false));
+    while (this.#cursor.position < revision) batches.push(await this.#receive(false));
     return batches.flat();
   }
 
   /** Returns the next transactions, which may be none, and advances the position. */
   async #receive(waits: boolean): Promise<Kv.KvUpdate[]> {
-    const { transport, key } = this;
-    const after = this.#position;
-    const ask = async (waits: boolean) => {
-      this.#checkCluster();
-      const timing = waits && { waits, timeoutMs: WATCH_MS };
-      const found = await transport.changes({ ...this.#call, key, prefix: this.#prefix, after, ...timing });
-      this.#checkCluster();
-      return found;
-    };
-    const first = await ask(waits);
-    // Other nodes may have been silent because they know that nothing has changed.
-    const found = waits && (first.outcome === "gap" || first.outcome === "refused") ? await ask(false) : first;
-    if (found.outcome === "gap") throw new WatchGapError(gapText(after, NO_HISTORY));
-    if (found.outcome === "refused" && found.cause !== "busy") {
-      throw new ChangesRefusedError(`The changes cannot be read: ${found.reason}.`);
+    this.#checkOpen();
+    const found = await this.#cursor.next(this.#call, waits ? WATCH_MS : 0);
+    if (found.kind === "refused") throw new ChangesRefusedError(`The changes cannot be read: ${found.reason}.`);
+    if (found.kind !== "changes") {
+      const why = found.kind === "gap" ? NO_HISTORY : "the cluster was recovered or re-created";
+      throw new WatchGapError(gapText(this.#cursor.position, why));
     }
-    const { changes, through } = found.outcome === "value" ? found : { changes: [], through: after };
-    const isRefused = first.outcome === "refused";
-    if (changes.length === 0 && first.outcome !== "unknown" && (isRefused || through === after)) {
-      await pause(isRefused && waits ? POLL_MS : RETRY_MS);
-    }
-    const updates = updatesOf(changes);
-    this.#position = through;
-    if (found.outcome === "value") this.#hasMore = found.more ?? false;
+    const updates = updatesOf(found.changes);
     this.#revision = Math.max(this.#revision, updates.at(-1)?.revision ?? 0);
     return updates;
   }
@@ -236,10 +214,16 @@ export class KvWatch {
     if (this.#call.signal?.aborted || this.transport.isClosed()) throw new Ended();
   }
 
-  #checkCluster(): void {
-    this.#checkOpen();
-    if (this.#epoch === this.transport.tracker.epoch) return;
-    throw new WatchGapError(gapText(this.#position, "the cluster was recovered or re-created"));
+  /** Call this before the read that gives the position, so that the cursor notices a cluster that is replaced meanwhile. */
+  #newCursor(): ChangeCursor {
+    const { transport, key } = this;
+    const source: ChangeSource = {
+      changes: (options) => transport.changes(options).then((found) => (this.#checkOpen(), found)),
+      get clusterId() {
+        return transport.tracker.epoch;
+      },
+    };
+    return new ChangeCursor(source, { key, prefix: this.#prefix }, 0);
   }
 
   async #retry<T>(read: () => Promise<T | ReadFailure>): Promise<T> {

@@ -1,0 +1,112 @@
+// Follows the changes of a key or prefix from a listing on: for watches, backups and Consul's transactions.
+import type { KeyChange } from "../../state/store/changes.ts";
+import { revisionOf } from "../../state/store/steps.ts";
+import { pause } from "../call_timers.ts";
+import type { ReadFailure } from "../outcomes.ts";
+import type { ChangesOptions, ChangesOutcome } from "./changes.ts";
+import { RETRY_MS } from "./transport.ts";
+
+/** How often a watcher asks while no node has room for it to wait. */
+const POLL_MS = 1000;
+/** The pause before `advanceTo` asks a node that lags, or has used up its budget for large answers. */
+const BUSY_MS = 25;
+
+/** A client, or a part of one. */
+export interface ChangeSource {
+  changes(options: ChangesOptions): Promise<ChangesOutcome>;
+  /** Changes when the cluster is recovered or re-created; `undefined` while it is unknown. */
+  readonly clusterId: string | number | undefined;
+}
+
+/** Why asking again would not help. After a gap or a replaced cluster, the caller needs a new listing. */
+export type Stop =
+  | { readonly kind: "gap" }
+  | { readonly kind: "replaced" }
+  | { readonly kind: "refused"; readonly reason: string };
+/** The nodes are busy or silent. */
+type Stall = { readonly kind: "stalled"; readonly failure: ReadFailure };
+type Batch = { readonly kind: "changes"; readonly changes: readonly KeyChange[] };
+type Call = Omit<ChangesOptions, "key" | "prefix" | "after">;
+
+interface Limits {
+  /** How long busy nodes are asked again without progress. By default, they are not. */
+  readonly retryMs?: number;
+  /** No request begins after this value of `performance.now()`. */
+  readonly untilMs?: number;
+}
+
+const TOO_BUSY: Stall = { kind: "stalled", failure: { outcome: "unknown", reason: "the nodes are too busy" } };
+
+/** Delivers each change once and in order, and only from the cluster in which it began. */
+export class ChangeCursor {
+  /** Whether the last answer left out changes for lack of room. */
+  hasMore = false;
+  #clusterId: ChangeSource["clusterId"];
+
+  /** The caller has every change up to the revision `position`. */
+  constructor(
+    private readonly source: ChangeSource,
+    private readonly target: Pick<ChangesOptions, "key" | "prefix">,
+    public position: number,
+  ) {
+    this.#clusterId = source.clusterId;
+  }
+
+  /** Another cluster may use the same revisions for other changes. */
+  isReplaced(): boolean {
+    return (this.#clusterId ??= this.source.clusterId) !== this.source.clusterId;
+  }
+
+  /** Returns the next changes, which may be none. It pauses if the nodes are busy, so it can be called in a loop. */
+  async next(call: Omit<Call, "waits">, waitMs = 0): Promise<Batch | Stop> {
+    const [after, waits] = [this.position, waitMs > 0];
+    const first = await this.#ask(waits ? { ...call, waits, timeoutMs: waitMs } : call);
+    const isRefused = first.kind === "refused" || (first.kind === "stalled" && !isSilence(first));
+    // Other nodes may have been silent because they know that nothing has changed.
+    const found = waits && (isRefused || first.kind === "gap") ? await this.#ask(call) : first;
+    if (found.kind !== "changes" && found.kind !== "stalled") return found;
+    const changes = found.kind === "changes" ? found.changes : [];
+    if (changes.length === 0 && !isSilence(first) && (isRefused || this.position === after)) {
+      await pause(isRefused && waits ? POLL_MS : RETRY_MS);
+    }
+    return { kind: "changes", changes };
+  }
+
+  /** Applies the changes up to exactly this revision. Returns `null` on success, and otherwise keeps its progress. */
+  async advanceTo(
+    revision: number,
+    { retryMs = 0, untilMs = Infinity, ...call }: Omit<Call, "waits"> & Limits,
+    apply: (change: KeyChange) => void,
+  ): Promise<Stop | Stall | null> {
+    for (let movedAtMs = performance.now(); this.position < revision;) {
+      if (performance.now() >= untilMs) return TOO_BUSY;
+      const after = this.position;
+      const found = await this.#ask(call);
+      if (found.kind === "changes" && this.position > after) {
+        for (const change of found.changes) if (revisionOf(change) <= revision) apply(change);
+        [this.position, movedAtMs] = [Math.min(this.position, revision), performance.now()];
+        continue;
+      }
+      const obstacle = found.kind === "changes" ? TOO_BUSY : found;
+      if (obstacle.kind !== "stalled" || isSilence(found) || performance.now() - movedAtMs >= retryMs) return obstacle;
+      await pause(BUSY_MS);
+    }
+    return this.isReplaced() ? { kind: "replaced" } : null;
+  }
+
+  async #ask(call: Call): Promise<Batch | Stop | Stall> {
+    if (this.isReplaced()) return { kind: "replaced" };
+    const found = await this.source.changes({ ...call, ...this.target, after: this.position });
+    if (this.isReplaced()) return { kind: "replaced" };
+    if (found.outcome === "gap") return { kind: "gap" };
+    if (found.outcome === "refused" && found.cause !== "busy") return { kind: "refused", reason: found.reason };
+    if (found.outcome !== "value") return { kind: "stalled", failure: found };
+    [this.position, this.hasMore] = [found.through, found.more ?? false];
+    return { kind: "changes", changes: found.changes };
+  }
+}
+
+/** Such a request has already taken its whole timeout. */
+function isSilence(found: Batch | Stop | Stall): boolean {
+  return found.kind === "stalled" && found.failure.outcome === "unknown";
+}
