@@ -77,7 +77,9 @@ function printAll(text: string | null, json: boolean, terminal: Terminal): numbe
   if (values.length === 0) terminal.note("there are no keys");
   const lines = json
     ? [JSON.stringify(Object.fromEntries(values))]
-    : values.map(([name, value]) => `${keyField(name)} ${textField(value)}`);
+    : values.map(([name, value]) =>
+      `${keyField(name, terminal.isInteractive)} ${textField(value, terminal.isInteractive)}`
+    );
   if (!lines.every((line) => terminal.print(line))) return EXIT.unknown;
   return values.length === 0 ? EXIT.no : EXIT.done;
 }

@@ -6,7 +6,7 @@ import { UsageError } from "../platform/errors.ts";
 import { integerInRange, LITERAL, refuseGarbled } from "./shared/arguments.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
-import { escapeForTerminal } from "./shared/escape.ts";
+import { escapeLine } from "./shared/escape.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
 import { checkSmallStore } from "./shared/small_store.ts";
@@ -83,7 +83,9 @@ export const propose: Command = command({
     const outcome = await awaitWrite(client, configuration, terminal, proposing);
     if (value === null) hintPrefix("del", key, terminal);
     terminal.print(
-      given.json ? JSON.stringify(outcomeToJson(value, outcome)) : escapeForTerminal(outcomeText(value, outcome)),
+      given.json
+        ? JSON.stringify(outcomeToJson(value, outcome))
+        : escapeLine(outcomeText(value, outcome), terminal.isInteractive),
     );
     // The exit code reports the outcome even if printing failed.
     return WRITE_EXIT[outcome.outcome];

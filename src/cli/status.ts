@@ -43,7 +43,7 @@ export const status: Command = command({
       return EXIT.no;
     }
     if (given.json) terminal.print(await toJson(reports, client));
-    else for (const line of table(reports, names !== undefined)) terminal.print(line);
+    else for (const line of table(reports, names !== undefined, terminal.isInteractive)) terminal.print(line);
     for (const sentence of [...summaryOf(reports), ...usageSummary(answersOf(reports))]) {
       print(sentence, isHealthy ? colour.green : colour.red);
     }
@@ -69,7 +69,7 @@ async function toJson(reports: readonly NodeReport[], client: PaxosClient): Prom
 const HEADER = ["NODE", "STATE", "INSTANCE", "PROMISED", "ACCEPTED", "MASTER", "PID", "UP", "VALUE"];
 const MAX_VALUE_LENGTH = 40;
 
-function table(reports: readonly NodeReport[], areNamed: boolean): string[] {
+function table(reports: readonly NodeReport[], areNamed: boolean, isTerminal: boolean): string[] {
   const members = membersOf(reports).map(({ name }) => name);
   // `serve --dev` runs one node of a configuration that lists more.
   const shown = areNamed || members.length !== 1
@@ -78,7 +78,7 @@ function table(reports: readonly NodeReport[], areNamed: boolean): string[] {
   const rows = [
     HEADER,
     ...shown.map(({ name, status }) => {
-      if (status !== null) return cells({ ...status, name });
+      if (status !== null) return cells({ ...status, name }, isTerminal);
       return [name, members.length > 0 && !members.includes(name) ? "not a member" : "unreachable"];
     }),
   ];
@@ -86,9 +86,9 @@ function table(reports: readonly NodeReport[], areNamed: boolean): string[] {
   return rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column]!)).join("  ").trimEnd());
 }
 
-function cells(answer: Answer): string[] {
+function cells(answer: Answer, isTerminal: boolean): string[] {
   const { name, nodeInstanceNumber, promisedId, acceptedId, master, leaseRemainingMs, pid, uptimeMs, value } = answer;
-  const shown = textField(value, "(none)");
+  const shown = textField(value, isTerminal, "(none)");
   return [
     name,
     answer.votes ? "member" : "waits",

@@ -152,10 +152,10 @@ Deno.test("keepAlive looks for no cause while a quorum answers", async () => {
 
 Deno.test("a lease is described without control characters, and without a time that is not known", () => {
   const lease = { id: "l", createRevision: 1, revision: 1, ttlMs: 90_500 };
-  assertEquals(leaseLine(lease), "l  TTL 1m30.5s  no keys");
-  assertEquals(leaseLine({ ...lease, remainingMs: 60_999 }), "l  about 1m of 1m30.5s left  no keys");
+  assertEquals(leaseLine(lease, true), "l  TTL 1m30.5s  no keys");
+  assertEquals(leaseLine({ ...lease, remainingMs: 60_999 }, true), "l  about 1m of 1m30.5s left  no keys");
   const odd = { ...lease, name: "\x1b", note: "\x1b", keys: ["\x1b"], keyCount: 1 };
-  assertEquals([leaseLine(odd), ...leaseLines(odd)].filter((line) => line.includes("\x1b")), []);
+  assertEquals([leaseLine(odd, true), ...leaseLines(odd, true)].filter((line) => line.includes("\x1b")), []);
 });
 
 systemTest("the hint for a prefix that begins with a dash has -- before it", () => {

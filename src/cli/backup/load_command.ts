@@ -5,7 +5,7 @@ import type { Given } from "../shared/arguments.ts";
 import { TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
 import { CONFIG, EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
+import { escapeForTerminal, escapeLine } from "../shared/escape.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { Items, Origin, ReadOptions } from "../../backup/item.ts";
@@ -39,7 +39,7 @@ export class LoadCommand implements ReadOptions, Disposable {
   readonly #timeoutMs: number;
   readonly onProgress = this.#progress.report;
   readonly warn = this.#progress.around((text) => this.terminal.note(escapeForTerminal(text)));
-  readonly #print = this.#progress.around((text) => this.terminal.print(escapeForTerminal(text)));
+  readonly #print = this.#progress.around((text) => this.terminal.print(escapeLine(text, this.terminal.isInteractive)));
 
   constructor(
     private readonly given: Given<{ options: typeof LOAD_OPTIONS }> & { readonly prefix: string | undefined },
@@ -54,7 +54,7 @@ export class LoadCommand implements ReadOptions, Disposable {
   run({ source, origin = {}, success, deletePrefix, ...wording }: Load): Promise<number> {
     const { terminal, onProgress, warn, given: { overwrite, config, "dry-run": isDryRun } } = this;
     const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletePrefix !== undefined && { deletePrefix }) };
-    const report = new LoadReport(wording, isDryRun, this.#print, warn);
+    const report = new LoadReport(wording, isDryRun, terminal.isInteractive, this.#print, warn);
     return withClient(terminal, config, async (client) => {
       try {
         using plan = await planWrites(client, source, options, onProgress);

@@ -34,6 +34,7 @@ export class LoadReport implements LoadListener {
   constructor(
     private readonly wording: Wording,
     private readonly isDryRun: boolean,
+    private readonly isTerminal: boolean,
     private readonly print: (line: string) => void,
     private readonly note: (line: string) => void,
   ) {}
@@ -46,8 +47,8 @@ export class LoadReport implements LoadListener {
     const verb = VERBS[action];
     if (verb !== undefined) {
       this.#counts[verb]!++;
-      if (this.isDryRun) this.print(`would ${verb} ${nameOf(key)}`);
-      else if (this.#named.length <= MAX_NAMED) this.#named.push(`${verb}d ${nameOf(key)}`);
+      if (this.isDryRun) this.print(`would ${verb} ${this.#nameOf(key)}`);
+      else if (this.#named.length <= MAX_NAMED) this.#named.push(`${verb}d ${this.#nameOf(key)}`);
     } else if (action === "same") this.unchanged++;
     else if (action === "conflict") {
       const reason = "the cluster has another value: to replace it, add --overwrite";
@@ -56,7 +57,7 @@ export class LoadReport implements LoadListener {
     else {
       this.kept++;
       this.note(
-        `${nameOf(key)} ${
+        `${this.#nameOf(key)} ${
           this.isDryRun ? "would be" : "was"
         } kept: it belongs to an election or a lock. If nobody holds that, delete the key first`,
       );
@@ -64,7 +65,7 @@ export class LoadReport implements LoadListener {
   }
 
   failed(key: string, { reason }: Unwritten): void {
-    this.note(`${nameOf(key)} ${this.isDryRun ? "would not be" : "was not"} ${this.wording.verb}: ${reason}`);
+    this.note(`${this.#nameOf(key)} ${this.isDryRun ? "would not be" : "was not"} ${this.wording.verb}: ${reason}`);
     this.#skipped++;
     this.code = EXIT.no;
   }
@@ -96,8 +97,8 @@ export class LoadReport implements LoadListener {
         `${left} ${this.unchanged} unchanged, ${skipped} ${this.#skipped + this.kept}`,
     );
   }
-}
 
-function nameOf(key: string): string {
-  return textField(key === "" ? null : key, "the unnamed value");
+  #nameOf(key: string): string {
+    return textField(key === "" ? null : key, this.isTerminal, "the unnamed value");
+  }
 }

@@ -29,7 +29,7 @@ export const list: Command = command({
     ...COMMON,
   },
   help: [
-    "Control characters are escaped, and a key or value that would make its line ambiguous is a JSON string. Scripts should use --json.",
+    "Control characters are escaped. On a terminal, a key or value that would make its line ambiguous is a JSON string. Scripts should use --json.",
     "More than 500 kB are read in pages, each with its own timeout, so keys may change meanwhile. Exit code 3 means that the list is incomplete.",
   ],
   examples: { "paxos kv list flags/": "one line per key: KEY VALUE; exit code 1 if there are none" },

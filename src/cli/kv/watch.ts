@@ -53,7 +53,7 @@ export const watch: Command = command({
     const [puts, dels] = [written.filter(isNamed), deleted.filter((key) => key !== "")];
     const lines = json ? [JSON.stringify(updateToJson({ revision, written: puts, deleted: dels }))] : [
       ...puts.map((entry) => `put ${entryLine(entry, terminal.isInteractive)}`),
-      ...dels.map((key) => `del ${keyField(key)}`),
+      ...dels.map((key) => `del ${keyField(key, terminal.isInteractive)}`),
     ];
     if (after !== null && !json) lines.push(`rev ${revision}`);
     if (!lines.every((line) => terminal.print(line))) end.abort();

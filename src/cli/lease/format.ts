@@ -9,14 +9,14 @@ export type Lease = KeyLease & KeyLeaseDetails;
 const UNITS = [["d", 86_400], ["h", 3600], ["m", 60], ["s", 1]] as const;
 
 /** Example: `ID  about 25s of 30s left  "web"  2 keys: web/1, web/2`. */
-export function leaseLine(lease: Lease): string {
+export function leaseLine(lease: Lease, isTerminal: boolean): string {
   const { id, name, keyCount = 0, keys = [] } = lease;
-  const names = [...keys.map(keyField), ...keys.length < keyCount ? ["..."] : []].join(", ");
+  const names = [...keys.map((key) => keyField(key, isTerminal)), ...keys.length < keyCount ? ["..."] : []].join(", ");
   const keysText = keyCount === 0 ? "no keys" : `${counted(keyCount, "key")}: ${names}`;
   return [id, lifetimeText(lease), ...name ? [escapeForTerminal(JSON.stringify(name))] : [], keysText].join("  ");
 }
 
-export function leaseLines(lease: Lease): string[] {
+export function leaseLines(lease: Lease, isTerminal: boolean): string[] {
   const { id, name, note, behavior, lockDelayMs, endsWhenEmpty, keys = [] } = lease;
   const delay = lockDelayMs ? `, with a lock delay of ${timeText(lockDelayMs)}` : "";
   return [
@@ -26,7 +26,7 @@ export function leaseLines(lease: Lease): string[] {
     `time: ${lifetimeText(lease)}${endsWhenEmpty ? "; it also ends with its last key" : ""}`,
     `at its end: ${behavior === "release" ? "releases" : "deletes"} its keys${delay}`,
     `keys: ${keys.length}`,
-    ...keys.map((key) => `  ${keyField(key)}`),
+    ...keys.map((key) => `  ${keyField(key, isTerminal)}`),
   ];
 }
 

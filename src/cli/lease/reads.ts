@@ -45,7 +45,7 @@ export const list: Command = command({
       const text = json
         ? (count === 0 ? '{"leases":[' : leases.length > 0 ? "," : "") +
           JSON.stringify(leases.map(leaseToJson)).slice(1, -1)
-        : leases.map((lease) => `${leaseLine(lease)}\n`).join("");
+        : leases.map((lease) => `${leaseLine(lease, terminal.isInteractive)}\n`).join("");
       count += leases.length;
       const isLast = !more || count === limit;
       const end = json && isLast ? `],"more":${more}}\n` : "";
@@ -87,7 +87,7 @@ export const show: Command = command({
       return EXIT.no;
     }
     if (lacksRemainingTime(lease)) terminal.note(NO_ESTIMATE);
-    const text = given.json ? JSON.stringify(leaseToJson(lease)) : leaseLines(lease).join("\n");
+    const text = given.json ? JSON.stringify(leaseToJson(lease)) : leaseLines(lease, terminal.isInteractive).join("\n");
     return await terminal.write(`${text}\n`) ? EXIT.done : EXIT.unknown;
   });
 });

@@ -11,6 +11,11 @@ export function escapeForTerminal(text: string): string {
   return text.replace(CONTROLS, escapeCharacter);
 }
 
+/** Keeps a key or value on one line. A pipe gets the direction marks, which are part of ordinary Arabic and Hebrew text. */
+export function escapeLine(text: string, isTerminal: boolean): string {
+  return isTerminal ? escapeForTerminal(text) : text.replace(/[^\u061c\u200e\u200f]+/g, escapeForTerminal);
+}
+
 /**
  * Returns what to send to a terminal: newlines, tabs and the colours of `colours` take effect, and other controls are escaped. The
  * output of `JSON.stringify` has those only inside strings, so it keeps its meaning.

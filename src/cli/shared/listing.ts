@@ -1,7 +1,7 @@
-// The fields of lines such as `KEY VALUE`. Text appears as it is, with its controls escaped. Only text that could then be taken
-// for something else appears as a JSON string, because scripts parse these lines.
+// The fields of lines such as `KEY VALUE`. Text appears as it is, with its controls escaped. On a terminal, text that could then be
+// taken for something else appears as a JSON string. A pipe gets no quotes, because a script would take them for part of the text.
 import type { KvEntry } from "../../client/client.ts";
-import { escapeForTerminal } from "./escape.ts";
+import { escapeForTerminal, escapeLine } from "./escape.ts";
 
 const DIGEST_DIGITS = 16;
 const BINARY = /^\(\d+ bytes\)( sha256:[0-9a-f]+)?$/;
@@ -9,28 +9,30 @@ const ESCAPE = /\\(?:[bfnrt]|u[0-9a-f]{4})/g;
 
 /** Only a terminal gets the digest of a binary value, because scripts expect its size alone. */
 export function entryLine({ key, text, bytes }: Pick<KvEntry, "key" | "text" | "bytes">, isTerminal: boolean): string {
-  if (text !== null) return `${keyField(key)} ${field(text, (text) => BINARY.test(text))}`;
-  return `${keyField(key)} (${bytes.length} bytes)${isTerminal ? ` ${digestOf(bytes)}` : ""}`;
+  if (text !== null) return `${keyField(key, isTerminal)} ${field(text, isTerminal, (text) => BINARY.test(text))}`;
+  return `${keyField(key, isTerminal)} (${bytes.length} bytes)${isTerminal ? ` ${digestOf(bytes)}` : ""}`;
 }
 
-/** Formats a key that is alone on its line. Scripts pass that line to other commands, so it is quoted only on a terminal. */
+/** Formats a key that is alone on its line. */
 export function keyLine(key: string, isTerminal: boolean): string {
-  return isTerminal ? textField(key) : escapeForTerminal(key);
+  return textField(key, isTerminal);
 }
 
 /** Formats a key that a space may follow. */
-export function keyField(key: string): string {
-  return /^"|\p{Zs}/u.test(key) || hasLiteralEscape(key) ? jsonString(key) : escapeForTerminal(key);
+export function keyField(key: string, isTerminal: boolean): string {
+  return isTerminal && (/^"|\p{Zs}/u.test(key) || hasLiteralEscape(key))
+    ? jsonString(key)
+    : escapeLine(key, isTerminal);
 }
 
 /** Formats text that ends its line. `absent` stands for `null`. */
-export function textField(text: string | null, absent?: string): string {
-  return text === null ? absent ?? "" : field(text, (text) => text === absent);
+export function textField(text: string | null, isTerminal: boolean, absent?: string): string {
+  return text === null ? absent ?? "" : field(text, isTerminal, (text) => text === absent);
 }
 
 /** `isPlaceholder` recognizes what the listing prints for values that are not text. */
-function field(text: string, isPlaceholder: (text: string) => boolean): string {
-  return isAmbiguous(text, isPlaceholder) ? jsonString(text) : escapeForTerminal(text);
+function field(text: string, isTerminal: boolean, isPlaceholder: (text: string) => boolean): string {
+  return isTerminal && isAmbiguous(text, isPlaceholder) ? jsonString(text) : escapeLine(text, isTerminal);
 }
 
 function digestOf(bytes: Uint8Array): string {

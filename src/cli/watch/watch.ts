@@ -79,7 +79,7 @@ function printEvent(event: WatchEvent, json: boolean, terminal: Terminal): boole
   if (event.kind === "update") {
     const { instanceNumber, value } = event;
     if (json) return terminal.print(JSON.stringify({ instance_number: instanceNumber, value }));
-    return terminal.print(`${instanceNumber} ${textField(value, "(deleted)")}`);
+    return terminal.print(`${instanceNumber} ${textField(value, terminal.isInteractive, "(deleted)")}`);
   }
   if (json) return terminal.print(JSON.stringify({ gap_from: event.from, gap_to: event.to }));
   terminal.note(`gap: what instances ${event.from} to ${event.to} changed is no longer known`);
