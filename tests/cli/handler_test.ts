@@ -1,7 +1,7 @@
 // Stopping the command of a watch, with real processes.
 import { signalProcess } from "../../src/cli/shared/process_group.ts";
-import { type HandlerOptions, runHandler } from "../../src/cli/watch/handler.ts";
-import { listFromProc } from "../../src/cli/watch/process_list.ts";
+import { type HandlerOptions, runHandler, type Scope } from "../../src/cli/watch/handler.ts";
+import { listFromProc, listProcesses } from "../../src/cli/watch/process_list.ts";
 import { quoted } from "../../src/platform/shell.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { SCRIPT, systemTest } from "../permissions.ts";
@@ -9,7 +9,7 @@ import { until } from "../support/until.ts";
 import { FakeTerminal } from "./fake_terminal.ts";
 
 function run(command: string[], signal: AbortSignal, options: Partial<HandlerOptions> = {}): Promise<number> {
-  return runHandler({ command, env: {}, input: "", signal, terminal: new FakeTerminal(), ...options });
+  return runHandler({ command, env: {}, input: "", signal, terminal: new FakeTerminal(), scope: "tree", ...options });
 }
 
 function isRunning(pid: number): boolean {
@@ -109,49 +109,89 @@ systemTest("a step that has ended is not waited for, even if nobody reaps it", a
   assertEquals([terminal.noted, before, after], [[], 1, 0]);
 }, { needs: ["sh", "ps", "setsid"] });
 
-async function failureOf(...command: string[]): Promise<string> {
-  const terminal = new FakeTerminal();
-  return `${await run(command, new AbortController().signal, { terminal })} ${terminal.noted.join("\n")}`;
-}
-
-systemTest("a handler's failure is noted", async () => {
-  assertEquals(await failureOf("sh", "-c", "exit 0"), "0 ");
-  assertEquals(
-    await failureOf("sh", "-c", "exit 4"),
-    "4 the command has failed, so the watch ends with its exit code, 4",
-  );
-  assertMatch(await failureOf("sh", "-c", "kill -9 $$"), /^137 the command was ended by SIGKILL/);
-}, { needs: ["sh"] });
-
-systemTest("a script whose interpreter is missing is not reported as missing itself", async () => {
-  using script = new Step();
-  Deno.writeTextFileSync(script.file, "#!/bin/sh\r\ntrue\r\n", { mode: 0o700 });
-  assertMatch(await failureOf(script.file), /^127 .* interpreter "\/bin\/sh\\r" in its #! line is missing: .*CRLF/);
-  Deno.writeTextFileSync(script.file, "#! /no/shell -e\n");
-  assertMatch(await failureOf(script.file), /^127 .* interpreter "\/no\/shell" in its #! line is missing: install/);
-  assertMatch(await failureOf(`${script.file}.absent`), /^127 error: Failed to spawn/);
-}, { needs: ["sh"] });
-
 /** The command line of a process that runs one handler. */
-function watcher(script: string): string[] {
-  const code = `import { runHandler } from "${import.meta.resolve("../../src/cli/watch/handler.ts")}";
-    const { signal } = new AbortController();
-    Deno.exit(await runHandler({ command: ["sh", "-c", Deno.args[0]], env: {}, input: "", signal, terminal: { note() {} } }));`;
-  return [Deno.execPath(), "eval", "--no-config", code, script];
+function watcher(command: string[], scope?: Scope): string[] {
+  const code = `import { availableScope, runHandler } from "${import.meta.resolve("../../src/cli/watch/handler.ts")}";
+    const stop = new AbortController();
+    Deno.addSignalListener("SIGTERM", () => stop.abort());
+    const options = { env: {}, input: "", signal: stop.signal, terminal: { note: console.error }, scope: availableScope() };
+    Deno.exit(await runHandler({ ...options, ...JSON.parse(Deno.args[0]) }));`;
+  const map = `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`;
+  return [Deno.execPath(), "eval", "--no-config", map, code, JSON.stringify({ command, scope })];
 }
 
-systemTest("a handler's steps end when the watch is killed", async () => {
+function startWatcher(command: string[], scope: Scope, options: Deno.CommandOptions = {}): Deno.ChildProcess {
+  const [program = "", ...args] = watcher(command, scope);
+  return new Deno.Command(program, { args, detached: true, ...options }).spawn();
+}
+
+for (const scope of ["group", "tree"] as const) {
+  const failureOf = async (...command: string[]): Promise<string> => {
+    const { code, stderr } = await startWatcher(command, scope, { stderr: "piped" }).output();
+    return `${code} ${new TextDecoder().decode(stderr).trim()}`;
+  };
+
+  systemTest(`a handler's failure is noted, also under setsid (${scope})`, async () => {
+    assertEquals(await failureOf("sh", "-c", "exit 0"), "0 ");
+    for (const script of ["exit 4", "exec setsid sh -c 'exit 4'"]) {
+      assertEquals(
+        await failureOf("sh", "-c", script),
+        "4 the command has failed, so the watch ends with its exit code, 4",
+      );
+    }
+    assertMatch(await failureOf("sh", "-c", "kill -9 $$"), /^137 the command was ended by SIGKILL/);
+  }, { needs: ["sh", "setsid"] });
+
+  systemTest(`a script whose interpreter is missing is not reported as missing itself (${scope})`, async () => {
+    using script = new Step();
+    Deno.writeTextFileSync(script.file, "#!/bin/sh\r\ntrue\r\n", { mode: 0o700 });
+    assertMatch(await failureOf(script.file), /^127 .* interpreter "\/bin\/sh\\r" in its #! line is missing: .*CRLF/);
+    Deno.writeTextFileSync(script.file, "#! /no/shell -e\n");
+    assertMatch(await failureOf(script.file), /^127 .* interpreter "\/no\/shell" in its #! line is missing: install/);
+    assertMatch(await failureOf(`${script.file}.absent`), /^127 error: Failed to spawn/);
+  }, { needs: ["sh"] });
+
+  systemTest(`a handler gets its exact input and environment (${scope})`, async () => {
+    using expected = new Step();
+    const options = { scope, input: "é\0\n".repeat(100_000), env: { "a.b": "c" } };
+    Deno.writeTextFileSync(expected.file, options.input);
+    for (const command of [["cmp", "-", expected.file], ["awk", 'BEGIN { exit ENVIRON["a.b"] != "c" }']]) {
+      assertEquals(await run(command, new AbortController().signal, options), 0);
+    }
+  }, { needs: ["cmp", "awk"] });
+
+  systemTest(`a handler can stop its watch by signalling its parent (${scope})`, async () => {
+    assertEquals(await failureOf("sh", "-c", "kill $PPID; exec sleep 20"), "143 ");
+  }, { needs: ["sh"] });
+
+  systemTest(`a handler's steps end when the watch is stopped or killed, also under setsid (${scope})`, async () => {
+    for (const wrapper of [[], ["setsid"]]) {
+      for (const signal of ["SIGTERM", "SIGKILL"] as const) {
+        using step = new Step();
+        // Without a guard, the watch names the handler to its killer after the start, and then closes the input.
+        const script = `${scope === "tree" ? "cat; " : ""}${step.command()}; true`;
+        await using watch = startWatcher([...wrapper, "sh", "-c", script], scope);
+        const pid = await step.started();
+        watch.kill(signal);
+        await untilKilled(pid);
+      }
+    }
+  }, { needs: ["sh", "ps", "pgrep", "setsid"] });
+}
+
+systemTest("a handler's steps end when the watch and its guard are killed together", async () => {
   using step = new Step();
-  // The watch starts its guard after the handler, and only then closes the input that `cat` waits for.
-  const [command = "", ...args] = watcher(`cat; ${step.command()}; true`);
-  await using watch = new Deno.Command(command, { args, detached: true }).spawn();
+  await using watch = startWatcher(["sh", "-c", `${step.command()}; true`], "group");
   const pid = await step.started();
-  watch.kill("SIGKILL");
+  const guard = listProcesses().find(({ parent }) => parent === watch.pid)!;
+  for (const signal of ["SIGSTOP", "SIGKILL"] as const) {
+    for (const { pid } of [guard, watch]) signalProcess(pid, signal);
+  }
   await untilKilled(pid);
 }, { needs: ["sh", "ps"] });
 
 systemTest("a handler can prompt on the watch's terminal", async () => {
-  const line = watcher('read answer < /dev/tty; exit "$answer"').map(quoted).join(" ");
+  const line = watcher(["sh", "-c", 'read answer < /dev/tty; exit "$answer"']).map(quoted).join(" ");
   const args = ["-c", 'echo 7 | script -qec "$0" /dev/null', line];
   assertEquals((await new Deno.Command("sh", { args }).output()).code, 7);
 }, { needs: [SCRIPT] });

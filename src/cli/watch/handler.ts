@@ -1,7 +1,9 @@
 // Runs the command of a watch, and stops it together with its steps: the processes that it has started.
 import { signalChild, startCommand } from "../shared/child.ts";
 import { signalGroup } from "../shared/process_group.ts";
+import { selfCommand } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
+import { OrphanKiller } from "./orphan_killer.ts";
 import { listProcesses } from "./process_list.ts";
 import { ProcessTree } from "./process_tree.ts";
 
@@ -9,8 +11,10 @@ import { ProcessTree } from "./process_tree.ts";
 const GRACE_MS = 5000;
 const POLL_MS = 50;
 
-/** A handler and its steps. Disposing of it leaves them running. */
-interface Processes extends AsyncDisposable {
+export const STREAMS = { stdin: "piped", stdout: "inherit", stderr: "inherit" } as const;
+
+/** A handler and its steps. */
+interface Processes {
   /** Returns whether any of them is left. */
   signal(signal: Deno.Signal | 0): boolean;
 }
@@ -23,12 +27,13 @@ export interface HandlerOptions {
   readonly signal: AbortSignal;
   readonly terminal: Terminal;
   readonly graceMs?: number;
-  readonly scope?: Scope;
+  readonly scope: Scope;
 }
 
 /**
- * What a stop reaches: the handler's own process group, its descendants in this process's group, or only itself. A step escapes if it
- * leaves the group or belongs to another user, and from a tree also if it loses its parent between two scans.
+ * What a stop reaches: a new process group, the handler's descendants in this process's group, or only the handler. The first two include
+ * a group that the handler creates for itself. A step escapes if it leaves these groups or belongs to another user, and from a tree also
+ * if it loses its parent between two scans.
  */
 export type Scope = "group" | "tree" | "child";
 
@@ -37,25 +42,64 @@ export type Scope = "group" | "tree" | "child";
  * that outlive the handler by the grace period get SIGKILL. A handler that ends by itself may leave a daemon running.
  */
 export async function runHandler(options: HandlerOptions): Promise<number> {
-  const { command, env, input, signal, terminal, graceMs = GRACE_MS, scope = availableScope() } = options;
-  const streams = { stdin: "piped", stdout: "inherit", stderr: "inherit" } as const;
-  const child = startCommand(command, { env, ...streams, detached: scope === "group" }, terminal);
+  const { command, env, terminal, scope } = options;
+  if (scope === "group") return await runUnderGuard(options);
+  await using killer = scope === "child" ? null : new OrphanKiller();
+  const child = startCommand(command, { env, ...STREAMS }, terminal);
   if (typeof child === "number") return child;
-  await using processes = processesOf(child, scope);
-  const stop = () => void processes.signal("SIGTERM");
-  signal.addEventListener("abort", stop);
-  if (signal.aborted) stop();
-  // The command need not read its input.
-  new Blob([input]).stream().pipeTo(child.stdin).catch(() => {});
-  const { code, signal: fatalSignal } = await child.status;
-  // Ctrl+C may end the handler before this process's listener has run.
-  if (code !== 0 && scope === "tree" && !signal.aborted) await pause();
-  signal.removeEventListener("abort", stop);
-  // The exit code alone could be one of the watch's own.
-  if (code !== 0 && !signal.aborted) {
-    const how = fatalSignal === null ? "has failed" : `was ended by ${fatalSignal}`;
-    terminal.note(`the command ${how}, so the watch ends with its exit code, ${code}`);
+  killer?.follow(child);
+  await using tree = scope === "child" ? null : new ProcessTree(child);
+  return await awaitHandler(child, tree ?? { signal: (signal) => signalChild(child, signal) }, options);
+}
+
+/** See `watchGuard`, which also notes the handler's failure. */
+async function runUnderGuard(options: HandlerOptions): Promise<number> {
+  const { command, env, input, signal, terminal, graceMs = GRACE_MS } = options;
+  const bytes = typeof input === "string" ? new TextEncoder().encode(input) : input;
+  const self = selfCommand(["watch-guard", String(bytes.length), String(graceMs), "--", ...command], ["--allow-run"]);
+  const guard = startCommand([self.command, ...self.args], { env, ...STREAMS, detached: true }, terminal);
+  if (typeof guard === "number") return guard;
+  const writer = guard.stdin.getWriter();
+  // If the guard is gone, its status says so.
+  writer.write(bytes).catch(() => {});
+  using _ = onAbort(signal, () => writer.write(new Uint8Array(1)).catch(() => {}));
+  const status = await guard.status;
+  await writer.close().catch(() => {});
+  if (status.signal !== null) {
+    signalGroup(guard.pid, "SIGKILL");
+    await noteFailure(status, options);
   }
+  await awaitSteps(groupOf(guard), options);
+  return status.code;
+}
+
+type RunOptions = Pick<HandlerOptions, "input" | "signal" | "terminal" | "graceMs">;
+
+/** The part of `runHandler` that runs in the handler's parent. */
+export async function awaitHandler(
+  child: Deno.ChildProcess,
+  processes: Processes,
+  options: RunOptions,
+): Promise<number> {
+  using _ = onAbort(options.signal, () => processes.signal("SIGTERM"));
+  // The command need not read its input.
+  new Blob([options.input]).stream().pipeTo(child.stdin).catch(() => {});
+  const status = await child.status;
+  if (!status.success) await noteFailure(status, options);
+  await awaitSteps(processes, options);
+  return status.code;
+}
+
+/** The exit code alone could be one of the watch's own. */
+async function noteFailure(status: Deno.CommandStatus, { signal, terminal }: RunOptions): Promise<void> {
+  // Ctrl+C or a service manager may end the handler before this process learns of the stop.
+  if (!signal.aborted) await pause();
+  if (signal.aborted) return;
+  const how = status.signal === null ? "has failed" : `was ended by ${status.signal}`;
+  terminal.note(`the command ${how}, so the watch ends with its exit code, ${status.code}`);
+}
+
+async function awaitSteps(processes: Processes, { signal, terminal, graceMs = GRACE_MS }: RunOptions): Promise<void> {
   const untilMs = performance.now() + graceMs;
   while (signal.aborted && processes.signal(0)) {
     if (performance.now() >= untilMs) {
@@ -65,11 +109,10 @@ export async function runHandler(options: HandlerOptions): Promise<number> {
     }
     await pause();
   }
-  return code;
 }
 
 /** Deno gives a child its own group only in a new session, where it could neither prompt on the terminal nor get Ctrl+Z. */
-function availableScope(): Scope {
+export function availableScope(): Scope {
   // Signalling other processes than a child takes the permission to run anything.
   if (Deno.build.os === "windows" || Deno.permissions.querySync({ name: "run" }).state !== "granted") return "child";
   return hasControllingTerminal() ? "tree" : "group";
@@ -87,13 +130,9 @@ function hasControllingTerminal(): boolean {
   return [Deno.stdin, Deno.stdout, Deno.stderr].some((stream) => stream.isTerminal());
 }
 
-function processesOf(child: Deno.ChildProcess, scope: Scope): Processes {
-  if (scope === "tree") return new ProcessTree(child);
-  if (scope === "child") return { signal: (signal) => signalChild(child, signal), async [Symbol.asyncDispose]() {} };
-  return {
-    signal: (signal) => signalGroup(child.pid, signal) && (signal !== 0 || !hasOnlyZombies(child.pid)),
-    [Symbol.asyncDispose]: killGroupIfOrphaned(child.pid),
-  };
+/** The process group that a child leads, if any. */
+export function groupOf({ pid }: Deno.ChildProcess): Processes {
+  return { signal: (signal) => signalGroup(pid, signal) && (signal !== 0 || !hasOnlyZombies(pid)) };
 }
 
 /** A signal also reaches the steps that have ended, until their new parent reaps them. */
@@ -102,22 +141,10 @@ function hasOnlyZombies(leaderPid: number): boolean {
   return running.length > 0 && running.every(({ group }) => group !== leaderPid);
 }
 
-/** SIGKILL for this process's group no longer reaches the handler, so a shell waits for this process to die. Returns a function that dismisses it. */
-function killGroupIfOrphaned(leaderPid: number): () => Promise<void> {
-  try {
-    const guard = new Deno.Command("/bin/sh", {
-      args: ["-c", `read line || kill -s KILL -- -${leaderPid}`],
-      ...{ stdin: "piped", stdout: "null", stderr: "null", detached: true },
-    }).spawn();
-    return async () => {
-      signalChild(guard, "SIGKILL");
-      await guard.status;
-      await guard.stdin.close().catch(() => {});
-    };
-  } catch {
-    // A minimal container has no shell.
-    return () => Promise.resolve();
-  }
+function onAbort(signal: AbortSignal, listener: () => void): Disposable {
+  signal.addEventListener("abort", listener);
+  if (signal.aborted) listener();
+  return { [Symbol.dispose]: () => signal.removeEventListener("abort", listener) };
 }
 
 function pause(): Promise<void> {

@@ -7,7 +7,7 @@ const SCAN_MS = 500;
 /** A process that cannot be paused may keep starting others. */
 const MAX_PAUSE_ROUNDS = 10;
 
-/** A child and its descendants, as far as they share this process's group. Without a list of processes, it is only the child. */
+/** A child and its descendants, as far as they are in this process's group or the child's. Without a list of processes, it is only the child. */
 export class ProcessTree implements AsyncDisposable {
   #pids: ReadonlySet<number>;
   readonly #timer = setInterval(() => this.#scan(), SCAN_MS);
@@ -47,6 +47,7 @@ export class ProcessTree implements AsyncDisposable {
     if (own === undefined) return false;
     const group = processes.filter(({ group }) => group === own.group);
     const pids = new Set(group.map(({ pid }) => pid)).intersection(this.#pids);
+    for (const { pid, group } of processes) if (group === this.child.pid) pids.add(pid);
     // The loop also visits what it adds.
     for (const known of pids) for (const { pid, parent } of group) if (parent === known) pids.add(pid);
     this.#pids = pids;
