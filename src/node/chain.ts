@@ -9,6 +9,7 @@ import { instanceAfter } from "../protocol/instance_numbers.ts";
 import { largeEntryBytes, SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS } from "./large_updates.ts";
 import * as lifecycle from "./lifecycle.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
+import { nameClashOf } from "./name_clashes.ts";
 import type { NodeState } from "./node_state.ts";
 import { LinkProbes } from "./peers/link_probes.ts";
 import type { Input } from "./ports.ts";
@@ -23,6 +24,15 @@ export class Chain extends Components {
   #results: readonly UpdateResult[] = [];
   readonly #probes = new LinkProbes(this, () => this.heartbeats);
   readonly #entrySize = new EntrySize(this, () => this.heartbeats, this.#probes);
+  #isChecked = false;
+
+  /** No code of this class runs after the constructor of a subclass, so its members are examined when the node is first used. */
+  #finishConstruction(): void {
+    const clash = this.#isChecked ? null : nameClashOf(this);
+    if (clash !== null) throw new TypeError(clash);
+    this.#isChecked = true;
+    this.adoptReplacedParts();
+  }
 
   // Answers.
 
@@ -104,7 +114,7 @@ export class Chain extends Components {
 
   /** Processes one input without waiting. Call `takeEffects` afterwards. */
   override step(input: Input): void {
-    this.adoptReplacedParts();
+    this.#finishConstruction();
     if (input.kind === "request") serve(this, input.from, input.request);
     if (input.kind !== "message") return super.step(input);
     const { from } = input;
@@ -121,7 +131,7 @@ export class Chain extends Components {
 
   /** Called once at startup, after `restore`. */
   override start(): void {
-    this.adoptReplacedParts();
+    this.#finishConstruction();
     lifecycle.startParts(this);
     super.start();
   }
@@ -220,7 +230,7 @@ export class Chain extends Components {
 
   /** Returns everything that must survive a crash. */
   override save(): NodeState {
-    this.adoptReplacedParts();
+    this.#finishConstruction();
     const { instanceNumber, options, paxos, state } = this;
     const snapshot = options.logsChanges ? state.head() : state.save();
     return lifecycle.saveParts(this, { instanceNumber, snapshot, acceptor: paxos.acceptor.save() });
@@ -228,7 +238,7 @@ export class Chain extends Components {
 
   /** Restores what `save` returned. Call it before the node starts. */
   override restore(saved: NodeState): void {
-    this.adoptReplacedParts();
+    this.#finishConstruction();
     const state = lifecycle.reconcileBootstrap(this, saved);
     this.voter.restore(state);
     super.restore(state);

@@ -78,8 +78,7 @@ export abstract class Components extends Parts {
   }
 
   /**
-   * Connects the parts that a subclass has put in place of the built ones. No code of this class runs after the subclass's constructor, so
-   * the node calls this when it is first used.
+   * Connects the parts that a subclass has put in place of the built ones. The node calls this when it is first used.
    *
    * @internal
    */

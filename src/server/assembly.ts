@@ -1,4 +1,5 @@
 // Builds a server's parts from its configuration.
+import { nameClashOf } from "../node/name_clashes.ts";
 import { isTransfer, type PeerMessage } from "../protocol/messages.ts";
 import type { Owner } from "../node/node_state.ts";
 import type { NodeOptions } from "../node/ports.ts";
@@ -106,6 +107,8 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     logsChanges: true,
     ...(createMachine && { createMachine }),
   });
+  const clash = nameClashOf(node);
+  if (clash !== null) throw new ConfigurationError(clash);
   const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
   if (upgradeWarning !== null) warn(upgradeWarning);
   const store = StateStore.open(path, options.machine);

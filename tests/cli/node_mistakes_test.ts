@@ -24,6 +24,7 @@ function machine(members: string): string {
 const SIMULATED: readonly (readonly [name: string, source: string, code: number, expected: RegExp])[] = [
   ["a typo", node("start(: void {}"), 2, /^error: m\.ts:3: syntax error.*\n {2}3 \| start\(: void \{\}$/],
   ["no default export", "export class A {}", 2, /m\.ts: no default export/],
+  ["a clashing field", node("sizes = [];"), 2, /^error: m\.ts: .* a member named "sizes"/],
   ["an error in a hook", onTimer("this.absent();"), 1, /a node has thrown: m\.ts:3: this\.absent is not a function/],
   ["an error at the start", onStart('throw "no";'), 1, /as soon as the nodes start[^]*m\.ts:3: no\n/],
   ["a NaN delay", onStart('this.out.setTimer("t", NaN);'), 1, /0\.0 virtual minutes[^]*m\.ts:3: the timer "t" .* NaN/],
@@ -109,6 +110,13 @@ longTest("serve names the line that threw, and exits with the code of a crash", 
       assert(!server.tail.includes("    at "), server.tail);
     });
   }
+});
+
+systemTest("serve refuses a class with a clashing field as a mistake of configuration", async () => {
+  await withServer(node("voters = new Set();"), async (server) => {
+    assertEquals(await server.exited, 2, server.tail);
+    assertMatch(server.tail, /^error: .* a member named "voters"/m);
+  });
 });
 
 systemTest("serve warns of a NaN delay with its line, and carries on", async () => {

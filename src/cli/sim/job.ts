@@ -1,4 +1,7 @@
 // The job description and messages shared by `paxos sim` and its workers.
+import { nameClashOf } from "../../node/name_clashes.ts";
+import { DEFAULT_SETTINGS } from "../../node/ports.ts";
+import type { Composition } from "../../server/server.ts";
 import { ReplicatedValue } from "../../service/replicated_value.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { loadComposition } from "../user_code/node_file.ts";
@@ -61,6 +64,8 @@ export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJ
         "compose it from the classes of src/mod.ts, as in: export default class MyNode extends Resolution(...) {}",
     );
   }
+  const clash = nodeFile === null ? null : clashInSample(composition);
+  if (clash !== null) throw new ConfigurationError(`${nodeFile}: ${clash}`);
   const machine = bug === null ? composition.createMachine?.() : undefined;
   const definition = machine === undefined ? null : definitionOf(machine);
   const describeError = (error: unknown) => describeUserError(error, nodeFile!);
@@ -80,6 +85,18 @@ export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJ
     ...(nodeFile !== null && { losesForGood: false, describeError }),
     ...(faults.length > 0 && { faults }),
   };
+}
+
+/** A storm would report a clash of names as a violation. */
+function clashInSample({ nodeClass }: Composition): string | null {
+  const founders = new Map(["A", "B", "C"].map((name) => [name, name]));
+  const options = { name: "A", founders, env: { now: () => 0, random: Math.random }, settings: DEFAULT_SETTINGS };
+  try {
+    return withStubbedTimers(() => nameClashOf(new nodeClass(options)));
+  } catch {
+    // The first storm reports a constructor that throws, with its line.
+    return null;
+  }
 }
 
 /** Runs the storms of consecutive seeds in one block. */

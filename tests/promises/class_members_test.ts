@@ -1,0 +1,105 @@
+// class_members.json has the members of 0.1 (`first`) and those that 0.2 to 0.4 added (`later`). It must not grow.
+import { type Constructor, FollowingNode, MasterNode, PlainNode } from "../../src/mod.ts";
+import { assertEquals, assertThrows } from "../assert.ts";
+import released from "./class_members.json" with { type: "json" };
+import { classMembers, OPTIONS } from "./class_members.ts";
+
+Deno.test("the classes that users extend have no string-named members but the released ones", () => {
+  const actual = classMembers();
+  for (const [name, { first, later }] of Object.entries(released)) {
+    const advice =
+      `a new member of ${name} could clash with one of a subclass: make it #private, or key it with a symbol`;
+    assertEquals(actual[name], [...first, ...later].sort(), advice);
+  }
+});
+
+function withField(Base: Constructor<PlainNode>, name: string, value: (inherited: unknown) => unknown): PlainNode {
+  const node = new class extends Base {}(OPTIONS);
+  return Object.defineProperty(node, name, { value: value(Reflect.get(node, name)), writable: true });
+}
+
+const baseWith = (name: string) => name in MasterNode.prototype ? MasterNode : FollowingNode;
+const start = (node: object) => (node as PlainNode).step({ kind: "start" });
+
+/** Hides the members from the compiler, which knew none of the later ones when the subclass was written. */
+const OldNode: Constructor<object> = PlainNode;
+
+Deno.test("a field with the name of a later member is refused by name, unless the node runs with it", () => {
+  const values = { zero: 0, list: [], set: new Set() };
+  const tolerated: Record<string, string[]> = {};
+  for (const name of released.nodes.later) {
+    for (const [kind, value] of Object.entries(values)) {
+      try {
+        start(withField(baseWith(name), name, () => value));
+        (tolerated[name] ??= []).push(kind);
+      } catch (error) {
+        if (!String(error).includes(`a member named "${name}"`)) throw error;
+      }
+    }
+  }
+  assertEquals(tolerated, {
+    hasVote: ["list", "set"],
+    isDecisionNeeded: ["zero", "list", "set"],
+    isFullyInformed: ["list", "set"],
+    isOutvoted: ["zero"],
+    partClasses: ["zero", "list", "set"],
+    reachesQuorum: ["list", "set"],
+    roundTripMs: ["zero", "list"],
+    voterIdentities: ["zero", "list", "set"],
+  });
+});
+
+Deno.test("every later member can be overridden with its like", () => {
+  for (const name of released.nodes.later) {
+    const Base: Constructor<PlainNode> = baseWith(name);
+    if (name in Base.prototype) {
+      class Mine extends Base {}
+      Object.defineProperty(Mine.prototype, name, {
+        get(): unknown {
+          return Reflect.get(Base.prototype, name, this);
+        },
+      });
+      start(new Mine(OPTIONS));
+    } else start(withField(Base, name, (inherited) => inherited));
+  }
+  start(withField(PlainNode, "idleSessions", () => ({ addTo: (entry: unknown) => entry, review() {} })));
+  start(withField(PlainNode, "resendMs", () => 50));
+});
+
+Deno.test("an overriding getter need not have its value before the node starts", () => {
+  class Mine extends PlainNode {
+    measured?: { ms: number };
+    override get resendMs(): number {
+      return this.measured?.ms ?? 0;
+    }
+    override get roundTripMs(): number {
+      return this.measured!.ms;
+    }
+  }
+  new Mine(OPTIONS).save();
+});
+
+Deno.test("the names of a strategy are free in a node without it", () => {
+  for (const name of ["forwardsTo", "isUnderLoad", "drawTicket"]) start(withField(PlainNode, name, () => 0));
+});
+
+Deno.test("clashing methods and getters are refused together, but not one that is hidden and unused", () => {
+  class Mine extends OldNode {
+    transfer(): void {}
+    bootstrap(): void {
+      this.transfer();
+    }
+    delegate(): void {}
+    get voters(): Set<string> {
+      return new Set();
+    }
+  }
+  assertThrows(() => start(new Mine(OPTIONS)), TypeError, 'members named "transfer", "delegate", "voters", which');
+});
+
+Deno.test("a clash in the node's Paxos instance is refused by name", () => {
+  for (const name of released.PaxosInstance.later) {
+    const node = withField(PlainNode, "paxos", (paxos) => Object.defineProperty(paxos, name, { value: null }));
+    assertThrows(() => node.save(), TypeError, `"paxos.${name}"`);
+  }
+});
