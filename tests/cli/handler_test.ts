@@ -1,6 +1,7 @@
 // Stopping the command of a watch, with real processes.
 import { signalProcess } from "../../src/cli/shared/process_group.ts";
-import { type HandlerOptions, runHandler, type Scope } from "../../src/cli/watch/handler.ts";
+import type { HandlerOptions } from "../../src/cli/watch/handler.ts";
+import { runInScope, type Scope } from "../../src/cli/watch/scope.ts";
 import { listFromProc, listProcesses } from "../../src/cli/watch/process_list.ts";
 import { quoted } from "../../src/platform/shell.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
@@ -8,8 +9,15 @@ import { SCRIPT, systemTest } from "../permissions.ts";
 import { until } from "../support/until.ts";
 import { FakeTerminal } from "./fake_terminal.ts";
 
-function run(command: string[], signal: AbortSignal, options: Partial<HandlerOptions> = {}): Promise<number> {
-  return runHandler({ command, env: {}, input: "", signal, terminal: new FakeTerminal(), scope: "tree", ...options });
+function run(
+  command: string[],
+  signal: AbortSignal,
+  options: Partial<HandlerOptions & { scope: Scope }> = {},
+): Promise<number> {
+  return runInScope(
+    { command, env: {}, input: "", signal, terminal: new FakeTerminal(), ...options },
+    options.scope ?? "tree",
+  );
 }
 
 function isRunning(pid: number): boolean {
@@ -111,11 +119,12 @@ systemTest("a step that has ended is not waited for, even if nobody reaps it", a
 
 /** The command line of a process that runs one handler. */
 function watcher(command: string[], scope?: Scope): string[] {
-  const code = `import { availableScope, runHandler } from "${import.meta.resolve("../../src/cli/watch/handler.ts")}";
+  const code = `import { runInScope } from "${import.meta.resolve("../../src/cli/watch/scope.ts")}";
     const stop = new AbortController();
     Deno.addSignalListener("SIGTERM", () => stop.abort());
-    const options = { env: {}, input: "", signal: stop.signal, terminal: { note: console.error }, scope: availableScope() };
-    Deno.exit(await runHandler({ ...options, ...JSON.parse(Deno.args[0]) }));`;
+    const options = { env: {}, input: "", signal: stop.signal, terminal: { note: console.error } };
+    const { command, scope } = JSON.parse(Deno.args[0]);
+    Deno.exit(await runInScope({ ...options, command }, scope));`;
   const map = `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`;
   return [Deno.execPath(), "eval", "--no-config", map, code, JSON.stringify({ command, scope })];
 }

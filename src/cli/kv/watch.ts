@@ -11,7 +11,7 @@ import { entryLine, keyField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
-import { availableScope, runHandler } from "../watch/handler.ts";
+import { runInScope } from "../watch/scope.ts";
 import { onStdoutClosed } from "../watch/reader.ts";
 import { checkKey, isNamed } from "./shared.ts";
 
@@ -74,7 +74,7 @@ export const watch: Command = command({
       PAXOS_INSTANCE: revision === 0 ? "" : String(instanceOf(revision)),
       ...(entries.length === 0 && { PAXOS_DELETED: "1" }),
     };
-    return await runHandler({ command: program, env, input, signal, terminal, scope: availableScope() });
+    return await runInScope({ command: program, env, input, signal, terminal });
   }
 
   const limit = outageLimit(maxOutage);

@@ -1,14 +1,13 @@
 // Runs the command of a watch, and stops it together with its steps: the processes that it has started.
 import { signalChild, startCommand } from "../shared/child.ts";
 import { signalGroup } from "../shared/process_group.ts";
-import { selfCommand } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { OrphanKiller } from "./orphan_killer.ts";
 import { listProcesses } from "./process_list.ts";
 import { ProcessTree } from "./process_tree.ts";
 
 /** How long the steps of a stopped handler may outlive it. */
-const GRACE_MS = 5000;
+export const GRACE_MS = 5000;
 const POLL_MS = 50;
 
 export const STREAMS = { stdin: "piped", stdout: "inherit", stderr: "inherit" } as const;
@@ -27,50 +26,20 @@ export interface HandlerOptions {
   readonly signal: AbortSignal;
   readonly terminal: Terminal;
   readonly graceMs?: number;
-  readonly scope: Scope;
 }
-
-/**
- * What a stop reaches: a new process group, the handler's descendants in this process's group, or only the handler. The first two include
- * a group that the handler creates for itself. A step escapes if it leaves these groups or belongs to another user, and from a tree also
- * if it loses its parent between two scans.
- */
-export type Scope = "group" | "tree" | "child";
 
 /**
  * Returns the handler's exit code. After a stop, it returns only when no step can apply an old value any more: all get SIGTERM, and those
  * that outlive the handler by the grace period get SIGKILL. A handler that ends by itself may leave a daemon running.
  */
-export async function runHandler(options: HandlerOptions): Promise<number> {
-  const { command, env, terminal, scope } = options;
-  if (scope === "group") return await runUnderGuard(options);
+export async function runHandler(options: HandlerOptions, scope: "tree" | "child" = "tree"): Promise<number> {
+  const { command, env, terminal } = options;
   await using killer = scope === "child" ? null : new OrphanKiller();
   const child = startCommand(command, { env, ...STREAMS }, terminal);
   if (typeof child === "number") return child;
   killer?.follow(child);
   await using tree = scope === "child" ? null : new ProcessTree(child);
   return await awaitHandler(child, tree ?? { signal: (signal) => signalChild(child, signal) }, options);
-}
-
-/** See `watchGuard`, which also notes the handler's failure. */
-async function runUnderGuard(options: HandlerOptions): Promise<number> {
-  const { command, env, input, signal, terminal, graceMs = GRACE_MS } = options;
-  const bytes = typeof input === "string" ? new TextEncoder().encode(input) : input;
-  const self = selfCommand(["watch-guard", String(bytes.length), String(graceMs), "--", ...command], ["--allow-run"]);
-  const guard = startCommand([self.command, ...self.args], { env, ...STREAMS, detached: true }, terminal);
-  if (typeof guard === "number") return guard;
-  const writer = guard.stdin.getWriter();
-  // If the guard is gone, its status says so.
-  writer.write(bytes).catch(() => {});
-  using _ = onAbort(signal, () => writer.write(new Uint8Array(1)).catch(() => {}));
-  const status = await guard.status;
-  await writer.close().catch(() => {});
-  if (status.signal !== null) {
-    signalGroup(guard.pid, "SIGKILL");
-    await noteFailure(status, options);
-  }
-  await awaitSteps(groupOf(guard), options);
-  return status.code;
 }
 
 type RunOptions = Pick<HandlerOptions, "input" | "signal" | "terminal" | "graceMs">;
@@ -91,7 +60,7 @@ export async function awaitHandler(
 }
 
 /** The exit code alone could be one of the watch's own. */
-async function noteFailure(status: Deno.CommandStatus, { signal, terminal }: RunOptions): Promise<void> {
+export async function noteFailure(status: Deno.CommandStatus, { signal, terminal }: RunOptions): Promise<void> {
   // Ctrl+C or a service manager may end the handler before this process learns of the stop.
   if (!signal.aborted) await pause();
   if (signal.aborted) return;
@@ -99,7 +68,10 @@ async function noteFailure(status: Deno.CommandStatus, { signal, terminal }: Run
   terminal.note(`the command ${how}, so the watch ends with its exit code, ${status.code}`);
 }
 
-async function awaitSteps(processes: Processes, { signal, terminal, graceMs = GRACE_MS }: RunOptions): Promise<void> {
+export async function awaitSteps(
+  processes: Processes,
+  { signal, terminal, graceMs = GRACE_MS }: RunOptions,
+): Promise<void> {
   const untilMs = performance.now() + graceMs;
   while (signal.aborted && processes.signal(0)) {
     if (performance.now() >= untilMs) {
@@ -109,25 +81,6 @@ async function awaitSteps(processes: Processes, { signal, terminal, graceMs = GR
     }
     await pause();
   }
-}
-
-/** Deno gives a child its own group only in a new session, where it could neither prompt on the terminal nor get Ctrl+Z. */
-export function availableScope(): Scope {
-  // Signalling other processes than a child takes the permission to run anything.
-  if (Deno.build.os === "windows" || Deno.permissions.querySync({ name: "run" }).state !== "granted") return "child";
-  return hasControllingTerminal() ? "tree" : "group";
-}
-
-function hasControllingTerminal(): boolean {
-  try {
-    if (Deno.permissions.querySync({ name: "read" }).state === "granted") {
-      Deno.openSync("/dev/tty").close();
-      return true;
-    }
-  } catch {
-    return false;
-  }
-  return [Deno.stdin, Deno.stdout, Deno.stderr].some((stream) => stream.isTerminal());
 }
 
 /** The process group that a child leads, if any. */
@@ -141,7 +94,7 @@ function hasOnlyZombies(leaderPid: number): boolean {
   return running.length > 0 && running.every(({ group }) => group !== leaderPid);
 }
 
-function onAbort(signal: AbortSignal, listener: () => void): Disposable {
+export function onAbort(signal: AbortSignal, listener: () => void): Disposable {
   signal.addEventListener("abort", listener);
   if (signal.aborted) listener();
   return { [Symbol.dispose]: () => signal.removeEventListener("abort", listener) };

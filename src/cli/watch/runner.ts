@@ -3,7 +3,7 @@ import { EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { ReportedError } from "../../platform/errors.ts";
-import { availableScope, runHandler } from "./handler.ts";
+import { runInScope } from "./scope.ts";
 
 interface Version {
   readonly value: string | null;
@@ -104,6 +104,6 @@ export class Runner {
       PAXOS_INSTANCE: String(instanceNumber ?? ""),
       ...(value === null && { PAXOS_DELETED: "1" }),
     };
-    return await runHandler({ command, env, input: value ?? "", signal, terminal, scope: availableScope() });
+    return await runInScope({ command, env, input: value ?? "", signal, terminal });
   }
 }
