@@ -36,5 +36,15 @@ export const RENAMED: Readonly<Record<string, string>> = {};
 
 /** Accepted differences by release. One that users can notice also belongs in the changelog. */
 export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
-  "0.4": [],
+  "0.4": [
+    ...[
+      "ambiguous keys and values are listed as JSON strings",
+      "a binary value is listed with its size, on a terminal also with a digest, and unlike any text",
+      "no two entries are listed alike, even without trailing spaces",
+    ].map((test) => ({
+      file: "tests/cli/listing_test.ts",
+      test,
+      reason: "a pipe gets keys and values without quotes, as in 0.3",
+    })),
+  ],
 };
