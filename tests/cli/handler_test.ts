@@ -99,23 +99,23 @@ for (const scope of ["group", "tree"] as const) {
     assertEquals([isRunning(daemonPid), terminal.noted.length], [true, 1]);
     signalProcess(daemonPid, "SIGKILL");
   }, { needs: ["sh", "ps"] });
-}
 
-systemTest("a step that has ended is not waited for, even if nobody reaps it", async () => {
-  using parent = new Step();
-  const [stop, terminal] = [new AbortController(), new FakeTerminal()];
-  // The step's parent leaves the group, and never reaps.
-  const script = `(sleep 20 & exec setsid sh -c 'echo $$ > "$0"; exec sleep 20' ${parent.file}) & wait`;
-  const ended = run(["sh", "-c", script], stop.signal, { scope: "group", terminal });
-  const pid = await parent.started();
-  const children = () => listFromProc().filter(({ parent }) => parent === pid).length;
-  const before = children();
-  stop.abort();
-  await ended;
-  const after = children();
-  signalProcess(pid, "SIGKILL");
-  assertEquals([terminal.noted, before, after], [[], 1, 0]);
-}, { needs: ["sh", "ps", "setsid"] });
+  systemTest(`a step that has ended is not waited for, even if nobody reaps it (${scope})`, async () => {
+    using parent = new Step();
+    const [stop, terminal] = [new AbortController(), new FakeTerminal()];
+    // The step's parent leaves the group, and never reaps.
+    const script = `(sleep 20 & exec setsid sh -c 'echo $$ > "$0"; exec sleep 20' ${parent.file}) & wait`;
+    const ended = run(["sh", "-c", script], stop.signal, { scope, terminal });
+    const pid = await parent.started();
+    const children = () => listFromProc().filter(({ parent }) => parent === pid).length;
+    const before = children();
+    stop.abort();
+    await ended;
+    const after = children();
+    signalProcess(pid, "SIGKILL");
+    assertEquals([terminal.noted, before, after], [[], 1, 0]);
+  }, { needs: ["sh", "ps", "setsid"] });
+}
 
 /** The command line of a process that runs one handler. */
 function watcher(command: string[], scope?: Scope): string[] {

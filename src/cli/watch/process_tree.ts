@@ -45,12 +45,12 @@ export class ProcessTree implements AsyncDisposable {
     const processes = listProcesses();
     const own = processes.find(({ pid }) => pid === Deno.pid);
     if (own === undefined) return false;
-    const group = processes.filter(({ group }) => group === own.group);
-    const pids = new Set(group.map(({ pid }) => pid)).intersection(this.#pids);
-    for (const { pid, group } of processes) if (group === this.child.pid) pids.add(pid);
-    // The loop also visits what it adds.
-    for (const known of pids) for (const { pid, parent } of group) if (parent === known) pids.add(pid);
-    this.#pids = pids;
+    const inGroup = (id: number) => new Set(processes.filter(({ group }) => group === id).map(({ pid }) => pid));
+    const [shared, led] = [inGroup(own.group), inGroup(this.child.pid)];
+    const family = shared.intersection(this.#pids).union(led);
+    // The loop also visits what it adds. A step's parent may have left the group.
+    for (const known of family) for (const { pid, parent } of processes) if (parent === known) family.add(pid);
+    this.#pids = family.intersection(shared).union(led);
     return true;
   }
 }
