@@ -16,6 +16,7 @@ import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./i
 import { Spool } from "./spool.ts";
 import { KeyLookup, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
 import { CONTENT_NAMES, isSameContent, pickAttributes, storedBytes } from "../state/store/row.ts";
+import { REFUSALS } from "../state/refusals.ts";
 
 /**
  * What to do with a key. `shrink` replaces a value with a smaller one. These keys stay as they are: `same` has the value already,
@@ -127,7 +128,7 @@ export async function planWrites(
   if (bytes > Math.max(usage?.quota ?? MAX_STATE_BYTES, before.bytes)) plan.problem = tooFull(bytes, usage?.quota);
   const keys = before.keys + plan.counts.create - plan.counts.delete;
   if (keys > Math.max(MAX_KEYS, before.keys)) {
-    plan.problem = `the store would have ${keys} keys, and ${MAX_KEYS} is the limit: ${REMOVE_KEYS}`;
+    plan.problem = `${REFUSALS.tooManyKeys.text(keys, MAX_KEYS)}: ${REMOVE_KEYS}`;
   }
   owned.move();
   return plan;

@@ -10,7 +10,6 @@ import {
   MAX_QUOTA_BYTES,
   MAX_SHORT_KEY_UNITS,
   MAX_STATE_BYTES,
-  stateTooLarge,
 } from "../state/limits.ts";
 import { Members } from "../state/members.ts";
 import { NEWEST_VERSION } from "../state/rules.ts";
@@ -18,6 +17,7 @@ import { revisionAt, type Row } from "../state/store/steps.ts";
 import type { Survivor } from "../storage/recovery.ts";
 import { type Backup, type Item, quotaFor, type ReadOptions } from "./item.ts";
 import { createRow, pickContent, rowBytes, rowHash } from "../state/store/row.ts";
+import { REFUSALS } from "../state/refusals.ts";
 
 /** Turns a backup into a state. For the ETags, its keys are written at `writtenAt`, an instance that the old cluster never reached. */
 export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onProgress }: ReadOptions): Survivor {
@@ -38,7 +38,7 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
     next++;
     onProgress?.("measuring", keys += page.rows.length, backup.count);
   }
-  if (bytes > MAX_QUOTA_BYTES) refuse(stateTooLarge(bytes, MAX_QUOTA_BYTES));
+  if (bytes > MAX_QUOTA_BYTES) refuse(REFUSALS.valuesFull.text(bytes, MAX_QUOTA_BYTES));
   if (keys > MAX_KEYS) refuse(`it has ${keys} keys, and ${MAX_KEYS} is the limit`);
 
   const state = new ChainState(new Members([]));

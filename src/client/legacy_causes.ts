@@ -1,5 +1,5 @@
 import type { ClientResponse } from "../protocol/requests.ts";
-import { causeOfResult } from "../state/result_causes.ts";
+import { causeOfResult } from "../state/refusals.ts";
 import { ASK_OVER_TCP } from "../wire/large_answers.ts";
 
 /** Infers the error code from the wording of a response, for nodes of 0.1 and 0.2, which send no `cause`. */

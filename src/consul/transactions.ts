@@ -10,6 +10,7 @@ import { PriorState } from "./prior_state.ts";
 import { parseBody, read } from "./protocol.ts";
 import { failedAt, partialResultsOf, resultsOf } from "./results.ts";
 import { readAs } from "./stale.ts";
+import { withoutFailedStep } from "../state/refusals.ts";
 
 const MAX_OPERATIONS = 128;
 
@@ -57,7 +58,7 @@ async function writeAll(options: StoreOptions, operations: readonly Operation[])
   const keepsRevisions = prior !== null && state.rules.keepsRevisions;
   const outcome = await execute(options, operations, keepsRevisions);
   if (outcome.outcome === "not_chosen") {
-    return failedAt(outcome.failedStep!, outcome.reason.replace(/^steps\[\d+\] failed \(\w+\): /, ""));
+    return failedAt(outcome.failedStep!, withoutFailedStep(outcome.reason));
   }
   const revision = outcome.revision!;
   const entries = await prior?.before(revision, outcome.node);

@@ -1,7 +1,7 @@
 // Decides whether the cluster can have a quota, and says what is in the way.
 import type { Diagnostic } from "../protocol/diagnostic.ts";
 import { holdsQuota } from "../node/peers/heartbeats.ts";
-import { causeOfResult } from "../state/result_causes.ts";
+import { kindOfResult } from "../state/refusals.ts";
 import { USUAL_MACHINE } from "../state/state_machine.ts";
 import { isCustomized, storeOf } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
@@ -67,11 +67,12 @@ export function quotaTroubles(node: ChainView): Diagnostic[] {
 
 /** Adds advice to the replicated result of an update that found the store full. */
 export function withAdvice({ state: { store, quota } }: ChainView, result: string): string {
-  if (store === null || causeOfResult(result) !== "no_room") return result;
-  if (result.startsWith("all leases")) {
+  const kind = store === null ? null : kindOfResult(result);
+  if (kind === "leasesFull") {
     return `${result}: revoke unused leases, which \`paxos lease list\` shows, or let keys share one`;
   }
-  if (result.startsWith("the store would have")) return `${result}: delete keys, or combine small values`;
+  if (kind === "tooManyKeys") return `${result}: delete keys, or combine small values`;
+  if (kind !== "valuesFull") return result;
   const advice = quota === undefined ? "see why the limit is low" : "raise the quota";
   return `${result}: delete keys, or ${advice} with \`paxos quota${quota === undefined ? "" : " SIZE"}\``;
 }

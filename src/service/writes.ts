@@ -8,7 +8,7 @@ import type {
   ProposeRequest,
   RemoveRequest,
 } from "../protocol/requests.ts";
-import { causeOfResult, failedStepOf } from "../state/result_causes.ts";
+import { causeOfResult, failedStepOf } from "../state/refusals.ts";
 import { truncatedResult } from "../state/results.ts";
 import { NO_ROOM, type UpdateResult } from "../state/sessions.ts";
 import { updateBytes } from "../state/sizes.ts";
@@ -151,8 +151,8 @@ export class Writes {
       return chosen;
     }
     if (applied) return { result: "proposed", outcome: "chosen", instanceNumber, text };
-    const why = result === NO_ROOM ? { text: SESSIONS_FULL, cause: "busy" } : {
-      text: text && withAdvice(this.node, text),
+    const why = {
+      text: text === NO_ROOM ? SESSIONS_FULL : text && withAdvice(this.node, text),
       cause: causeOfResult(text ?? ""),
       ...(update.steps && failedStepOf(text ?? "")),
     };

@@ -6,6 +6,7 @@ import type { Applied, CommandPlace } from "./state_machine.ts";
 import { POSITIONS } from "./store/steps.ts";
 import type { StoreRunner } from "./store/store_runner.ts";
 import { isInstanceFull } from "./store/transactions.ts";
+import { REFUSALS } from "./refusals.ts";
 
 /** What a batch needs from the replicated state. */
 interface State {
@@ -78,7 +79,7 @@ export class Batch {
 
   #runCommand(command: Update, place: CommandPlace, keeps: boolean): Applied {
     // No correct member proposes it. As a command, it would delete the default key.
-    if (command.steps !== undefined) return { applied: false, result: "this state machine has no transactions" };
+    if (command.steps !== undefined) return { applied: false, result: REFUSALS.noTransactions.text() };
     const { runner, rules } = this.state;
     return keeps ? runner.applyAndKeep(command, place, rules) : runner.apply(command, place, rules);
   }

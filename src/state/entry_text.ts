@@ -1,7 +1,7 @@
 // Describes an entry for people: with its conditions, and with the updates that had no effect. Unlike that of `describeEntry`, this
 // wording may change.
 import type { Entry, Update } from "./entry.ts";
-import { quote } from "./quote.ts";
+import { quote } from "./refusals.ts";
 import { NO_ROOM, type UpdateResult } from "./sessions.ts";
 import type { Command } from "./state_machine.ts";
 import type { Step } from "./store/steps.ts";

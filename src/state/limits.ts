@@ -152,11 +152,6 @@ export function stepsTooLarge(steps: readonly Step[], bytes: number): string | n
   return `${problem}: store a smaller value; a binary one may have about 1.4 MB`;
 }
 
-/** Explains why an update does not fit. Sessions replicate this text, so it must not change. */
-export function stateTooLarge(bytes: number, maxBytes: number, what: "values" | "leases" = "values"): string {
-  return `all ${what} together would take ${bytes} bytes, and ${maxBytes} is the limit`;
-}
-
 /** Maximum length of a key in UTF-16 units. */
 export const MAX_KEY_UNITS = 1024;
 

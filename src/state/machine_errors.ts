@@ -1,4 +1,5 @@
 // Converts exceptions from a state machine into refusal reasons and log messages.
+import { REFUSALS } from "./refusals.ts";
 
 /** Built-in error types. Their messages vary between engines, so they must stay out of the replicated state. */
 const BUILT_IN: readonly unknown[] = [
@@ -17,9 +18,9 @@ const MAX_REASON = 300;
 
 /** Returns the reason why a command was refused. It enters the chain, so it must be the same on every node. */
 export function refusalOf(error: unknown): string {
-  if (isBuiltIn(error)) return `the state machine has failed with a ${error.name}`;
+  if (isBuiltIn(error)) return REFUSALS.machineFailed.text(error.name);
   const reason = error instanceof Error ? error.message : error;
-  if (typeof reason !== "string" || reason === "") return "the state machine has refused it";
+  if (typeof reason !== "string" || reason === "") return REFUSALS.noReason.text();
   return reason.length <= MAX_REASON ? reason.toWellFormed() : `${reason.slice(0, MAX_REASON).toWellFormed()}...`;
 }
 

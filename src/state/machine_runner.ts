@@ -1,4 +1,4 @@
-import { stateTooLarge, utf8Bytes } from "./limits.ts";
+import { utf8Bytes } from "./limits.ts";
 import { checkedResult } from "./results.ts";
 import type { Rules } from "./rules.ts";
 import { type MeasuredList, measureList } from "./sizes.ts";
@@ -18,6 +18,7 @@ import {
 } from "./state_machine.ts";
 import { describeBuiltInError, refusalOf } from "./machine_errors.ts";
 import { overrides, storeOf, Values } from "./values.ts";
+import { REFUSALS } from "./refusals.ts";
 
 type Call = readonly [command: Command, place: CommandPlace];
 
@@ -72,7 +73,7 @@ export class MachineRunner {
       if (this.machine.constructor === Values) return outcome;
       this.#catchRejection(outcome);
       const checked = checkedResult(outcome, rules);
-      if (checked === null) throw new Error("the state machine has returned no result");
+      if (checked === null) throw new Error(REFUSALS.noResult.text());
       return checked;
     } catch (error) {
       const description = describeBuiltInError(error);
@@ -118,7 +119,7 @@ export class MachineRunner {
   keep({ maxStateBytes, restoresState }: Rules, verify?: () => string | null): string | null {
     if (this.#isBuiltIn) {
       const values = measureList((this.machine as Values).save(), this.#values);
-      if (values.bytes > maxStateBytes) return stateTooLarge(values.bytes, maxStateBytes);
+      if (values.bytes > maxStateBytes) return REFUSALS.valuesFull.text(values.bytes, maxStateBytes);
       this.#values = values;
       this.#calls = [];
       return null;
@@ -127,7 +128,7 @@ export class MachineRunner {
       const text: string | undefined = JSON.stringify(this.machine.save());
       if (text === undefined) throw new TypeError("save() has returned nothing");
       const bytes = utf8Bytes(text);
-      if (bytes > maxStateBytes) return stateTooLarge(bytes, maxStateBytes);
+      if (bytes > maxStateBytes) return REFUSALS.valuesFull.text(bytes, maxStateBytes);
       if (restoresState) this.machine.restore(JSON.parse(text));
       const objection = verify?.() ?? null;
       if (objection !== null) return objection;
@@ -135,7 +136,7 @@ export class MachineRunner {
       this.#checkpoint = text;
     } catch (error) {
       this.#errors.push(`its state cannot be saved and restored: ${describeBuiltInError(error) ?? refusalOf(error)}`);
-      return `the state cannot be saved: ${refusalOf(error)}`;
+      return REFUSALS.unsavable.text(refusalOf(error));
     }
     this.#calls = [];
     return null;

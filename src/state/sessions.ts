@@ -6,12 +6,11 @@ import type { SessionState, SessionTable, UpdateResult } from "./session_records
 import { valueBytes } from "./sizes.ts";
 import type { Applied, StateMachine } from "./state_machine.ts";
 import { isRenewal, POSITIONS, revisionAt } from "./store/steps.ts";
+import { NO_ROOM } from "./refusals.ts";
 
 export { MAX_SESSIONS } from "./limits.ts";
 export type * from "./session_records.ts";
-
-/** The result of an update refused by a full session table. It is short because sessions may cache it. */
-export const NO_ROOM = "too many clients";
+export { NO_ROOM };
 
 /** Remembers the last update of each client, so that an update is applied once even if several instances contain it. */
 export class Sessions extends DeprecatedSessionMembers {

@@ -1,5 +1,5 @@
 import { ALL_VALUES } from "./limits.ts";
-import { quote } from "./quote.ts";
+import { REFUSALS } from "./refusals.ts";
 import { type Applied, type Command, PLACE, type StateMachine, VERSIONS } from "./state_machine.ts";
 import type { Row } from "./store/steps.ts";
 import { Store } from "./store/store.ts";
@@ -75,17 +75,15 @@ export class Values implements StateMachine {
    */
   protected refusal(command: Command): string | null {
     const { key = "", expect, expectInstance } = command;
-    if (key === ALL_VALUES) return `no value can be called ${quote(key)}`;
+    if (key === ALL_VALUES) return REFUSALS.reservedKey.text(key);
     if (expect !== undefined) {
-      if (attributesOf(this.#store.rows.get(key)).binary) return `the value is binary, not ${quote(expect)}`;
+      if (attributesOf(this.#store.rows.get(key)).binary) return REFUSALS.binaryValue.text(expect);
       const value = this.read(key);
-      if (expect !== value) return `the value is ${quote(value)}, not ${quote(expect)}`;
+      if (expect !== value) return REFUSALS.otherValue.text(value, expect);
     }
     if (expectInstance === undefined) return null;
     const decidedBy = this.decidedBy(key);
-    if (expectInstance === decidedBy) return null;
-    const actual = decidedBy === null ? "there is no value" : `instance ${decidedBy} decided the value`;
-    return `${actual}, not instance ${expectInstance}`;
+    return expectInstance === decidedBy ? null : REFUSALS.otherInstance.text(decidedBy, expectInstance);
   }
 
   /**

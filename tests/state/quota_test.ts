@@ -7,7 +7,7 @@ import { leaseHash } from "../../src/state/store/digest.ts";
 import type { Entry, Update } from "../../src/state/entry.ts";
 import { DEFAULT_QUOTA_BYTES, jsonBytes, MAX_CHANGE_BYTES } from "../../src/state/limits.ts";
 import { Members } from "../../src/state/members.ts";
-import { causeOfResult } from "../../src/state/result_causes.ts";
+import { causeOfResult } from "../../src/state/refusals.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import type { Row, Step } from "../../src/state/store/steps.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";

@@ -12,7 +12,7 @@ import {
   MAX_STATE_BYTES,
   MAX_TRANSACTION_BYTES,
 } from "../../src/state/limits.ts";
-import { causeOfResult, failedStepOf } from "../../src/state/result_causes.ts";
+import { causeOfResult, failedStepOf } from "../../src/state/refusals.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { updateBytes } from "../../src/state/sizes.ts";
 import { POSITIONS, revisionAt, type SetStep, type Step } from "../../src/state/store/steps.ts";

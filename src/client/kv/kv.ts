@@ -12,6 +12,7 @@ import { deleteInBatches } from "./prefix_deletion.ts";
 import { RETRY_MS, type Transport } from "./transport.ts";
 import type * as Kv from "./types.ts";
 import { KvWatch } from "./watch.ts";
+import { withoutFailedStep } from "../../state/refusals.ts";
 
 /** The protocol version that introduced transactions and listings. */
 const MIN_VERSION = 3;
@@ -122,7 +123,7 @@ export function createKvClient(transport: Transport): KvClient {
     const outcome = await txn(steps, options);
     if (outcome.outcome !== "not_chosen") return outcome;
     const { failedStep: _, reason, ...rest } = outcome;
-    return { ...rest, reason: reason.replace(/^steps\[\d+\] failed \(\w+\): /, "") };
+    return { ...rest, reason: withoutFailedStep(reason) };
   }
 
   async function withNewLease(settings: KeyLeaseOptions, steps: (lease: string) => Kv.KvStep[], options?: CallOptions) {

@@ -2,7 +2,7 @@ import { describeEntry } from "../../state/entry.ts";
 import type { Effect } from "../../node/ports.ts";
 import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import { POSITIONS, revisionAt } from "../../state/store/steps.ts";
-import { causeOfResult } from "../../state/result_causes.ts";
+import { causeOfResult } from "../../state/refusals.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";

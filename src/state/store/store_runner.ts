@@ -7,7 +7,7 @@ import type { Applied, Command, CommandPlace } from "../state_machine.ts";
 import { type KeyAttributes, type KeyConditions, POSITIONS, revisionAt, revisionOf, type Row } from "./steps.ts";
 import type { Store, StoredLease } from "./store.ts";
 import { applyExpiry, applyUpdate, type Writer } from "./transactions.ts";
-import { quote } from "../quote.ts";
+import { REFUSALS } from "../refusals.ts";
 import { overrides } from "../values.ts";
 import { attributesOf, hasAttributes, pickContent, withValue } from "./row.ts";
 
@@ -78,7 +78,7 @@ export class StoreRunner implements Writer {
     const keepsAttributes = () =>
       special.every((row) => JSON.stringify(attributesOf(rows.get(row[0]))) === JSON.stringify(attributesOf(row)))
         ? null
-        : "save() of the subclass of Values drops a key's lease, flags or binary mark: keep each row whole";
+        : REFUSALS.attributesNotSaved.text();
     // Only growth is refused, because an expiry may have exceeded the limit.
     const maxStateBytes = Math.max(rules.maxStateBytes, this.#ownBytes) + jsonBytes(list);
     return this.runner.keep({ ...rules, maxStateBytes }, keepsAttributes);
@@ -150,7 +150,7 @@ export class StoreRunner implements Writer {
     if (!this.#overridesRead || !needsRead) return row;
     const shown = this.#present(key);
     if (row === undefined && shown !== undefined && ifRevision && this.runner.machine.decidedBy?.(key) === null) {
-      throw new Error(`the key ${quote(key)} has no revision: the subclass of Values must override decidedBy`);
+      throw new Error(REFUSALS.noRevision.text(key));
     }
     // No text equals the value of a hidden key.
     return shown ?? row?.with(1, undefined) as Row | undefined;
@@ -171,9 +171,7 @@ export class StoreRunner implements Writer {
       const outcome = this.runner.call(command, this.#place, this.rules);
       const isSpecial = attributes && (attributes.lease ?? pickContent(attributes));
       if (!outcome.applied || !isSpecial || attributesOf(store.rows.get(command.key!)) === attributes) return outcome;
-      const result = `the subclass of Values does not store the key ${quote(command.key!)} as given, ` +
-        "so it cannot have a lease, flags or a binary value";
-      return { applied: false, result };
+      return { applied: false, result: REFUSALS.attributesNotStored.text(command.key!) };
     } finally {
       store.pending = null;
     }

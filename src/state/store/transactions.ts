@@ -2,28 +2,13 @@
 import { changeBytes, jsonBytesOf, OVERHEAD_BYTES } from "./changes.ts";
 import type { Draft } from "../draft.ts";
 import type { Entry, Update } from "../entry.ts";
-import {
-  FULL_INSTANCE_WEIGHT,
-  LEASED_RESERVE_BYTES,
-  MAX_CHANGE_BYTES,
-  MAX_KEYS,
-  maxLeaseBytesOf,
-  stateTooLarge,
-} from "../limits.ts";
+import { FULL_INSTANCE_WEIGHT, LEASED_RESERVE_BYTES, MAX_CHANGE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../limits.ts";
 import { refusalOf } from "../machine_errors.ts";
 import type { Rules } from "../rules.ts";
 import type { Applied, Command } from "../state_machine.ts";
-import {
-  type KeyAttributes,
-  type KeyConditions,
-  revisionOf,
-  type Row,
-  type SetStep,
-  type Step,
-  type StepFailure,
-} from "./steps.ts";
+import { type KeyAttributes, type KeyConditions, revisionOf, type Row, type SetStep, type Step } from "./steps.ts";
 import type { Provisional, Store, StoredLease } from "./store.ts";
-import { quote } from "../quote.ts";
+import { type FailedStep, REFUSALS, STEP_FAILURES } from "../refusals.ts";
 import { attributesOf, isUnchanged, pickContent } from "./row.ts";
 
 /** The store with the state machine in front of it, during one update. */
@@ -41,12 +26,9 @@ export interface Writer {
   endLease(lease: StoredLease): void;
 }
 
-type Failure = readonly [code: StepFailure, reason: string];
-
 const APPLIED: Applied = { applied: true };
 
-/** Sessions replicate this text. */
-const TOO_MANY_CHANGES = `the update changes more than ${MAX_CHANGE_BYTES} bytes of keys and values: split it`;
+const TOO_MANY_CHANGES = REFUSALS.tooManyChanges.text(MAX_CHANGE_BYTES);
 
 /** Room beyond `MAX_KEYS` for keys with a lease. */
 const RESERVED_KEYS = 200;
@@ -106,21 +88,21 @@ function excess(
   const hasLease = steps?.some(usesLease) ?? false;
   const isFull = store.bytes > maxBytes + (hasLease ? LEASED_RESERVE_BYTES : 0);
   if (isFull && (rows.bytes > before.rowBytes || (rules.limitsLockDelays && store.mayDelayMoreKeys()))) {
-    return stateTooLarge(store.bytes, maxBytes);
+    return REFUSALS.valuesFull.text(store.bytes, maxBytes);
   }
   if (leases.bytes > Math.max(before.leaseBytes, maxLeaseBytes)) {
-    return stateTooLarge(leases.bytes, maxLeaseBytes, "leases");
+    return REFUSALS.leasesFull.text(leases.bytes, maxLeaseBytes);
   }
   if (quota === undefined) return null;
   if (rows.size > Math.max(before.keys, MAX_KEYS + (hasLease ? RESERVED_KEYS : 0))) {
-    return `the store would have ${rows.size} keys, and ${MAX_KEYS} is the limit`;
+    return REFUSALS.tooManyKeys.text(rows.size, MAX_KEYS);
   }
   if (jsonBytesOf(changes, weight) > MAX_CHANGE_BYTES) return TOO_MANY_CHANGES;
   // The end of a lease cannot be refused.
   for (const key of leases.size === 0 ? [] : rows.replaced.keys()) {
     const id = attributesOf(rows.get(key)).lease;
     if (id === undefined || store.contents.leasedBytes(id) <= MAX_CHANGE_BYTES) continue;
-    return `the keys of lease ${id} would take more than ${MAX_CHANGE_BYTES} bytes: use several leases`;
+    return REFUSALS.leaseTooLarge.text(id, MAX_CHANGE_BYTES);
   }
   return null;
 }
@@ -155,41 +137,38 @@ function usesLease(step: Step): boolean {
 
 /** Returns why the state machine refuses a write of a transaction; `null` if it has applied it. */
 function write(writer: Writer, command: Command, attributes?: KeyAttributes): string | null {
-  const { applied, result = "the state machine has refused it" } = writer.write(command, attributes);
+  const { applied, result = REFUSALS.noReason.text() } = writer.write(command, attributes);
   return applied ? null : result;
 }
 
-/** Returns why a step failed. `failedStepOf` parses this text, because sessions cache nothing else. */
+/** Returns why a step failed; `null` if none has. */
 function runSteps(writer: Writer, steps: readonly Step[]): string | null {
   for (const [index, step] of steps.entries()) {
     const failure = ("key" in step ? check(step, writer.row(step.key, step)) : null) ?? run(writer, step);
     if (typeof failure === "string") return failure;
-    if (failure !== null) return `steps[${index}] failed (${failure[0]}): ${failure[1]}`;
+    if (failure !== null) return REFUSALS.step.text(index, failure);
     // Give up early, because undoing takes as long again.
     if (writer.store.rows.replaced.size > MAX_CHANGED_KEYS) return TOO_MANY_CHANGES;
   }
   return null;
 }
 
-function check(step: KeyConditions & { readonly key: string }, row: Row | undefined): Failure | null {
+function check(step: KeyConditions & { readonly key: string }, row: Row | undefined): FailedStep | null {
   const { key, ifRevision, ifValue, ifExists, ifLease } = step;
   if (row === undefined) {
     const isNeeded = ifRevision || ifExists || ifValue !== undefined || ifLease !== undefined;
-    return isNeeded ? ["missing", `the key ${quote(key)} does not exist`] : null;
+    return isNeeded ? STEP_FAILURES.missing(key) : null;
   }
-  const mismatch = (reason: string): Failure => ["mismatch", `the key ${quote(key)} ${reason}`];
-  if (ifExists === false || ifRevision === 0) return mismatch("exists");
+  if (ifExists === false || ifRevision === 0) return STEP_FAILURES.exists(key);
   if (ifRevision && ifRevision !== revisionOf(row)) {
-    return mismatch(`has revision ${revisionOf(row)}, not ${ifRevision}`);
+    return STEP_FAILURES.otherRevision(key, revisionOf(row), ifRevision);
   }
-  if (ifValue !== undefined && (attributesOf(row).binary || ifValue !== row[1])) return mismatch("has another value");
-  return ifLease === undefined || ifLease === attributesOf(row).lease
-    ? null
-    : mismatch(`is not attached to lease ${ifLease}`);
+  if (ifValue !== undefined && (attributesOf(row).binary || ifValue !== row[1])) return STEP_FAILURES.otherValue(key);
+  return ifLease === undefined || ifLease === attributesOf(row).lease ? null : STEP_FAILURES.otherLease(key, ifLease);
 }
 
 /** Returns text if the state machine refuses the step. */
-function run(writer: Writer, step: Step): Failure | string | null {
+function run(writer: Writer, step: Step): FailedStep | string | null {
   const { store, revision } = writer;
   switch (step.op) {
     case "check":
@@ -200,13 +179,13 @@ function run(writer: Writer, step: Step): Failure | string | null {
       return step.prefix ? deletePrefix(writer, step.key) : write(writer, { key: step.key, value: null });
     case "grant": {
       const { op: _, lease: id, ...options } = step;
-      if (store.leases.get(id) !== undefined) return ["lease_exists", `the lease ID ${id} is in use`];
+      if (store.leases.get(id) !== undefined) return STEP_FAILURES.leaseExists(id);
       store.leases.set(id, { id, createRevision: revision, revision, ...options });
       return null;
     }
     default: {
       const lease = store.lease(step.lease);
-      if (lease === undefined) return noLease(step.lease);
+      if (lease === undefined) return STEP_FAILURES.noLease(step.lease);
       if (step.op === "renew") store.leases.set(lease.id, { ...lease, revision });
       else writer.endLease(lease);
       return null;
@@ -230,23 +209,23 @@ function deletePrefix(writer: Writer, prefix: string): string | null {
   return null;
 }
 
-function set(writer: Writer, step: SetStep): Failure | string | null {
+function set(writer: Writer, step: SetStep): FailedStep | string | null {
   const { store } = writer;
   const { key, value, acquire, keepLease } = step;
   const old = store.rows.get(key);
   const { lease: holder, lockIndex = 0 } = attributesOf(old);
   const lease = keepLease ? holder : step.lease;
-  const fail = (failure: Failure): Failure | string => {
+  const fail = (failure: FailedStep): FailedStep | string => {
     const reason = store.refusal({ key, value });
     return reason === null ? failure : String(reason);
   };
-  if (lease !== undefined && store.lease(lease) === undefined) return fail(noLease(lease));
+  if (lease !== undefined && store.lease(lease) === undefined) return fail(STEP_FAILURES.noLease(lease));
   const isNewHolder = acquire === true && holder !== lease;
   // A subclass may have brought back a row whose lease has ended.
   if (isNewHolder && holder !== undefined && store.lease(holder) !== undefined) {
-    return fail(["locked", `lease ${holder} holds the key ${quote(key)}`]);
+    return fail(STEP_FAILURES.held(key, holder));
   }
-  if (isNewHolder && store.isDelayed(key)) return fail(["locked", `the key ${quote(key)} is in its lock delay`]);
+  if (isNewHolder && store.isDelayed(key)) return fail(STEP_FAILURES.delayed(key));
   let attributes: Draft<KeyAttributes> | undefined = pickContent(step);
   if (lease !== undefined) (attributes ??= {}).lease = lease;
   if (isNewHolder || lockIndex > 0) (attributes ??= {}).lockIndex = lockIndex + Number(isNewHolder);
@@ -254,8 +233,4 @@ function set(writer: Writer, step: SetStep): Failure | string | null {
   // Compared after the write, which a subclass may refuse or alter. A row that is put back counts as no change.
   if (step.keepRevision && old !== undefined && isUnchanged(old, store.rows.get(key))) store.rows.set(key, old);
   return refusal;
-}
-
-function noLease(id: string): Failure {
-  return ["no_lease", `lease ${id} has ended or never existed`];
 }
