@@ -7,6 +7,7 @@ import { POSITIONS } from "./store/steps.ts";
 import type { StoreRunner } from "./store/store_runner.ts";
 import { isInstanceFull } from "./store/transactions.ts";
 import { REFUSALS } from "./refusals.ts";
+import { SubclassWriter } from "./store/subclass_writer.ts";
 
 /** What a batch needs from the replicated state. */
 interface State {
@@ -41,15 +42,16 @@ export class Batch {
   /** `before` is the state before the updates, if it is at hand. */
   apply(before?: SessionsState): UpdateResult[] {
     const { state, state: { sessions, runner, rules }, storeRunner } = this;
-    if (storeRunner !== null && !runner.hasOwnState) return this.#applyAll(false);
+    const adapter = runner.hasOwnState && storeRunner instanceof SubclassWriter ? storeRunner : null;
+    if (storeRunner !== null && adapter === null) return this.#applyAll(false);
     runner.begin(rules);
     // Transactions often fail, and `keep` checks what each has written.
-    if (storeRunner !== null && this.#updates.some(({ steps }) => steps !== undefined)) return this.#applyAll(true);
+    if (adapter !== null && this.#updates.some(({ steps }) => steps !== undefined)) return this.#applyAll(true);
     before ??= state.saveContent();
-    const undo = storeRunner?.store.mark();
-    storeRunner?.begin();
+    const undo = adapter?.store.mark();
+    adapter?.begin();
     const results = this.#applyAll(false);
-    if (!storeRunner?.hasRolledBack && (storeRunner === null ? runner.keep(rules) : storeRunner.keep()) === null) {
+    if (!adapter?.hasRolledBack && (adapter === null ? runner.keep(rules) : adapter.keep()) === null) {
       return results;
     }
     runner.drop();
@@ -73,7 +75,9 @@ export class Batch {
     const place = { instanceNumber, position, now };
     if (storeRunner === null) return sessions.record(update, instanceNumber, this.#runCommand(update, place, keeps));
     const revision = this.revisionAt(position);
-    const outcome = storeRunner[keeps ? "applyAndKeep" : "apply"](update, place, revision);
+    const outcome = keeps && storeRunner instanceof SubclassWriter
+      ? storeRunner.applyAndKeep(update, place, revision)
+      : storeRunner.apply(update, place, revision);
     return sessions.record(update, instanceNumber, outcome, revision);
   }
 

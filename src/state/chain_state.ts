@@ -13,8 +13,8 @@ import { Sessions, type SessionsState, type UpdateResult } from "./sessions.ts";
 import { type StateMachine, USUAL_MACHINE } from "./state_machine.ts";
 import { POSITIONS, revisionAt, type Row } from "./store/steps.ts";
 import type { Store } from "./store/store.ts";
-import { StoreRunner } from "./store/store_runner.ts";
-import { isCustomized, storeOf, Values } from "./values.ts";
+import { type StoreRunner, storeRunnerFor } from "./store/store_runner.ts";
+import { isCustomized, Values } from "./values.ts";
 
 export type { Snapshot };
 
@@ -40,7 +40,7 @@ export class ChainState {
    * @internal
    */
   readonly leaseClock: LeaseClock = new LeaseClock();
-  readonly #storeRunner: StoreRunner | null;
+  #storeRunner: StoreRunner | null;
   #hasCustomValues: boolean;
   #announced: readonly KeyChange[] | null = null;
   #saved: Snapshot | null = null;
@@ -56,8 +56,7 @@ export class ChainState {
     this.machine = machine instanceof Sessions ? machine.machine : machine;
     this.sessions = machine instanceof Sessions ? machine.attachTo(this) : new Sessions(this, maxSessions);
     this.runner = new MachineRunner(this.machine);
-    const store = storeOf(this.machine);
-    this.#storeRunner = store && new StoreRunner(store, this.runner, this);
+    this.#storeRunner = storeRunnerFor(this, null);
     this.#hasCustomValues = this.#isCustomized;
   }
 
@@ -160,6 +159,7 @@ export class ChainState {
    */
   applyUpdates(updates: readonly Update[], instanceNumber: number, before?: SessionsState): UpdateResult[] {
     const { store } = this;
+    this.#storeRunner &&= storeRunnerFor(this, this.#storeRunner);
     this.#announced = store?.beginEntry() ?? null;
     if (updates.length === 0) return [];
     const revisionAt = (position: number) => this.revisionAt(instanceNumber, position);

@@ -1,14 +1,23 @@
 import { ALL_VALUES } from "./limits.ts";
-import { REFUSALS } from "./refusals.ts";
 import { type Applied, type Command, PLACE, type StateMachine, VERSIONS } from "./state_machine.ts";
 import type { Row } from "./store/steps.ts";
 import { Store } from "./store/store.ts";
 import { attributesOf, createRevisionOf } from "./store/row.ts";
+import { commandRefusal } from "./store/conditions.ts";
 
 /** A value with its key and the instance that set it. */
 export type NamedValue = readonly [key: string, value: string, instanceNumber: number];
 
-const stores = new WeakMap<StateMachine, Store>();
+/** The private side of a `Values`. */
+export interface Backend {
+  readonly store: Store;
+  /** Calls the protected method. */
+  refusal(command: Command): string | null;
+  /** Takes the writes while `SubclassWriter` calls the machine. Otherwise they are final and have no revision, as before protocol version 3. */
+  redirect: ((command: Command) => void) | null;
+}
+
+const backends = new WeakMap<StateMachine, Backend>();
 
 /** Returns whether a subclass of `Values` overrides one of these methods. */
 export function overrides(machine: StateMachine, ...names: (keyof StateMachine)[]): boolean {
@@ -20,9 +29,19 @@ export function isCustomized(machine: StateMachine): boolean {
   return overrides(machine, "apply", "read", "decidedBy", "save", "restore") || PLACE in machine;
 }
 
-/** Returns the store behind `Values` or a subclass. A customized one with a name and versions is a state machine of its own. */
+/** Returns whether the machine is a `Values` none of whose methods was overridden or replaced. */
+export function isPlain(machine: StateMachine): boolean {
+  return machine.apply === apply && machine.read === read && machine.decidedBy === decidedBy && machine.save === save &&
+    machine.restore === restore && (machine as Values)["refusal"] === refusal && machine.constructor === Values;
+}
+
+/** Returns what is behind `Values` or a subclass. A customized one with a name and versions is a state machine of its own. */
+export function backendOf(machine: StateMachine): Backend | null {
+  return VERSIONS in machine && isCustomized(machine) ? null : backends.get(machine) ?? null;
+}
+
 export function storeOf(machine: StateMachine): Store | null {
-  return VERSIONS in machine && isCustomized(machine) ? null : stores.get(machine) ?? null;
+  return backendOf(machine)?.store ?? null;
 }
 
 /** Returns whether `Values.restore` can read this state. */
@@ -32,18 +51,25 @@ export function isRows(state: unknown): boolean {
 
 /** The default state machine: a small key-value store with conditional writes. */
 export class Values implements StateMachine {
-  readonly #store = new Store((command) => this.refusal(command));
+  readonly #store = new Store();
+  readonly #backend: Backend = { store: this.#store, refusal: (command) => this.refusal(command), redirect: null };
 
   /** Creates an empty store. */
   constructor() {
-    stores.set(this, this.#store);
+    backends.set(this, this.#backend);
   }
 
-  /** Sets or deletes a value if the condition holds. It is also called for each key that a transaction or an expiry changes. */
+  /** Sets or deletes a value if the condition holds. An override is also called for each key that a transaction or an expiry changes. */
   apply(command: Command, instanceNumber: number): Applied {
     const reason = this.refusal(command);
-    if (reason !== null) return { applied: false, result: this.#store.pending === null ? reason : String(reason) };
-    this.#store.write(command, instanceNumber);
+    const { store: { rows }, redirect } = this.#backend;
+    if (reason !== null) return { applied: false, result: redirect === null ? reason : String(reason) };
+    if (redirect !== null) redirect(command);
+    else {
+      const { key = "", value } = command;
+      rows.set(key, value === null ? undefined : [key, value, instanceNumber]);
+      rows.commit();
+    }
     return { applied: true };
   }
 
@@ -74,16 +100,7 @@ export class Values implements StateMachine {
    * returns. A key whose expiry is refused stays, without a lease.
    */
   protected refusal(command: Command): string | null {
-    const { key = "", expect, expectInstance } = command;
-    if (key === ALL_VALUES) return REFUSALS.reservedKey.text(key);
-    if (expect !== undefined) {
-      if (attributesOf(this.#store.rows.get(key)).binary) return REFUSALS.binaryValue.text(expect);
-      const value = this.read(key);
-      if (expect !== value) return REFUSALS.otherValue.text(value, expect);
-    }
-    if (expectInstance === undefined) return null;
-    const decidedBy = this.decidedBy(key);
-    return expectInstance === decidedBy ? null : REFUSALS.otherInstance.text(decidedBy, expectInstance);
+    return commandRefusal(command, this.#store, this);
   }
 
   /**
@@ -100,6 +117,11 @@ export class Values implements StateMachine {
 
   /** Restores what `save` returned. */
   restore(state: unknown): void {
-    this.#store.replaceRows(state as readonly Row[]);
+    // Within a write, the new rows must remain provisional.
+    this.#store.rows[this.#backend.redirect === null ? "load" : "replaceAll"](state as readonly Row[]);
   }
 }
+
+/** The original methods, for `isPlain`. */
+const { apply, read, decidedBy, save, restore } = Values.prototype;
+const refusal = Values.prototype["refusal"];

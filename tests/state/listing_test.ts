@@ -15,7 +15,7 @@ function randomKey(random: Random, maxLength = 4): string {
 
 /** A store in which each write has its own instance. */
 class Writes {
-  readonly store = new Store(() => null);
+  readonly store = new Store();
   instanceNumber = 0;
 
   constructor(readonly random: Random, isSorted: boolean) {

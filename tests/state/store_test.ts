@@ -1,8 +1,5 @@
 // The built-in store without a cluster.
 import { Random } from "../../src/machine/random.ts";
-import type { Entry, Update } from "../../src/state/entry.ts";
-import { Members } from "../../src/state/members.ts";
-import { ChainState } from "../../src/state/chain_state.ts";
 import { footprintOf } from "../../src/state/footprint.ts";
 import {
   jsonBytes,
@@ -12,7 +9,6 @@ import {
   MAX_STATE_BYTES,
   MAX_TRANSACTION_BYTES,
 } from "../../src/state/limits.ts";
-import { causeOfResult, failedStepOf } from "../../src/state/refusals.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { updateBytes } from "../../src/state/sizes.ts";
 import { POSITIONS, revisionAt, type SetStep, type Step } from "../../src/state/store/steps.ts";
@@ -21,75 +17,7 @@ import { afterEnd, afterUpdate, difference, modelOf } from "../../src/sim/checke
 import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { storedBytes } from "../../src/state/store/row.ts";
-
-type Command = Omit<Update, "session">;
-
-class Replica {
-  readonly state = new ChainState(new Members([]));
-  instanceNumber = 1;
-
-  constructor(version = NEWEST_VERSION) {
-    this.state.apply({ version }, 0);
-  }
-
-  get store() {
-    return this.state.store!;
-  }
-
-  apply(commands: readonly Command[], more: Entry = {}) {
-    const at = this.instanceNumber++;
-    const updates = commands.map((command, index): Update => ({ ...command, session: [0, `${index}`, at] }));
-    return this.state.apply({ updates, ...more }, at);
-  }
-
-  /** Returns `ok`, the failure of a step, or the cause. */
-  run(...steps: Step[]): string {
-    const { applied, result = "" } = this.apply([{ value: null, steps }])[0]!;
-    return applied ? "ok" : failedStepOf(result)?.failure ?? causeOfResult(result);
-  }
-
-  expire(id: string): void {
-    this.apply([], { expired: [[id, this.store.leases.get(id)!.revision]] });
-  }
-}
-
-const set = (key: string, value = "", more: Partial<SetStep> = {}): SetStep => ({ op: "set", key, value, ...more });
-
-function randomCommand(random: Random, { store }: Replica): Command {
-  const step = (): Step => {
-    const [key, lease, value] = [
-      random.pick(["", "a", "a/1", "a/2", "b"]),
-      random.pick(["k", "l", "m"]),
-      random.pick(["", "AA==", "é"]),
-    ];
-    const conditions = random.pick([
-      ...[{}, {}, {}, { ifRevision: 0 }, { ifRevision: store.list({ key, prefix: false }, Infinity).revision }],
-      ...[{ ifValue: value }, { ifExists: random.chance(0.5) }, { ifLease: lease }],
-    ]);
-    const options = {
-      behavior: random.pick(["delete", "release"] as const),
-      lockDelayMs: random.below(2),
-      endsWhenEmpty: random.chance(0.3),
-    };
-    return random.pick<Step>([
-      set(key, value, conditions),
-      set(key, "AA==", { binary: true, flags: random.pick(["0", "9"]), keepLease: true }),
-      set(key, value, { lease, acquire: true }),
-      set(key, value, { lease }),
-      set(key, value, { keepRevision: true, ...random.pick([{}, { keepLease: true }, { lease, acquire: true }]) }),
-      { op: "grant", lease, ...options },
-      { op: random.pick(["renew", "revoke"] as const), lease },
-      { op: random.pick(["check", "delete"] as const), key, ...conditions },
-      random.chance(0.3) ? { op: "delete", key, prefix: true } : { op: "delete", key },
-    ]);
-  };
-  if (random.chance(0.8)) return { value: null, steps: Array.from({ length: 1 + random.below(3) }, step) };
-  return {
-    key: random.pick(["a", "b"]),
-    value: random.pick([null, "AA=="]),
-    ...random.pick([{}, { expect: null }, { expect: "AA==" }]),
-  };
-}
+import { randomCommand, Replica, set } from "./replica.ts";
 
 Deno.test("random transactions agree with the sequential model (C4)", () => {
   const random = new Random(48);

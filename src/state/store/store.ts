@@ -22,13 +22,6 @@ export interface StoreState {
   readonly floor: number;
 }
 
-/** A write that is passing through the state machine, with what `Values.apply` cannot be told. */
-interface PendingWrite {
-  readonly command: Command;
-  readonly revision: number;
-  readonly attributes: KeyAttributes | undefined;
-}
-
 /** The changes of an update before they are committed. */
 export interface Provisional {
   readonly changes: readonly Change[];
@@ -51,11 +44,6 @@ export class Store {
   #committedWeight = 0;
   /** The weight of what the current entry has scanned or changed in vain. */
   wastedWeight = 0;
-  /** `null` while the machine runs without revisions, as before protocol version 3. */
-  pending: PendingWrite | null = null;
-
-  /** `refusal` returns why the state machine refuses a write, or `null`. */
-  constructor(readonly refusal: (command: Command) => string | null) {}
 
   get rows(): Table<Row> {
     return this.contents.rows;
@@ -138,24 +126,16 @@ export class Store {
     return { ...page, revision: Math.max(revision, page.next ? revisionOf(page.next) : 0) };
   }
 
-  /** Performs a write of `Values.apply`. A subclass may have changed the pending command, or added others. */
-  write({ key = "", value }: Command, instanceNumber: number): void {
-    const { pending, rows } = this;
-    if (pending === null || value === null) {
-      rows.set(key, value === null ? undefined : [key, value, instanceNumber]);
-      return pending === null ? rows.commit() : undefined;
-    }
-    const { command, revision, attributes } = pending;
-    if (attributes !== undefined && key === command.key && (!attributes.binary || value === command.value)) {
-      return this.#put(key, value, revision, attributes);
-    }
-    const lockIndex = attributesOf(rows.get(key)).lockIndex;
-    this.#put(key, value, revision, lockIndex ? { lockIndex } : undefined);
+  keys(prefix: string): Iterable<string> {
+    return Iterator.from(this.rows.withPrefix(prefix)).map(([key]) => key);
   }
 
-  /** Replaces all rows. If a subclass does that within a write, it must remain provisional. */
-  replaceRows(rows: readonly Row[]): void {
-    this.rows[this.pending === null ? "load" : "replaceAll"](rows);
+  /** Sets or deletes a key provisionally. Without `attributes`, it keeps only its lock index. */
+  write({ key = "", value }: Command, revision: number, attributes?: KeyAttributes): void {
+    if (value === null) return this.rows.set(key, undefined);
+    if (attributes !== undefined) return this.#put(key, value, revision, attributes);
+    const { lockIndex } = attributesOf(this.rows.get(key));
+    this.#put(key, value, revision, lockIndex ? { lockIndex } : undefined);
   }
 
   #put(name: string, value: string, revision: number, attributes?: KeyAttributes): void {

@@ -4,29 +4,15 @@ import type { Draft } from "../draft.ts";
 import type { Entry, Update } from "../entry.ts";
 import { FULL_INSTANCE_WEIGHT, LEASED_RESERVE_BYTES, MAX_CHANGE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../limits.ts";
 import { refusalOf } from "../machine_errors.ts";
-import type { Rules } from "../rules.ts";
 import type { Applied, Command } from "../state_machine.ts";
-import { type KeyAttributes, type KeyConditions, revisionOf, type Row, type SetStep, type Step } from "./steps.ts";
-import type { Provisional, Store, StoredLease } from "./store.ts";
+import type { KeyAttributes, SetStep, Step } from "./steps.ts";
+import type { Provisional, Store } from "./store.ts";
 import { type FailedStep, REFUSALS, STEP_FAILURES } from "../refusals.ts";
 import { attributesOf, isUnchanged, pickContent } from "./row.ts";
+import { unmetCondition } from "./conditions.ts";
+import type { Writer } from "./writer.ts";
 
-/** The store with the state machine in front of it, during one update. */
-export interface Writer {
-  readonly store: Store;
-  readonly rules: Rules;
-  readonly quota: number | undefined;
-  readonly revision: number;
-  /** Returns the row against which to check these conditions. Throws if the state machine cannot tell. */
-  row(key: string, conditions: KeyConditions): Row | undefined;
-  /** Returns the keys with a prefix, whether stored or computed. */
-  keys(prefix: string): Iterable<string>;
-  /** Sets or deletes a key provisionally, unless the state machine refuses. Throws if that does. */
-  write(command: Command, attributes?: KeyAttributes): Applied;
-  endLease(lease: StoredLease): void;
-}
-
-const APPLIED: Applied = { applied: true };
+export const APPLIED: Applied = { applied: true };
 
 const TOO_MANY_CHANGES = REFUSALS.tooManyChanges.text(MAX_CHANGE_BYTES);
 
@@ -77,7 +63,7 @@ function rollBack(store: Store, { steps }: Update, reason: string): string {
 
 /** Returns which limit the provisional changes exceed. Only growth is refused, so renewals, releases and deletions succeed in a full store. */
 function excess(
-  { store, rules, quota }: Writer,
+  { store, limits: { rules, quota } }: Writer,
   { steps }: Update,
   before: { readonly rowBytes: number; readonly leaseBytes: number; readonly keys: number },
   { changes, weight }: Provisional,
@@ -144,27 +130,13 @@ function write(writer: Writer, command: Command, attributes?: KeyAttributes): st
 /** Returns why a step failed; `null` if none has. */
 function runSteps(writer: Writer, steps: readonly Step[]): string | null {
   for (const [index, step] of steps.entries()) {
-    const failure = ("key" in step ? check(step, writer.row(step.key, step)) : null) ?? run(writer, step);
+    const failure = ("key" in step ? unmetCondition(step, writer.row(step.key, step)) : null) ?? run(writer, step);
     if (typeof failure === "string") return failure;
     if (failure !== null) return REFUSALS.step.text(index, failure);
     // Give up early, because undoing takes as long again.
     if (writer.store.rows.replaced.size > MAX_CHANGED_KEYS) return TOO_MANY_CHANGES;
   }
   return null;
-}
-
-function check(step: KeyConditions & { readonly key: string }, row: Row | undefined): FailedStep | null {
-  const { key, ifRevision, ifValue, ifExists, ifLease } = step;
-  if (row === undefined) {
-    const isNeeded = ifRevision || ifExists || ifValue !== undefined || ifLease !== undefined;
-    return isNeeded ? STEP_FAILURES.missing(key) : null;
-  }
-  if (ifExists === false || ifRevision === 0) return STEP_FAILURES.exists(key);
-  if (ifRevision && ifRevision !== revisionOf(row)) {
-    return STEP_FAILURES.otherRevision(key, revisionOf(row), ifRevision);
-  }
-  if (ifValue !== undefined && (attributesOf(row).binary || ifValue !== row[1])) return STEP_FAILURES.otherValue(key);
-  return ifLease === undefined || ifLease === attributesOf(row).lease ? null : STEP_FAILURES.otherLease(key, ifLease);
 }
 
 /** Returns text if the state machine refuses the step. */
@@ -216,7 +188,7 @@ function set(writer: Writer, step: SetStep): FailedStep | string | null {
   const { lease: holder, lockIndex = 0 } = attributesOf(old);
   const lease = keepLease ? holder : step.lease;
   const fail = (failure: FailedStep): FailedStep | string => {
-    const reason = store.refusal({ key, value });
+    const reason = writer.refusal({ key, value });
     return reason === null ? failure : String(reason);
   };
   if (lease !== undefined && store.lease(lease) === undefined) return fail(STEP_FAILURES.noLease(lease));

@@ -1,0 +1,43 @@
+// Checks the conditions of plain writes and of steps.
+import { ALL_VALUES } from "../limits.ts";
+import { type FailedStep, REFUSALS, STEP_FAILURES } from "../refusals.ts";
+import type { Command, StateMachine } from "../state_machine.ts";
+import { attributesOf } from "./row.ts";
+import { type KeyConditions, revisionOf, type Row } from "./steps.ts";
+import type { Store } from "./store.ts";
+
+/** Returns why a plain write is refused, or `null`. `machine` may present a key differently from its row. */
+export function commandRefusal(
+  { key = "", expect, expectInstance }: Command,
+  store: Store,
+  machine?: Required<Pick<StateMachine, "read" | "decidedBy">>,
+): string | null {
+  if (key === ALL_VALUES) return REFUSALS.reservedKey.text(key);
+  if (expect !== undefined) {
+    const row = store.rows.get(key);
+    if (attributesOf(row).binary) return REFUSALS.binaryValue.text(expect);
+    const value = machine ? machine.read(key) : row?.[1] ?? null;
+    if (expect !== value) return REFUSALS.otherValue.text(value, expect);
+  }
+  if (expectInstance === undefined) return null;
+  const decidedBy = machine ? machine.decidedBy(key) : store.rows.get(key)?.[2] ?? null;
+  return expectInstance === decidedBy ? null : REFUSALS.otherInstance.text(decidedBy, expectInstance);
+}
+
+/** Returns the first condition of a step that the key's row does not meet, or `null`. */
+export function unmetCondition(
+  step: KeyConditions & { readonly key: string },
+  row: Row | undefined,
+): FailedStep | null {
+  const { key, ifRevision, ifValue, ifExists, ifLease } = step;
+  if (row === undefined) {
+    const isNeeded = ifRevision || ifExists || ifValue !== undefined || ifLease !== undefined;
+    return isNeeded ? STEP_FAILURES.missing(key) : null;
+  }
+  if (ifExists === false || ifRevision === 0) return STEP_FAILURES.exists(key);
+  if (ifRevision && ifRevision !== revisionOf(row)) {
+    return STEP_FAILURES.otherRevision(key, revisionOf(row), ifRevision);
+  }
+  if (ifValue !== undefined && (attributesOf(row).binary || ifValue !== row[1])) return STEP_FAILURES.otherValue(key);
+  return ifLease === undefined || ifLease === attributesOf(row).lease ? null : STEP_FAILURES.otherLease(key, ifLease);
+}

@@ -1,0 +1,53 @@
+import type { Entry, Update } from "../entry.ts";
+import type { Applied, Command, CommandPlace } from "../state_machine.ts";
+import { commandRefusal } from "./conditions.ts";
+import type { Listing, Selection } from "./listing.ts";
+import { type KeyAttributes, POSITIONS, revisionAt, type Row } from "./steps.ts";
+import type { Store, StoredLease } from "./store.ts";
+import { APPLIED, applyExpiry, applyUpdate } from "./transactions.ts";
+import type { StoreLimits, StoreRunner, Writer } from "./writer.ts";
+
+/** Runs the store of a plain `Values`, without calling the state machine. */
+export class DirectWriter implements StoreRunner, Writer {
+  revision = 0;
+
+  constructor(readonly store: Store, readonly limits: StoreLimits) {}
+
+  apply(update: Update, _place: CommandPlace, revision: number): Applied {
+    this.revision = revision;
+    const outcome = applyUpdate(this, update);
+    return typeof outcome === "string" ? { applied: false, result: outcome } : outcome;
+  }
+
+  expire(expired: NonNullable<Entry["expired"]>, instanceNumber: number): void {
+    this.revision = revisionAt(instanceNumber, POSITIONS - 1);
+    applyExpiry(this, expired);
+  }
+
+  list(selection: Selection, maxBytes: number): Listing {
+    return this.store.list(selection, maxBytes);
+  }
+
+  row(key: string): Row | undefined {
+    return this.store.rows.get(key);
+  }
+
+  keys(prefix: string): Iterable<string> {
+    return this.store.keys(prefix);
+  }
+
+  refusal(command: Command): string | null {
+    return commandRefusal(command, this.store);
+  }
+
+  write(command: Command, attributes?: KeyAttributes): Applied {
+    const result = this.refusal(command);
+    if (result !== null) return { applied: false, result };
+    this.store.write(command, this.revision, attributes);
+    return APPLIED;
+  }
+
+  endLease(lease: StoredLease): void {
+    this.store.endLease(lease, this.revision, (key) => this.store.rows.set(key, undefined));
+  }
+}

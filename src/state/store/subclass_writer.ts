@@ -1,0 +1,192 @@
+import type { Entry, Update } from "../entry.ts";
+import { ALL_VALUES, jsonBytes } from "../limits.ts";
+import { type Listing, seekIn, type Selection, takeRows } from "./listing.ts";
+import type { MachineRunner } from "../machine_runner.ts";
+import type { Rules } from "../rules.ts";
+import type { Applied, Command, CommandPlace } from "../state_machine.ts";
+import { type KeyAttributes, type KeyConditions, POSITIONS, revisionAt, revisionOf, type Row } from "./steps.ts";
+import type { Store, StoredLease } from "./store.ts";
+import { applyExpiry, applyUpdate } from "./transactions.ts";
+import { REFUSALS } from "../refusals.ts";
+import { type Backend, overrides } from "../values.ts";
+import { attributesOf, hasAttributes, pickContent, withValue } from "./row.ts";
+import type { StoreLimits, StoreRunner, Writer } from "./writer.ts";
+
+/**
+ * Runs the store behind a subclass of `Values`. Every write, also a step of a transaction or an expiry, passes through `Values.apply`,
+ * so that the subclass can observe, alter or refuse it.
+ */
+export class SubclassWriter implements StoreRunner, Writer {
+  readonly store: Store;
+  /** Whether the store has rolled back an update, and a subclass's own state may still contain part of it. */
+  hasRolledBack = false;
+  #place: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
+  #revision = 0;
+  /** The size of a subclass's own state at the last `begin`. */
+  #ownBytes = 0;
+  readonly #overridesRead: boolean;
+
+  constructor(private readonly backend: Backend, private readonly runner: MachineRunner, readonly limits: StoreLimits) {
+    this.store = backend.store;
+    this.#overridesRead = overrides(runner.machine, "read");
+  }
+
+  get rules(): Rules {
+    return this.limits.rules;
+  }
+
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Call this before the updates that `keep` will follow. */
+  begin(): void {
+    this.hasRolledBack = false;
+    this.#ownBytes = this.runner.bytes - jsonBytes(this.store.rows.list);
+  }
+
+  apply(update: Update, place: CommandPlace, revision: number): Applied {
+    [this.#place, this.#revision] = [place, revision];
+    const outcome = applyUpdate(this, update);
+    if (typeof outcome !== "string") return outcome;
+    this.hasRolledBack = true;
+    return { applied: false, result: outcome };
+  }
+
+  /** Applies an update, and takes a checkpoint of a subclass's own state. If either fails, both are undone. */
+  applyAndKeep(update: Update, place: CommandPlace, revision: number): Applied {
+    const undo = this.store.mark();
+    this.begin();
+    const outcome = this.apply(update, place, revision);
+    const reason = this.hasRolledBack ? outcome.result! : this.keep(revision);
+    if (reason === null) return outcome;
+    this.runner.drop();
+    undo();
+    return { applied: false, result: reason };
+  }
+
+  /** Takes a checkpoint of a subclass's own state, which has a limit of its own. Returns the reason on failure. */
+  keep(revision?: number): string | null {
+    const { rules, store: { rows, rows: { list } } } = this;
+    const special = list.filter((row) => hasAttributes(row) && revisionOf(row) === revision);
+    const keepsAttributes = () =>
+      special.every((row) => JSON.stringify(attributesOf(rows.get(row[0]))) === JSON.stringify(attributesOf(row)))
+        ? null
+        : REFUSALS.attributesNotSaved.text();
+    // Only growth is refused, because an expiry may have exceeded the limit.
+    const maxStateBytes = Math.max(rules.maxStateBytes, this.#ownBytes) + jsonBytes(list);
+    return this.runner.keep({ ...rules, maxStateBytes }, keepsAttributes);
+  }
+
+  /** Ends the leases that the entry names, whatever a subclass does. If that cannot save the result, their keys are only released. */
+  expire(expired: NonNullable<Entry["expired"]>, instanceNumber: number, now: number): void {
+    const { store, runner, rules } = this;
+    this.#place = { instanceNumber, position: POSITIONS - 1, now };
+    this.#revision = revisionAt(instanceNumber, POSITIONS - 1);
+    if (!runner.hasOwnState) return applyExpiry(this, expired);
+    const isKept = () => runner.keep({ ...rules, maxStateBytes: Infinity }) === null;
+    const undo = store.mark();
+    runner.begin(rules);
+    applyExpiry(this, expired);
+    if (isKept()) return;
+    runner.drop();
+    undo();
+    if (expired.length > 1) return expired.forEach((lease) => this.expire([lease], instanceNumber, now));
+    const { revision } = this;
+    applyExpiry({ store, revision, endLease: (lease) => store.endLease(lease, revision, () => {}) }, expired);
+    if (!isKept()) runner.drop();
+  }
+
+  /**
+   * Returns a page of a key or prefix as `read` presents them, including keys that a subclass computes. Throws if that does. A prefix
+   * shows what reading all values does, because backups have always held that.
+   */
+  list(selection: Selection, maxBytes: number, place: CommandPlace): Listing {
+    const { store, runner } = this;
+    if (!this.#overridesRead) return store.list(selection, maxBytes);
+    const { key, prefix } = selection;
+    this.#place = place;
+    runner.begin(this.rules);
+    const all = prefix ? this.#allValues() : null;
+    const rows = [...prefix ? this.keys(key, all) : [key]].map((name) =>
+      this.#present(name, all === null || name === "" ? undefined : all.get(name) ?? null)
+    );
+    const { revision } = store.list({ key, prefix }, Infinity);
+    return { ...takeRows(seekIn(rows.filter((row) => row !== undefined)), selection, maxBytes), revision };
+  }
+
+  /** Returns a key as `read` presents it, or with the value that is `known` from reading all. */
+  #present(key: string, known?: string | null): Row | undefined {
+    const row = this.store.rows.get(key);
+    if (attributesOf(row).binary) return row;
+    const value = known === undefined ? this.runner.read(key, this.#place) : known;
+    if (value === null) return undefined;
+    return row ? withValue(row, value) : [key, value, this.runner.machine.decidedBy?.(key) ?? 0];
+  }
+
+  /** Returns `null` if the subclass answers with something else than keys and their texts. */
+  #allValues(): Map<string, string> | null {
+    const json = this.runner.read(ALL_VALUES, this.#place);
+    try {
+      const entries = Object.entries(JSON.parse(json!));
+      return entries.every(([, value]) => typeof value === "string") ? new Map(entries as [string, string][]) : null;
+    } catch {
+      return null;
+    }
+  }
+
+  // `Writer`.
+
+  /** A stored key exists even if `read` hides it. */
+  row(key: string, { ifValue, ifRevision, ifExists }: KeyConditions): Row | undefined {
+    const row = this.store.rows.get(key);
+    const needsRead = ifValue !== undefined || (row === undefined && (ifRevision ?? ifExists) !== undefined);
+    if (!this.#overridesRead || !needsRead) return row;
+    const shown = this.#present(key);
+    if (row === undefined && shown !== undefined && ifRevision && this.runner.machine.decidedBy?.(key) === null) {
+      throw new Error(REFUSALS.noRevision.text(key));
+    }
+    // No text equals the value of a hidden key.
+    return shown ?? row?.with(1, undefined) as Row | undefined;
+  }
+
+  keys(prefix: string, all = this.#overridesRead ? this.#allValues() : null): Iterable<string> {
+    const stored = this.store.keys(prefix);
+    if (!this.#overridesRead) return stored;
+    const unnamed = prefix === "" && this.#present("") !== undefined ? [""] : [];
+    const named = [...all?.keys() ?? []].filter((key) => key.startsWith(prefix));
+    return new Set([...stored, ...unnamed, ...named]);
+  }
+
+  refusal(command: Command): string | null {
+    return this.backend.refusal(command);
+  }
+
+  write(pending: Command, attributes?: KeyAttributes): Applied {
+    const { store, backend } = this;
+    // `Values.apply` has no parameters for the revision and the attributes. The subclass may change the command, or add others.
+    backend.redirect = (command) => {
+      const isAsGiven = (command.key ?? "") === pending.key && (!attributes?.binary || command.value === pending.value);
+      store.write(command, this.#revision, isAsGiven ? attributes : undefined);
+    };
+    try {
+      const outcome = this.runner.call(pending, this.#place, this.rules);
+      const isSpecial = attributes && (attributes.lease ?? pickContent(attributes));
+      if (!outcome.applied || !isSpecial || attributesOf(store.rows.get(pending.key!)) === attributes) return outcome;
+      return { applied: false, result: REFUSALS.attributesNotStored.text(pending.key!) };
+    } finally {
+      backend.redirect = null;
+    }
+  }
+
+  endLease(lease: StoredLease): void {
+    this.store.endLease(lease, this.#revision, (key) => {
+      if (!this.rules.routesEveryWrite) return this.store.rows.set(key, undefined);
+      try {
+        this.write({ key, value: null });
+      } catch {
+        // The lease must end whatever the subclass does. A key that remains is only released.
+      }
+    });
+  }
+}
