@@ -60,6 +60,7 @@ export function auditStateMachine(node: Parts, instanceNumber: number): void {
     const text = `the state machine has made a mistake in instance ${instanceNumber}: ${mistake}`;
     node.out.put({ kind: "trouble", text });
   }
+  for (const text of node.state.runner.warnings) node.out.put({ kind: "trouble", text });
 }
 
 /** Adds the durable state of the parts to that of the chain. */

@@ -144,6 +144,7 @@ export class ChainState {
     }
     if (store?.leases.size === 0) this.leaseClock.dropMarks();
     store?.endEntry(instanceNumber);
+    this.runner.warnings = this.#storeRunner?.takeWarnings?.() ?? [];
     this.#setVersion(Math.max(version, this.#version));
     this.#setQuota(results.findLast(isNewQuota)?.update.quota ?? this.#quota ?? entry.quota);
     this.#clusterId ??= clusterId;

@@ -32,6 +32,8 @@ type Call = readonly [command: Command, place: CommandPlace];
  * `Values` with its own `save` or `restore` needs one. `StoreRunner` applies all other updates without it.
  */
 export class MachineRunner {
+  /** What the log should say about the machine in the last entry, besides its mistakes. */
+  warnings: readonly string[] = [];
   /** The state after the last entry, as JSON. */
   #checkpoint: string;
   /** Replaces the JSON checkpoint for the built-in `Values`, whose saved tuples are immutable. Not used after protocol version 3. */

@@ -97,7 +97,7 @@ export class Values implements StateMachine {
 
   /**
    * Returns why a write is refused, or `null`. A refused step fails its transaction, which rolls back the store and whatever `save`
-   * returns. A key whose expiry is refused stays, without a lease.
+   * returns. A key whose expiry is refused stays, without a lease, and the log warns of it.
    */
   protected refusal(command: Command): string | null {
     return commandRefusal(command, this.#store, this);

@@ -48,6 +48,6 @@ export class DirectWriter implements StoreRunner, Writer {
   }
 
   endLease(lease: StoredLease): void {
-    this.store.endLease(lease, this.revision, (key) => this.store.rows.set(key, undefined));
+    this.store.endLease(lease, this.revision);
   }
 }

@@ -147,7 +147,7 @@ export class Store {
   }
 
   /** Ends a lease, and starts its lock delay. Its keys are released, unless `remove` deletes them. */
-  endLease(lease: StoredLease, revision: number, remove: (key: string) => void): void {
+  endLease(lease: StoredLease, revision: number, remove = (key: string): void => this.rows.set(key, undefined)): void {
     // The order of the index depends on when this node last restored a snapshot.
     const keys = [...this.contents.keysByLease.get(lease.id) ?? []].sort();
     const delayedKeys = keys.filter((key) =>

@@ -11,6 +11,9 @@ import { REFUSALS } from "../refusals.ts";
 import { type Backend, overrides } from "../values.ts";
 import { attributesOf, hasAttributes, pickContent, withValue } from "./row.ts";
 import type { StoreLimits, StoreRunner, Writer } from "./writer.ts";
+import { OutlivingKeys } from "./outliving_keys.ts";
+import { refusalOf } from "../machine_errors.ts";
+import { truncatedResult } from "../results.ts";
 
 /**
  * Runs the store behind a subclass of `Values`. Every write, also a step of a transaction or an expiry, passes through `Values.apply`,
@@ -25,6 +28,7 @@ export class SubclassWriter implements StoreRunner, Writer {
   /** The size of a subclass's own state at the last `begin`. */
   #ownBytes = 0;
   readonly #overridesRead: boolean;
+  readonly #outliving = new OutlivingKeys();
 
   constructor(private readonly backend: Backend, private readonly runner: MachineRunner, readonly limits: StoreLimits) {
     this.store = backend.store;
@@ -84,17 +88,23 @@ export class SubclassWriter implements StoreRunner, Writer {
     this.#place = { instanceNumber, position: POSITIONS - 1, now };
     this.#revision = revisionAt(instanceNumber, POSITIONS - 1);
     if (!runner.hasOwnState) return applyExpiry(this, expired);
-    const isKept = () => runner.keep({ ...rules, maxStateBytes: Infinity }) === null;
+    const keep = () => runner.keep({ ...rules, maxStateBytes: Infinity });
     const undo = store.mark();
     runner.begin(rules);
     applyExpiry(this, expired);
-    if (isKept()) return;
+    const failure = keep();
+    if (failure === null) return;
     runner.drop();
     undo();
     if (expired.length > 1) return expired.forEach((lease) => this.expire([lease], instanceNumber, now));
     const { revision } = this;
-    applyExpiry({ store, revision, endLease: (lease) => store.endLease(lease, revision, () => {}) }, expired);
-    if (!isKept()) runner.drop();
+    const endLease = (lease: StoredLease) => this.#endLease(lease, () => `failed after its deletion (${failure})`);
+    applyExpiry({ store, revision, endLease }, expired);
+    if (keep() !== null) runner.drop();
+  }
+
+  takeWarnings(): readonly string[] {
+    return this.#outliving.takeWarnings(this.store);
   }
 
   /**
@@ -180,13 +190,27 @@ export class SubclassWriter implements StoreRunner, Writer {
   }
 
   endLease(lease: StoredLease): void {
-    this.store.endLease(lease, this.#revision, (key) => {
-      if (!this.rules.routesEveryWrite) return this.store.rows.set(key, undefined);
-      try {
-        this.write({ key, value: null });
-      } catch {
-        // The lease must end whatever the subclass does. A key that remains is only released.
-      }
+    if (this.rules.routesEveryWrite) this.#endLease(lease, (key) => this.#tryToDelete(key));
+    else this.store.endLease(lease, this.#revision);
+  }
+
+  /** The lease must end whatever the subclass does. A key that remains is only released, for the reason that `remove` returns. */
+  #endLease(lease: StoredLease, remove: (key: string) => string): void {
+    const { store, revision } = this;
+    store.endLease(lease, revision, (key) => {
+      const reason = remove(key);
+      if (store.rows.get(key) !== undefined) this.#outliving.add({ key, lease: lease.id, revision, reason });
     });
+  }
+
+  #tryToDelete(key: string): string {
+    try {
+      const { applied, result = "no reason given" } = this.write({ key, value: null });
+      return applied
+        ? "accepted its deletion but kept it"
+        : `refused its deletion (${truncatedResult(result, this.rules)})`;
+    } catch (error) {
+      return `threw at its deletion (${refusalOf(error)})`;
+    }
   }
 }

@@ -21,6 +21,8 @@ export interface StoreRunner {
   expire(expired: NonNullable<Entry["expired"]>, instanceNumber: number, now: number): void;
   /** Returns a page of a key or prefix. Throws if the state machine cannot read it. */
   list(selection: Selection, maxBytes: number, place: CommandPlace): Listing;
+  /** Returns what the operator should know about the entry that was just applied. */
+  takeWarnings?(): readonly string[];
 }
 
 /** The store as the steps of one update see it. */
