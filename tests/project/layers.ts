@@ -14,7 +14,8 @@ const SYSTEM = ["platform", "net", "security", "config"];
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   paxos: [],
   chain: ["paxos"],
-  state: [],
+  // For `invariant`.
+  state: ["chain"],
   protocol: ["paxos", "chain", "state"],
   node: ["paxos", "chain", "state", "protocol"],
   service: ["paxos", ...NODE],

@@ -3,6 +3,7 @@ import type { Contents } from "../../state/store/contents.ts";
 import { compareKeys, isBefore } from "../../state/store/key_order.ts";
 import type { Sizes } from "../sizes.ts";
 import { type LogState, type Segment, segmentName } from "./segment.ts";
+import { invariant } from "../../chain/invariant.ts";
 
 /** How far the pages have come. */
 interface Position {
@@ -62,7 +63,7 @@ export class Sweep {
     contents.load(bytes, (replay) => {
       const add = (record: InstanceChanges, weight: number, changes = record[1]) => {
         replay(changes);
-        if (record[0] >= historyFrom) contents.record(record, weight);
+        if (record[0] >= historyFrom) contents.record(record, weight, true);
       };
       for (let number = first; number < next; number++) {
         const segment = number === next - 1 ? last! : read(segmentName(this.generation, number));
@@ -138,8 +139,12 @@ export class Sweep {
 
   /** Call this when the segment that `cut` returned is durable. */
   written(segment: Segment): void {
+    const { changes, page } = segment;
+    invariant(changes.every((record, index) => record === this.#tail[index]), "a segment holds the oldest changes");
+    invariant(page.cursor === this.#position.cursor, "a page begins where the previous one ends");
     this.#addSegment(segment);
-    this.dropFromTail(segment.changes.length);
+    this.dropFromTail(changes.length);
+    invariant((this.#tail.length === 0) === (this.#tailWeight === 0), "the weight of the tail matches its changes");
   }
 
   protected dropFromTail(count: number): void {
@@ -181,6 +186,7 @@ export class Sweep {
 
   /** Call this when the state of an instance is durable. */
   saved(instanceNumber: number): void {
+    invariant(instanceNumber >= this.#savedAt, "the saved instance never decreases");
     this.#savedAt = instanceNumber;
   }
 

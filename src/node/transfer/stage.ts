@@ -29,6 +29,8 @@ export class Stage {
 
   /** Adds what continues the stage, and returns whether there was any. Equal rows of `own` are shared, to save memory. */
   add({ since, upTo, changes, page }: Slice, own: Contents | null): boolean {
+    // The digest does not cover instance numbers, and the history relies on their order.
+    if (changes.some(([at], index) => at >= upTo || at < (changes[index - 1]?.[0] ?? 0))) return false;
     if (!this.continues(since)) {
       if (page?.cursor !== "") return false;
       // The first request may have been answered twice.

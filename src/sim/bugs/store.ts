@@ -11,8 +11,16 @@ import { LeaseExpiry } from "../../service/lease_expiry.ts";
 import type { Subject } from "../subject.ts";
 import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 
+/** Lacks the assertion on revisions, which would stop the node before the checkers are put to the test. */
+class UncheckedState extends ChainState {
+  constructor(...options: ConstructorParameters<typeof ChainState>) {
+    super(...options);
+    storeOf(this.machine)!.assertRising = () => {};
+  }
+}
+
 /** Keeps the steps before the one that failed. */
-class NoRollbackState extends ChainState {
+class NoRollbackState extends UncheckedState {
   constructor(...options: ConstructorParameters<typeof ChainState>) {
     super(...options);
     const store = storeOf(this.machine)!;
@@ -21,7 +29,7 @@ class NoRollbackState extends ChainState {
 }
 
 /** Gives all updates of an instance one revision. */
-class SharedRevisionState extends ChainState {
+class SharedRevisionState extends UncheckedState {
   protected override revisionAt(instanceNumber: number, _position: number): number {
     return revisionAt(instanceNumber);
   }

@@ -18,6 +18,7 @@ import { leaseBytes, valueBytes } from "../sizes.ts";
 import type { Row } from "./steps.ts";
 import { InsertionOrderTable, SortedTable, type Table } from "./table.ts";
 import { attributesOf, rowBytes, rowHash } from "./row.ts";
+import { invariant } from "../../chain/invariant.ts";
 
 /**
  * The keys and leases of the built-in store, with their indexes and recent changes.
@@ -67,6 +68,14 @@ export class Contents {
     return this.#bytesByLease.get(id) ?? 0;
   }
 
+  /** Call this after a commit or rollback. A size that has drifted shows at the latest when its last item goes. */
+  assertSizes(): void {
+    const { rows, leases, delays } = this;
+    invariant(isPlausible(rows.bytes, rows.size), "the size of the keys matches their number");
+    invariant(isPlausible(leases.bytes, leases.size), "the size of the leases matches their number");
+    invariant(isPlausible(this.#delayedBytes, delays.size), "the size of the lock delays matches their number");
+  }
+
   #accountRow(row: Row, sign: 1 | -1): number {
     const key = row[0];
     const bytes = rowBytes(row);
@@ -90,8 +99,9 @@ export class Contents {
   }
 
   /** Adds changes that have been made to the history, which keeps a quarter of the store's size. */
-  record(record: InstanceChanges, weight: number = weightOf(record[1])): void {
-    this.history.add(record, weight);
+  record(record: InstanceChanges, weight: number = weightOf(record[1]), isSaved = false): void {
+    if (isSaved) this.history.addSaved(record, weight);
+    else this.history.add(record, weight);
     this.history.trim(historyWeightOf(this.bytes));
   }
 
@@ -161,6 +171,10 @@ export class Contents {
     }
     return [{ cursor, next: "", rows, leases }, weight];
   }
+}
+
+function isPlausible(bytes: number, count: number): boolean {
+  return count === 0 ? bytes === 0 : bytes >= count;
 }
 
 function difference<Item>(

@@ -16,12 +16,15 @@ export class DirectWriter implements StoreRunner, Writer {
   apply(update: Update, _place: CommandPlace, revision: number): Applied {
     this.revision = revision;
     const outcome = applyUpdate(this, update);
+    // `applyUpdate` would turn the error into a refusal. A subclass is exempt, because it can modify rows in place.
+    this.store.contents.assertSizes();
     return typeof outcome === "string" ? { applied: false, result: outcome } : outcome;
   }
 
   expire(expired: NonNullable<Entry["expired"]>, instanceNumber: number): void {
     this.revision = revisionAt(instanceNumber, POSITIONS - 1);
     applyExpiry(this, expired);
+    this.store.contents.assertSizes();
   }
 
   list(selection: Selection, maxBytes: number): Listing {

@@ -1,5 +1,6 @@
 import { partitionPoint } from "./key_order.ts";
 import type { InstanceChanges } from "./changes.ts";
+import { invariant } from "../../chain/invariant.ts";
 
 /** The changes of the most recent instances. Instances that changed nothing take no room. */
 export class History {
@@ -12,6 +13,8 @@ export class History {
   /** The index of the oldest record that is kept. */
   #first = 0;
   #from = Infinity;
+  /** The instance of the last `add`. */
+  #added = -1;
 
   /** The last instance that has changed something; -1 if none is recorded. */
   get latest(): number {
@@ -29,6 +32,13 @@ export class History {
   }
 
   add(record: InstanceChanges, weight: number): void {
+    invariant(record[0] >= this.#added, "the history is in the order of instances");
+    this.#added = record[0];
+    this.addSaved(record, weight);
+  }
+
+  /** Adds a record from the disk, unchecked: 0.4 saved a peer's records in whatever order they came. */
+  addSaved(record: InstanceChanges, weight: number): void {
     this.covers(record[0]);
     this.#records.push(record);
     this.#offsets.push(this.#total);

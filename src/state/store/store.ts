@@ -7,6 +7,7 @@ import type { Command } from "../state_machine.ts";
 import { instanceOf, type KeyAttributes, POSITIONS, revisionOf, type Row } from "./steps.ts";
 import type { Table } from "./table.ts";
 import { attributesOf, createRevisionOf, createRow, withValue } from "./row.ts";
+import { invariant } from "../../chain/invariant.ts";
 
 export type { StoredLease };
 
@@ -42,6 +43,8 @@ export class Store {
   /** What the current entry has changed so far, and its weight. */
   #committed: Change[] = [];
   #committedWeight = 0;
+  /** The revision of its last commit. */
+  #lastRevision = 0;
   /** The weight of what the current entry has scanned or changed in vain. */
   wastedWeight = 0;
 
@@ -74,7 +77,8 @@ export class Store {
 
   /** Starts an entry. Returns the list in which `announce` will collect its writes. */
   beginEntry(): readonly KeyChange[] {
-    [this.#committed, this.#committedWeight, this.wastedWeight] = [[], 0, 0];
+    this.#committed = [];
+    this.#committedWeight = this.wastedWeight = this.#lastRevision = 0;
     return this.#announced = [];
   }
 
@@ -204,6 +208,7 @@ export class Store {
 
   /** Makes the provisional changes final, and records them for the history and for the revisions of lists. */
   commit(revision: number, { changes, weight }: Provisional = this.provisional(revision)): void {
+    this.assertRising(revision);
     const deleted: (readonly [string, number])[] = [];
     for (const change of changes) {
       this.#committed.push(change);
@@ -224,6 +229,15 @@ export class Store {
     this.leases.commit();
   }
 
+  /** The history checks the order of entries. Stored revisions are no measure, because they may come from a peer. */
+  assertRising(revision: number): void {
+    // The expiries of an entry share a revision, and a peer's absurd instance number leaves no precision for positions.
+    const mayRepeat = revision === this.#lastRevision &&
+      (revision % POSITIONS === POSITIONS - 1 || !Number.isSafeInteger(revision));
+    invariant(revision > this.#lastRevision || mayRepeat, "revisions rise within an entry");
+    this.#lastRevision = revision;
+  }
+
   /** Reports a write to watchers although it has changed no row. */
   announce(key: string, value: string | null, revision: number): void {
     this.#announced.push([key, value, instanceOf(revision), revision % POSITIONS] as KeyChange);
@@ -232,11 +246,11 @@ export class Store {
   /** Returns a function that undoes all later commits, except for their rows. */
   mark(): () => void {
     const [state, announced, { length }] = [this.save(), this.#announced, this.#announced];
-    const [count, weight] = [this.#committed.length, this.#committedWeight];
+    const [count, weight, revision] = [this.#committed.length, this.#committedWeight, this.#lastRevision];
     return () => {
       this.restore(state);
       announced.length = length;
-      [this.#committed.length, this.#committedWeight] = [count, weight];
+      [this.#committed.length, this.#committedWeight, this.#lastRevision] = [count, weight, revision];
     };
   }
 

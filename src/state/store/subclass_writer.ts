@@ -50,7 +50,8 @@ export class SubclassWriter implements StoreRunner, Writer {
   }
 
   apply(update: Update, place: CommandPlace, revision: number): Applied {
-    [this.#place, this.#revision] = [place, revision];
+    this.#place = place;
+    this.#revision = revision;
     const outcome = applyUpdate(this, update);
     if (typeof outcome !== "string") return outcome;
     this.hasRolledBack = true;
