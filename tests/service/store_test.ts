@@ -2,7 +2,7 @@
 import { Random } from "../../src/machine/random.ts";
 import type { Update } from "../../src/state/entry.ts";
 import { MAX_STATE_BYTES } from "../../src/state/limits.ts";
-import { keyValueOf, type Step } from "../../src/state/store/steps.ts";
+import type { Step } from "../../src/state/store/steps.ts";
 import { decodeDatagram } from "../../src/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
@@ -10,7 +10,7 @@ import { Mutator } from "../fuzz/mutation.ts";
 import Counter from "../support/counter.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { expect, list, proposal, register, send, timeoutMs, transact } from "./store_requests.ts";
-import { storedBytes } from "../../src/state/store/row.ts";
+import { keyValueOf, storedBytes } from "../../src/state/store/row.ts";
 
 Deno.test("of two writes in one instance, only the last has a revision that passes, also after a retry", () => {
   const cluster = new VirtualCluster();

@@ -1,7 +1,8 @@
 // Converts values between bytes and their stored form: UTF-8 stays text, and anything else is base64.
 import { jsonBytes, MAX_UPDATE_BYTES } from "../../state/limits.ts";
-import { keyValueOf, type Row } from "../../state/store/steps.ts";
+import type { Row } from "../../state/store/steps.ts";
 import type { KvEntry } from "./types.ts";
+import { keyValueOf } from "../../state/store/row.ts";
 
 /** Leaves room for the key and the other fields of the update. */
 const MAX_TEXT_BYTES = MAX_UPDATE_BYTES - 10_000;

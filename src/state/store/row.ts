@@ -4,7 +4,9 @@ import { addNumber, addText, addWord, finish } from "./digest.ts";
 import {
   instanceOf,
   type KeyAttributes,
+  type KeyValue,
   POSITIONS,
+  revisionAt,
   revisionOf,
   type Row,
   type SetStep,
@@ -82,6 +84,12 @@ export function createRow(
   if (attributes !== undefined) return [key, value, instanceNumber, position, created, attributes];
   if (created !== revision) return [key, value, instanceNumber, position, created];
   return position > 0 ? [key, value, instanceNumber, position] : [key, value, instanceNumber];
+}
+
+/** Decodes a row. */
+export function keyValueOf([key, value, instanceNumber, position, created, attributes]: Row): KeyValue {
+  const revision = revisionAt(instanceNumber, position);
+  return { key, value, revision, createRevision: created ?? revision, instanceNumber, ...attributes };
 }
 
 export function withValue(row: Row, value: string): Row {

@@ -159,7 +159,7 @@ export interface KeyValue extends KeyAttributes {
   readonly instanceNumber: number;
 }
 
-/** A key as it is stored and sent. Rows are immutable. Decode them with `keyValueOf`. */
+/** A key as it is stored and sent. Rows are immutable. `row.ts` builds and decodes them. */
 export type Row = readonly [
   key: string,
   value: string,
@@ -188,12 +188,6 @@ export function instanceOf(revision: number): number {
 /** Returns the revision of a row's last write, or of a deletion. */
 export function revisionOf(row: Row | Tombstone): number {
   return revisionAt(row[2], row[3]);
-}
-
-/** Decodes a row. */
-export function keyValueOf([key, value, instanceNumber, position, created, attributes]: Row): KeyValue {
-  const revision = revisionAt(instanceNumber, position);
-  return { key, value, revision, createRevision: created ?? revision, instanceNumber, ...attributes };
 }
 
 /** Returns whether a transaction only renews or revokes leases. Such a transaction may use the session table's reserve. */
