@@ -28,6 +28,14 @@ export interface LongPoll<T> extends Target {
   readonly signal: AbortSignal;
 }
 
+/**
+ * Returns whether the instance that a client has seen may belong to another cluster. Waiting for a later one would then hide
+ * changes, or a return to an older value. With `mayLag`, `current` is that of a node that may simply not have reached it yet.
+ */
+export function mayBeForeign(seen: number, current: number, mayLag = false): boolean {
+  return (!mayLag && seen >= current) || maySpanRecovery(seen, current);
+}
+
 /** Parks HTTP requests until the local node applies a change. A parked request causes no work. */
 export class LongPolls {
   /** The function that ends each pending poll. */
@@ -53,11 +61,10 @@ export class LongPolls {
     if (!poll.local && quorum.isCutOff && await quorum.staysCutOff()) return "cut_off";
     if (this.#pending.size >= MAX_LONG_POLLS) return "busy";
     const { from: given } = poll;
-    // Only a read can tell whether such a position belongs to an earlier cluster.
-    const mayBeForeign = given !== undefined &&
-      (given > node.instanceNumber || maySpanRecovery(given, node.instanceNumber));
     let from = given ?? 0;
-    let mustRead = given === undefined || mayBeForeign || (!poll.local && !node.health.isInTouch);
+    // Only a read can tell whether a position belongs to an earlier cluster.
+    let mustRead = given === undefined || mayBeForeign(given - 1, node.instanceNumber) ||
+      (!poll.local && !node.health.isInTouch);
     let isOver = poll.signal.aborted || this.stopping.aborted;
     let isCutOff = false;
     let interruptWait = () => {};

@@ -1,5 +1,4 @@
 // What the routes of the key-value store share: reads that can wait for a change, and the status of each outcome.
-import { maySpanRecovery } from "../protocol/instance_numbers.ts";
 import type {
   GetOutcome,
   KvListing,
@@ -12,10 +11,10 @@ import type {
 import { type Span, spanOf } from "../client/kv/lists.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { excerptOf } from "../state/limits.ts";
-import { revisionAt } from "../state/store/steps.ts";
+import { instanceOf } from "../state/store/steps.ts";
 import type { DirectReads } from "./direct_reads.ts";
 import { outcomeToJson } from "./json.ts";
-import { type LongPolls, MAX_LONG_POLLS } from "./long_polls.ts";
+import { type LongPolls, MAX_LONG_POLLS, mayBeForeign } from "./long_polls.ts";
 import type { QuorumMonitor } from "./quorum_monitor.ts";
 import type { RequestTarget } from "./request_target.ts";
 import { json, TRY_AGAIN } from "./responses.ts";
@@ -105,11 +104,9 @@ export function readKeys<View>(
     : () =>
       reads.entry(key, local, keysOnly).then((found) => found.outcome === "value" ? rendered(query, found) : found);
   if (wait === null) return polls.read(readId, read);
-  // A revision that this cluster has not reached is from another cluster. Waiting for it would hide every change.
   const isNew = (found: Rendered<View> | ReadFailure) =>
     found.outcome !== "value" || found.revision > wait.after ||
-    (!local && wait.after >= revisionAt(found.nodeInstanceNumber)) ||
-    (found.revision !== wait.after && maySpanRecovery(wait.after / revisionAt(0), found.nodeInstanceNumber));
+    (found.revision !== wait.after && mayBeForeign(instanceOf(wait.after), found.nodeInstanceNumber, local));
   return polls.until({ key, prefix, local, readId, read, isNew, ...wait })
     .then((found) => found === "cut_off" ? CUT_OFF : found);
 }

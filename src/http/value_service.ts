@@ -1,6 +1,5 @@
 import type { GetOutcome, KvPutOptions, ProposeOutcome } from "../client/client.ts";
 import { textOf } from "../client/kv/encoding.ts";
-import { maySpanRecovery } from "../protocol/instance_numbers.ts";
 import { ALL_VALUES, jsonBytes, keyError, tooLarge } from "../state/limits.ts";
 import { instanceOf } from "../state/store/steps.ts";
 import { leaseId } from "../wire/store_shapes.ts";
@@ -15,6 +14,7 @@ import {
   tagOf,
   tagOfWrite,
 } from "./entity_tags.ts";
+import { mayBeForeign } from "./long_polls.ts";
 import { allowHarmless } from "./parameters.ts";
 import type { RequestTarget } from "./request_target.ts";
 import { bodyOf, decodeKey, parseNumber, RequestError, ttlOf, validate } from "./requests.ts";
@@ -188,9 +188,7 @@ export class ValueService {
         // Answering with the client's own ETag would make it poll in a tight loop.
         if (key === ALL_VALUES) return this.#all?.text !== found.value || this.#all.tag !== tagOf(after);
         const { instanceNumber, nodeInstanceNumber } = found;
-        // Waiting for an ETag of another cluster would hide changes, or a return to an older value.
-        const isForeign = (!isLocal && after >= nodeInstanceNumber) ||
-          maySpanRecovery(after, nodeInstanceNumber);
+        const isForeign = mayBeForeign(after, nodeInstanceNumber, isLocal);
         // A missing key may have been deleted in any instance, unless there has been none.
         if (instanceNumber === null) return hasChanged || nodeInstanceNumber - 1 !== after;
         return hasChanged || instanceNumber > after || (isForeign && instanceNumber !== after);
