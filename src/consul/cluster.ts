@@ -1,8 +1,8 @@
 // The routes that describe the cluster. Only `status/leader` needs a quorum.
+import { SILENT_INTERVALS } from "../http/node_view.ts";
 import { json } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
 import { parseAddress } from "../net/addresses.ts";
-import { SILENT_INTERVALS } from "../service/health.ts";
 import { VERSION } from "../version.ts";
 import { read } from "./protocol.ts";
 import { whileInTouch } from "./stale.ts";

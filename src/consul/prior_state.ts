@@ -2,6 +2,7 @@
 import type { KvEntry } from "../client/client.ts";
 import { ChangeCursor } from "../client/kv/change_cursor.ts";
 import { entryOf } from "../client/kv/encoding.ts";
+import { hasHistoryOf } from "../http/node_view.ts";
 import { RequestError } from "../http/requests.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
 import { isKeyChange, type KeyChange } from "../state/store/changes.ts";
@@ -91,9 +92,9 @@ export class PriorState {
   }
 
   #followOwnHistory(revision: number): boolean {
-    const { instanceNumber, stateChecksums, state: { store, clusterId } } = this.options.node;
+    const { instanceNumber, state: { store } } = this.options.node;
     const [first, last] = [instanceOf(this.#cursor.position + 1), instanceOf(revision)];
-    if (store === null || clusterId !== this.#clusterId || stateChecksums.outvotedAt !== undefined) return false;
+    if (store === null || !hasHistoryOf(this.options.node, this.#clusterId)) return false;
     if (last < first || instanceNumber <= last || store.history.from(instanceNumber) > first) return false;
     for (const [[instanceNumber, changes]] of store.history.since(first)) {
       if (instanceNumber > last) break;

@@ -1,4 +1,5 @@
 // `?stale`: linearizable while the node has a quorum, and from its own copy otherwise.
+import { hasCopy } from "../http/node_view.ts";
 import { RequestError } from "../http/requests.ts";
 import type { StoreOptions, Wait } from "../http/store.ts";
 
@@ -12,13 +13,8 @@ export function readAs(
   wait: Wait | null,
   read: Read,
 ): Promise<Response> {
-  const mayBeStale = query.has("stale") && !query.has("consistent") && hasCopy(options);
+  const mayBeStale = query.has("stale") && !query.has("consistent") && hasCopy(options.node);
   return mayBeStale ? readStale(options, wait, read) : read(wait, false);
-}
-
-/** An empty node would report that no key exists, and an outvoted one has wrong values. Other nodes may answer for them. */
-function hasCopy({ node: { state, stateChecksums } }: StoreOptions): boolean {
-  return state.store !== null && !state.members.isFounding && stateChecksums.outvotedAt === undefined;
 }
 
 async function readStale(options: StoreOptions, wait: Wait | null, read: Read): Promise<Response> {
@@ -30,12 +26,12 @@ async function readStale(options: StoreOptions, wait: Wait | null, read: Read): 
   abandoned?.abort();
   const remaining = () => wait && { ...wait, timeoutMs: Math.max(deadlineMs - performance.now(), 0) };
   // A node also loses touch by being outvoted, which can happen during either wait.
-  if (!hasCopy(options)) return await read(remaining(), false);
+  if (!hasCopy(options.node)) return await read(remaining(), false);
   const response = await read(remaining(), true);
   // What ends a wait is usually the return of the quorum.
-  if (!hasCopy(options) || (wait !== null && options.node.health.isInTouch)) {
+  if (!hasCopy(options.node) || (wait !== null && options.node.health.isInTouch)) {
     await response.body?.cancel();
-    return await (hasCopy(options) ? readStale(options, null, read) : read(null, false));
+    return await (hasCopy(options.node) ? readStale(options, null, read) : read(null, false));
   }
   response.headers.set("x-consul-knownleader", "false");
   response.headers.set("x-consul-lastcontact", `${lastContactMs(options)}`);

@@ -2,7 +2,7 @@
 import type { Slice } from "../protocol/messages.ts";
 import { describeEntry, type Entry } from "../state/entry.ts";
 import { describeApplied, whyNoEffect } from "../state/entry_text.ts";
-import type { NodeState } from "../node/node_state.ts";
+import type { NodeState } from "./node_view.ts";
 import type { Message, NodeEvent } from "../server/log.ts";
 import { excerptOf, MAX_COMMAND_BYTES } from "../state/limits.ts";
 import { proposalIdToJson, transferToJson } from "./field_json.ts";

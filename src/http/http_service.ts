@@ -1,22 +1,19 @@
 import type { PaxosClient } from "../client/client.ts";
 import type { LocalNode } from "../client/local_node.ts";
-import type { ReplicatedValue } from "../service/replicated_value.ts";
-import { defaultKeyValue } from "../service/replies.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { isIpv6, isLoopback } from "../net/addresses.ts";
 import type { ClusterConfiguration } from "../config/configuration.ts";
 import { BACKLOG } from "../net/connection_listener.ts";
 import { NetworkError, osReason } from "../platform/errors.ts";
-import type { Traffic } from "../server/messenger.ts";
 import { type AccessRules, type Certificate, readRefusal, tokenRefusal, writeRefusal } from "./access.ts";
 import { changesRoute } from "./changes_route.ts";
 import { DirectReads } from "./direct_reads.ts";
 import type { EventFeed } from "./event_feed.ts";
-import { shownState } from "../server/shown_state.ts";
 import { stateFields } from "./event_json.ts";
 import { Health } from "./health.ts";
 import { statusToJson } from "./json.ts";
 import { metricsText, metricsType } from "./metrics.ts";
+import { defaultValueOf, type NodeView, type ServerView, stateOf } from "./node_view.ts";
 import { openOwnClient } from "./own_client.ts";
 import { RequestCounts } from "./request_counts.ts";
 import { HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
@@ -48,12 +45,6 @@ export interface HttpAddress {
   readonly host: string;
   /** The port. 0 means any free port. */
   readonly port: number;
-}
-
-/** The part of `Server` that the HTTP service uses. */
-export interface ServerView extends Pick<LocalNode, "connect"> {
-  readonly node: ReplicatedValue;
-  readonly traffic: Readonly<Traffic>;
 }
 
 export interface HttpOptions {
@@ -114,7 +105,8 @@ export class HttpService {
   }
 
   private constructor(options: HttpOptions, readonly client: PaxosClient, localNode: LocalNode) {
-    const { feed, observed: { node }, address: { host, port }, name, configuration, certificate, token } = options;
+    const { feed, address: { host, port }, name, configuration, certificate, token } = options;
+    const node: NodeView = options.observed.node;
     this.#options = options;
     this.#pauseDetector = new PauseDetector(options.clocks);
     this.#hosts = [host, ...options.hosts ?? [], ...Array.from(configuration.nodes.values(), ({ host }) => host)];
@@ -255,16 +247,16 @@ export class HttpService {
   }
 
   #status(status: StatusResult | null): Response {
-    const { observed: { node }, name } = this.#options;
-    return json(status === null ? 503 : 200, statusToJson(name, status, defaultKeyValue(node)));
+    const { observed, name } = this.#options;
+    return json(status === null ? 503 : 200, statusToJson(name, status, defaultValueOf(observed)));
   }
 
   #events(method: string): Response {
-    const { feed, observed: { node } } = this.#options;
+    const { feed, observed } = this.#options;
     // nginx would hold events back until its buffer is full.
     const headers = { ...HEADERS, "content-type": "text/event-stream", "x-accel-buffering": "no" };
     if (method === "HEAD") return new Response(null, { headers });
-    const stream = feed.open(stateFields(shownState(node.state, node.save())));
+    const stream = feed.open(stateFields(stateOf(observed)));
     if (stream === null) return text(503, "too many clients are reading /events", TRY_AGAIN);
     return new Response(stream.pipeThrough(new TextEncoderStream()), { headers });
   }

@@ -1,7 +1,6 @@
 import { maySpanRecovery } from "../protocol/instance_numbers.ts";
 import type { UpdatesResult } from "../protocol/requests.ts";
-import type { Target } from "../service/watch/subscriptions.ts";
-import type { ReplicatedValue } from "../service/replicated_value.ts";
+import type { NodeView, Target } from "./node_view.ts";
 import type { QuorumMonitor } from "./quorum_monitor.ts";
 
 /** Maximum number of pending long polls per node. */
@@ -45,7 +44,7 @@ export class LongPolls {
   #activeCount = 0;
 
   constructor(
-    private readonly node: Pick<ReplicatedValue, "watchers" | "instanceNumber" | "health">,
+    private readonly node: NodeView,
     private readonly quorum: QuorumMonitor,
     private readonly stopping: AbortSignal,
   ) {

@@ -1,5 +1,5 @@
 import type { PaxosClient } from "../client/client.ts";
-import type { ReplicatedValue } from "../service/replicated_value.ts";
+import type { NodeView } from "./node_view.ts";
 
 export const CHECK_INTERVAL_MS = 1000;
 /** How long a node that is out of touch tries to read through any node. Shorter outages end no request. */
@@ -20,7 +20,7 @@ export class QuorumMonitor {
   #probedInstance: number | null = null;
 
   constructor(
-    private readonly node: Pick<ReplicatedValue, "name" | "health">,
+    private readonly node: NodeView,
     private readonly client: Pick<PaxosClient, "status" | "kv">,
     private readonly stopping: AbortSignal,
   ) {

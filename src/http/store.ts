@@ -9,12 +9,12 @@ import type {
   RefusalCause,
 } from "../client/client.ts";
 import { type Span, spanOf } from "../client/kv/lists.ts";
-import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { excerptOf } from "../state/limits.ts";
 import { instanceOf } from "../state/store/steps.ts";
 import type { DirectReads } from "./direct_reads.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, MAX_LONG_POLLS, mayBeForeign } from "./long_polls.ts";
+import type { NodeView } from "./node_view.ts";
 import type { QuorumMonitor } from "./quorum_monitor.ts";
 import type { RequestTarget } from "./request_target.ts";
 import { json, TRY_AGAIN } from "./responses.ts";
@@ -30,7 +30,7 @@ export interface StoreOptions {
   readonly reads: DirectReads;
   /** The local node. */
   readonly name: string;
-  readonly node: ReplicatedValue;
+  readonly node: NodeView;
   readonly polls: LongPolls;
   readonly quorum: QuorumMonitor;
   /** Aborts when the node stops. */

@@ -33,8 +33,8 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   client: ["paxos", "state", "protocol", "wire", "machine", "deprecated.ts", ...SYSTEM],
   jobs: ["client"],
   backup: [...NODE, "wire", "platform", "config", "storage", "client", "jobs"],
-  http: [...CONSENSUS, ...SYSTEM, "server", "client", "version.ts"],
-  consul: [...NODE, "wire", "net", "service", "client", "http", "version.ts"],
+  http: ["paxos", "state", "protocol", "node", "service", "wire", ...SYSTEM, "server", "client", "version.ts"],
+  consul: ["state", "protocol", "wire", "net", "client", "http", "version.ts"],
   sim: [...CONSENSUS, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
   check: [...CONSENSUS, "machine", "sim"],
@@ -107,6 +107,9 @@ const LONG_FILE_LINES = 300;
 
 /** The only files in `src/service` that may import Chain. The others use ChainView. */
 const CHAIN_IMPORTERS: readonly string[] = ["src/service/chain_view.ts", "src/service/replicated_value.ts"];
+/** The only file in `src/http` that may import the node, or more of the server than its events and counters. */
+const NODE_VIEW = "src/http/node_view.ts";
+const NODE_INTERNALS = /^src\/(node|service|server(?!\/(log|messenger)\.ts))\//;
 /** Keeps src/paxos short enough to read first. Comments and blank lines do not count. */
 const MAX_CORE_LINES = 250;
 
@@ -193,6 +196,7 @@ function checkImport(path: string, specifier: string): string | null {
   if (from === "service" && target === "src/node/chain.ts" && !CHAIN_IMPORTERS.includes(path)) {
     return "it imports the whole chain: use ChainView";
   }
+  if (from === "http" && NODE_INTERNALS.test(target) && path !== NODE_VIEW) return "it imports the node: use NodeView";
   if (from === to || LAYERS[from]?.includes(to)) return null;
   return `${from} must not import ${to} (${specifier})`;
 }
