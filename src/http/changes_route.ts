@@ -1,7 +1,9 @@
 // `/changes`: a long poll for the changes of a key or prefix above a revision.
 import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, updatesOf } from "../client/kv/changes.ts";
+import type { ChangesResult } from "../protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
 import { revisionAt } from "../state/store/steps.ts";
+import { hasHistoryOf } from "./node_view.ts";
 import { allowOnly } from "./parameters.ts";
 import { parseNumber, RequestError } from "./requests.ts";
 import { json, notAllowed, text, TRY_AGAIN } from "./responses.ts";
@@ -35,16 +37,31 @@ export const changesRoute: Route = async (options, { method, signal }, { searchP
   }
 
   const readId = JSON.stringify(["changes", key, prefix, after]);
+  let wokenBy: ChangesResult | null = null;
+  const subscribe = (wake: () => void) => {
+    let isParked = false;
+    const cancel = node.watchers.subscribeToChanges({ key, prefix }, after, (result) => {
+      // A decision that counts this node's unsaved vote can still be undone (S1), and the client's request waits for
+      // that save. Only within the node's step does `hasVoted` tell.
+      const isFinal = isParked && !node.out.hasVoted;
+      // Another node may have a longer history, or more room for answers.
+      if (isFinal && result.result === "changes" && result.changes.length > 0) wokenBy = result;
+      wake();
+    });
+    isParked = true;
+    return cancel;
+  };
   const read = async () => {
-    const found = await client.changes({ key, prefix, after, timeoutMs: TIMEOUT_MS });
+    const found = wokenBy !== null && node.watchers.hasChanges && hasHistoryOf(node, client.clusterId)
+      ? { ...wokenBy, outcome: "value" as const }
+      : await client.changes({ key, prefix, after, timeoutMs: TIMEOUT_MS });
     if (found.outcome !== "value") return found;
     const changes = updatesOf(found.changes).map(updateToJson);
     const body = `${JSON.stringify({ revision: found.through, changes })}\n`;
     return { outcome: found.outcome, isEmpty: changes.length === 0, body };
   };
   const polled = await polls.until({
-    ...{ key, prefix, readId, read, signal, timeoutMs: LONG_POLL_MS },
-    subscribe: (wake) => node.watchers.subscribeToChanges({ key, prefix }, after, wake),
+    ...{ key, prefix, readId, read, subscribe, signal, timeoutMs: LONG_POLL_MS },
     isNew: (found, wasWoken) => wasWoken || found.outcome !== "value" || !found.isEmpty,
   });
   if (polled === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);

@@ -16,8 +16,9 @@ type View<T, Name extends keyof T> = Readonly<Pick<T, Name>>;
 /** What a route may read of the node. */
 export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers" | "leaseStatus"> {
   readonly state: View<Node["state"], "clusterId" | "version" | "rules" | "members" | "machine" | "store">;
-  readonly watchers: View<Node["watchers"], "subscribe" | "subscribeToChanges">;
+  readonly watchers: View<Node["watchers"], "subscribe" | "subscribeToChanges" | "hasChanges">;
   readonly health: View<Node["health"], "isInTouch" | "status">;
+  readonly out: View<Node["out"], "hasVoted">;
   readonly settings: View<Node["settings"], "syncIntervalMs">;
   readonly stateChecksums: View<Node["stateChecksums"], "outvotedAt">;
   readonly transfer: View<Node["transfer"], "stage">;
