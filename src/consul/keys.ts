@@ -2,16 +2,18 @@
 import type { KvListing } from "../client/client.ts";
 import { bodyOf, decodeKey, parseNumber, RequestError, validate } from "../http/requests.ts";
 import { notAllowed, text } from "../http/responses.ts";
-import { type Route, type StoreOptions, TIMEOUT_MS, type Wait } from "../http/store.ts";
+import { type Route, type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
 import { keyError } from "../state/limits.ts";
 import { folderOf } from "../state/store/listing.ts";
 import { revisionAt } from "../state/store/steps.ts";
 import { execute } from "./operations.ts";
-import { redirectToCleanPath } from "./paths.ts";
+import { cleanPath, readEither, redirectTo } from "./paths.ts";
 import { booleanResponse, failureOf, pairOf, read, type View, waitOf } from "./protocol.ts";
-import { readAs } from "./stale.ts";
+import { type Read, readAs } from "./stale.ts";
 import { streamList } from "./streams.ts";
 import { steps } from "../wire/store_shapes.ts";
+
+const ROUTE = "/v1/kv/";
 
 /** The verb of a write, by method and parameter. */
 const VERBS: Readonly<Record<string, string>> = {
@@ -26,15 +28,30 @@ const VERBS: Readonly<Record<string, string>> = {
 
 export const keyRoute: Route = (options, request, { pathname, searchParams: query }, refusal) => {
   const { method } = request;
-  const key = decodeKey(pathname.slice("/v1/kv/".length));
-  if (key === null) throw new RequestError("the key is not percent-encoded UTF-8");
-  const keysOnly = method === "GET" && query.has("keys");
-  const prefix = keysOnly || query.has("recurse");
-  const invalid = prefix ? null : key === "" ? "Missing key name" : keyError(key);
-  if (invalid !== null) throw new RequestError(invalid);
+  const prefix = (method === "GET" && query.has("keys")) || query.has("recurse");
+  const key = keyOf(pathname, prefix);
+  if (key instanceof RequestError) throw key;
   if (method === "PUT" || method === "DELETE") return refusal ?? write(options, key, request, query);
   if (method !== "GET") return notAllowed("GET, PUT, DELETE");
 
+  const [wait, literal, path] = [waitOf(request, query), readerOf(options, key, query), cleanPath(pathname)];
+  if (path === null) return readAs(options, query, wait, literal);
+  const cleanKey = path.startsWith(ROUTE) ? keyOf(path, prefix) : null;
+  const clean = typeof cleanKey === "string" ? readerOf(options, cleanKey, query) : null;
+  // The wait happens here. With its index, the client would wait again, and for the clean name alone.
+  return readAs(options, query, wait, readEither(literal, clean, () => redirectTo(path, request, "index")));
+};
+
+function keyOf(pathname: string, prefix: boolean): string | RequestError {
+  const key = decodeKey(pathname.slice(ROUTE.length));
+  if (key === null) return new RequestError("the key is not percent-encoded UTF-8");
+  const invalid = prefix ? null : key === "" ? "Missing key name" : keyError(key);
+  return invalid === null ? key : new RequestError(invalid);
+}
+
+function readerOf(options: StoreOptions, key: string, query: URLSearchParams): Read {
+  const keysOnly = query.has("keys");
+  const prefix = keysOnly || query.has("recurse");
   // Consul accepts the misspelling too.
   const separator = query.get("separator") || query.get("seperator") || "";
   const isRaw = !prefix && query.has("raw");
@@ -51,7 +68,7 @@ export const keyRoute: Route = (options, request, { pathname, searchParams: quer
       : { status: 404, body: null };
   };
   const page = keysOnly ? { separator } : {};
-  const answer = (wait: Wait | null, local: boolean) => {
+  return (wait, local) => {
     const stream = () => {
       const source = local && { local, node: options.name };
       return streamList(options, {
@@ -62,17 +79,7 @@ export const keyRoute: Route = (options, request, { pathname, searchParams: quer
     };
     return read(options, { key, prefix, keysOnly, local, page, viewId: `kv ${isRaw}`, render }, wait, stream);
   };
-  const wait = waitOf(request, query);
-  const redirect = redirectToCleanPath(request, pathname);
-  if (redirect === null) return readAs(options, query, wait, answer);
-  // Unlike in Consul, a key can have such a name, and then takes precedence.
-  return readAs(options, query, null, answer).then(async (literal) => {
-    if (literal.status === 404) return redirect;
-    if (wait === null) return literal;
-    await literal.body?.cancel();
-    return await readAs(options, query, wait, answer);
-  });
-};
+}
 
 async function write(options: StoreOptions, key: string, request: Request, query: URLSearchParams): Promise<Response> {
   const modifiers = ["cas", "acquire", "release", "recurse", "ttl", "prefix"].filter((name) => query.has(name));

@@ -1,11 +1,17 @@
 // Consul redirects a path with `//`, `.` or `..` to the clean one. Templates that join paths rely on that.
 import { HEADERS } from "../http/responses.ts";
+import type { Read } from "./stale.ts";
 
 /**
  * Returns `null` if the path is clean, or leaves the API. Use it only for GET: Go follows the 301 of a write with a
  * GET, so Consul's own command reports success for a write that never happened.
  */
-export function redirectToCleanPath({ url }: Request, pathname: string): Response | null {
+export function redirectToCleanPath(request: Request, pathname: string): Response | null {
+  const path = cleanPath(pathname);
+  return path === null ? null : redirectTo(path, request);
+}
+
+export function cleanPath(pathname: string): string | null {
   if (!pathname.includes("//") && !pathname.includes("/.")) return null;
   const segments: string[] = [];
   for (const segment of pathname.split("/")) {
@@ -14,9 +20,56 @@ export function redirectToCleanPath({ url }: Request, pathname: string): Respons
   }
   const joined = `/${segments.join("/")}`;
   const clean = pathname.endsWith("/") || joined === "/v1/kv" ? `${joined}/` : joined;
-  if (clean === pathname || !clean.startsWith("/v1/")) return null;
-  const query = url.includes("?") ? url.slice(url.indexOf("?")) : "";
+  return clean === pathname || !clean.startsWith("/v1/") ? null : clean;
+}
+
+/** Keeps the query, except for the parameter `without`. */
+export function redirectTo(path: string, { url }: Request, without?: string): Response {
+  const given = url.includes("?") ? url.slice(url.indexOf("?") + 1).split("&") : [];
+  const query = given.filter((part) => without === undefined || !new URLSearchParams(part).has(without)).join("&");
   // A client would take `#` for a fragment and `\` for a slash.
-  const location = (clean + query).replace(/[^!-~]|[#\\]/gu, encodeURIComponent);
+  const location = (query === "" ? path : `${path}?${query}`).replace(/[^!-~]|[#\\]/gu, encodeURIComponent);
   return new Response(null, { status: 301, headers: { ...HEADERS, location } });
+}
+
+/**
+ * Unlike in Consul, a key can have an unclean name, and then takes precedence. While it is missing, a blocking query
+ * waits for both names, because the writer may use either. `clean` is `null` if the clean path names no key.
+ */
+export function readEither(literal: Read, clean: Read | null, redirect: () => Response): Read {
+  const current = async (local: boolean) => {
+    const own = await literal(null, local);
+    if (own.ok) return own;
+    const other = clean && await withoutBody(clean(null, local));
+    return other === null || other.ok ? redirect() : indexOf(other) > indexOf(own) ? other : own;
+  };
+  return async (wait, local) => {
+    if (wait === null) return await current(local);
+    const own = await withoutBody(literal(null, local));
+    if (clean === null || (own.ok && indexOf(own) >= wait.after)) return await literal(wait, local);
+    const other = await withoutBody(clean(null, local));
+    const showsClean = !own.ok && (other.ok || indexOf(other) > indexOf(own));
+    const [shown, hidden] = showsClean ? [other, own] : [own, other];
+    // The client's index is from the name that no longer answers, and would hide the older state of the one that does.
+    if (indexOf(shown) < wait.after && wait.after <= indexOf(hidden)) return await current(local);
+    if (own.ok) return await literal(wait, local);
+    const finished = new AbortController();
+    const signal = AbortSignal.any([wait.signal, finished.signal]);
+    // An old index of another name would look like one from before a recovery, and end the wait at once.
+    const change = (read: Read, last: Response) =>
+      withoutBody(read({ ...wait, signal, after: last === shown ? wait.after : indexOf(last) }, local));
+    await Promise.race([change(literal, own), change(clean, other)]).finally(() => finished.abort());
+    return await current(local);
+  };
+}
+
+/** A streamed list keeps its place until its body is cancelled. */
+async function withoutBody(reading: Promise<Response>): Promise<Response> {
+  const response = await reading;
+  await response.body?.cancel();
+  return response;
+}
+
+function indexOf({ headers }: Response): number {
+  return Number(headers.get("x-consul-index"));
 }

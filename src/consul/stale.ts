@@ -4,7 +4,7 @@ import { RequestError } from "../http/requests.ts";
 import type { StoreOptions, Wait } from "../http/store.ts";
 
 /** With `local`, it reads this node's copy. */
-type Read = (wait: Wait | null, local: boolean) => Promise<Response>;
+export type Read = (wait: Wait | null, local: boolean) => Promise<Response>;
 
 /** Reads in the consistency mode that the query asks for. */
 export function readAs(
