@@ -16,6 +16,8 @@ import { withoutFailedStep } from "../../state/refusals.ts";
 
 /** The protocol version that introduced transactions and listings. */
 const MIN_VERSION = 3;
+/** How long to wait for the other nodes before asking a busy one again. */
+const FIRST_GRACE_MS = 250;
 
 const CONDITIONS = ["ifRevision", "ifValue", "ifExists", "ifLease"];
 const USE_CONDITIONS = `the conditions are ${CONDITIONS.join(", ")}`;
@@ -90,13 +92,16 @@ export function createKvClient(transport: Transport): KvClient {
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
     const untilMs = performance.now() + timeoutMs;
     let leftMs = timeoutMs;
-    while (!isSupported) {
+    // A node that is busy now may be ready long before a silent one answers. The wait doubles, so that distant nodes get their turn.
+    for (let graceMs = FIRST_GRACE_MS; !isSupported; graceMs = Math.min(2 * graceMs, leftMs / 2)) {
       const failure = await transport.ask(
         { operation: "status", reach: false },
         { ...options, timeoutMs: leftMs },
         (response) => {
           if (response.result === "status" && response.usage?.quota !== undefined) lists.hasQuota = true;
-          return judgeSupport(response, options.local ?? false);
+          const verdict = judgeSupport(response, options.local ?? false);
+          const isBusy = verdict.value?.outcome === "refused" && verdict.value.cause === "busy";
+          return isBusy && !options.local ? { ...verdict, graceMs } : verdict;
         },
       );
       if (failure === null) isSupported = true;
