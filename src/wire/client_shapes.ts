@@ -67,7 +67,7 @@ const decision = openRecord({
   promisedEarlier: flag,
 }, { description: text() });
 const peer = openRecord({ name, heardMs: orNull(typed("number")), answers: orNull(flag) });
-const diagnostic = openRecord({ kind: text(), about: orNull(name), text: text() });
+const diagnostic = openRecord({ kind: text(), about: orNull(name), text: text() }, { code: text() });
 
 const versions = { version: whole(1), next: orNull(whole()), lacking: listOf(name) };
 const rules = openRecord(versions);

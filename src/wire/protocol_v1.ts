@@ -18,6 +18,9 @@ export function withoutLaterKeys(response: ClientResponse): ClientResponse {
     const { description: _, ...decision } = response.decision;
     return withoutLaterKeys({ ...response, decision });
   }
+  if (response.result === "status") {
+    response = { ...response, troubles: response.troubles.map(({ kind, about, text }) => ({ kind, about, text })) };
+  }
   const later = LATER_KEYS[response.result];
   if (!later?.some((key) => key in response)) return response;
   const entries = Object.entries(response).filter(([key]) => !later.includes(key));

@@ -2,6 +2,7 @@
 import type { AuthFailure } from "../../client/client.ts";
 import type { Diagnostic, DiagnosticKind } from "../../protocol/diagnostic.ts";
 import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
+import { diagnosticsOf } from "./diagnostics.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
 import { quoted } from "../shared/self.ts";
 import { nearLimits, shortages } from "./usage.ts";
@@ -153,7 +154,11 @@ function disagreements(answers: readonly Answer[]): Finding[] {
 function outdatedNodes(reports: readonly NodeReport[], options: StartOptions): Finding[] {
   const rules = protocolOf(reports);
   if (rules === null) return [];
-  return answersOf(reports).filter((answer) => rules.version > 1 && answer.rules === undefined).map(({ name }) => ({
+  const names = new Set([
+    ...answersOf(reports).filter((answer) => rules.version > 1 && answer.rules === undefined).map(({ name }) => name),
+    ...diagnosticsOf(reports).flatMap(({ code, about, by }) => code === "outdated_release" ? [about ?? by] : []),
+  ]);
+  return [...names].map((name) => ({
     kind: "other",
     node: name,
     text: `node ${name} needs an upgrade: the cluster uses protocol version ${rules.version}`,
@@ -200,12 +205,8 @@ export function backupSteps(name: string, options: StartOptions): string {
 const MUTUAL: readonly Finding["kind"][] = ["other_configuration", "wrong_secret"];
 
 function reportedProblems(reports: readonly NodeReport[], options: StartOptions, absent: readonly string[]): Finding[] {
-  // A diagnostic about dropped datagrams may identify the sender only by address.
-  const memberMentionedIn = (text: string) =>
-    membersOf(reports).find(({ address }) => text.includes(` ${address} `))?.name ?? null;
-  const reported = answersOf(reports).flatMap(({ name, troubles }) =>
-    troubles.map((problem) => ({ ...problem, about: problem.about ?? memberMentionedIn(problem.text), by: name }))
-  );
+  // `outdatedNodes` reports each of those once.
+  const reported = diagnosticsOf(reports).filter(({ code }) => code !== "outdated_release");
   const complaints = (kind: DiagnosticKind, about: string | null) =>
     reported.filter((problem) => problem.kind === kind && problem.about === about).length;
   const found = new Map<string, Finding>();
@@ -226,7 +227,7 @@ function isReceiving(name: string, reports: readonly NodeReport[]): boolean {
 }
 
 function nextStep(
-  { kind, text }: Diagnostic,
+  { kind, code, text }: Diagnostic,
   name: string,
   reports: readonly NodeReport[],
   options: StartOptions,
@@ -236,7 +237,8 @@ function nextStep(
   const start = `${commandLine(`serve ${name}`, options)}${
     others.some(({ mode }) => mode === "master") ? " --master" : ""
   }`;
-  if (text.includes("bootstrapped separately")) return COMPARE_CLUSTERS;
+  if (code === "separate_clusters") return COMPARE_CLUSTERS;
+  if (code === "outvoted") return `stop node ${name} and move its state file away, and the others readmit it: ${start}`;
   const silent = unresponsiveMembers(reports);
   switch (kind) {
     case "waiting":
@@ -261,9 +263,6 @@ function nextStep(
     case "stood_still":
       return `find out what keeps the host of ${name} busy: uptime`;
     case "other":
-      if (text.includes("a majority of the members have different states")) {
-        return `stop node ${name} and move its state file away, and the others readmit it: ${start}`;
-      }
       // These diagnostics end with their own advice.
       return text.includes(": ") ? text.slice(text.indexOf(": ") + 2) : `read the log of node ${name}`;
   }

@@ -216,7 +216,7 @@ export class Bootstrap {
         ? `node ${peer} is configured to found a cluster of ${names}, and node ${name} a cluster of ${mine}`
         : `node ${peer} belongs to another cluster of the same name, with the members ${names}, and node ${name} to one ` +
           `with the members ${mine}: they were bootstrapped separately, so keep all state files until you know which has your data`;
-      return [{ kind: "other_configuration", about: peer, text }];
+      return [{ kind: "other_configuration", ...(!isFounding && { code: "separate_clusters" }), about: peer, text }];
     });
   }
 

@@ -138,7 +138,7 @@ export class Identity {
       ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer)).map(([about, peer]): Diagnostic => {
         // If a second host has a member's name, nothing is wrong with that member's configuration.
         const kind = this.heartbeats.of(about) === null ? "other_configuration" : "other";
-        return { kind, about, text: this.#describe(about, peer) };
+        return { kind, code: "separate_clusters", about, text: this.#describe(about, peer) };
       }),
     ];
   }

@@ -216,16 +216,17 @@ export class StateChecksums {
   /** This node's verdict, or one diagnostic for each running peer whose state differs. */
   get troubles(): Diagnostic[] {
     const { node: { name: self, peers }, verdict } = this;
-    if (verdict !== null) return [{ kind: "other", about: self, text: verdict }];
+    const outvoted = (about: string, text: string): Diagnostic[] => [{ kind: "other", code: "outvoted", about, text }];
+    if (verdict !== null) return outvoted(self, verdict);
     return peers.flatMap((name): Diagnostic[] => {
       const [hello, difference] = [this.#helloOf(name), this.#differences.get(name)];
       if (hello?.outvotedAt !== undefined) {
-        return [{ kind: "other", about: name, text: describeOutvoted(name, hello.outvotedAt, true) }];
+        return outvoted(name, describeOutvoted(name, hello.outvotedAt, true));
       }
       if (hello === null || difference === undefined || this.#awaitsVerdict(difference)) return [];
       const { instanceNumber, isOutvoted } = difference;
       // A node of 0.2 or 0.3 never withdraws by itself.
-      if (isOutvoted) return [{ kind: "other", about: name, text: describeOutvoted(name, instanceNumber, false) }];
+      if (isOutvoted) return outvoted(name, describeOutvoted(name, instanceNumber, false));
       const text = `${[self, name].sort().join(" and ")} have different states after instance ${instanceNumber}: ` +
         `stop the node that differs from the majority, and move its state file away. ${MACHINE_ADVICE}`;
       return [{ kind: "other", about: null, text }];
