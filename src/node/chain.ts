@@ -13,7 +13,8 @@ import { nameClashOf } from "./name_clashes.ts";
 import type { NodeState } from "./node_state.ts";
 import { LinkProbes } from "./peers/link_probes.ts";
 import type { Input } from "./ports.ts";
-import { isPrematureSnapshot } from "./versions/protocol_v1.ts";
+import { OUTDATED_PEERS } from "./versions/outdated_peers.ts";
+import { V1_PEERS } from "./versions/protocol_v1.ts";
 import type { Typed } from "../chain/messages.ts";
 
 /** The chain of a server. It answers the questions of `BaseChain` from its parts, and tells them what happens. It is still passive. */
@@ -118,12 +119,13 @@ export class Chain extends Components {
     if (input.kind === "request") serve(this, input.from, input.request);
     if (input.kind !== "message") return super.step(input);
     const { from } = input;
-    // No part or strategy sees a message from the network earlier.
+    this.upgrade[OUTDATED_PEERS].heard(from, input.message);
+    // No other part or strategy sees a message from the network earlier.
     const message = screen(this, from, input.message);
     if (message !== null && this.identity.admits(from, message)) {
       this.clients.heard(from);
+      if (!this.heartbeats[V1_PEERS].consumes(from, message)) this.receive(from, message);
       this.rollbackDetector.heard(from);
-      if (!isPrematureSnapshot(message)) this.receive(from, message);
       this.quorumCheck.heard(from, message);
     }
     this.deliverToSelf();

@@ -62,7 +62,7 @@ export interface Rules {
   readonly defaultQuota: number;
 }
 
-/** Protocol version 1, from release 0.1. Every new cluster also starts with it. */
+/** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
 const VERSION_1: Rules = {
   maxSessions: MAX_SESSIONS,
   maxSessionBytes: MAX_SESSION_BYTES,

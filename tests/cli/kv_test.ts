@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
-import { Servers } from "../support/servers.ts";
+import { limitedTo, Servers } from "../support/servers.ts";
 import { startStore } from "../support/store.ts";
 import { until } from "../support/until.ts";
 import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
@@ -207,8 +207,8 @@ longTest("restore fills the store in one commit or not at all, and doctor then w
 
 systemTest("a cluster without transactions is backed up and restored with single reads and writes", async () => {
   await using servers = new Servers();
-  // C has never run, so the cluster stays at protocol version 1.
-  await Promise.all(["A", "B"].map((name) => servers.start(name, { config: { foundingMs: 1 } })));
+  await servers.start("A", { config: { foundingMs: 1 } });
+  await servers.start("C", { config: { foundingMs: 1 }, nodeClass: limitedTo(1) });
   Deno.writeTextFileSync(`${servers.directory}/paxos.json`, JSON.stringify({ cluster: "test", nodes: servers.nodes }));
   const run = commandsFor(servers);
   await run("propose A old --key a");

@@ -4,7 +4,7 @@ import type { KvChange, KvWriteOutcome, PaxosClient } from "../../src/client/cli
 import { encodeValue, entryOf } from "../../src/client/kv/encoding.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
-import { Servers } from "../support/servers.ts";
+import { limitedTo, Servers } from "../support/servers.ts";
 import { startStore } from "../support/store.ts";
 
 function chosen(outcome: KvWriteOutcome): Extract<KvWriteOutcome, { outcome: "chosen" }> {
@@ -167,9 +167,17 @@ systemTest("a value of the wrong type does not make the failover delay NaN", asy
   assertEquals([outcome, delaysMs.length > 0, delaysMs.filter(Number.isNaN)], ["not_chosen", true, []]);
 });
 
-systemTest("kv is refused clearly while a member is not known to support it", async () => {
+systemTest("a put that is sent during the bootstrap of two of three nodes succeeds", async () => {
   await using servers = new Servers();
-  await Promise.all(["A", "B"].map((name) => servers.start(name, { config: { foundingMs: 1 } })));
+  const client = await servers.client();
+  await Promise.all(["A", "B"].map((name) => servers.start(name)));
+  assertEquals((await client.kv.put("k", "x".repeat(400_000), { timeoutMs: 20_000 })).outcome, "chosen");
+});
+
+systemTest("kv is refused clearly while a member does not support it", async () => {
+  await using servers = new Servers();
+  await servers.start("A", { config: { foundingMs: 1 } });
+  await servers.start("C", { config: { foundingMs: 1 }, nodeClass: limitedTo(1) });
   const client = await servers.client();
   assertEquals((await client.propose("v")).outcome, "chosen");
   const outcome = await client.kv.put("k", "v");

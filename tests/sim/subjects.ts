@@ -12,6 +12,13 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
   "membership changes with a master": { ...WITH_CHURN, nodeClass: MasterNode },
   "members that replace each other": REPLACING,
   "membership changes during bootstrap": { ...WITH_CHURN, founded: false },
+  "rollbacks during bootstrap": { founded: false, faults: ["copies"] },
+  "rollbacks during bootstrap with a master": {
+    founded: false,
+    faults: ["copies"],
+    nodeClass: MasterNode,
+    stormMs: MASTER_STORM_MS,
+  },
   "replaced hosts that keep running": WITH_ZOMBIE,
   "clones, moves, old nodes and lost majorities": { faults: ["hosts"], nodes: 3, stormMs: MASTER_STORM_MS },
   "a custom state machine": { createMachine: () => new Counter() },

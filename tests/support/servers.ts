@@ -1,4 +1,5 @@
 // Runs nodes in the test process on real sockets and files, so that tests can observe events and inject disk faults.
+import { FollowingNode, type NodeOptions } from "../../src/mod.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import type { StateMachine } from "../../src/state/state_machine.ts";
@@ -22,6 +23,15 @@ export interface StartOptions {
   readonly nodeClass?: ServerOptions["composition"]["nodeClass"];
   /** Extra configuration keys. */
   readonly config?: Readonly<Record<string, unknown>>;
+}
+
+/** Imitates an older release. */
+export function limitedTo(newestVersion: number) {
+  return class extends FollowingNode {
+    constructor(options: NodeOptions) {
+      super({ ...options, newestVersion });
+    }
+  };
 }
 
 /** A cluster of A, B and C, with a spare address for D. Disposal stops the nodes and removes their files. */

@@ -23,8 +23,10 @@ import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } fr
 import type { Scheduler } from "./scheduler.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
 
-export interface ClusterOptions
-  extends Partial<Pick<NodeOptions, "createMachine" | "maxSessions" | "recalls" | "logsChanges" | "sizes">> {
+export interface ClusterOptions extends
+  Partial<
+    Pick<NodeOptions, "createMachine" | "maxSessions" | "recalls" | "logsChanges" | "sizes" | "newestVersion">
+  > {
   /** The initial members. */
   readonly nodes?: readonly string[];
   /** Whether the cluster starts bootstrapped and running (the default). Otherwise the test starts each node. */

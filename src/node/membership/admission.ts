@@ -1,5 +1,6 @@
 import type { Applicant, JoinMessage } from "../../protocol/messages.ts";
 import { NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
+import { V1_PEERS } from "../versions/protocol_v1.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Upgrade } from "../versions/upgrade.ts";
@@ -26,7 +27,7 @@ export class Admission {
   screen(from: string, message: JoinMessage): Applicant | null {
     const { node, node: { state: { members, version } } } = this;
     const { memory, address, instead } = message;
-    if (instead === null) return null;
+    if (instead === null || this.heartbeats[V1_PEERS].delaysBootstrap(from)) return null;
     // A repetition needs no second screening, which the heartbeats of a host that is being replaced would often fail.
     if (this.memberChanges.isWaiting({ kind: "admit", name: from, address, memory, instead })) {
       return { name: from, version };

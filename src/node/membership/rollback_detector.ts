@@ -1,6 +1,6 @@
 import { compareProposalIds, type ProposalId } from "../../paxos/proposal_id.ts";
 import type { ChainMessage, Hello, PeerProgress, Place, Progress } from "../../protocol/messages.ts";
-import { ROLLBACK_CHECK_TIMEOUT, withoutV1Peers } from "../versions/protocol_v1.ts";
+import { ROLLBACK_CHECK_TIMEOUT, V1_PEERS } from "../versions/protocol_v1.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
@@ -15,7 +15,7 @@ const ECHO_VERSION = 4;
  * Each node records its peers' progress. A restarted node does not vote until all peers, or after a timeout a majority, have reported what
  * they recorded. If a report is ahead of the file, the node takes a new storage ID and must be readmitted, as after a disk loss.
  *
- * Under protocol version 1 the check may end without that majority. It then resumes as soon as the node reaches a later version.
+ * Beside a peer of 0.1 the check may end without that majority. It then resumes as soon as the node reaches a later protocol version.
  *
  * @internal
  */
@@ -23,14 +23,13 @@ export class RollbackDetector {
   #peers = new Map<string, PeerProgress>();
   /** The progress in the state file at startup; `null` once the check has ended. */
   #restored: Progress | null = null;
-  /** Whether the check has ended only because the peers may be too old to answer. */
+  /** Whether the check has ended only because a peer is too old to answer. */
   #isSuspended = false;
   #beganAtMs = 0;
   /** When to ask again, in milliseconds after the start. */
   #askFromMs = 0;
   /** The storage ID with which each peer has answered; `null` if the answer was ignored. */
   #answeredBy = new Map<string, string | null>();
-  #heardFrom = new Set<string>();
 
   /** Inactive unless the node has the `recalls` option. */
   constructor(
@@ -68,8 +67,8 @@ export class RollbackDetector {
     const { node, node: { env, settings: { foundingMs, joinIntervalMs, syncIntervalMs } } } = this;
     const silent = this.#silent;
     const waitedMs = env.now() - this.#beganAtMs;
-    const withoutHeartbeat = new Set([...this.#heardFrom].filter((name) => this.heartbeats.of(name) === null));
-    const missing = withoutV1Peers(silent, withoutHeartbeat, node.state.version);
+    const v1Peers = this.heartbeats[V1_PEERS];
+    const missing = silent.filter((name) => !v1Peers.has(name));
     const isEnough = silent.length === 0 || (waitedMs >= foundingMs && this.#isMajorityWithout(missing));
     const timeoutMs = this.timesOut ? ROLLBACK_CHECK_TIMEOUT * foundingMs : Infinity;
     if (isEnough || waitedMs >= timeoutMs) {
@@ -83,6 +82,7 @@ export class RollbackDetector {
       for (const name of silent) {
         this.#answeredBy.delete(name);
         this.heartbeats.ask(name);
+        v1Peers.probe(name);
       }
     }
     const deadlineMs = waitedMs < foundingMs ? foundingMs : timeoutMs;
@@ -94,7 +94,7 @@ export class RollbackDetector {
    * progress until then covers all that this process has voted, whereas the instance of a snapshot could hide lost votes.
    */
   resumeIfSuspended(): void {
-    if (!this.#isSuspended || this.timesOut) return;
+    if (!this.#isSuspended || this.node.state.version === 1) return;
     this.#isSuspended = false;
     if (this.#isMajorityWithout(this.#silent)) return;
     this.#restored = this.#progress;
@@ -110,9 +110,9 @@ export class RollbackDetector {
     return this.node.peers.length - missing.length + 1 >= this.node.state.members.quorumSize;
   }
 
-  /** Whether the check may end without a majority, because the peers may be too old to answer. */
+  /** Whether the check may end without a majority, because a peer is too old to answer. */
   protected get timesOut(): boolean {
-    return this.node.state.version === 1;
+    return this.node.peers.some((name) => this.heartbeats[V1_PEERS].has(name));
   }
 
   /** A peer that has lost its disk remembers nothing, so its answer does not count. */
@@ -120,9 +120,9 @@ export class RollbackDetector {
     return this.node.state.members.isVoter(name, this.#answeredBy.get(name) ?? null);
   }
 
-  /** Records that a peer is alive. */
+  /** Call after each message. It may have shown that the peer is too old to answer. */
   heard(from: string): void {
-    if (this.isAsking && this.node.state.members.find(from)) this.#heardFrom.add(from);
+    if (this.isAsking && this.heartbeats[V1_PEERS].has(from)) this.review();
   }
 
   /** Records a vote as the peer's progress, unless it predates the admission of the peer's current storage ID. */

@@ -2,7 +2,7 @@ import { setBounded } from "../bounded_map.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import { RoundTrips } from "./round_trips.ts";
 import type { NodeView } from "../node_view.ts";
-import { MAX_PAUSE_INTERVALS } from "../versions/protocol_v1.ts";
+import { V1_PEERS, V1Peers } from "../versions/protocol_v1.ts";
 import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
 import { USUAL_MACHINE } from "../../state/state_machine.ts";
 import type { Context } from "../context.ts";
@@ -10,6 +10,8 @@ import type { StorageIdentity } from "../storage_id.ts";
 
 /** Heartbeat interval for a responsive peer, in units of `syncIntervalMs`. */
 const REPEAT_INTERVALS = 2;
+/** Heartbeats to a silent peer back off to this multiple of `syncIntervalMs`. */
+const MAX_PAUSE_INTERVALS = 64;
 /** Lifetime of a heartbeat, in units of `syncIntervalMs`. It bounds how long a peer's downgrade goes unnoticed. */
 const VALID_INTERVALS = 8;
 /** Maximum number of tracked peers. Without a secret, senders can invent names. */
@@ -39,6 +41,8 @@ export interface HeartbeatTopics {
 export class Heartbeats {
   /** Round-trip times measured from heartbeats. */
   readonly roundTrips: RoundTrips;
+  /** The peers that are too old to send heartbeats. */
+  readonly [V1_PEERS]: V1Peers;
   #received = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
   #sent = new Map<string, { readonly atMs: number; readonly pauseMs: number }>();
 
@@ -49,6 +53,7 @@ export class Heartbeats {
     private readonly topics: HeartbeatTopics,
   ) {
     this.roundTrips = new RoundTrips(node);
+    this[V1_PEERS] = new V1Peers(node, this);
   }
 
   /** Returns the peer's latest heartbeat; `null` if there is none or it has expired. */

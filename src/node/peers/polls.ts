@@ -1,6 +1,7 @@
 import type { Position, PositionMessage, PositionRequestMessage } from "../../protocol/messages.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { QuorumCheck } from "./quorum_check.ts";
+import { V1_PEERS } from "../versions/protocol_v1.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 
@@ -62,12 +63,8 @@ export class Polls {
 
   /** Answers a peer with the position of this node. */
   receiveRequest(from: string, { poll }: PositionRequestMessage): void {
-    const { node: { out, state: { version } }, quorumCheck: { hasQuorum } } = this;
     const answer = { type: "position", poll, ...this.position } as const;
-    const isKnown = this.heartbeats.of(from) !== null;
-    // A version 1 node drops a message with `hasQuorum`, and the peer may have been downgraded since its last heartbeat.
-    if (!isKnown || version === 1) out.send(from, answer);
-    if (isKnown) out.send(from, { ...answer, hasQuorum });
+    this.heartbeats[V1_PEERS].sendPosition(from, answer, this.quorumCheck.hasQuorum);
   }
 
   /** Records a reply to an open poll. */

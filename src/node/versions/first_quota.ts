@@ -3,6 +3,7 @@ import { rulesOf } from "../../state/rules.ts";
 import { isCustomized } from "../../state/values.ts";
 import type { NodeView } from "../node_view.ts";
 import { type Heartbeats, holdsQuota } from "../peers/heartbeats.ts";
+import { isPresumedToSupport } from "./absent_members.ts";
 
 /**
  * Gives the store its first quota once all members can hold one. A host with its own `Store` cannot, nor can a state machine that saves
@@ -13,12 +14,13 @@ import { type Heartbeats, holdsQuota } from "../peers/heartbeats.ts";
 export class FirstQuota {
   constructor(readonly node: NodeView, private readonly heartbeats: Heartbeats) {}
 
-  /** The members that are not known to be able to hold a quota. */
+  /** The members that are neither known nor presumed to be able to hold a quota. */
   get lacking(): readonly string[] {
-    const { node } = this;
-    return node.state.members.names.filter((name) =>
-      !(name === node.name ? holdsQuota(node) : this.heartbeats.of(name)?.holdsQuota)
-    );
+    const { node, heartbeats } = this;
+    const peerHolds = (name: string) =>
+      heartbeats.of(name)?.holdsQuota ||
+      isPresumedToSupport(node, heartbeats, name, (hello) => hello.holdsQuota === true);
+    return node.state.members.names.filter((name) => !(name === node.name ? holdsQuota(node) : peerHolds(name)));
   }
 
   /** A quota sorts the keys, and a subclass of `Values` may rely on their order or scan them all. Its operator must ask for one. */

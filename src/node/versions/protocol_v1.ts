@@ -1,18 +1,91 @@
 // Workarounds for peers of 0.1, which only speak protocol version 1. They send no `hello`, and log and drop every one they receive.
-import type { PeerMessage } from "../../protocol/messages.ts";
+import type { Hello, PeerMessage, PositionMessage, PositionRequestMessage } from "../../protocol/messages.ts";
+import { setBounded } from "../bounded_map.ts";
+import type { Context } from "../context.ts";
 
-/** Version 1 peers never answer a rollback check, so it times out after this multiple of `foundingMs`. */
+/** Version 1 peers never answer a rollback check, so beside one it times out after this multiple of `foundingMs`. */
 export const ROLLBACK_CHECK_TIMEOUT = 5;
 
-/** Heartbeats to a silent peer back off to this multiple of `syncIntervalMs`, so that they do not flood a version 1 log. */
-export const MAX_PAUSE_INTERVALS = 64;
+/** A poll that releases up to 0.4 answer like any other, and later ones with a heartbeat. Real polls count up from below 2 ** 40. */
+export const RELEASE_PROBE: PositionRequestMessage = { type: "position_request", poll: 2 ** 48 };
 
-/** Removes the presumed version 1 nodes from the peers that have ignored a rollback check: those that send other messages. */
-export function withoutV1Peers(silent: string[], heardFrom: ReadonlySet<string>, chainVersion: number): string[] {
-  return chainVersion > 1 ? silent : silent.filter((name) => !heardFrom.has(name));
+/** Maximum number of tracked peers. Without a secret, senders can invent names. */
+const MAX_KNOWN = 256;
+
+/** The key of a node's `V1Peers` in its `Heartbeats`. */
+export const V1_PEERS: unique symbol = Symbol("version 1 peers");
+
+/** The methods of `Heartbeats` that `V1Peers` uses. */
+interface HeartbeatExchange {
+  of(name: string): Hello | null;
+  ask(name: string): void;
+}
+
+/**
+ * Finds the peers that need the workarounds. A missing heartbeat proves nothing, because it may have been lost. So such a peer is probed.
+ *
+ * @internal
+ */
+export class V1Peers {
+  readonly #found = new Map<string, true>();
+
+  constructor(protected readonly node: Context, protected readonly heartbeats: HeartbeatExchange) {}
+
+  /** Returns whether the peer has answered a probe as an old release does, and has sent no heartbeat since. */
+  has(name: string): boolean {
+    return this.node.state.version === 1 && this.#found.has(name);
+  }
+
+  /** Asks the peer to show its release, if it could be 0.1. */
+  probe(name: string): void {
+    if (this.node.state.version > 1 || this.has(name)) return;
+    this.node.out.send(name, RELEASE_PROBE);
+  }
+
+  /**
+   * Returns whether a bootstrap must wait to learn the peer's release, and probes the peer if so. Otherwise one lost heartbeat would
+   * start the cluster at version 1.
+   */
+  delaysBootstrap(name: string): boolean {
+    if (!this.node.state.members.isFounding || this.node.options.newestVersion === 1) return false;
+    if (this.has(name) || this.heartbeats.of(name) !== null) return false;
+    this.probe(name);
+    return true;
+  }
+
+  /** Handles probes and their answers. Returns whether the other parts must not see the message. */
+  consumes(from: string, message: PeerMessage): boolean {
+    switch (message.type) {
+      case "sync":
+        if (message.hello !== undefined) this.#found.delete(from);
+        return false;
+      case "position_request":
+        if (message.poll !== RELEASE_PROBE.poll || this.node.options.newestVersion === 1) return false;
+        this.heartbeats.ask(from);
+        return true;
+      case "position":
+        if (!answersProbe(message)) return false;
+        if (this.heartbeats.of(from) === null) setBounded(this.#found, from, true, MAX_KNOWN);
+        return true;
+      default:
+        return isPrematureSnapshot(message);
+    }
+  }
+
+  /** Answers a poll. A version 1 node drops a message with `hasQuorum`, and the peer may have been downgraded since its last heartbeat. */
+  sendPosition(to: string, answer: PositionMessage, hasQuorum: boolean): void {
+    const { out, state: { version } } = this.node;
+    const isKnown = this.heartbeats.of(to) !== null;
+    if (!isKnown || version === 1) out.send(to, answer);
+    if (isKnown) out.send(to, { ...answer, hasQuorum });
+  }
 }
 
 /** Version 1 peers push snapshots before they know the lease. Applying one would suspend voting for a full lease window. */
 export function isPrematureSnapshot(message: PeerMessage): boolean {
   return message.type === "snapshot" && message.lease === "unknown" && message.answers === null;
+}
+
+export function answersProbe(message: PeerMessage): boolean {
+  return message.type === "position" && message.poll === RELEASE_PROBE.poll;
 }

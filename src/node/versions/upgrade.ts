@@ -5,19 +5,23 @@ import type { VersionReport } from "../../protocol/requests.ts";
 import { NEWEST_VERSION } from "../../state/rules.ts";
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
+import { isPresumedToSupport } from "./absent_members.ts";
+import { OUTDATED_PEERS, OutdatedPeers } from "./outdated_peers.ts";
 import { UpgradeSchedule } from "./upgrade_schedule.ts";
 
 /** The only version under which `Values` and a subclass apply updates differently. A cluster that mixes them skips it. */
 export const ALIKE_VERSION = 3;
 
 /**
- * Upgrades the protocol version once every member is known to support the next one. Until then any node can be downgraded.
+ * Upgrades the protocol version once every member that has started supports the next one. Until then any node can be downgraded.
  *
  * A node without support for the new version drops the upgrade entry and all later snapshots.
  *
  * @internal
  */
 export class Upgrade {
+  /** The peers that an upgrade has left behind. */
+  readonly [OUTDATED_PEERS]: OutdatedPeers;
   /** The unsupported version most recently seen from a peer. */
   #unknown: { readonly version: number; readonly atMs: number } | null = null;
   readonly #schedule: UpgradeSchedule;
@@ -26,19 +30,27 @@ export class Upgrade {
   /** `node` is the node that proposes the version. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {
     this.#schedule = new UpgradeSchedule(node, () => this.#isDue);
+    this[OUTDATED_PEERS] = new OutdatedPeers(node);
     this.#newest = node.options.newestVersion ?? NEWEST_VERSION;
   }
 
-  /** The members that are not known to have this version. */
+  /** The members that are neither known nor presumed to have this version. */
   lacking(version: number): readonly string[] {
     const { name: self, state: { members } } = this.node;
-    return members.names.filter((name) => name !== self && !this.knows(name, members.find(name)!.memory, version));
+    return members.names.filter((name) =>
+      name !== self && !this.knows(name, members.find(name)!.memory, version) &&
+      !isPresumedToSupport(this.node, this.heartbeats, name, (hello) => this.#supports(hello, version))
+    );
   }
 
   /** Returns whether the peer supports this protocol version. A `storageId` of `null` matches any storage ID. */
   knows(name: string, storageId: string | null, version: number): boolean {
     const hello = this.heartbeats.of(name);
     if (hello === null || (storageId !== null && storageId !== hello.memory)) return version === 1;
+    return this.#supports(hello, version);
+  }
+
+  #supports(hello: Hello, version: number): boolean {
     return version <= hello.version && (version !== ALIKE_VERSION || this.#isAlike(hello));
   }
 
@@ -87,13 +99,15 @@ export class Upgrade {
     return { version, next, lacking: this.lacking(next ?? version) };
   }
 
-  /** Returns why this node cannot take part. */
+  /** Returns why this node or a peer cannot take part. */
   get troubles(): Diagnostic[] {
     const { name, env, settings: { syncIntervalMs } } = this.node;
-    if (this.#unknown === null || env.now() - this.#unknown.atMs > DIAGNOSTIC_INTERVALS * syncIntervalMs) return [];
+    if (this.#unknown === null || env.now() - this.#unknown.atMs > DIAGNOSTIC_INTERVALS * syncIntervalMs) {
+      return this[OUTDATED_PEERS].troubles;
+    }
     const text = `the cluster uses protocol version ${this.#unknown.version}, and node ${name} ` +
       `supports up to ${this.#newest}: install the program of the other nodes`;
-    return [{ kind: "other", about: name, text }];
+    return [{ kind: "other", code: "outdated_release", about: name, text }];
   }
 }
 

@@ -1,4 +1,6 @@
 // Planted bugs that trust a wrong replica, an old copy of a disk or a dead cluster.
+import { V1Peers } from "../../node/versions/protocol_v1.ts";
+import { withV1Peers } from "./v1_peers.ts";
 import { PlainNode } from "../../mod.ts";
 import { Identity } from "../../node/membership/identity.ts";
 import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
@@ -39,7 +41,18 @@ class ForgetsVerdict extends StateChecksums {
 }
 
 class NeverResumes extends RollbackDetector {
+  /** As beside a node of 0.1. */
+  protected override get timesOut(): boolean {
+    return this.node.state.version === 1;
+  }
+
   override resumeIfSuspended(): void {}
+}
+
+class TakesSilenceForAge extends V1Peers {
+  override has(name: string): boolean {
+    return this.node.state.version === 1 && this.heartbeats.of(name) === null;
+  }
 }
 
 class NeedsTwoClusterIds extends Identity {
@@ -87,6 +100,14 @@ export const REPLICA_BUGS: readonly Bug[] = [
     rule: "a rollback check that ended without a majority resumes once the peers can answer it",
     ruleRef: "M10",
     ...planted({ RollbackDetector: NeverResumes }, { ...PLAIN, founded: false, faults: ["copies"] }),
+    kinds: ["promises", "proposals", "agreement"],
+  },
+  {
+    // Lost heartbeats keep a new cluster at protocol version 1. C starts alone from an old copy, and waits for no report.
+    name: "silent-peer-seems-old",
+    rule: "only a peer that has shown that it runs an old release is excused from the rollback check",
+    ruleRef: "M10",
+    ...planted({ Heartbeats: withV1Peers(TakesSilenceForAge) }, { ...PLAIN, founded: false, faults: ["copies"] }),
     kinds: ["promises", "proposals", "agreement"],
   },
   {

@@ -1,4 +1,6 @@
 // Planted bugs in catching up by slices.
+import { V1Peers } from "../../node/versions/protocol_v1.ts";
+import { withV1Peers } from "./v1_peers.ts";
 import { FollowingNode } from "../../mod.ts";
 import type { Slice } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
@@ -107,6 +109,14 @@ class SendsHalfPages extends Donor {
 
 /** Counts a head as the answer to its `join`, although it has installed nothing. */
 class CountsHeadAsAnswerNode extends withParts(FollowingNode, {
+  // The wait for heartbeats would hide the bug, because an empty node drops those with a cluster ID.
+  Heartbeats: withV1Peers(
+    class extends V1Peers {
+      override delaysBootstrap(): boolean {
+        return false;
+      }
+    },
+  ),
   Transfer: class extends Transfer {
     override get knowsCluster(): boolean {
       return false;

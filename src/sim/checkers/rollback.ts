@@ -7,6 +7,8 @@ import type { Checker, Running } from "./checker.ts";
 export class RollbackChecker implements Checker {
   #records = new Map<string, NodeState["peers"]>();
 
+  constructor(private readonly isExempt: (version: number) => boolean) {}
+
   saved(name: string, { peers }: NodeState): null {
     this.#records.set(name, peers);
     return null;
@@ -19,10 +21,9 @@ export class RollbackChecker implements Checker {
   moment(hosts: Iterable<Running>): Violation | null {
     const all = [...hosts];
     for (const { name, node } of all) {
-      // Under protocol version 1 the check has a timeout. An original may not know yet that its clone has taken over.
-      if (!node?.voter.hasVote || node.state.version === 1 || all.filter((host) => host.name === name).length > 1) {
-        continue;
-      }
+      if (!node?.voter.hasVote || this.isExempt(node.state.version)) continue;
+      // An original may not know yet that its clone has taken over.
+      if (all.filter((host) => host.name === name).length > 1) continue;
       const { instanceNumber, peers, voter, paxos: { acceptor: { promisedId, acceptedId } } } = node;
       const remembers = (peer: string) =>
         this.#records.get(peer)?.some(({ memory, progress }) =>

@@ -1,10 +1,11 @@
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Effect } from "../../node/ports.ts";
+import type { Member } from "../../state/members.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import type { TrueChain } from "./true_chain.ts";
 
-/** The protocol version may rise only when every member supports it. */
+/** The protocol version may rise only when every admitted member, and a majority of all, supports it. */
 export class VersionChecker implements Checker {
   /** The highest version that each node has advertised in heartbeats, by storage ID. `null` stands for any. */
   #advertised = new Map<string, Map<string | null, number>>();
@@ -25,9 +26,12 @@ export class VersionChecker implements Checker {
     if (effect.kind !== "chosen" || effect.entry.version === undefined) return null;
     const { instanceNumber, entry: { version } } = effect;
     const members = this.chain.before(instanceNumber)?.members.members ?? [];
-    const lacking = members.find(({ name, memory }) =>
+    const without = members.filter(({ name, memory }) =>
       version < 2 || (this.#advertised.get(name)?.get(memory) ?? 1) < version
     );
+    const isAdmitted = ({ name, memory }: Member) =>
+      memory !== null || effect.entry.members?.some((change) => change.kind === "admit" && change.name === name);
+    const lacking = 2 * without.length < members.length ? without.find(isAdmitted) : without[0];
     // The only member of a cluster sends no heartbeats.
     if (lacking === undefined || members.length === 1) return null;
     const message =

@@ -4,6 +4,7 @@ import { decodeState, type NodeState } from "../../node/node_state.ts";
 import { isBehind } from "../../node/membership/rollback_detector.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Host } from "../world/host.ts";
+import { maySkipRollbackCheck } from "../world/protocol_v1.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { World } from "../world/world.ts";
 
@@ -142,9 +143,6 @@ function isRolledBack(host: Host): boolean {
 /**
  * Whether the host may be rolled back to its backup. The cluster must tolerate losing that disk, and every other member
  * must have durably recorded later progress, so that any of them can detect the rollback.
- *
- * Under protocol version 1, a peer whose heartbeats are lost looks like one that is too old to answer, and the node votes unchecked. So
- * no other member may still be at that version.
  */
 export function mayRollBack(name: string, world: World, leaving: ReadonlySet<string>): boolean {
   const host = world.hosts.get(name)!;
@@ -156,7 +154,7 @@ export function mayRollBack(name: string, world: World, leaving: ReadonlySet<str
     if (member.name === name) return true;
     const state = durableState(world.hosts.get(member.name)!);
     const known = state?.peers?.find((peer) => peer.name === name);
-    return (state?.snapshot.version ?? 1) > 1 && known?.memory === old.memory &&
+    return !maySkipRollbackCheck(world.options.hosts, state?.snapshot.version ?? 1) && known?.memory === old.memory &&
       isBehind({ instanceNumber, promisedId, acceptedId }, known.progress);
   });
 }

@@ -1,4 +1,5 @@
 // Describes messages, and the entries and values in them, in words.
+import { RELEASE_PROBE } from "../../node/versions/protocol_v1.ts";
 import type { Entry } from "../../state/entry.ts";
 import { describeKey, describeParts, describeUpdate } from "../../state/entry_text.ts";
 import type { Fetch, LeaseView, PeerMessage, Place, Slice, SnapshotMessage } from "../../protocol/messages.ts";
@@ -55,6 +56,7 @@ export function describeMessage(message: PeerMessage, write = describeWrite): st
       if (message.for !== undefined) return `forwards the request to admit ${message.for.name}`;
       return message.instead === null ? "asks for a snapshot" : "asks for a snapshot and admission";
     case "position_request":
+      if (message.poll === RELEASE_PROBE.poll) return "poll for a heartbeat";
       return message.wantsTicket ? "poll for a successor" : "poll";
     case "position": {
       const { instanceNumber, voter, hasAccepted } = message;

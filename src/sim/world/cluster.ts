@@ -10,7 +10,7 @@ import { RebootstrapChecker } from "../checkers/rebootstrap.ts";
 import { RollbackChecker } from "../checkers/rollback.ts";
 import { TrueChain } from "../checkers/true_chain.ts";
 import type { Logging } from "./logging.ts";
-import type { Program } from "./protocol_v1.ts";
+import { maySkipRollbackCheck, type Program } from "./protocol_v1.ts";
 import { bootstrappedStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
 import type { Subject } from "../subject.ts";
@@ -113,7 +113,9 @@ export function worldOf(
     })),
     checkers: [
       ...(apart === null ? stepCheckers(chain, createMachine !== undefined) : [apart]),
-      ...(subject.faults?.includes("copies") ? [new RollbackChecker()] : []),
+      ...(subject.faults?.includes("copies")
+        ? [new RollbackChecker((version) => maySkipRollbackCheck(hosts, version))]
+        : []),
       ...(founded && logging?.hasQuota && !isMixed ? [new RebootstrapChecker()] : []),
       ...(subject.check ? [new InvariantChecker(subject.check)] : []),
     ],

@@ -167,7 +167,7 @@ export class Host {
     const env = this.createEnv(clocks);
     this.node = new nodeClass({
       ...this.options,
-      ...(this.program === "first" && { newestVersion: 1 }),
+      ...(this.program === "first" && { newestVersion: 1, recalls: false }),
       ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },
     });
     const store = this.store();

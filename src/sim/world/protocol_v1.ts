@@ -17,6 +17,14 @@ import {
 /** The release that a host runs. `first` supports only protocol version 1. */
 export type Program = "first" | "newest";
 
+/**
+ * Returns whether a node at this protocol version may skip the rollback check, because a peer may be too old to answer. Only the hosts of a
+ * storm with old releases name their program.
+ */
+export function maySkipRollbackCheck(hosts: readonly { readonly program?: Program }[], version: number): boolean {
+  return version === 1 && hosts.some(({ program }) => program !== undefined);
+}
+
 export function understands(program: Program, message: PeerMessage): boolean {
   return program === "newest" || peerMessage(message) === null;
 }

@@ -7,6 +7,8 @@ import { VirtualCluster } from "../../support/virtual_cluster.ts";
 
 const FIVE = ["A", "B", "C", "D", "E"];
 const THREE = { founders: listOf(["A", "B", "C"]) };
+/** With a cluster ID, the receiver drops the messages that these nodes must not send. */
+const WITHOUT_ID = { newestVersion: 2 };
 
 function choose(cluster: VirtualCluster, name: string, value: string): void {
   const told = cluster.propose(name, value);
@@ -25,8 +27,8 @@ function valueAt(cluster: VirtualCluster, name: string): string | null {
 }
 
 /** C, D and E bootstrap a cluster. A and B are partitioned from them, and their own bootstrap stalls. */
-function withStalledBootstrap(): VirtualCluster {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
+function withStalledBootstrap(options = {}): VirtualCluster {
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false, ...options });
   cluster.isLost = (from, to, { type }) =>
     "AB".includes(from) !== "AB".includes(to) || ("AB".includes(to) && type === "accept");
   for (const name of FIVE) cluster.start(name, "AB".includes(name) ? THREE : {});
@@ -107,7 +109,7 @@ longTest("separately bootstrapped clusters stay apart in storms", () => {
 });
 
 Deno.test("a node that switches clusters leaks no state into the one it left (M12)", () => {
-  const cluster = new VirtualCluster({ nodes: FIVE, founded: false });
+  const cluster = new VirtualCluster({ nodes: FIVE, founded: false, ...WITHOUT_ID });
   cluster.chain.get = () => undefined;
   // C asks A and B for its seat, and never hears that it has got it.
   cluster.isLost = (_from, to, message) => to === "C" && "instanceNumber" in message && message.type !== "sync";
@@ -190,7 +192,7 @@ Deno.test("a node that abandons a bootstrap is not admitted under its former sto
 });
 
 Deno.test("a node that abandons a bootstrap does not request admission from its former peers (M12)", () => {
-  const cluster = withStalledBootstrap();
+  const cluster = withStalledBootstrap(WITHOUT_ID);
   const former = cluster.node("A").voter.storageId;
   const asked = new Set<string>();
   cluster.isLost = (from, to, message) => {

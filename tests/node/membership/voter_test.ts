@@ -63,6 +63,7 @@ Deno.test("a reply addressed to an earlier storage ID does not count towards boo
   const node = new PlainNode(optionsFor("A"));
   node.step({ kind: "start" });
   const snapshot = { type: "snapshot", instanceNumber: 0, snapshot: node.state.save(), lease: "none" } as const;
+  for (const peer of ["B", "C"]) node.heartbeats.receive(peer, { version: 4, memory: peer, asks: false });
   for (const memory of ["earlier", node.voter.storageId]) {
     for (const peer of ["B", "C"]) answers(node, peer, { ...snapshot, answers: memory });
     assertEquals(node.voter.hasVote, memory !== "earlier");

@@ -83,6 +83,27 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       drives("C", "D", hasAccepted("D", "C")),
     ],
   },
+  "silent-peer-seems-old": {
+    holdsJoins: true,
+    steps: [
+      // Without the heartbeats of its peers, C starts the cluster at protocol version 1.
+      writes(0, "C", "x"),
+      drives("A", "BC", hasVote("A"), "B>A sync", "C>A sync", "A>C sync"),
+      drives("B", "AC", hasVote("B"), "A>B sync", "C>B sync", "B>C sync"),
+      drives("C", "AB", isAnswered(0), "A>C sync", "B>C sync"),
+      writes(1, "C", "y"),
+      drives("C", "AB", isAnswered(1), "A>C sync", "B>C sync"),
+      { kind: "back_up", node: "C" },
+      writes(2, "C", "z"),
+      drives("C", "AB", isAnswered(2), "A>C sync", "B>C sync"),
+      writes(0, "C", "w"),
+      drives("C", "AB", isAnswered(0), "A>C sync", "B>C sync"),
+      { kind: "crash", node: "C" },
+      { kind: "put_back", node: "C" },
+      { kind: "restart", node: "C" },
+      drives("C", "", hasVote("C")),
+    ],
+  },
   "rollback-check-stays-off": {
     holdsJoins: true,
     steps: [
