@@ -1,4 +1,5 @@
 // The findings and summaries derived from status reports taken right after a fault.
+import { withoutLaterKeys } from "../../src/wire/protocol_v1.ts";
 import { diagnoseUnresponsive } from "../../src/cli/doctor/diagnosis.ts";
 import type { GetOutcome } from "../../src/client/client.ts";
 import { findingsOf } from "../../src/cli/diagnosis/findings.ts";
@@ -230,4 +231,48 @@ Deno.test("a pending upgrade is reported even if the first node is one that does
     summaryOf(reports)[1],
     "rules: protocol version 3; version 4 takes effect once A and C have been upgraded",
   );
+});
+
+function withLateOldNode(): NodeReport[] {
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of "AB") cluster.start(name);
+  cluster.run(5000);
+  cluster.start("C", { newestVersion: 3 });
+  cluster.run(5000);
+  return ask(cluster);
+}
+
+Deno.test("an older node that arrives late is the only finding, even if it alone was asked", () => {
+  const reports = withLateOldNode();
+  assertEquals(findingsOf(reports, {}).map(({ text }) => text), [
+    "node C needs an upgrade: the cluster uses protocol version 4",
+  ]);
+  assertEquals(findingsOf(reports.slice(2), {}).map(({ text }) => text), [
+    "node C needs an upgrade: the cluster uses a later protocol version",
+  ]);
+});
+
+Deno.test("a client of 0.1 gets diagnostics without the code, which it would reject", () => {
+  const status = withLateOldNode()[0]!.status!;
+  const codes = (requestId: string) =>
+    Object(withoutLaterKeys({ ...status, node: "A", requestId })).troubles.map((one: object) => "code" in one);
+  assertEquals([codes("+1"), codes("1")], [[true], [false]]);
+});
+
+Deno.test("the advice follows a diagnostic's code, or the wording of a release without codes", () => {
+  const [first, ...others] = ask(new VirtualCluster());
+  const adviceFor = (fields: object) => {
+    const status = {
+      ...first!.status!,
+      troubles: [{ kind: "other", about: "B", text: "reworded", ...fields } as const],
+    };
+    return findingsOf([{ name: "A", status }, ...others], {})[0]!.next;
+  };
+  const released = {
+    outvoted: "node B and a majority of the members have different states after instance 7",
+    separate_clusters: "they were bootstrapped separately or one was recovered",
+    outdated_release: "node B supports up to 3: install the program of the other nodes",
+  };
+  for (const [code, text] of Object.entries(released)) assertEquals(adviceFor({ code }), adviceFor({ text }));
+  assertEquals(new Set([...Object.keys(released), "unknown"].map((code) => adviceFor({ code }))).size, 4);
 });

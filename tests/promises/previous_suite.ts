@@ -37,6 +37,16 @@ export const RENAMED: Readonly<Record<string, string>> = {};
 /** Accepted differences by release. One that users can notice also belongs in the changelog. */
 export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   "0.4": [
+    {
+      file: "tests/client/kv_test.ts",
+      test: "kv is refused clearly while a member is not known to support it",
+      reason: "two of three new nodes have a store",
+    },
+    {
+      file: "tests/cli/kv_test.ts",
+      test: "a cluster without transactions is backed up and restored with single reads and writes",
+      reason: "two of three new nodes have transactions",
+    },
     ...[
       "ambiguous keys and values are listed as JSON strings",
       "a binary value is listed with its size, on a terminal also with a digest, and unlike any text",

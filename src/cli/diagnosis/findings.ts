@@ -158,10 +158,13 @@ function outdatedNodes(reports: readonly NodeReport[], options: StartOptions): F
     ...answersOf(reports).filter((answer) => rules.version > 1 && answer.rules === undefined).map(({ name }) => name),
     ...diagnosticsOf(reports).flatMap(({ code, about, by }) => code === "outdated_release" ? [about ?? by] : []),
   ]);
+  // An outdated node has not reached the cluster's version, so only the others can tell it.
+  const version = protocolOf(reports.filter(({ name }) => !names.has(name)))?.version;
+  const used = version === undefined ? "a later protocol version" : `protocol version ${version}`;
   return [...names].map((name) => ({
     kind: "other",
     node: name,
-    text: `node ${name} needs an upgrade: the cluster uses protocol version ${rules.version}`,
+    text: `node ${name} needs an upgrade: the cluster uses ${used}`,
     next: `install the same version as the other nodes on the host of ${name}, and start it again: ${
       commandLine(`serve ${name}`, options)
     }`,
