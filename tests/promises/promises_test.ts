@@ -8,7 +8,7 @@ import { loadConfiguration, parseConfiguration } from "../../src/config/configur
 import { assert, assertEquals } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
 import { longTest, systemTest } from "../permissions.ts";
-import { Servers } from "../support/servers.ts";
+import { limitedTo, Servers } from "../support/servers.ts";
 import { type CommandLine, type Datagram, type Exchange, request, TRACE, UdpProbe } from "./conversation.ts";
 import { corrected, jsonDifference, withoutNumbers } from "./differences.ts";
 import { copy, here, namesIn, read, releasesWith } from "./recordings.ts";
@@ -88,19 +88,36 @@ systemTest(
   },
 );
 
-for (const release of releasesWith("commands.json")) {
+/** Node B was down during each recording. Up to 0.4, that kept the cluster at protocol version 1, which now takes an old member. */
+const AT_VERSION_1 = ["8854041", "ed101d4", "cc7f528", "e2bfcbf", "0.4.0"];
+const REPLAYS = [
+  ...AT_VERSION_1.map((release) => ({ release, hasOldMember: true })),
+  ...releasesWith("commands.json").map((release) => ({ release, hasOldMember: false })),
+];
+
+for (const { release, hasOldMember } of REPLAYS) {
   longTest(
-    `commands, datagrams and HTTP requests of ${release} get responses compatible with the recorded ones`,
+    `commands, datagrams and HTTP requests of ${release} get compatible responses ${
+      hasOldMember ? "at protocol version 1" : "from a new cluster"
+    }`,
     async () => {
       await using servers = new Servers("recorded");
-      await Promise.all(["A", "C"].map((name) => servers.start(name, QUICK)));
-      const a = servers.running.get("A")!;
-      await servers.until("A and C bootstrap the cluster", () => a.node.voter.hasVote);
+      const a = await servers.start("A", QUICK);
+      for (const name of hasOldMember ? "BC" : "C") {
+        await servers.start(name, { ...QUICK, ...(name === "B" && { nodeClass: limitedTo(1) }) });
+        await servers.until(
+          `${name} is admitted`,
+          () => ["A", name].every((one) => a.node.state.members.find(one)!.memory),
+        );
+      }
+      if (hasOldMember) await servers.stop("B");
       const { nodes } = servers;
       const configFile = `${servers.directory}/paxos.json`;
       const text = JSON.stringify({ cluster: "recorded", nodes });
       Deno.writeTextFileSync(configFile, text);
       const wrong: string[] = [];
+      const isAsRecorded = hasOldMember === AT_VERSION_1.includes(release);
+      const unexpected = () => wrong.filter((text) => isAsRecorded || !text.endsWith(".rules.next was 2, and is null"));
       for (const { args, code, printed } of read<CommandLine[]>(release, "commands.json")) {
         const trace = args[0] === "explain"
           ? fromFileUrl(new URL(`${release}/${TRACE}`, here))
@@ -112,14 +129,17 @@ for (const release of releasesWith("commands.json")) {
           : `code ${now.code}, not ${code}`;
         if (difference !== null) wrong.push(`paxos ${args.join(" ")}: ${difference}`);
       }
-      assertEquals(wrong, []);
+      assertEquals(unexpected(), []);
       // 8854041 predates the stable wire format, so it has no recorded datagrams.
       if (!namesIn(`${release}/`).includes("datagrams.json")) return;
 
       const datagrams = read<Datagram[]>(release, "datagrams.json");
       const ask = async (probe: UdpProbe, { sent, answer }: Datagram) => {
         // Acceptors vote only in their current instance, whose number varies between runs.
-        const here = sent.replace(/(?<="(?:prepare|accept)","instanceNumber":)\d+/, String(a.node.instanceNumber));
+        const here = sent.replace(/(?<="(?:prepare|accept)","instanceNumber":)\d+/, String(a.node.instanceNumber))
+          // Only the proposer knows the promises, and A has proposed the latest instance.
+          .replace(/(?<="explain","instanceNumber":)3\b/, String(a.node.instanceNumber - 1))
+          .replace(/(?<="clusterId":")\w+/, a.node.state.clusterId ?? "");
         const difference = jsonDifference(JSON.parse(answer), JSON.parse(await askPastGaps(probe, here)), true);
         if (difference !== null) wrong.push(`${sent}: ${difference}`);
       };
@@ -139,8 +159,8 @@ for (const release of releasesWith("commands.json")) {
       }
       await service.close();
       using peer = new UdpProbe(nodes.A!.port, nodes.B!.port);
-      for (const datagram of datagrams.filter(isPeer)) await ask(peer, datagram);
-      assertEquals(wrong, []);
+      for (const datagram of isAsRecorded ? datagrams.filter(isPeer) : []) await ask(peer, datagram);
+      assertEquals(unexpected(), []);
     },
   );
 }

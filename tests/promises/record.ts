@@ -12,7 +12,7 @@ import { callNewCluster, makeCalls } from "./store_calls.ts";
 import { contentsOf } from "./store_contents.ts";
 import { lastingContents, MORE_STORE_CALLS, STORE_CALLS } from "./store_script.ts";
 
-/** The recorder plays node B itself, to record peer messages. Without B, the cluster keeps protocol version 1. */
+/** The recorder plays node B itself, to record peer messages. */
 const RUNNING = ["A", "C"];
 
 const COMMANDS: readonly (readonly string[])[] = [
@@ -133,7 +133,7 @@ async function recordPartialCluster(): Promise<void> {
   await write("value.json", JSON.parse(await outputOf("get", "--json")));
 }
 
-/** A cluster writes its newest state format only after every member has announced support, so this runs all three. */
+/** Records the files of all three nodes. */
 async function recordFullCluster(): Promise<void> {
   // A restart begins a new checkpoint. So the first run fills the checkpoint, and the second the log of changes.
   for (const prefix of ["checkpoint/", "log/"]) {
@@ -187,7 +187,9 @@ async function recordPeer(): Promise<Datagram[]> {
   const [status] = JSON.parse(await outputOf("status", "A", "--json"));
   const datagrams: Datagram[] = [];
   for (const message of PEER(status.node_instance_number)) {
-    const sent = JSON.stringify({ cluster: CLUSTER, from: "B", leaseWindowMs: 0, message });
+    // The first answer is a snapshot, which tells the cluster ID.
+    const clusterId = datagrams[0] && JSON.parse(datagrams[0].answer).message.clusterId;
+    const sent = JSON.stringify({ cluster: CLUSTER, from: "B", leaseWindowMs: 0, message: { ...message, clusterId } });
     datagrams.push({ sent, answer: await peer.ask(sent) });
   }
   return datagrams;
