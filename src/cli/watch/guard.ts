@@ -26,10 +26,10 @@ export const watchGuard: Command = command({
   onStopSignal((signal) => {
     if (!stop.signal.aborted && Deno.ppid === watchPid) signalProcess(watchPid, signal);
   });
-  await using killer = new OrphanKiller(Deno.pid);
+  await using killer = await OrphanKiller.start(Deno.pid);
   const child = startCommand(COMMAND, STREAMS, terminal);
   if (typeof child === "number") return child;
-  killer.follow(child);
+  await killer.follow(child);
   obeyWatch(child, stop);
   // Under `setsid` or `timeout`, the command has a group of its own. The watch waits for the rest of this process's group.
   return await awaitHandler(child, groupOf(child), { input, signal: stop.signal, terminal, graceMs });

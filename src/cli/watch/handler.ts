@@ -34,10 +34,10 @@ export interface HandlerOptions {
  */
 export async function runHandler(options: HandlerOptions, scope: "tree" | "child" = "tree"): Promise<number> {
   const { command, env, terminal } = options;
-  await using killer = scope === "child" ? null : new OrphanKiller();
+  await using killer = scope === "child" ? null : await OrphanKiller.start();
   const child = startCommand(command, { env, ...STREAMS }, terminal);
   if (typeof child === "number") return child;
-  killer?.follow(child);
+  await killer?.follow(child);
   await using tree = scope === "child" ? null : new ProcessTree(child);
   return await awaitHandler(child, tree ?? { signal: (signal) => signalChild(child, signal) }, options);
 }

@@ -3,20 +3,26 @@ import { signalChild } from "../shared/child.ts";
 /** Each process is paused first, so that it cannot start another unseen. Without `pgrep`, the groups and the command still end. */
 const SCRIPT = `
   end() { kill -s STOP "$1"; for child in $(pgrep -P "$1" -g "$group"); do end "$child"; done; kill -s KILL "$1"; }
-  read pid; read never
+  read first; read pid; read never
   if [ "$pid" ]; then group=$(($(ps -o pgid= -p "$pid") + 0)); end "$pid"; kill -s KILL -- "-$pid"; fi
-  if [ "$1" ]; then kill -s KILL -- "-$1"; fi`;
+  if [ "$first" ]; then kill -s KILL -- "-$first"; fi`;
 
 /** Kills a command and its steps if this process dies. It is a shell in its own session, so it outlives even `killall -9 paxos`. */
 export class OrphanKiller implements AsyncDisposable {
   readonly #shell?: Deno.ChildProcess;
   readonly #input?: WritableStreamDefaultWriter<Uint8Array<ArrayBuffer>>;
 
-  /** Create it before the command. `group` is the process group in which the command will start, if nothing else needs that. */
-  constructor(group?: number) {
+  /** Call it before the command. `group` is the process group in which the command will start, if nothing else needs that. */
+  static async start(group?: number): Promise<OrphanKiller> {
+    const killer = new OrphanKiller();
+    await killer.#send(group);
+    return killer;
+  }
+
+  private constructor() {
     try {
       this.#shell = new Deno.Command("/bin/sh", {
-        args: ["-c", SCRIPT, "sh", String(group ?? "")],
+        args: ["-c", SCRIPT],
         ...{ stdin: "piped", stdout: "null", stderr: "null", detached: true },
       }).spawn();
       this.#input = this.#shell.stdin.getWriter();
@@ -25,8 +31,13 @@ export class OrphanKiller implements AsyncDisposable {
     }
   }
 
-  follow({ pid }: Deno.ChildProcess): void {
-    this.#input?.write(new TextEncoder().encode(`${pid}\n`)).catch(() => {});
+  /** Await it right after the start: any other work would delay the write, and until then the shell knows only the group. */
+  follow({ pid }: Deno.ChildProcess): Promise<void> {
+    return this.#send(pid);
+  }
+
+  async #send(id?: number): Promise<void> {
+    await this.#input?.write(new TextEncoder().encode(`${id ?? ""}\n`)).catch(() => {});
   }
 
   /** Leaves everything running. */
