@@ -59,15 +59,6 @@ function clusterOf(Machine: new () => StateMachine) {
 const reportsOf = ({ nodes }: VirtualCluster) =>
   nodes.map(({ name, health }) => ({ name, status: health.status(null) }));
 
-Deno.test("two of three new nodes reach the newest version, and a late node with an older file is told so", () => {
-  const cluster = new VirtualCluster({ founded: false, createMachine: () => new Third() });
-  for (const name of "AB") cluster.start(name);
-  assert(cluster.runUntil(() => cluster.nodes.every(({ state }) => state.runner.version === 3)));
-  cluster.start("C", { createMachine: () => new First() });
-  assert(!cluster.runUntil(() => cluster.node("C").voter.hasVote, 10_000));
-  assertStringIncludes(cluster.node("C").machines.troubles[0]!.text, "start it with the file of the other nodes");
-});
-
 longTest("status reports diverged states until the diverged node is wiped", () => {
   const { cluster, propose, replace } = clusterOf(First);
   const diagnosticsAfterWrites = () => {

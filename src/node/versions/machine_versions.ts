@@ -1,14 +1,13 @@
 import type { Snapshot } from "../../state/chain_state.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
-import type { Hello, PeerMessage } from "../../protocol/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
 import { rulesOf } from "../../state/rules.ts";
 import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } from "../../state/state_machine.ts";
 import { isRows } from "../../state/values.ts";
 import type { Diagnostic } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
-import { isPresumedToSupport } from "./absent_members.ts";
 import { ALIKE_VERSION } from "./upgrade.ts";
 import { UpgradeSchedule } from "./upgrade_schedule.ts";
 
@@ -32,22 +31,15 @@ export class MachineVersions {
     const { state: { runner: { identity } } } = this.node;
     const hello = this.heartbeats.of(name);
     if (hello === null || (storageId !== null && storageId !== hello.memory)) return version === identity.oldest;
-    return this.#supports(hello, version);
+    const theirs = hello.machine ?? USUAL_MACHINE;
+    return !isOther(identity.name, theirs.name) && theirs.oldest <= version && version <= theirs.newest;
   }
 
-  #supports({ machine: theirs = USUAL_MACHINE }: Hello, version: number): boolean {
-    return !isOther(this.node.state.runner.identity.name, theirs.name) && theirs.oldest <= version &&
-      version <= theirs.newest;
-  }
-
-  /** The members that are neither known nor presumed to have the next version of the machine. */
+  /** The members that are not known to have the next version of the machine. */
   get lacking(): readonly string[] {
     const { name: self, state: { members } } = this.node;
     const next = this.#current + 1;
-    return members.names.filter((name) =>
-      name !== self && !this.knows(name, members.find(name)!.memory, next) &&
-      !isPresumedToSupport(this.node, this.heartbeats, name, (hello) => this.#supports(hello, next))
-    );
+    return members.names.filter((name) => name !== self && !this.knows(name, members.find(name)!.memory, next));
   }
 
   /** The state machine's name and version, for `status`. */
