@@ -1,6 +1,6 @@
 // Collects the nodes' diagnostics, and infers the fields that older releases omit from their wording, which can no longer change.
 import type { Diagnostic } from "../../protocol/diagnostic.ts";
-import { answersOf, membersOf, type NodeReport } from "./reports.ts";
+import { answersOf, membersOf, type NodeReport, protocolOf } from "./reports.ts";
 
 const LEGACY_CODES: readonly (readonly [phrase: string, code: NonNullable<Diagnostic["code"]>])[] = [
   ["bootstrapped separately", "separate_clusters"],
@@ -20,4 +20,13 @@ export function diagnosticsOf(reports: readonly NodeReport[]): (Diagnostic & { r
       return { ...problem, ...(code && { code }), about, by };
     })
   );
+}
+
+/** Returns the nodes that are too old for the cluster. Release 0.1 reports neither that nor its version. */
+export function outdatedNames(reports: readonly NodeReport[]): ReadonlySet<string> {
+  const isUpgraded = (protocolOf(reports)?.version ?? 1) > 1;
+  return new Set([
+    ...answersOf(reports).filter(({ rules }) => isUpgraded && rules === undefined).map(({ name }) => name),
+    ...diagnosticsOf(reports).flatMap(({ code, about, by }) => code === "outdated_release" ? [about ?? by] : []),
+  ]);
 }

@@ -2,7 +2,7 @@
 import type { AuthFailure } from "../../client/client.ts";
 import type { Diagnostic, DiagnosticKind } from "../../protocol/diagnostic.ts";
 import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
-import { diagnosticsOf } from "./diagnostics.ts";
+import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
 import { quoted } from "../shared/self.ts";
 import { nearLimits, shortages } from "./usage.ts";
@@ -150,25 +150,25 @@ function disagreements(answers: readonly Answer[]): Finding[] {
   });
 }
 
-/** Finds nodes that do not support the cluster's protocol version. Their peers ignore them. */
+/** Reports the nodes that do not support the cluster's protocol version. Their peers ignore them. */
 function outdatedNodes(reports: readonly NodeReport[], options: StartOptions): Finding[] {
-  const rules = protocolOf(reports);
-  if (rules === null) return [];
-  const names = new Set([
-    ...answersOf(reports).filter((answer) => rules.version > 1 && answer.rules === undefined).map(({ name }) => name),
-    ...diagnosticsOf(reports).flatMap(({ code, about, by }) => code === "outdated_release" ? [about ?? by] : []),
-  ]);
-  // An outdated node has not reached the cluster's version, so only the others can tell it.
-  const version = protocolOf(reports.filter(({ name }) => !names.has(name)))?.version;
-  const used = version === undefined ? "a later protocol version" : `protocol version ${version}`;
+  const names = outdatedNames(reports);
+  // An outdated node has not reached the cluster's version, so only the others can tell it. They may only have voted for it.
+  const version = protocolOf(reports.filter(({ name }) => !names.has(name)))?.version ?? 1;
+  const used = version === 1 ? "a later protocol version" : `protocol version ${version}`;
   return [...names].map((name) => ({
     kind: "other",
     node: name,
     text: `node ${name} needs an upgrade: the cluster uses ${used}`,
-    next: `install the same version as the other nodes on the host of ${name}, and start it again: ${
-      commandLine(`serve ${name}`, options)
+    next: `stop ${name} now, install the same version as the other nodes on the host of ${name}, and start it again: ${
+      startCommand(name, reports, options)
     }`,
   }));
+}
+
+function startCommand(name: string, reports: readonly NodeReport[], options: StartOptions): string {
+  const hasMaster = answersOf(reports).some((answer) => answer.name !== name && answer.mode === "master");
+  return `${commandLine(`serve ${name}`, options)}${hasMaster ? " --master" : ""}`;
 }
 
 /** Detects that so many members have a new storage ID that a quorum can never form again. */
@@ -208,8 +208,11 @@ export function backupSteps(name: string, options: StartOptions): string {
 const MUTUAL: readonly Finding["kind"][] = ["other_configuration", "wrong_secret"];
 
 function reportedProblems(reports: readonly NodeReport[], options: StartOptions, absent: readonly string[]): Finding[] {
-  // `outdatedNodes` reports each of those once.
-  const reported = diagnosticsOf(reports).filter(({ code }) => code !== "outdated_release");
+  // An outdated node cannot read its peers' messages, and both sides take that for other problems.
+  const outdated = outdatedNames(reports);
+  const reported = diagnosticsOf(reports).filter(({ kind, code, by, about }) =>
+    code !== "outdated_release" && !(MUTUAL.includes(kind) && (outdated.has(by) || outdated.has(about ?? by)))
+  );
   const complaints = (kind: DiagnosticKind, about: string | null) =>
     reported.filter((problem) => problem.kind === kind && problem.about === about).length;
   const found = new Map<string, Finding>();
@@ -236,10 +239,7 @@ function nextStep(
   options: StartOptions,
   absent: readonly string[],
 ): string {
-  const others = answersOf(reports).filter((answer) => answer.name !== name);
-  const start = `${commandLine(`serve ${name}`, options)}${
-    others.some(({ mode }) => mode === "master") ? " --master" : ""
-  }`;
+  const start = startCommand(name, reports, options);
   if (code === "separate_clusters") return COMPARE_CLUSTERS;
   if (code === "outvoted") return `stop node ${name} and move its state file away, and the others readmit it: ${start}`;
   const silent = unresponsiveMembers(reports);
