@@ -31,6 +31,7 @@ export interface Context extends NodeView {
   readonly hasVote: boolean;
   readonly isOutvoted: boolean;
   readonly delegate: string | null;
+  readonly otherMaster: string | null;
   leaseStatus(): { readonly mode: string };
   offerSoon(): void;
   sendSnapshot(to: string, answers: string | null): void;

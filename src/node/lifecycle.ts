@@ -40,6 +40,12 @@ export function dispatchTimer(node: Parts, name: string): void {
 
 /** Retries everything that a change of the replicated state may have unblocked. */
 export function resumeWaitingWork(node: Parts): void {
+  // An admission that was queued during the bootstrap was screened for the versions of that time.
+  node.proposals.dropChanges((change) =>
+    change.kind === "admit" && change.name !== node.name &&
+    !(node.upgrade.knows(change.name, change.memory, node.state.version) &&
+      node.machines.knows(change.name, change.memory))
+  );
   node.transfer.endIfObsolete();
   node.idleSessions.review();
   node.quorumCheck.review();

@@ -157,9 +157,9 @@ export class PendingUpdates {
     this.#changes.set(change.name, change);
   }
 
-  /** Drops all membership changes, because they were meant for another cluster. */
-  dropChanges(): void {
-    this.#changes.clear();
+  /** Drops the membership changes that pass the test, by default all. */
+  dropChanges(isVoid: (change: MemberChange) => boolean = () => true): void {
+    for (const [name, change] of this.#changes) if (isVoid(change)) this.#changes.delete(name);
   }
 
   /** Returns an entry with as many updates as fit in `maxBytes`; `null` if nothing is pending. */

@@ -1,3 +1,4 @@
+import { describeOutdated } from "../node/versions/outdated_peers.ts";
 import type { Diagnostic, DiagnosticKind } from "../protocol/diagnostic.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../platform/clock.ts";
 import type { Refused } from "../security/message_security.ts";
@@ -41,6 +42,7 @@ export class HealthMonitor {
   readonly #seen = new Map<string, Occurrence>();
   /** The latest reason for dropping each sender's messages, keyed by name or address. */
   readonly #dropped = new Map<string, Occurrence>();
+  readonly #outdated = new Map<string, true>();
   #checkedAtMs: number;
   #offsetMs: number;
   /** Time spent saving since the last clock check, which does not count as a process pause. */
@@ -104,6 +106,12 @@ export class HealthMonitor {
   onMismatch(peer: string, mismatch: string, mayBeTransient = false): void {
     const text = `node ${peer} ${mismatch}, so node ${this.#name} drops what it sends`;
     this.#recordDrop(peer, "other_configuration", peer, text, mayBeTransient);
+  }
+
+  /** Only logs, because `status` recognizes a node of 0.1 by itself. */
+  onOutdated(peer: string): void {
+    if (!this.#outdated.has(peer)) this.#warn(describeOutdated(peer));
+    setBounded(this.#outdated, peer, true, MAX_RECORDS);
   }
 
   onMatch(peer: string): void {

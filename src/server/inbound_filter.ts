@@ -22,7 +22,7 @@ import type { Origin, Transport, TransportOptions } from "./transport.ts";
 export interface InboundOptions extends TransportOptions {
   /** This node's identity, which heads every message it sends. */
   readonly sender: Sender;
-  readonly monitor: Pick<HealthMonitor, "onAuthFailure" | "onMismatch" | "onMatch">;
+  readonly monitor: Pick<HealthMonitor, "onAuthFailure" | "onMismatch" | "onMatch" | "onOutdated">;
   /** Returns whether to accept a peer's message although its `--master` or `leaseWindowMs` differs. */
   readonly allowsMixedMode?: (peer: string, message: PeerMessage) => boolean;
   /** Returns the node's cluster ID, if it has one. */
@@ -72,6 +72,9 @@ export class InboundFilter {
     // Prevents a downgrade to unencrypted messages by an attacker who drops or replays traffic.
     if (sender !== null && !isClientName(sender) && isSigned(protection) && allEncrypt?.()) {
       drops.count("only a signature");
+      // Only release 0.1 cannot encrypt. Other messages may have been under way during its upgrade.
+      const decoded = decodeDatagram(decoder.decode(payload));
+      if (decoded.kind === "peer" && decoded.message.type === "join") monitor.onOutdated(sender);
       return [];
     }
     // An encryption probe without a message.

@@ -248,3 +248,16 @@ longTest(
     ]);
   },
 );
+
+systemTest("the log tells a node that asks to join without encryption to upgrade", async () => {
+  await using site = await Site.withSecret();
+  const seal = await MessageSecurity.create("D", readSecrets(site.fileOf("paxos")));
+  const message = { type: "join", memory: "d", address: "", instead: null };
+  const join = new TextEncoder().encode(JSON.stringify({ cluster: "test", from: "D", leaseWindowMs: 0, message }));
+  using connection = await Deno.connect({ hostname: "127.0.0.1", port: site.nodes.A!.port });
+  await connection.write(Uint8Array.of(...seal.seal("A", join, seal.signedProtection)!, 0x0a));
+  await site.until(
+    "A logs it",
+    () => site.events.some(([, event]) => event.kind === "trouble" && event.text.includes("upgrade node D")),
+  );
+});

@@ -3,10 +3,7 @@ import type { NodeView } from "../node_view.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { V1_PEERS } from "./protocol_v1.ts";
 
-/**
- * Returns whether an upgrade may go ahead without this member: it was never admitted, and has not shown that it lacks support. If it arrives
- * without support, it refuses the snapshot and so never votes.
- */
+/** Returns whether an upgrade may go ahead without this member: it was never admitted, and has not shown that it lacks support. */
 export function isPresumedToSupport(
   { name: self, state: { members } }: NodeView,
   heartbeats: Heartbeats,

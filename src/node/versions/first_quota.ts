@@ -6,7 +6,7 @@ import { type Heartbeats, holdsQuota } from "../peers/heartbeats.ts";
 import { isPresumedToSupport } from "./absent_members.ts";
 
 /**
- * Gives the store its first quota once all members can hold one. A host with its own `Store` cannot, nor can a state machine that saves
+ * Gives the store its first quota once all members that have started can hold one. A host with its own `Store` cannot, nor can a state machine that saves
  * its own state, so their clusters keep the small limit.
  *
  * @internal

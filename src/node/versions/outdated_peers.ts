@@ -1,11 +1,15 @@
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
-import { isTransfer, type PeerMessage } from "../../protocol/messages.ts";
+import type { PeerMessage, PositionRequestMessage } from "../../protocol/messages.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
 import { answersProbe, RELEASE_PROBE } from "./protocol_v1.ts";
 
 /** The number of requests to join after which a peer without a heartbeat is probed. The first five take 1.5 seconds. */
 const JOINS_BEFORE_PROBE = 6;
+/** Release 0.1 drops this poll because of its extra key. */
+const CONTROL_PROBE: PositionRequestMessage = { ...RELEASE_PROBE, poll: RELEASE_PROBE.poll + 1, wantsTicket: false };
+/** How many probes a peer must answer, without any control, before message loss is no likely reason. */
+const ANSWERS_OF_V1 = 5;
 /** Maximum number of tracked peers. Without a secret, senders can invent names. */
 const MAX_KNOWN = 64;
 
@@ -13,10 +17,17 @@ const MAX_KNOWN = 64;
 export const OUTDATED_PEERS: unique symbol = Symbol("outdated peers");
 
 interface Peer {
-  /** The newest protocol version that it has shown. */
+  /** The newest protocol version that it supports. After an answer to a control, it is `Infinity` until a heartbeat tells. */
   version: number | null;
   joins: number;
+  answers: number;
   refusedAtMs: number;
+}
+
+/** A node that cannot load a snapshot never learns that the cluster exists, and would join a second bootstrap. */
+export function describeOutdated(name: string): string {
+  return `node ${name} cannot join, because its release is too old for the cluster's protocol version: upgrade node ${name}, ` +
+    "and keep it stopped until then, or it could start a second cluster with a member that has lost its disk";
 }
 
 /**
@@ -29,48 +40,54 @@ export class OutdatedPeers {
 
   constructor(private readonly node: Context) {}
 
-  /** Call this before any filter, because these peers lack the cluster ID. */
+  /** Call this before any filter, because these peers may lack the cluster ID. */
   heard(from: string, message: PeerMessage): void {
-    if (message.clusterId !== undefined && message.type === "sync") {
-      // It has read a snapshot. Another host may take its name later.
-      if (message.hello !== undefined) this.#peers.delete(from);
-    } else if (message.type === "join" && message.clusterId === undefined && message.for === undefined) {
-      this.#heardJoin(from);
-    } else if (answersProbe(message)) this.#peer(from).version ??= 1;
-    else if (message.type === "sync") {
-      const version = isTransfer(message) ? this.node.state.version : message.hello?.version;
-      if (version !== undefined) this.#peer(from).version = version;
+    if (message.type === "join" && message.for === undefined) {
+      if (message.clusterId === undefined || this.#peers.has(from)) this.#heardJoin(from);
+    } else if (message.type === "sync" && message.hello !== undefined) {
+      // Forget a peer that has got in, because another host may take its name later.
+      if (message.clusterId !== undefined && message.hello.version >= this.#needed) this.#peers.delete(from);
+      else this.#peer(from).version = message.hello.version;
+    } else if (message.type === "position" && message.poll >= RELEASE_PROBE.poll) {
+      const peer = this.#peer(from);
+      if (!answersProbe(message)) peer.version ??= Infinity;
+      else if (peer.joins >= JOINS_BEFORE_PROBE && ++peer.answers >= ANSWERS_OF_V1) peer.version ??= 1;
     }
   }
 
   get troubles(): Diagnostic[] {
     return [...this.#peers].filter(([, peer]) => this.#isReported(peer))
-      .map(([about]) => ({ kind: "other", code: "outdated_release", about, text: this.#describe(about) }));
+      .map(([about]) => ({ kind: "other", code: "outdated_release", about, text: describeOutdated(about) }));
+  }
+
+  /** An accepted upgrade may have been chosen, so this node can propose nothing else. */
+  get #needed(): number {
+    return this.node.paxos.acceptor.acceptedValue?.version ?? this.node.state.version;
   }
 
   #heardJoin(from: string): void {
-    const { env, out, state: { version } } = this.node;
-    if (version === 1) return;
+    const { env, out } = this.node;
+    if (this.#needed === 1) return;
     const peer = this.#peer(from);
-    if (peer.version === null && ++peer.joins >= JOINS_BEFORE_PROBE) out.sendWithoutClusterId(from, RELEASE_PROBE);
-    if ((peer.version ?? version) >= version) return;
-    if (!this.#isReported(peer)) out.put({ kind: "trouble", text: this.#describe(from) });
+    if (peer.version === null && ++peer.joins >= JOINS_BEFORE_PROBE) {
+      for (const probe of [CONTROL_PROBE, RELEASE_PROBE]) out.sendWithoutClusterId(from, probe);
+    }
+    if (!this.#isTooOld(peer)) return;
+    if (!this.#isReported(peer)) out.put({ kind: "trouble", text: describeOutdated(from) });
     peer.refusedAtMs = env.now();
   }
 
-  #isReported({ version, refusedAtMs }: Peer): boolean {
-    const { env, settings, state } = this.node;
-    return version !== null && version < state.version &&
-      env.now() - refusedAtMs < DIAGNOSTIC_INTERVALS * settings.syncIntervalMs;
+  #isTooOld({ version }: Peer): boolean {
+    return version !== null && version < this.#needed;
   }
 
-  #describe(name: string): string {
-    return `node ${name} cannot join, because its release is too old for the cluster's protocol version ${this.node.state.version}: ` +
-      `upgrade node ${name}, and start it again`;
+  #isReported(peer: Peer): boolean {
+    const { env, settings } = this.node;
+    return this.#isTooOld(peer) && env.now() - peer.refusedAtMs < DIAGNOSTIC_INTERVALS * settings.syncIntervalMs;
   }
 
   #peer(name: string): Peer {
-    const peer = this.#peers.get(name) ?? { version: null, joins: 0, refusedAtMs: -Infinity };
+    const peer = this.#peers.get(name) ?? { version: null, joins: 0, answers: 0, refusedAtMs: -Infinity };
     setBounded(this.#peers, name, peer, MAX_KNOWN);
     return peer;
   }

@@ -37,9 +37,13 @@ export class Upgrade {
   /** The members that are neither known nor presumed to have this version. */
   lacking(version: number): readonly string[] {
     const { name: self, state: { members } } = this.node;
+    // Only the master proposes, and one of an older release waits for all members.
+    const isPresumed = (name: string) =>
+      this.node.otherMaster === null &&
+      isPresumedToSupport(this.node, this.heartbeats, name, (hello) => this.#supports(hello, version));
     return members.names.filter((name) =>
       name !== self && !this.knows(name, members.find(name)!.memory, version) &&
-      !isPresumedToSupport(this.node, this.heartbeats, name, (hello) => this.#supports(hello, version))
+      !isPresumed(name)
     );
   }
 

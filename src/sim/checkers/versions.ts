@@ -1,6 +1,7 @@
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Effect } from "../../node/ports.ts";
-import type { Member } from "../../state/members.ts";
+import type { Entry } from "../../state/entry.ts";
+import { type Member, OPEN_SEAT } from "../../state/members.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import type { TrueChain } from "./true_chain.ts";
@@ -23,7 +24,8 @@ export class VersionChecker implements Checker {
   }
 
   announced(_witness: Witness, effect: Effect): Violation | null {
-    if (effect.kind !== "chosen" || effect.entry.version === undefined) return null;
+    if (effect.kind !== "chosen") return null;
+    if (effect.entry.version === undefined) return this.#checkAdmissions(effect.entry, effect.instanceNumber);
     const { instanceNumber, entry: { version } } = effect;
     const members = this.chain.before(instanceNumber)?.members.members ?? [];
     const without = members.filter(({ name, memory }) =>
@@ -37,5 +39,18 @@ export class VersionChecker implements Checker {
     const message =
       `instance ${instanceNumber} gives the chain version ${version}, and member ${lacking.name} has never had it`;
     return { kind: "chain", message };
+  }
+
+  /** An initial member that an upgrade has passed over gets its seat only with that version. */
+  #checkAdmissions(entry: Entry, instanceNumber: number): Violation | null {
+    const version = entry.members && this.chain.before(instanceNumber)?.version;
+    const old = entry.members?.find(({ kind, name, instead }) =>
+      kind === "admit" && instead === OPEN_SEAT && (this.#advertised.get(name)?.get(null) ?? 1) < (version ?? 1)
+    );
+    if (old === undefined) return null;
+    return {
+      kind: "chain",
+      message: `instance ${instanceNumber} admits node ${old.name}, which lacks version ${version}`,
+    };
   }
 }

@@ -120,3 +120,35 @@ Deno.test("an existing cluster is upgraded without the initial member that has n
   }
   assertEquals(cluster.nodes.map(({ state }) => state.quota), [DEFAULT_QUOTA_BYTES, DEFAULT_QUOTA_BYTES]);
 });
+
+Deno.test("an old node whose admission was queued before the upgrade gets no seat (M11)", () => {
+  const cluster = newCluster();
+  // Only B hears C, and only A's proposals arrive.
+  cluster.cut("A", "C");
+  startOld(cluster, "C", 3);
+  cluster.isLost = (from, _to, message) => message.type === "prepare" && from !== "A" && message.instanceNumber === 0;
+  for (const name of "BA") cluster.start(name);
+  cluster.run(30_000);
+  const { version, members } = cluster.node("B").state;
+  assertEquals([version, members.seatOf("C")], [NEWEST_VERSION, "open"]);
+});
+
+Deno.test("an old node that cannot complete an accepted first entry is reported", () => {
+  for (const version of [1, 3]) {
+    const cluster = newCluster();
+    cluster.isLost = (_from, _to, { type }) => type === "accept";
+    for (const name of "AB") cluster.start(name);
+    assert(cluster.runUntil(() => cluster.node("A").paxos.acceptor.acceptedValue !== null));
+    cluster.crash("B");
+    startOld(cluster, "C", version);
+    cluster.run(20_000);
+    assertEquals(troublesAt(cluster, "A"), ["outdated_release C"]);
+  }
+});
+
+Deno.test("a peer that answers both probes, as 0.4 does, is not taken for 0.1", () => {
+  const cluster = twoOfThree();
+  cluster.isLost = (from, to, message) => [from, to].includes("C") && ("hello" in message || "snapshot" in message);
+  cluster.start("C", { newestVersion: 1 });
+  assert(!cluster.runUntil(() => troublesAt(cluster, "A").length > 0, 30_000));
+});
