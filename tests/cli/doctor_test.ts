@@ -115,7 +115,14 @@ longTest("doctor reports whether the node or the client lacks the secret", async
 longTest("doctor reports a mismatched cluster name or lease configuration", async () => {
   const settings = (name: string) => ({ leaseWindowMs: name === "C" ? 3000 : 2000 });
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"], settings });
-  await cluster.start("A", "B");
+  // Lease windows may differ from protocol version 3 on.
+  const file = `${cluster.directory}/version_1.ts`;
+  Deno.writeTextFileSync(
+    file,
+    `import { FollowingNode } from "@paxos/paxos";
+    export default class extends FollowingNode { constructor(options) { super({ ...options, newestVersion: 1 }); } }`,
+  );
+  for (const name of "AB") await cluster.startWith(name, "--node", file);
   assertEquals((await cluster.client.propose("x")).outcome, "chosen");
   await cluster.startWith("C", "--master");
   assertEquals(kinds(await findings(cluster)), ["other_configuration C"]);

@@ -38,6 +38,11 @@ export const RENAMED: Readonly<Record<string, string>> = {};
 export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   "0.4": [
     {
+      file: "tests/cli/doctor_test.ts",
+      test: "doctor reports a mismatched cluster name or lease configuration [long]",
+      reason: "two of three new nodes admit a third with another lease window",
+    },
+    {
       file: "tests/client/kv_test.ts",
       test: "kv is refused clearly while a member is not known to support it",
       reason: "two of three new nodes have a store",

@@ -12,6 +12,8 @@ systemTest(
     await using servers = new Servers();
     await Promise.all(["A", "B"].map((name) => servers.start(name)));
     const client = await servers.client();
+    // The first entry begins the change log, and a stop does not wait for its first segment.
+    assertEquals((await client.propose("first", { node: "A" })).outcome, "chosen");
     const outcome = await client.propose("hello", { node: "A" });
     assert(outcome.outcome === "chosen");
     const { node } = servers.running.get("A")!;

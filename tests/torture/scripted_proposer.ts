@@ -48,6 +48,11 @@ export class ScriptedProposer {
         this.#checkMonotonic("is at", message.instanceNumber, null);
         this.instanceNumber = message.instanceNumber;
         return;
+      case "position_request": {
+        // Like release 0.1, which the node then excuses from its rollback check.
+        const { instanceNumber } = this;
+        return this.#send({ type: "position", poll: message.poll, instanceNumber, voter: null, hasAccepted: false });
+      }
       case "nack":
         this.#number = Math.max(this.#number, message.promisedId?.number ?? 0);
         return;
