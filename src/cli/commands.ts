@@ -47,7 +47,6 @@ const INTERNAL: ReadonlyMap<string, Loader> = new Map([
   ["child-node", () => import("./child_node.ts").then(({ childNode }) => childNode)],
   ["bench-bound", () => import("./bench/baseline.ts").then(({ benchBaseline }) => benchBaseline)],
   ["elect-guard", () => import("./elect/guard.ts").then(({ electGuard }) => electGuard)],
-  ["watch-guard", () => import("./watch/guard.ts").then(({ watchGuard }) => watchGuard)],
 ]);
 
 export const COMMANDS: CommandRegistry = {

@@ -1,23 +1,16 @@
 // Stopping the command of a watch, with real processes.
 import { signalProcess } from "../../src/cli/shared/process_group.ts";
-import type { HandlerOptions } from "../../src/cli/watch/handler.ts";
-import { runInScope, type Scope } from "../../src/cli/watch/scope.ts";
-import { listFromProc, listProcesses } from "../../src/cli/watch/process_list.ts";
+import { type HandlerOptions, runHandler } from "../../src/cli/watch/handler.ts";
+import type { Scope } from "../../src/cli/watch/scope.ts";
+import { listFromProc } from "../../src/cli/watch/process_list.ts";
 import { quoted } from "../../src/platform/shell.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { SCRIPT, systemTest } from "../permissions.ts";
 import { until } from "../support/until.ts";
 import { FakeTerminal } from "./fake_terminal.ts";
 
-function run(
-  command: string[],
-  signal: AbortSignal,
-  options: Partial<HandlerOptions & { scope: Scope }> = {},
-): Promise<number> {
-  return runInScope(
-    { command, env: {}, input: "", signal, terminal: new FakeTerminal(), ...options },
-    options.scope ?? "tree",
-  );
+function run(command: string[], signal: AbortSignal, options: Partial<HandlerOptions> = {}): Promise<number> {
+  return runHandler({ command, env: {}, input: "", signal, terminal: new FakeTerminal(), ...options });
 }
 
 function isRunning(pid: number): boolean {
@@ -119,24 +112,25 @@ for (const scope of ["group", "tree"] as const) {
 
 /** The command line of a process that runs one handler. */
 function watcher(command: string[], scope?: Scope): string[] {
-  const code = `import { runInScope } from "${import.meta.resolve("../../src/cli/watch/scope.ts")}";
+  const code = `import { runHandler } from "${import.meta.resolve("../../src/cli/watch/handler.ts")}";
     const stop = new AbortController();
     Deno.addSignalListener("SIGTERM", () => stop.abort());
     const options = { env: {}, input: "", signal: stop.signal, terminal: { note: console.error } };
     const { command, scope } = JSON.parse(Deno.args[0]);
-    Deno.exit(await runInScope({ ...options, command }, scope));`;
+    Deno.exit(await runHandler({ ...options, command, scope }));`;
   const map = `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`;
   return [Deno.execPath(), "eval", "--no-config", map, code, JSON.stringify({ command, scope })];
 }
 
-function startWatcher(command: string[], scope: Scope, options: Deno.CommandOptions = {}): Deno.ChildProcess {
+function startWatcher(command: string[], scope?: Scope, options: Deno.CommandOptions = {}): Deno.ChildProcess {
   const [program = "", ...args] = watcher(command, scope);
   return new Deno.Command(program, { args, detached: true, ...options }).spawn();
 }
 
-for (const scope of ["group", "tree"] as const) {
+for (const scope of ["default", "tree"] as const) {
+  const forced = scope === "default" ? {} : { scope };
   const failureOf = async (...command: string[]): Promise<string> => {
-    const { code, stderr } = await startWatcher(command, scope, { stderr: "piped" }).output();
+    const { code, stderr } = await startWatcher(command, forced.scope, { stderr: "piped" }).output();
     return `${code} ${new TextDecoder().decode(stderr).trim()}`;
   };
 
@@ -162,7 +156,7 @@ for (const scope of ["group", "tree"] as const) {
 
   systemTest(`a handler gets its exact input and environment (${scope})`, async () => {
     using expected = new Step();
-    const options = { scope, input: "é\0\n".repeat(100_000), env: { "a.b": "c" } };
+    const options = { ...forced, input: "é\0\n".repeat(100_000), env: { "a.b": "c" } };
     Deno.writeTextFileSync(expected.file, options.input);
     for (const command of [["cmp", "-", expected.file], ["awk", 'BEGIN { exit ENVIRON["a.b"] != "c" }']]) {
       assertEquals(await run(command, new AbortController().signal, options), 0);
@@ -177,9 +171,9 @@ for (const scope of ["group", "tree"] as const) {
     for (const wrapper of [[], ["setsid"]]) {
       for (const signal of ["SIGTERM", "SIGKILL"] as const) {
         using step = new Step();
-        // Without a guard, the watch names the handler to its killer after the start, and then closes the input.
-        const script = `${scope === "tree" ? "cat; " : ""}${step.command()}; true`;
-        await using watch = startWatcher([...wrapper, "sh", "-c", script], scope);
+        // The watch names the handler to its killer after the start, and then closes the input.
+        const script = `cat; ${step.command()}; true`;
+        await using watch = startWatcher([...wrapper, "sh", "-c", script], forced.scope);
         const pid = await step.started();
         watch.kill(signal);
         await untilKilled(pid);
@@ -188,16 +182,21 @@ for (const scope of ["group", "tree"] as const) {
   }, { needs: ["sh", "ps", "pgrep", "setsid"] });
 }
 
-systemTest("a handler's steps end when the watch and its guard are killed together", async () => {
-  using step = new Step();
-  await using watch = startWatcher(["sh", "-c", `${step.command()}; true`], "group");
-  const pid = await step.started();
-  const guard = listProcesses().find(({ parent }) => parent === watch.pid)!;
-  for (const signal of ["SIGSTOP", "SIGKILL"] as const) {
-    for (const { pid } of [guard, watch]) signalProcess(pid, signal);
-  }
-  await untilKilled(pid);
-}, { needs: ["sh", "ps"] });
+systemTest("without a terminal, a handler is the watch's child and can signal its own group", async () => {
+  const script = 'setsid true & trap "" TERM; kill 0 && kill -s TERM -- -$$ && echo $PPID';
+  const watch = startWatcher(["sh", "-c", script], undefined, { stdout: "piped" });
+  const { code, stdout } = await watch.output();
+  assertEquals([code, new TextDecoder().decode(stdout)], [0, `${watch.pid}\n`]);
+}, { needs: ["sh", "setsid"] });
+
+systemTest("a script on the PATH that replaces itself with setsid is awaited", async () => {
+  using script = new Step();
+  Deno.writeTextFileSync(script.file, "#!/bin/sh\nexec setsid sh -c 'exit 4'\n", { mode: 0o700 });
+  const slash = script.file.lastIndexOf("/");
+  const env = { PATH: `${Deno.env.get("PATH")}:${script.file.slice(0, slash)}` };
+  const watch = startWatcher(["env", script.file.slice(slash + 1)], undefined, { env, stderr: "null" });
+  assertEquals((await watch.status).code, 4);
+}, { needs: ["sh", "setsid"] });
 
 systemTest("a handler can prompt on the watch's terminal", async () => {
   const line = watcher(["sh", "-c", 'read answer < /dev/tty; exit "$answer"']).map(quoted).join(" ");

@@ -11,7 +11,8 @@ import { entryLine, keyField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
-import { runInScope } from "../watch/scope.ts";
+import { runHandler } from "../watch/handler.ts";
+import { NO_PROCESS_GROUP, scopeFor } from "../watch/scope.ts";
 import { onStdoutClosed } from "../watch/reader.ts";
 import { checkKey, isNamed } from "./shared.ts";
 
@@ -26,6 +27,7 @@ export const watch: Command = command({
     prefix: "watch all keys that begin with KEY",
     "from REVISION": "print every change after this revision; 0 begins with the existing keys",
     json: "print one JSON object per change",
+    ...NO_PROCESS_GROUP,
     ...MAX_OUTAGE,
     ...CONFIG,
   },
@@ -39,7 +41,8 @@ export const watch: Command = command({
     "paxos kv watch flags/ --prefix -- ./reload": "reload when any flag changes",
     "paxos kv watch jobs/ --prefix --from 0": "miss nothing, and print revisions",
   },
-}, async ({ KEY: key, COMMAND: program, prefix, from, json, config, "max-outage": maxOutage }, terminal) => {
+}, async (given, terminal) => {
+  const { KEY: key, COMMAND: program, prefix, from, json, config, "max-outage": maxOutage } = given;
   if (!prefix) hintPrefix("watch", checkKey(key), terminal);
   if (program.length > 0 && json) throw new UsageError("use only one of --json and COMMAND");
   if (program.length > 0 && from !== undefined) throw new UsageError("use only one of --from and COMMAND");
@@ -74,7 +77,8 @@ export const watch: Command = command({
       PAXOS_INSTANCE: revision === 0 ? "" : String(instanceOf(revision)),
       ...(entries.length === 0 && { PAXOS_DELETED: "1" }),
     };
-    return await runInScope({ command: program, env, input, signal, terminal });
+    const scope = scopeFor(program, given["no-process-group"]);
+    return await runHandler({ command: program, env, input, signal, terminal, scope });
   }
 
   const limit = outageLimit(maxOutage);

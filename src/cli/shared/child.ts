@@ -26,7 +26,7 @@ export function startCommand(
 
 /** The system reports a missing interpreter as if the script itself were missing. Returns `null` if the file is no script. */
 function missingInterpreter(file: string): string | null {
-  const interpreter = /^#![ \t]*([^ \t\n]+)/.exec(startOf(file))?.[1];
+  const interpreter = /^#![ \t]*([^ \t\n]+)/.exec(startOf(file, MAX_SHEBANG_BYTES))?.[1];
   if (interpreter === undefined) return null;
   const advice = interpreter.endsWith("\r")
     ? "the file has Windows line ends (CRLF), so convert them to LF"
@@ -34,11 +34,13 @@ function missingInterpreter(file: string): string | null {
   return `cannot run ${file}: the interpreter ${JSON.stringify(interpreter)} in its #! line is missing: ${advice}`;
 }
 
-function startOf(file: string): string {
+/** Returns "" unless the file is readable and regular. Opening a FIFO could block, or take another reader's data. */
+export function startOf(file: string, maxBytes: number): string {
   try {
     if (Deno.permissions.querySync({ name: "read", path: file }).state !== "granted") return "";
+    if (!Deno.statSync(file).isFile) return "";
     using opened = Deno.openSync(file);
-    const bytes = new Uint8Array(MAX_SHEBANG_BYTES);
+    const bytes = new Uint8Array(maxBytes);
     return new TextDecoder().decode(bytes.subarray(0, opened.readSync(bytes) ?? 0));
   } catch {
     return "";

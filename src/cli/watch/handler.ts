@@ -5,15 +5,14 @@ import type { Terminal } from "../shared/terminal.ts";
 import { OrphanKiller } from "./orphan_killer.ts";
 import { listProcesses } from "./process_list.ts";
 import { ProcessTree } from "./process_tree.ts";
+import { type Scope, scopeFor } from "./scope.ts";
 
 /** How long the steps of a stopped handler may outlive it. */
-export const GRACE_MS = 5000;
+const GRACE_MS = 5000;
 const POLL_MS = 50;
 
-export const STREAMS = { stdin: "piped", stdout: "inherit", stderr: "inherit" } as const;
-
-/** A handler and its steps. */
-interface Processes {
+/** A handler and its steps. Disposing of it leaves them running. */
+interface Processes extends AsyncDisposable {
   /** Returns whether any of them is left. */
   signal(signal: Deno.Signal | 0): boolean;
 }
@@ -26,52 +25,35 @@ export interface HandlerOptions {
   readonly signal: AbortSignal;
   readonly terminal: Terminal;
   readonly graceMs?: number;
+  readonly scope?: Scope;
 }
 
 /**
  * Returns the handler's exit code. After a stop, it returns only when no step can apply an old value any more: all get SIGTERM, and those
  * that outlive the handler by the grace period get SIGKILL. A handler that ends by itself may leave a daemon running.
  */
-export async function runHandler(options: HandlerOptions, scope: "tree" | "child" = "tree"): Promise<number> {
-  const { command, env, terminal } = options;
-  await using killer = scope === "child" ? null : await OrphanKiller.start();
-  const child = startCommand(command, { env, ...STREAMS }, terminal);
+export async function runHandler(options: HandlerOptions): Promise<number> {
+  const { command, env, input, signal, terminal, graceMs = GRACE_MS, scope = scopeFor(command) } = options;
+  const streams = { stdin: "piped", stdout: "inherit", stderr: "inherit" } as const;
+  await using killer = scope === "child" ? null : new OrphanKiller();
+  const child = startCommand(command, { env, ...streams, detached: scope === "group" }, terminal);
   if (typeof child === "number") return child;
   await killer?.follow(child);
-  await using tree = scope === "child" ? null : new ProcessTree(child);
-  return await awaitHandler(child, tree ?? { signal: (signal) => signalChild(child, signal) }, options);
-}
-
-type RunOptions = Pick<HandlerOptions, "input" | "signal" | "terminal" | "graceMs">;
-
-/** The part of `runHandler` that runs in the handler's parent. */
-export async function awaitHandler(
-  child: Deno.ChildProcess,
-  processes: Processes,
-  options: RunOptions,
-): Promise<number> {
-  using _ = onAbort(options.signal, () => processes.signal("SIGTERM"));
+  await using processes = processesOf(child, scope);
+  const stop = () => void processes.signal("SIGTERM");
+  signal.addEventListener("abort", stop);
+  if (signal.aborted) stop();
   // The command need not read its input.
-  new Blob([options.input]).stream().pipeTo(child.stdin).catch(() => {});
-  const status = await child.status;
-  if (!status.success) await noteFailure(status, options);
-  await awaitSteps(processes, options);
-  return status.code;
-}
-
-/** The exit code alone could be one of the watch's own. */
-export async function noteFailure(status: Deno.CommandStatus, { signal, terminal }: RunOptions): Promise<void> {
-  // Ctrl+C or a service manager may end the handler before this process learns of the stop.
-  if (!signal.aborted) await pause();
-  if (signal.aborted) return;
-  const how = status.signal === null ? "has failed" : `was ended by ${status.signal}`;
-  terminal.note(`the command ${how}, so the watch ends with its exit code, ${status.code}`);
-}
-
-export async function awaitSteps(
-  processes: Processes,
-  { signal, terminal, graceMs = GRACE_MS }: RunOptions,
-): Promise<void> {
+  new Blob([input]).stream().pipeTo(child.stdin).catch(() => {});
+  const { code, signal: fatalSignal } = await child.status;
+  // Ctrl+C or a service manager may end the handler before this process's listener has run.
+  if (code !== 0 && !signal.aborted) await pause();
+  signal.removeEventListener("abort", stop);
+  // The exit code alone could be one of the watch's own.
+  if (code !== 0 && !signal.aborted) {
+    const how = fatalSignal === null ? "has failed" : `was ended by ${fatalSignal}`;
+    terminal.note(`the command ${how}, so the watch ends with its exit code, ${code}`);
+  }
   const untilMs = performance.now() + graceMs;
   while (signal.aborted && processes.signal(0)) {
     if (performance.now() >= untilMs) {
@@ -81,23 +63,22 @@ export async function awaitSteps(
     }
     await pause();
   }
+  return code;
 }
 
-/** The process group that a child leads, if any. */
-export function groupOf({ pid }: Deno.ChildProcess): Processes {
-  return { signal: (signal) => signalGroup(pid, signal) && (signal !== 0 || !hasOnlyZombies(pid)) };
+function processesOf(child: Deno.ChildProcess, scope: Scope): Processes {
+  if (scope === "tree") return new ProcessTree(child);
+  if (scope === "child") return { signal: (signal) => signalChild(child, signal), async [Symbol.asyncDispose]() {} };
+  return {
+    signal: (signal) => signalGroup(child.pid, signal) && (signal !== 0 || !hasOnlyZombies(child.pid)),
+    async [Symbol.asyncDispose]() {},
+  };
 }
 
 /** A signal also reaches the steps that have ended, until their new parent reaps them. */
 function hasOnlyZombies(leaderPid: number): boolean {
   const running = listProcesses();
   return running.length > 0 && running.every(({ group }) => group !== leaderPid);
-}
-
-export function onAbort(signal: AbortSignal, listener: () => void): Disposable {
-  signal.addEventListener("abort", listener);
-  if (signal.aborted) listener();
-  return { [Symbol.dispose]: () => signal.removeEventListener("abort", listener) };
 }
 
 function pause(): Promise<void> {

@@ -1,25 +1,18 @@
 import { signalChild } from "../shared/child.ts";
 
-/** Each process is paused first, so that it cannot start another unseen. Without `pgrep`, the groups and the command still end. */
+/** Each process is paused first, so that it cannot start another unseen. Without `pgrep`, the command and its own group still end. */
 const SCRIPT = `
   end() { kill -s STOP "$1"; for child in $(pgrep -P "$1" -g "$group"); do end "$child"; done; kill -s KILL "$1"; }
-  read first; read pid; read never
-  if [ "$pid" ]; then group=$(($(ps -o pgid= -p "$pid") + 0)); end "$pid"; kill -s KILL -- "-$pid"; fi
-  if [ "$first" ]; then kill -s KILL -- "-$first"; fi`;
+  read pid || exit; read never
+  group=$(($(ps -o pgid= -p "$pid") + 0)); end "$pid"; kill -s KILL -- "-$pid"`;
 
 /** Kills a command and its steps if this process dies. It is a shell in its own session, so it outlives even `killall -9 paxos`. */
 export class OrphanKiller implements AsyncDisposable {
   readonly #shell?: Deno.ChildProcess;
   readonly #input?: WritableStreamDefaultWriter<Uint8Array<ArrayBuffer>>;
 
-  /** Call it before the command. `group` is the process group in which the command will start, if nothing else needs that. */
-  static async start(group?: number): Promise<OrphanKiller> {
-    const killer = new OrphanKiller();
-    await killer.#send(group);
-    return killer;
-  }
-
-  private constructor() {
+  /** Create it before the command, which would otherwise be unprotected while the shell starts. */
+  constructor() {
     try {
       this.#shell = new Deno.Command("/bin/sh", {
         args: ["-c", SCRIPT],
@@ -31,13 +24,9 @@ export class OrphanKiller implements AsyncDisposable {
     }
   }
 
-  /** Await it right after the start: any other work would delay the write, and until then the shell knows only the group. */
-  follow({ pid }: Deno.ChildProcess): Promise<void> {
-    return this.#send(pid);
-  }
-
-  async #send(id?: number): Promise<void> {
-    await this.#input?.write(new TextEncoder().encode(`${id ?? ""}\n`)).catch(() => {});
+  /** Await it right after the start: any other work would delay the write. */
+  async follow({ pid }: Deno.ChildProcess): Promise<void> {
+    await this.#input?.write(new TextEncoder().encode(`${pid}\n`)).catch(() => {});
   }
 
   /** Leaves everything running. */

@@ -27,7 +27,7 @@ function parse(text: string, row: RegExp): ListedProcess[] {
 }
 
 /** Ignores the exit code, because `cat` fails if a process ends meanwhile. */
-function outputOf(command: string, args: string[]): string {
+export function outputOf(command: string, args: string[]): string {
   try {
     return new TextDecoder().decode(new Deno.Command(command, { args, stderr: "null" }).outputSync().stdout);
   } catch {

@@ -3,7 +3,8 @@ import { EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { ReportedError } from "../../platform/errors.ts";
-import { runInScope } from "./scope.ts";
+import { runHandler } from "./handler.ts";
+import { scopeFor } from "./scope.ts";
 
 interface Version {
   readonly value: string | null;
@@ -14,6 +15,8 @@ interface Version {
 export interface RunnerOptions {
   readonly client: Pick<PaxosClient, "get" | "watch" | "outages">;
   readonly command: readonly string[];
+  /** Whether the command must stay in this process's group. */
+  readonly sharesGroup: boolean;
   readonly node: string | undefined;
   readonly key: string | undefined;
   /** Values chosen before this instance do not trigger a run. */
@@ -98,12 +101,19 @@ export class Runner {
   }
 
   async #runWith({ value, instanceNumber }: Version): Promise<number> {
-    const { command, key, signal, terminal } = this.options;
+    const { command, sharesGroup, key, signal, terminal } = this.options;
     const env = {
       PAXOS_KEY: key ?? "",
       PAXOS_INSTANCE: String(instanceNumber ?? ""),
       ...(value === null && { PAXOS_DELETED: "1" }),
     };
-    return await runInScope({ command, env, input: value ?? "", signal, terminal });
+    return await runHandler({
+      command,
+      env,
+      input: value ?? "",
+      signal,
+      terminal,
+      scope: scopeFor(command, sharesGroup),
+    });
   }
 }

@@ -12,6 +12,7 @@ import type { Terminal } from "../shared/terminal.ts";
 import { watchAcrossRecovery } from "./current_value.ts";
 import { onStdoutClosed } from "./reader.ts";
 import { Runner } from "./runner.ts";
+import { NO_PROCESS_GROUP } from "./scope.ts";
 import { warnIfInit } from "../shared/child.ts";
 
 export const watch: Command = command({
@@ -22,6 +23,7 @@ export const watch: Command = command({
     "key KEY": "the key to watch (default: the unnamed value)",
     "from INSTANCE": "start at this instance (default: the next one)",
     json: "print one JSON object per line",
+    ...NO_PROCESS_GROUP,
     ...MAX_OUTAGE,
     ...CONFIG,
   },
@@ -34,6 +36,8 @@ export const watch: Command = command({
     "that instance does not start COMMAND. If COMMAND fails, watch exits with its code, so that a service manager can restart it.",
     "When watch is stopped, COMMAND and the processes that it has started get SIGTERM. Those that outlive COMMAND by 5 s get SIGKILL. " +
     "A daemon from a finished run stays. On Windows, or on a terminal without `ps` or /proc, only COMMAND is stopped.",
+    "Without a terminal, COMMAND leads its own process group, where `setsid` would fork and return at once. So it stays in the watch's group " +
+    "if its command line runs `setsid` in the foreground, or names a script with `exec setsid` or `setsid(`. For other cases, pass --no-process-group.",
   ],
   examples: {
     "paxos watch": "print each change from now on",
@@ -41,7 +45,7 @@ export const watch: Command = command({
     "paxos watch --key dark-mode -- ./reload": "run ./reload now, and when dark-mode changes",
   },
 }, async (given, terminal) => {
-  const { NODE: node, key, json, COMMAND: program } = given;
+  const { NODE: node, key, json, COMMAND: program, "no-process-group": sharesGroup } = given;
   const from = given.from === undefined ? undefined : integerInRange("--from", given.from, 0, 2 ** 52);
   if (program.length > 0 && json) {
     throw new UsageError("use only one of --json and COMMAND");
@@ -56,7 +60,8 @@ export const watch: Command = command({
     return await withClient(terminal, given.config, async (client, configuration) => {
       using _ = noteOutages(client, terminal, node);
       if (program.length > 0) {
-        return await new Runner({ client, command: program, node, key, from: from ?? 0, signal, terminal }).run();
+        const options = { client, command: program, sharesGroup, node, key, from: from ?? 0, signal, terminal };
+        return await new Runner(options).run();
       }
       const options = { ...(node && { node }), ...(key !== undefined && { key }), ...(from !== undefined && { from }) };
       const watched = watchAcrossRecovery(client, { ...options, signal });

@@ -1,0 +1,36 @@
+import { mayCallSetsid } from "../../src/cli/watch/setsid.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+
+systemTest("setsid counts on a command line unless it runs in the background", () => {
+  for (const line of ["setsid x", "/usr/bin/setsid x", "env A=1 setsid x", "nice setsid x", "setsid x 2>&1 && y"]) {
+    assert(mayCallSetsid(line.split(" ")) && mayCallSetsid(["sh", "-c", line]), line);
+  }
+  for (
+    const line of ["x", "setsid x &", "setsid sh -c 'x; y' >log 2>&1 & z", "setsid -f x", "no-setsid", "setsid.sh"]
+  ) {
+    assert(!mayCallSetsid(["sh", "-c", line]), line);
+  }
+}, { needs: ["sh"] });
+
+systemTest("setsid counts in a script if its own process may call it, and a FIFO is not opened", () => {
+  const file = Deno.makeTempFileSync();
+  using _ = { [Symbol.dispose]: () => Deno.removeSync(file) };
+  const scripts = {
+    "exec nice \\\n  /usr/bin/setsid x": true,
+    "import os\nos.setsid()": true,
+    "exec 2>&1\nsetsid x": false,
+    "(exec setsid x) &": false,
+    "# exec setsid x": false,
+    "\0 setsid()": false,
+  };
+  for (const [script, expected] of Object.entries(scripts)) {
+    Deno.writeTextFileSync(file, script);
+    for (const command of [[file], ["sh", "-e", file], ["sh", "-c", `exec ${file} x`]]) {
+      assertEquals(mayCallSetsid(command), expected, script);
+    }
+  }
+  Deno.removeSync(file);
+  assert(new Deno.Command("mkfifo", { args: [file] }).outputSync().success);
+  assert(!mayCallSetsid(["cat", file]));
+}, { needs: ["sh", "mkfifo"] });
