@@ -45,14 +45,20 @@ export function readEither(literal: Read, clean: Read | null, redirect: () => Re
   };
   return async (wait, local) => {
     if (wait === null) return await current(local);
+    if (clean === null) return await literal(wait, local);
     const own = await withoutBody(literal(null, local));
-    if (clean === null || (own.ok && indexOf(own) >= wait.after)) return await literal(wait, local);
+    const awaitOwn = async () => {
+      const next = await literal(wait, local);
+      // Its deletion uncovers the clean name.
+      return next.status === 404 ? await current(local) : next;
+    };
+    if (own.ok && indexOf(own) >= wait.after) return await awaitOwn();
     const other = await withoutBody(clean(null, local));
     const showsClean = !own.ok && (other.ok || indexOf(other) > indexOf(own));
     const [shown, hidden] = showsClean ? [other, own] : [own, other];
     // The client's index is from the name that no longer answers, and would hide the older state of the one that does.
     if (indexOf(shown) < wait.after && wait.after <= indexOf(hidden)) return await current(local);
-    if (own.ok) return await literal(wait, local);
+    if (own.ok) return await awaitOwn();
     const finished = new AbortController();
     const signal = AbortSignal.any([wait.signal, finished.signal]);
     // An old index of another name would look like one from before a recovery, and end the wait at once.

@@ -103,3 +103,12 @@ systemTest("a client that follows no redirects gets 404 and an index if neither 
   await c.write("PUT", "a/b");
   assertEquals((await c.get("a//b", false)).status, 301);
 });
+
+systemTest("a blocking query finds the clean name when the unclean one is deleted", async () => {
+  await using c = await setUp();
+  await c.write("PUT", "a/b");
+  for (const query of ["raw", "raw&stale", "recurse", "keys"]) {
+    await c.write("PUT", "a//b");
+    assertEquals(await c.across(`a//b?${query}`, "DELETE", "a//b"), await c.get(`a/b?${query}`));
+  }
+});
