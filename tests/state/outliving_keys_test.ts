@@ -2,7 +2,7 @@ import { type Effect, PlainNode } from "../../src/mod.ts";
 import type { Applied, Command } from "../../src/state/state_machine.ts";
 import type { GrantStep, Step } from "../../src/state/store/steps.ts";
 import { type NamedValue, Values } from "../../src/state/values.ts";
-import { assertEquals, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { transact } from "../service/store_requests.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { Replica, set } from "./replica.ts";
@@ -40,7 +40,9 @@ function leased(machine: Values, version = 4, grant: Partial<GrantStep> = {}): R
 }
 
 const warningsOf = ({ state }: Replica) =>
-  state.runner.warnings.map((text) => /"(.+?)".* Values (.+)\. Let/.exec(text)!.slice(1));
+  [...state.runner.warnings.join("\n").matchAll(/"(.+?)".*? Values (.+?)(?:; |\. Let)/g)].map((match) =>
+    match.slice(1)
+  );
 
 Deno.test("each key that outlives an expiry or a revocation gets one warning with the reason", () => {
   for (const Machine of [Keeping, Saving]) {
@@ -90,4 +92,22 @@ Deno.test("a node logs the key that has outlived its lease", () => {
   cluster.run(1000);
   assertEquals(logged.length, 1);
   assertStringIncludes(logged[0]!, 'the key "refused" has outlived lease l');
+});
+
+Deno.test("many outliving keys are all named in a few bounded lines, even if their reasons differ", () => {
+  const keys = Array.from({ length: 1000 }, (_, index) => `k${1000 + index}`);
+  for (const [quotesKey, maxLines] of [[false, 3], [true, 20]] as const) {
+    class Refusing extends Values {
+      protected override refusal({ key, value }: Command): string | null {
+        return value === null ? `keep ${quotesKey ? key : "it"}` : null;
+      }
+    }
+    const replica = new Replica(4, new Refusing());
+    replica.run({ op: "grant", lease: "l" });
+    for (const key of keys) replica.run(set(key, "", { lease: "l" }));
+    replica.expire("l");
+    const { warnings } = replica.state.runner;
+    assertEquals([...warnings.join().match(/k\d+(?=")/g)!], keys);
+    assert(warnings.length <= maxLines && warnings.every(({ length }) => length <= 8000));
+  }
 });

@@ -2,6 +2,10 @@ import { attributesOf } from "./row.ts";
 import { revisionOf } from "./steps.ts";
 import type { Store } from "./store.ts";
 
+/** The log buffers a limited number of lines, and collectors cut long ones. Only a single key or reason can exceed this. */
+const MAX_LINE_LENGTH = 8000;
+const ADVICE = "Let the subclass accept deletions (commands whose value is null), and then delete each key";
+
 interface Attempt {
   readonly key: string;
   readonly lease: string;
@@ -24,13 +28,36 @@ export class OutlivingKeys {
     if (this.#attempts.size === 0) return [];
     const attempts = [...this.#attempts.values()];
     this.#attempts.clear();
-    return attempts.filter((attempt) => hasOutlived(store, attempt)).map(({ key, lease, reason }) =>
-      `the key ${
-        JSON.stringify(key)
-      } has outlived lease ${lease} and no longer expires, because the subclass of Values ` +
-      `${reason}. Let the subclass accept deletions (commands whose value is null), and then delete the key`
-    );
+    const outliving = attempts.filter((attempt) => hasOutlived(store, attempt));
+    const groups = Map.groupBy(outliving, ({ lease, reason }) => JSON.stringify([lease, reason]));
+    // Groups share lines, because a reason that quotes its key makes a group of each key.
+    const lines = pack([...groups.values()].flatMap(describe), MAX_LINE_LENGTH - ADVICE.length);
+    return lines.map((clauses) => `${clauses.join("; ")}. ${ADVICE}`);
   }
+}
+
+function describe(group: readonly Attempt[]): string[] {
+  const { lease, reason } = group[0]!;
+  return pack(group.map(({ key }) => JSON.stringify(key)), MAX_LINE_LENGTH / 2).map((keys) => {
+    const noun = keys.length === 1 ? "the key" : "each of the keys";
+    return `${noun} ${keys.join(", ")} has outlived lease ${lease} and no longer expires, ` +
+      `because the subclass of Values ${reason}`;
+  });
+}
+
+/** Splits the texts into runs of at most `maxLength` characters, including a separator of two after each text. */
+function pack(texts: readonly string[], maxLength: number): string[][] {
+  const runs: string[][] = [];
+  let length = Infinity;
+  for (const text of texts) {
+    if (length + text.length + 2 > maxLength) {
+      runs.push([]);
+      length = 0;
+    }
+    runs.at(-1)!.push(text);
+    length += text.length + 2;
+  }
+  return runs;
 }
 
 function hasOutlived(store: Store, { key, lease, revision }: Attempt): boolean {
