@@ -4,7 +4,7 @@ import type { Rules } from "./rules.ts";
 import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
 import type { Applied, CommandPlace } from "./state_machine.ts";
 import { POSITIONS } from "./store/steps.ts";
-import type { StoreRunner } from "./store/store_runner.ts";
+import type { StoreRunner } from "./store/writer.ts";
 import { isInstanceFull } from "./store/transactions.ts";
 import { REFUSALS } from "./refusals.ts";
 import { SubclassWriter } from "./store/subclass_writer.ts";

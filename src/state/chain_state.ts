@@ -13,7 +13,8 @@ import { Sessions, type SessionsState, type UpdateResult } from "./sessions.ts";
 import { type StateMachine, USUAL_MACHINE } from "./state_machine.ts";
 import { POSITIONS, revisionAt, type Row } from "./store/steps.ts";
 import type { Store } from "./store/store.ts";
-import { type StoreRunner, storeRunnerFor } from "./store/store_runner.ts";
+import type { StoreRunner } from "./store/writer.ts";
+import { storeRunnerFor } from "./store/store_runner.ts";
 import { isCustomized, Values } from "./values.ts";
 
 export type { Snapshot };

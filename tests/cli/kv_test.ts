@@ -142,6 +142,18 @@ longTest("the kv commands work while the first node is down", async (t) => {
     assertEquals([(await watching).code, Deno.readTextFileSync(log)], [7, "0\n7\n"]);
   });
 
+  await t.step("a refusal keeps its direction marks in a pipe", async () => {
+    await run("kv put marked a\u200f");
+    assertMatch((await run("propose --key marked --expect x y")).printed[0]!, /^not chosen: .*a\u200f/);
+  });
+
+  await t.step("with --no-process-group, the command of either watch leads no group", async () => {
+    const command = ["--no-process-group", "--", "sh", "-c", "kill -s 0 -- -$$ 2> /dev/null && exit 6; exit 7"];
+    for (const watch of [["kv", "watch", "w"], ["watch"]]) {
+      assertEquals((await paxos([...watch, ...command], terminalFor(servers))).code, 7);
+    }
+  });
+
   await t.step("watch gives its command the revision and the instance of the last change", async () => {
     const log = `${servers.directory}/environment`;
     const environmentOf = async (...target: string[]) => {

@@ -1,4 +1,4 @@
-import { entryLine, keyLine, textField } from "../../src/cli/shared/listing.ts";
+import { entryLine, textField } from "../../src/cli/shared/listing.ts";
 import { assertEquals } from "../assert.ts";
 
 const line = (key: string, text: string) => entryLine({ key, text, bytes: new Uint8Array() }, true);
@@ -47,8 +47,8 @@ Deno.test("a binary value is listed with its size, on a terminal also with a dig
 });
 
 Deno.test("a key that is alone on its line is quoted only on a terminal", () => {
-  assertEquals(["dom\\bob", "a ", "a\nb"].map((key) => keyLine(key, false)), ["dom\\bob", "a ", "a\\nb"]);
-  assertEquals(keyLine("dom\\bob", true), '"dom\\\\bob"');
+  assertEquals(["dom\\bob", "a ", "a\nb"].map((key) => textField(key, false)), ["dom\\bob", "a ", "a\\nb"]);
+  assertEquals(textField("dom\\bob", true), '"dom\\\\bob"');
 });
 
 Deno.test("no two entries are listed alike on a terminal, even without trailing spaces", () => {

@@ -32,7 +32,9 @@ export const OMITTED: Readonly<Record<string, string>> = {
  * Internal exports that were renamed, such as `"src/a.ts#before": "src/b.ts#after"`. One that has only moved needs no
  * entry, unless its name is ambiguous.
  */
-export const RENAMED: Readonly<Record<string, string>> = {};
+export const RENAMED: Readonly<Record<string, string>> = {
+  "src/cli/shared/listing.ts#keyLine": "src/cli/shared/listing.ts#textField",
+};
 
 /** Accepted differences by release. One that users can notice also belongs in the changelog. */
 export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {

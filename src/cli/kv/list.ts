@@ -8,7 +8,7 @@ import { type Command, command, EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
-import { entryLine, keyLine } from "../shared/listing.ts";
+import { entryLine, textField } from "../shared/listing.ts";
 import { Progress } from "../shared/progress.ts";
 import { failureText, reportFailedRead } from "../shared/requests.ts";
 import { COMMON, LOCAL } from "./shared.ts";
@@ -42,7 +42,7 @@ export const list: Command = command({
   const options = { local: given.local, keysOnly: given.keys, limit, after, timeoutMs: timeoutMs(given.timeout) };
   const { isInteractive } = terminal;
   const lineOf = (entry: KvEntry) =>
-    `${given.keys ? keyLine(entry.key, isInteractive) : entryLine(entry, isInteractive)}\n`;
+    `${given.keys ? textField(entry.key, isInteractive) : entryLine(entry, isInteractive)}\n`;
   return withClient(terminal, given.config, async (client, configuration) => {
     using progress = new Progress();
     const startedMs = performance.now();

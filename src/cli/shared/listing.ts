@@ -13,11 +13,6 @@ export function entryLine({ key, text, bytes }: Pick<KvEntry, "key" | "text" | "
   return `${keyField(key, isTerminal)} (${bytes.length} bytes)${isTerminal ? ` ${digestOf(bytes)}` : ""}`;
 }
 
-/** Formats a key that is alone on its line. */
-export function keyLine(key: string, isTerminal: boolean): string {
-  return textField(key, isTerminal);
-}
-
 /** Formats a key that a space may follow. */
 export function keyField(key: string, isTerminal: boolean): string {
   return isTerminal && (/^"|\p{Zs}/u.test(key) || hasLiteralEscape(key))

@@ -4,7 +4,7 @@ import type { ClusterConfiguration } from "../../config/configuration.ts";
 import { decodeText, MAX_FILE_BYTES, readText } from "../../config/text_file.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { EXIT } from "./command.ts";
-import { escapeForTerminal } from "./escape.ts";
+import { escapeLine } from "./escape.ts";
 import { explainWait } from "./explain_wait.ts";
 import { onStopSignal } from "./signals.ts";
 import type { Terminal } from "./terminal.ts";
@@ -29,9 +29,9 @@ export async function awaitWrite<T extends ProposeOutcome>(
   return await Promise.race([explainWait(client, configuration, terminal, outcome), promise]).finally(removeListeners);
 }
 
-/** Formats a failed read or write, such as `not chosen: REASON`. */
+/** Formats a failed read or write, such as `not chosen: REASON`. `Terminal` escapes direction marks where it writes to a terminal. */
 export function failureText({ outcome, reason }: { readonly outcome: string; readonly reason: string }): string {
-  return escapeForTerminal(`${outcome.replace("_", " ")}: ${reason}`);
+  return escapeLine(`${outcome.replace("_", " ")}: ${reason}`, false);
 }
 
 /** Prints why a read failed, and returns the exit code. */

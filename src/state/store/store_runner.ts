@@ -4,8 +4,6 @@ import { DirectWriter } from "./direct_writer.ts";
 import { SubclassWriter } from "./subclass_writer.ts";
 import type { StoreLimits, StoreRunner } from "./writer.ts";
 
-export type { StoreRunner };
-
 /**
  * Returns the runner that the machine needs, which may be the `current` one; `null` if it has no store. Ask before each entry, because a
  * program may replace a method of a running machine.
