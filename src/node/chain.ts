@@ -202,11 +202,13 @@ export class Chain extends Components {
   protected override applyChosenEntry(entry: Entry): { results: unknown; next: number } {
     const { instanceNumber } = this;
     this.#results = this.state.apply(entry, instanceNumber);
+    const history = this.state.store?.history;
+    if (history?.latest === instanceNumber) history.assertInOrder(instanceNumber);
     this.decisions.applied(entry, this.#results);
     const next = instanceAfter(entry, instanceNumber);
     // See `isSkip`.
     if (next > instanceNumber + 1) this.state.store?.contents.record([next - 1, []]);
-    this.state.store?.history.trim(this.sizes.history);
+    history?.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
     return { results: this.#results, next };
   }

@@ -8,6 +8,8 @@ import { Contents } from "../../src/state/store/contents.ts";
 import { revisionAt } from "../../src/state/store/steps.ts";
 import { type NamedValue, Values } from "../../src/state/values.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
+import { transact } from "../service/store_requests.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { Replica, set } from "./replica.ts";
 
 class Saving extends Values {
@@ -21,17 +23,26 @@ function assertViolates(rule: string, run: () => unknown): void {
   assertThrows(run, Error, `invariant violated: ${rule}`);
 }
 
-Deno.test("a repeated or falling revision, or an earlier instance, stops either writer instead of becoming a refusal", () => {
+Deno.test("a repeated or falling revision stops either writer instead of becoming a refusal", () => {
   for (const Machine of [Values, class extends Values {}, Saving]) {
     for (const slope of [0, -1]) {
       const replica = new Replica(NEWEST_VERSION, new Machine());
       Object.assign(replica.state, { revisionAt: (at: number, position: number) => revisionAt(at, slope * position) });
       assertViolates("revisions rise", () => replica.apply(TWO_WRITES));
     }
-    const replica = new Replica(NEWEST_VERSION, new Machine());
-    replica.apply(TWO_WRITES);
-    const updates = [{ value: "", session: [0, "late", 1] }] as const;
-    assertViolates("the history is in the order", () => replica.state.apply({ updates }, 0));
+  }
+});
+
+Deno.test("a program may apply an entry at an earlier instance, but the node itself may not", () => {
+  for (const Machine of [Values, class extends Values {}, Saving]) {
+    const cluster = new VirtualCluster({ nodes: ["A"], createMachine: () => new Machine() });
+    transact(cluster, set("k", "1"));
+    const node = cluster.node("A");
+    const entry = (value: string) => ({ updates: [{ value, session: [0, value, 1] }] } as const);
+    node.state.apply(entry("direct"), 0);
+    assertEquals(node.state.read(""), "direct");
+    node.instanceNumber = 0;
+    assertViolates("the history is in the order", () => node["applyChosenEntry"](entry("chosen")));
   }
 });
 

@@ -99,8 +99,8 @@ export class Contents {
   }
 
   /** Adds changes that have been made to the history, which keeps a quarter of the store's size. */
-  record(record: InstanceChanges, weight: number = weightOf(record[1]), isSaved = false): void {
-    if (isSaved) this.history.addSaved(record, weight);
+  record(record: InstanceChanges, weight: number = weightOf(record[1]), isUnchecked = false): void {
+    if (isUnchecked) this.history.addUnchecked(record, weight);
     else this.history.add(record, weight);
     this.history.trim(historyWeightOf(this.bytes));
   }

@@ -13,7 +13,7 @@ export class History {
   /** The index of the oldest record that is kept. */
   #first = 0;
   #from = Infinity;
-  /** The instance of the last `add`. */
+  /** The instance of the last checked record. */
   #added = -1;
 
   /** The last instance that has changed something; -1 if none is recorded. */
@@ -31,14 +31,18 @@ export class History {
     if (this.#from === Infinity) this.#from = instanceNumber;
   }
 
-  add(record: InstanceChanges, weight: number): void {
-    invariant(record[0] >= this.#added, "the history is in the order of instances");
-    this.#added = record[0];
-    this.addSaved(record, weight);
+  assertInOrder(instanceNumber: number): void {
+    invariant(instanceNumber >= this.#added, "the history is in the order of instances");
+    this.#added = instanceNumber;
   }
 
-  /** Adds a record from the disk, unchecked: 0.4 saved a peer's records in whatever order they came. */
-  addSaved(record: InstanceChanges, weight: number): void {
+  add(record: InstanceChanges, weight: number): void {
+    this.assertInOrder(record[0]);
+    this.addUnchecked(record, weight);
+  }
+
+  /** 0.4 saved a peer's records in whatever order they came, and a program may pass any instance to `ChainState.apply`. */
+  addUnchecked(record: InstanceChanges, weight: number): void {
     this.covers(record[0]);
     this.#records.push(record);
     this.#offsets.push(this.#total);

@@ -78,7 +78,8 @@ export class Store {
   /** Starts an entry. Returns the list in which `announce` will collect its writes. */
   beginEntry(): readonly KeyChange[] {
     this.#committed = [];
-    this.#committedWeight = this.wastedWeight = this.#lastRevision = 0;
+    this.#committedWeight = this.wastedWeight = 0;
+    this.#lastRevision = -Infinity;
     return this.#announced = [];
   }
 
@@ -86,7 +87,9 @@ export class Store {
   endEntry(instanceNumber: number): void {
     this.history.covers(instanceNumber);
     // A copy has no spare capacity.
-    if (this.#committed.length > 0) this.contents.record([instanceNumber, this.#committed.slice()], this.entryWeight);
+    if (this.#committed.length > 0) {
+      this.contents.record([instanceNumber, this.#committed.slice()], this.entryWeight, true);
+    }
   }
 
   /** Keeps the keys in key order from now on. */
@@ -229,7 +232,7 @@ export class Store {
     this.leases.commit();
   }
 
-  /** The history checks the order of entries. Stored revisions are no measure, because they may come from a peer. */
+  /** The node checks the order of entries. Stored revisions are no measure, because they may come from a peer. */
   assertRising(revision: number): void {
     // The expiries of an entry share a revision, and a peer's absurd instance number leaves no precision for positions.
     const mayRepeat = revision === this.#lastRevision &&
