@@ -9,7 +9,7 @@ import { instanceAfter } from "../protocol/instance_numbers.ts";
 import { largeEntryBytes, SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS } from "./large_updates.ts";
 import * as lifecycle from "./lifecycle.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
-import { nameClashOf } from "./name_clashes.ts";
+import { blameNameClash, refuseNameClashes } from "./name_clashes.ts";
 import type { NodeState } from "./node_state.ts";
 import { LinkProbes } from "./peers/link_probes.ts";
 import type { Input } from "./ports.ts";
@@ -25,14 +25,15 @@ export class Chain extends Components {
   #results: readonly UpdateResult[] = [];
   readonly #probes = new LinkProbes(this, () => this.heartbeats);
   readonly #entrySize = new EntrySize(this, () => this.heartbeats, this.#probes);
-  #isChecked = false;
 
-  /** No code of this class runs after the constructor of a subclass, so its members are examined when the node is first used. */
-  #finishConstruction(): void {
-    const clash = this.#isChecked ? null : nameClashOf(this);
-    if (clash !== null) throw new TypeError(clash);
-    this.#isChecked = true;
-    this.adoptReplacedParts();
+  /** Runs a call from the host. No code of this class runs after the constructor of a subclass, so its parts are adopted here. */
+  #enter<T>(run: () => T): T {
+    try {
+      this.adoptReplacedParts();
+      return run();
+    } catch (error) {
+      throw blameNameClash(this, error);
+    }
   }
 
   // Answers.
@@ -115,26 +116,34 @@ export class Chain extends Components {
 
   /** Processes one input without waiting. Call `takeEffects` afterwards. */
   override step(input: Input): void {
-    this.#finishConstruction();
-    if (input.kind === "request") serve(this, input.from, input.request);
-    if (input.kind !== "message") return super.step(input);
-    const { from } = input;
-    this.upgrade[OUTDATED_PEERS].heard(from, input.message);
-    // No other part or strategy sees a message from the network earlier.
-    const message = screen(this, from, input.message);
-    if (message !== null && this.identity.admits(from, message)) {
-      this.clients.heard(from);
-      if (!this.heartbeats[V1_PEERS].consumes(from, message)) this.receive(from, message);
-      this.rollbackDetector.heard(from);
-      this.quorumCheck.heard(from, message);
+    // Like `#enter`, but without a closure for each input.
+    try {
+      this.adoptReplacedParts();
+      if (input.kind === "request") serve(this, input.from, input.request);
+      if (input.kind !== "message") {
+        super.step(input);
+        if (input.kind === "start") refuseNameClashes(this);
+        return;
+      }
+      const { from } = input;
+      this.upgrade[OUTDATED_PEERS].heard(from, input.message);
+      // No other part or strategy sees a message from the network earlier.
+      const message = screen(this, from, input.message);
+      if (message !== null && this.identity.admits(from, message)) {
+        this.clients.heard(from);
+        if (!this.heartbeats[V1_PEERS].consumes(from, message)) this.receive(from, message);
+        this.rollbackDetector.heard(from);
+        this.quorumCheck.heard(from, message);
+      }
+      this.deliverToSelf();
+    } catch (error) {
+      throw blameNameClash(this, error);
     }
-    this.deliverToSelf();
   }
 
   /** Called once at startup, after `restore`. */
   override start(): void {
-    this.#finishConstruction();
-    lifecycle.startParts(this);
+    this.#enter(() => lifecycle.startParts(this));
     super.start();
   }
 
@@ -234,20 +243,22 @@ export class Chain extends Components {
 
   /** Returns everything that must survive a crash. */
   override save(): NodeState {
-    this.#finishConstruction();
-    const { instanceNumber, options, paxos, state } = this;
-    const snapshot = options.logsChanges ? state.head() : state.save();
-    return lifecycle.saveParts(this, { instanceNumber, snapshot, acceptor: paxos.acceptor.save() });
+    return this.#enter(() => {
+      const { instanceNumber, options, paxos, state } = this;
+      const snapshot = options.logsChanges ? state.head() : state.save();
+      return lifecycle.saveParts(this, { instanceNumber, snapshot, acceptor: paxos.acceptor.save() });
+    });
   }
 
   /** Restores what `save` returned. Call it before the node starts. */
   override restore(saved: NodeState): void {
-    this.#finishConstruction();
-    const state = lifecycle.reconcileBootstrap(this, saved);
-    this.voter.restore(state);
-    super.restore(state);
-    this.rollbackDetector.restore(state.peers ?? []);
-    this.copies.restore(state);
-    this.stateChecksums.restore(state);
+    this.#enter(() => {
+      const state = lifecycle.reconcileBootstrap(this, saved);
+      this.voter.restore(state);
+      super.restore(state);
+      this.rollbackDetector.restore(state.peers ?? []);
+      this.copies.restore(state);
+      this.stateChecksums.restore(state);
+    });
   }
 }

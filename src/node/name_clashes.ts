@@ -11,7 +11,7 @@ const has = (member: string): Fits => (value) => Object(value)[member] !== undef
 const FIELDS: Readonly<Record<string, Fits>> = {
   bootstrap: has("maySend"),
   copies: has("tell"),
-  decidedId: (value) => value === null || value === undefined || "node" in Object(value),
+  decidedId: (value) => !value || "node" in Object(value),
   donor: has("sliceFor"),
   firstQuota: has("addTo"),
   foundings: has("maySend"),
@@ -40,17 +40,13 @@ const GETTERS: Readonly<Record<string, Fits>> = {
   delegate: (value) => value === null || (typeof value === "string" && value !== ""),
   leaseGuard: has("allowsVoteFor"),
   quorumSize: (value) => typeof value === "number" && value > 0,
-  resendMs: (value) => Number(value) > 0,
-  roundTripMs: (value) => !Number.isNaN(Number(value)),
-  voters: (value, { state }) => Array.isArray(value) && (value.length > 0 || state.members.names.length === 0),
-};
-
-/** The answers of a healthy node. A getter may give the other one for a while, but a field or method would keep the node waiting. */
-const CONDITIONS: Readonly<Record<string, boolean>> = {
-  hasVote: true,
-  isFullyInformed: true,
-  isOutvoted: false,
-  reachesQuorum: true,
+  resendMs: (value) => !value || Number(value) > 0,
+  roundTripMs: (value) => !value || !Number.isNaN(Number(value)),
+  // An override may leave out a minority.
+  voters: (value, { state: { members: { names, quorumSize } } }) =>
+    Array.isArray(value) && (names.length === 0 || names.filter((name) => value.includes(name)).length >= quorumSize),
+  // Any value can serve as a condition, but an object or method would keep this one true for ever.
+  isOutvoted: (value) => Object(value) !== value,
 };
 
 const METHODS =
@@ -61,17 +57,30 @@ const METHODS =
 /** The simulator and the model checker create many nodes of one class. */
 const soundClasses = new WeakSet<object>();
 
-/** Returns why a newly constructed node cannot run, or `null` if no member of its class clashes. */
-export function nameClashOf(node: Parts): string | null {
-  if (soundClasses.has(node.constructor)) return null;
+export class NameClashError extends TypeError {}
+
+/** Call it after the node's start, in which a subclass may still assign its members. */
+export function refuseNameClashes(node: Parts): void {
+  if (soundClasses.has(node.constructor)) return;
+  const clash = clashOf(node);
+  if (clash !== null) throw clash;
+  soundClasses.add(node.constructor);
+}
+
+/** Returns what to throw for an error from the node: the clash that explains it, or else the error itself. */
+export function blameNameClash(node: Parts, error: unknown): unknown {
+  return error instanceof NameClashError ? error : clashOf(node, { cause: error }) ?? error;
+}
+
+function clashOf(node: Parts, options?: ErrorOptions): NameClashError | null {
   const names = clashingNames(node).map((name) => `"${name}"`);
-  if (names.length === 0) {
-    soundClasses.add(node.constructor);
-    return null;
-  }
+  if (names.length === 0) return null;
   const [subject, them] = names.length === 1 ? ["a member", "it"] : ["members", "them"];
-  return `The node class has ${subject} named ${names.join(", ")}, which its base class uses for something else. ` +
-    `Rename ${them}, or make ${them} #private.`;
+  return new NameClashError(
+    `The node class has ${subject} named ${names.join(", ")}, which its base class uses for something else. ` +
+      `Rename ${them}, or make ${them} #private.`,
+    options,
+  );
 }
 
 function clashingNames(node: Parts): string[] {
@@ -79,26 +88,27 @@ function clashingNames(node: Parts): string[] {
   for (let layer = node; layer !== null; layer = Object.getPrototypeOf(layer)) layers.push(layer);
   const ownersOf = (name: string) => layers.filter((layer) => Object.hasOwn(layer, name));
   const isGetter = (name: string) => Object.getOwnPropertyDescriptor(ownersOf(name)[0], name)?.get !== undefined;
-  // An overriding getter may lack its value, or throw, until the node has started.
+  // An overriding getter may lack its value, or throw, until the node needs it.
   const isUnfit = (name: string, fits: Fits) => {
     try {
       const value: unknown = Reflect.get(node, name);
       return (Boolean(value) || !isGetter(name)) && !fits(value, node);
-    } catch {
-      return false;
+    } catch (error) {
+      // The stack overflows if a getter uses a member that the node derives from it.
+      return error instanceof RangeError && error.message.includes("stack");
     }
   };
   // The node's field hides a method or getter of a subclass, which does harm only if that is used.
   const hidesUsedMember = (name: string) =>
-    ownersOf(name).slice(1).some(({ constructor }) => new RegExp(`this\\.${name}\\b`).test(String(constructor)));
+    ownersOf(name).slice(1).some((owner) => {
+      const isMethod = typeof Object.getOwnPropertyDescriptor(owner, name)?.value === "function";
+      return new RegExp(`this\\.${name}${isMethod ? "(\\.bind)?\\(" : "\\b"}`).test(String(owner.constructor));
+    });
   // A strategy that the class leaves out reserves no names.
   const isRedefined = (name: string) => ownersOf(name).length > 1;
   return [
     ...Object.keys(FIELDS).filter((name) => name in node && (isUnfit(name, FIELDS[name]!) || hidesUsedMember(name))),
     ...Object.keys(GETTERS).filter((name) => isRedefined(name) && isUnfit(name, GETTERS[name]!)),
-    ...Object.keys(CONDITIONS).filter((name) =>
-      isRedefined(name) && !isGetter(name) && isUnfit(name, (value) => Boolean(value) === CONDITIONS[name])
-    ),
     ...METHODS.filter((name) => isRedefined(name) && isUnfit(name, (value) => typeof value === "function")),
     // `createInstance` may return a subclass too.
     ...Object.hasOwn(node.paxos, "chosen") ? ["paxos.chosen"] : [],

@@ -1,5 +1,5 @@
 // Builds a server's parts from its configuration.
-import { nameClashOf } from "../node/name_clashes.ts";
+import { blameNameClash } from "../node/name_clashes.ts";
 import { isTransfer, type PeerMessage } from "../protocol/messages.ts";
 import type { Owner } from "../node/node_state.ts";
 import type { NodeOptions } from "../node/ports.ts";
@@ -107,8 +107,6 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     logsChanges: true,
     ...(createMachine && { createMachine }),
   });
-  const clash = nameClashOf(node);
-  if (clash !== null) throw new ConfigurationError(clash);
   const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
   if (upgradeWarning !== null) warn(upgradeWarning);
   const store = StateStore.open(path, options.machine);
@@ -120,8 +118,12 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     await new Promise((resolve) => setTimeout(resolve));
   }
   const state = saver.load(options.join === true);
-  const refusal = state && node.machines.refusalOf(state.snapshot);
-  if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
+  try {
+    const refusal = state && node.machines.refusalOf(state.snapshot);
+    if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
+  } catch (error) {
+    throw blameNameClash(node, error);
+  }
   if (state !== null) node.restore(state);
   // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
   await saver.saveAtStartup();

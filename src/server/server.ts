@@ -1,5 +1,6 @@
 // Runs one node: drives its effect loop with a real socket, state file and clock, and shuts it down.
 import { EffectLoop } from "../node/effect_loop.ts";
+import { NameClashError } from "../node/name_clashes.ts";
 import { isFetch } from "../protocol/messages.ts";
 import type { Announcement, Outside, Store } from "../node/ports.ts";
 import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
@@ -35,7 +36,14 @@ export class Server {
 
   /** Loads the state, opens the socket and starts the node. Rejects with a `ReportedError` if that fails. */
   static async start(options: ServerOptions): Promise<Server> {
-    return new Server(await assemble(options));
+    try {
+      const server = new Server(await assemble(options));
+      const error = server.#isStopped ? await server.finished : null;
+      if (error instanceof NameClashError) throw error;
+      return server;
+    } catch (error) {
+      throw error instanceof NameClashError ? new ConfigurationError(error.message, { cause: error }) : error;
+    }
   }
 
   private constructor(parts: ServerParts) {

@@ -18,13 +18,19 @@ function withField(Base: Constructor<PlainNode>, name: string, value: (inherited
   return Object.defineProperty(node, name, { value: value(Reflect.get(node, name)), writable: true });
 }
 
+/** The node copies a replacement to the part's other name. */
+const RENAMED_PARTS = [["bootstrap", "foundings"], ["heartbeats", "introductions"], ["quorumCheck", "reach"], [
+  "recollections",
+  "rollbackDetector",
+]];
+
 const baseWith = (name: string) => name in MasterNode.prototype ? MasterNode : FollowingNode;
 const start = (node: object) => (node as PlainNode).step({ kind: "start" });
 
 /** Hides the members from the compiler, which knew none of the later ones when the subclass was written. */
 const OldNode: Constructor<object> = PlainNode;
 
-Deno.test("a field with the name of a later member is refused by name, unless the node runs with it", () => {
+Deno.test("a field with the name of a later member is refused by name, unless it could be an override", () => {
   const values = { zero: 0, list: [], set: new Set() };
   const tolerated: Record<string, string[]> = {};
   for (const name of released.nodes.later) {
@@ -33,17 +39,20 @@ Deno.test("a field with the name of a later member is refused by name, unless th
         start(withField(baseWith(name), name, () => value));
         (tolerated[name] ??= []).push(kind);
       } catch (error) {
-        if (!String(error).includes(`a member named "${name}"`)) throw error;
+        const names = RENAMED_PARTS.find((pair) => pair.includes(name)) ?? [name];
+        if (!String(error).includes(` named "${names.join('", "')}", which`)) throw error;
       }
     }
   }
   assertEquals(tolerated, {
-    hasVote: ["list", "set"],
+    decidedId: ["zero"],
+    hasVote: ["zero", "list", "set"],
     isDecisionNeeded: ["zero", "list", "set"],
-    isFullyInformed: ["list", "set"],
+    isFullyInformed: ["zero", "list", "set"],
     isOutvoted: ["zero"],
     partClasses: ["zero", "list", "set"],
-    reachesQuorum: ["list", "set"],
+    reachesQuorum: ["zero", "list", "set"],
+    resendMs: ["zero"],
     roundTripMs: ["zero", "list"],
     voterIdentities: ["zero", "list", "set"],
   });
@@ -100,6 +109,48 @@ Deno.test("clashing methods and getters are refused together, but not one that i
 Deno.test("a clash in the node's Paxos instance is refused by name", () => {
   for (const name of released.PaxosInstance.later) {
     const node = withField(PlainNode, "paxos", (paxos) => Object.defineProperty(paxos, name, { value: null }));
-    assertThrows(() => node.save(), TypeError, `"paxos.${name}"`);
+    assertThrows(() => start(node), TypeError, `"paxos.${name}"`);
   }
+});
+
+/** Returns a node whose field changes from `before` to `after` in its `start`. */
+function assigning(name: string, before: unknown, after: unknown): PlainNode {
+  class Mine extends PlainNode {
+    override start(): void {
+      Reflect.set(this, name, after);
+      super.start();
+    }
+  }
+  return withField(Mine, name, () => before);
+}
+
+Deno.test("a field may have a placeholder until the node starts", () => {
+  const { sizes, voters } = new PlainNode(OPTIONS);
+  for (const [name, value] of Object.entries({ resendMs: 50, roundTripMs: 1, isFullyInformed: true, sizes, voters })) {
+    for (const placeholder of [undefined, 0, false, []]) {
+      const node = assigning(name, placeholder, value);
+      node.restore(node.save());
+      start(node);
+    }
+  }
+});
+
+Deno.test("a clash that arises in the start, or makes a later step throw, is named", () => {
+  const node = new PlainNode(OPTIONS);
+  assertThrows(() => start(assigning("sizes", node.sizes, [])), TypeError, 'named "sizes"');
+  start(node);
+  Object.assign(node, { identity: "mine" });
+  const message = { type: "sync", instanceNumber: 0 } as const;
+  assertThrows(() => node.step({ kind: "message", from: "B", message }), TypeError, 'named "identity"');
+});
+
+Deno.test("voters must include a majority of the members, and not be derived from the peers", () => {
+  class Circular extends PlainNode {
+    override get voters(): readonly string[] {
+      return this.peers;
+    }
+  }
+  assertThrows(() => start(new Circular(OPTIONS)), TypeError, 'named "voters"');
+  assertThrows(() => start(withField(PlainNode, "voters", () => ["x"])), TypeError, 'named "voters"');
+  start(withField(PlainNode, "voters", () => ["A", "B"]));
 });

@@ -1,5 +1,5 @@
 // The job description and messages shared by `paxos sim` and its workers.
-import { nameClashOf } from "../../node/name_clashes.ts";
+import { NameClashError } from "../../node/name_clashes.ts";
 import { DEFAULT_SETTINGS } from "../../node/ports.ts";
 import type { Composition } from "../../server/server.ts";
 import { ReplicatedValue } from "../../service/replicated_value.ts";
@@ -88,14 +88,17 @@ export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJ
 }
 
 /** A storm would report a clash of names as a violation. */
-function clashInSample({ nodeClass }: Composition): string | null {
+function clashInSample({ nodeClass, createMachine }: Composition): string | null {
   const founders = new Map(["A", "B", "C"].map((name) => [name, name]));
   const options = { name: "A", founders, env: { now: () => 0, random: Math.random }, settings: DEFAULT_SETTINGS };
   try {
-    return withStubbedTimers(() => nameClashOf(new nodeClass(options)));
-  } catch {
-    // The first storm reports a constructor that throws, with its line.
+    withStubbedTimers(() =>
+      new nodeClass({ ...options, ...(createMachine && { createMachine }) }).step({ kind: "start" })
+    );
     return null;
+  } catch (error) {
+    // The first storm reports any other error, with its line.
+    return error instanceof NameClashError ? error.message : null;
   }
 }
 
