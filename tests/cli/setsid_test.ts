@@ -2,12 +2,20 @@ import { mayCallSetsid } from "../../src/cli/watch/setsid.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 
-systemTest("setsid counts on a command line unless it runs in the background", () => {
+systemTest("setsid counts on a command line unless it runs in the background or before another statement", () => {
   for (const line of ["setsid x", "/usr/bin/setsid x", "env A=1 setsid x", "nice setsid x", "setsid x 2>&1 && y"]) {
     assert(mayCallSetsid(line.split(" ")) && mayCallSetsid(["sh", "-c", line]), line);
   }
   for (
-    const line of ["x", "setsid x &", "setsid sh -c 'x; y' >log 2>&1 & z", "setsid -f x", "no-setsid", "setsid.sh"]
+    const line of [
+      "x",
+      "setsid x; y",
+      "setsid x &",
+      "setsid sh -c 'x; y' >log 2>&1 & z",
+      "setsid -f x",
+      "no-setsid",
+      "setsid.sh",
+    ]
   ) {
     assert(!mayCallSetsid(["sh", "-c", line]), line);
   }
@@ -18,7 +26,11 @@ systemTest("setsid counts in a script if its own process may call it, and a FIFO
   using _ = { [Symbol.dispose]: () => Deno.removeSync(file) };
   const scripts = {
     "exec nice \\\n  /usr/bin/setsid x": true,
-    "import os\nos.setsid()": true,
+    "#!/usr/bin/python3\nos.setsid()": true,
+    "#!/usr/bin/python3\nos.setpgrp()": true,
+    "#!/usr/bin/setsid /bin/sh": true,
+    "#!/bin/sh\ntrue # see setsid(1)": false,
+    "notes on setsid()": false,
     "exec 2>&1\nsetsid x": false,
     "(exec setsid x) &": false,
     "# exec setsid x": false,

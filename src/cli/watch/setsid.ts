@@ -7,28 +7,42 @@ const MAX_WORDS = 64;
 
 /** The program, unless it is told to fork anyway. The group captures an `&` that ends the shell statement. */
 const STATEMENT = /(?<![\w.-])setsid["']?(?!\S| +(?:-f|--fork)\b)(?:'[^']*'|"[^"]*"|[<>&]&|&>|[^;&\n])*(&)?/;
-const IN_ARGUMENT = new RegExp(STATEMENT, "g");
-/** A script's other commands run in child processes, which lead no group. */
-const IN_SCRIPT = new RegExp(String.raw`\bexec\s(?:[<>]&|[^;&\n])*?${STATEMENT.source}`, "g");
+/** A shell runs a command in its own process only after `exec`, or at the end of a `-c` line. Child processes lead no group. */
+const AFTER_EXEC = new RegExp(String.raw`\bexec\s(?:[<>]&|[^;&\n])*?${STATEMENT.source}`, "g");
+const ANYWHERE = new RegExp(STATEMENT, "g");
+const SYSTEM_CALL = /\b(?:setsid|setpgrp)\(/;
 
 /** Guesses from a command line, and from the scripts that it names, whether the command's own process will start a session. */
 export function mayCallSetsid(command: readonly string[]): boolean {
-  return command.some((argument) => hasCall(argument, IN_ARGUMENT)) ||
-    scriptsOf(command).some((script) => hasCall(script, IN_SCRIPT));
+  const isInLine = (code: string) => SYSTEM_CALL.test(code) || runs(code, ANYWHERE, true) || runs(code, AFTER_EXEC);
+  return command.map(withoutComments).some(isInLine) || filesOf(command).some(isInFile);
 }
 
-function hasCall(text: string, statements: RegExp): boolean {
-  if (!text.includes("setsid")) return false;
-  const code = text.replace(/^[ \t]*#.*|\\\n/gm, "");
-  return /\bsetsid\(/.test(code) || code.matchAll(statements).some(([, background]) => background === undefined);
+function isInFile(file: string): boolean {
+  const text = startOf(file, MAX_SCRIPT_BYTES);
+  if (text.includes("\0")) return false;
+  const code = withoutComments(text);
+  // Any other file may be data that only mentions the call.
+  const isProgram = text.startsWith("#!") || /\.(?:py|pl|rb)$/.test(file);
+  return /^#!.*\bsetsid\b/.test(text) || (isProgram && SYSTEM_CALL.test(code)) || runs(code, AFTER_EXEC);
 }
 
-function scriptsOf(command: readonly string[]): string[] {
+function withoutComments(text: string): string {
+  return text.replace(/(?<!\S)#.*|\\\n/g, "");
+}
+
+function runs(code: string, statements: RegExp, onlyLast = false): boolean {
+  return code.includes("setsid") &&
+    code.matchAll(statements).some(({ 0: statement, 1: background, index }) =>
+      background === undefined && !(onlyLast && /[^;\s]/.test(code.slice(index + statement.length)))
+    );
+}
+
+function filesOf(command: readonly string[]): string[] {
   // An argument may itself be a command line, as after `sh -c`.
   const parts = command.flatMap((argument) => argument.match(/[^\s"';&|()]+/g) ?? []);
   const words = [...new Set([...command, ...parts])].slice(0, MAX_WORDS);
-  const files = [...words, ...findOnPath(words.filter((word) => /^\w[\w.+-]*$/.test(word)))];
-  return files.map((file) => startOf(file, MAX_SCRIPT_BYTES)).filter((text) => !text.includes("\0"));
+  return [...words, ...findOnPath(words.filter((word) => /^\w[\w.+-]*$/.test(word)))];
 }
 
 /** Asks a shell, because this process has no permission to read PATH. */

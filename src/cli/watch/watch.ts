@@ -37,7 +37,7 @@ export const watch: Command = command({
     "When watch is stopped, COMMAND and the processes that it has started get SIGTERM. Those that outlive COMMAND by 5 s get SIGKILL. " +
     "A daemon from a finished run stays. On Windows, or on a terminal without `ps` or /proc, only COMMAND is stopped.",
     "Without a terminal, COMMAND leads its own process group, where `setsid` would fork and return at once. So it stays in the watch's group " +
-    "if its command line runs `setsid` in the foreground, or names a script with `exec setsid` or `setsid(`. For other cases, pass --no-process-group.",
+    "if its command line ends with a `setsid` command, or names a script with `exec setsid` or `setsid(`. For other cases, pass --no-process-group.",
   ],
   examples: {
     "paxos watch": "print each change from now on",
