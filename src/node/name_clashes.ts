@@ -102,13 +102,18 @@ function clashingNames(node: Parts): string[] {
   const hidesUsedMember = (name: string) =>
     ownersOf(name).slice(1).some((owner) => {
       const isMethod = typeof Object.getOwnPropertyDescriptor(owner, name)?.value === "function";
-      return new RegExp(`this\\.${name}${isMethod ? "(\\.bind)?\\(" : "\\b"}`).test(String(owner.constructor));
+      return new RegExp(`this\\.${name}${isMethod ? "((\\.(bind|call|apply))?\\(|, *this\\))" : "\\b"}`).test(
+        String(owner.constructor),
+      );
     });
   // A strategy that the class leaves out reserves no names.
   const isRedefined = (name: string) => ownersOf(name).length > 1;
+  // A getter that uses the inherited one is meant as an override.
+  const isDeliberate = (name: string) =>
+    String(Object.getOwnPropertyDescriptor(ownersOf(name)[0], name)?.get).includes(`super.${name}`);
   return [
     ...Object.keys(FIELDS).filter((name) => name in node && (isUnfit(name, FIELDS[name]!) || hidesUsedMember(name))),
-    ...Object.keys(GETTERS).filter((name) => isRedefined(name) && isUnfit(name, GETTERS[name]!)),
+    ...Object.keys(GETTERS).filter((name) => isRedefined(name) && !isDeliberate(name) && isUnfit(name, GETTERS[name]!)),
     ...METHODS.filter((name) => isRedefined(name) && isUnfit(name, (value) => typeof value === "function")),
     // `createInstance` may return a subclass too.
     ...Object.hasOwn(node.paxos, "chosen") ? ["paxos.chosen"] : [],

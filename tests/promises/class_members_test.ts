@@ -154,3 +154,22 @@ Deno.test("voters must include a majority of the members, and not be derived fro
   assertThrows(() => start(withField(PlainNode, "voters", () => ["x"])), TypeError, 'named "voters"');
   start(withField(PlainNode, "voters", () => ["A", "B"]));
 });
+
+Deno.test("a getter that filters the inherited voters is an override, whatever it returns at first", () => {
+  class Mine extends PlainNode {
+    override get voters(): readonly string[] {
+      return super.voters.filter((name) => name === this.name || this.heartbeats.of(name));
+    }
+  }
+  start(new Mine(OPTIONS));
+});
+
+Deno.test("a hidden method is refused if it is used as a callback", () => {
+  class Mine extends OldNode {
+    transfer(): void {}
+    each(): void {
+      [1].forEach(this.transfer, this);
+    }
+  }
+  assertThrows(() => start(new Mine(OPTIONS)), TypeError, 'named "transfer"');
+});
