@@ -82,6 +82,7 @@ export class RollbackDetector {
       for (const name of silent) {
         this.#answeredBy.delete(name);
         this.heartbeats.ask(name);
+        // In this order, a peer of 0.2 to 0.4 sends its heartbeat before it answers the probe.
         v1Peers.probe(name);
       }
     }

@@ -27,18 +27,20 @@ interface HeartbeatExchange {
  * @internal
  */
 export class V1Peers {
-  readonly #found = new Map<string, true>();
+  /** The peers that have sent no heartbeat since they were probed. An earlier one may predate a downgrade. */
+  readonly #probed = new Map<string, "asked" | "answered">();
 
   constructor(protected readonly node: Context, protected readonly heartbeats: HeartbeatExchange) {}
 
   /** Returns whether the peer has answered a probe as an old release does, and has sent no heartbeat since. */
   has(name: string): boolean {
-    return this.node.state.version === 1 && this.#found.has(name);
+    return this.node.state.version === 1 && this.#probed.get(name) === "answered";
   }
 
   /** Asks the peer to show its release, if it could be 0.1. */
   probe(name: string): void {
     if (this.node.state.version > 1 || this.has(name)) return;
+    setBounded(this.#probed, name, "asked", MAX_KNOWN);
     this.node.out.send(name, RELEASE_PROBE);
   }
 
@@ -57,7 +59,7 @@ export class V1Peers {
   consumes(from: string, message: PeerMessage): boolean {
     switch (message.type) {
       case "sync":
-        if (message.hello !== undefined) this.#found.delete(from);
+        if (message.hello !== undefined) this.#probed.delete(from);
         return false;
       case "position_request":
         if (message.poll !== RELEASE_PROBE.poll || this.node.options.newestVersion === 1) return false;
@@ -65,7 +67,7 @@ export class V1Peers {
         return true;
       case "position":
         if (!answersProbe(message)) return false;
-        if (this.heartbeats.of(from) === null) setBounded(this.#found, from, true, MAX_KNOWN);
+        if (this.#probed.has(from)) this.#probed.set(from, "answered");
         return true;
       default:
         return isPrematureSnapshot(message);

@@ -181,3 +181,11 @@ Deno.test("a peer that sends heartbeats is not taken for a protocol version 1 no
   for (const name of "AB") cluster.start(name);
   assert(!cluster.runUntil(() => cluster.node("B").voter.hasVote, 4000));
 });
+
+Deno.test("a heartbeat from before a peer's downgrade to 0.1 does not prolong the rollback check", () => {
+  const cluster = withoutHeartbeats();
+  cluster.start("B");
+  cluster.node("B").heartbeats.receive("A", { version: 4, memory: "a0", asks: false });
+  cluster.start("A", RELEASE_0_1);
+  assert(cluster.runUntil(() => cluster.node("B").voter.hasVote, 1100));
+});
