@@ -40,6 +40,11 @@ export const RENAMED: Readonly<Record<string, string>> = {
 export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   "0.4": [
     {
+      file: "tests/cli/run_test.ts",
+      test: "commands.md matches the output of `deno task generate commands`",
+      reason: "the help describes --no-process-group and piped listings",
+    },
+    {
       file: "tests/cli/doctor_test.ts",
       test: "doctor reports a mismatched cluster name or lease configuration [long]",
       reason: "two of three new nodes admit a third with another lease window",
