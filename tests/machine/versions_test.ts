@@ -4,7 +4,7 @@ import { dryRun } from "../../src/cli/sim/dry_run.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { MachineVersions } from "../../src/node/versions/machine_versions.ts";
-import type { Outside } from "../../src/node/ports.ts";
+import type { Input, Outside } from "../../src/node/ports.ts";
 import { CHECKSUM_INSTANCES } from "../../src/node/peers/state_checksums.ts";
 import { Host, type HostOptions } from "../../src/sim/world/host.ts";
 import { Search } from "../../src/sim/search.ts";
@@ -146,6 +146,16 @@ class LateUpgradeHost extends Host {
     let starts = 0;
     const isLate = options.seed % 3 === 0;
     super({ ...options, createMachine: () => isLate && starts++ === 0 ? new First() : new Second() }, outside);
+  }
+
+  /** An upgrade does not wait for a node that has yet to join. Its operator follows the advice, and restarts it with the new file. */
+  override push(...inputs: Input[]): void {
+    const { node } = this;
+    if (this.options.join && node?.voter.status === "joining" && node.machines.troubles.length > 0) {
+      this.crash();
+      this.start();
+    }
+    super.push(...inputs);
   }
 }
 

@@ -62,6 +62,7 @@ class Fixture {
       book: new AddressBook((name) => [`127.0.0.1:${"ABC".indexOf(name) + 1}`], () => 0),
       drops: this.#drops,
       monitor: {
+        onOutdated: () => {},
         onAuthFailure: () => {},
         onMatch: () => {},
         onMismatch: (peer, how) => this.mismatches.push(`${peer} ${how}`),
