@@ -16,7 +16,10 @@ export interface Sizes {
   readonly segment: number;
   /** The changes that a state file holds. Beyond this, a save waits for segments. */
   readonly tail: number;
-  /** This much of the segments stays even if later pages cover it, so that the history of a small store survives a restart. */
+  /**
+   * Beyond this much in all segments, covered ones are dropped even if the history has their changes. The limit is for the smallest
+   * history, which takes 24 MB with its pages, or up to twice that if large values overfill them. It grows with the history.
+   */
   readonly kept: number;
   /** A limit on the history, below the store's own. */
   readonly history: number;
@@ -30,7 +33,7 @@ export const DEFAULT_SIZES: Sizes = {
   unasked: 30_000,
   segment: 400_000,
   tail: 3_000_000,
-  kept: 6_000_000,
+  kept: 48_000_000,
   history: Infinity,
   answer: 250_000,
 };

@@ -1,4 +1,5 @@
 // The request for changes.
+import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { ChangesRequest, ClientResponse } from "../../src/protocol/requests.ts";
 import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
 import { WINDOW_MS } from "../../src/service/answer_budget.ts";
@@ -166,3 +167,17 @@ Deno.test("changes are refused where the store's rows are not what readers see",
     assert(cause === "unsupported", reason);
   }
 });
+
+for (const nodeClass of [FollowingNode, MasterNode]) {
+  Deno.test(`a restart keeps the whole history of a small store: ${nodeClass.name}`, () => {
+    const cluster = clusterOf(Infinity, { nodeClass, nodes: ["A"] });
+    cluster.run(3000);
+    for (let count = 0; count < 120; count++) transact(cluster, set(`q${count % 20}`, "x".repeat(100_000)));
+    const oldest = () => expect(cluster, "gap", ask(cluster, 0)).oldest;
+    const before = oldest();
+    assert(cluster.segments.get("A")!.size <= 21, "older segments are dropped");
+    cluster.crash("A");
+    cluster.start("A");
+    assertEquals(oldest(), before);
+  });
+}

@@ -1,6 +1,7 @@
 import { type Change, type Cursor, type InstanceChanges, isKeyChange, weightOf } from "../../state/store/changes.ts";
 import type { Contents } from "../../state/store/contents.ts";
 import { compareKeys, isBefore } from "../../state/store/key_order.ts";
+import { historyWeightOf, MIN_HISTORY_BYTES } from "../../state/limits.ts";
 import type { Sizes } from "../sizes.ts";
 import { type LogState, type Segment, segmentName } from "./segment.ts";
 import { invariant } from "../../chain/invariant.ts";
@@ -22,7 +23,8 @@ interface Written extends Position {
  * The log of one store: which segments hold it, and what the next one contains.
  *
  * Every segment has a page that is twice as large as its changes. The pages sweep over the keys again and again, and a segment is dropped
- * once later pages have covered every key. That is the only compaction, and no snapshot is ever written in one piece.
+ * once later pages have covered every key and its changes have left the history. That is the only compaction, and no snapshot
+ * is ever written in one piece.
  */
 export class Sweep {
   /** Whether a state file may name this log. */
@@ -172,7 +174,7 @@ export class Sweep {
     this.#historyFrom ??= instanceNumber;
     const dropped: string[] = [];
     const covered = this.#covered;
-    while (covered.count > 0 && covered.weight + this.#neededWeight > this.sizes.kept) {
+    while (covered.count > 0 && !this.keepsForHistory(this.#written[0]!.upTo, instanceNumber)) {
       const { upTo, weight } = this.#written.shift()!;
       covered.count--;
       covered.weight -= weight;
@@ -182,6 +184,14 @@ export class Sweep {
     const [generation, first, historyFrom] = [this.generation, this.#first, this.#historyFrom];
     const next = first + this.#written.length;
     return [{ directory, generation, first, next, historyFrom, tail: this.#tail.slice() }, dropped];
+  }
+
+  /** Returns whether the oldest segment stays although it is covered, because a restart rebuilds the history from its changes. */
+  protected keepsForHistory(upTo: number, instanceNumber: number): boolean {
+    const { history, bytes } = this.contents;
+    // Deleting most of a large store hardly moves the history on, but must free the disk.
+    const maxWeight = this.sizes.kept * historyWeightOf(bytes) / MIN_HISTORY_BYTES;
+    return upTo > history.from(instanceNumber) && this.#covered.weight + this.#neededWeight <= maxWeight;
   }
 
   /** Call this when the state of an instance is durable. */
