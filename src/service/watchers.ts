@@ -3,7 +3,6 @@ import type { Asker } from "../node/pending_updates.ts";
 import type { ClientAddress } from "../node/ports.ts";
 import type { ChangesRequest, ChangesResult, GapResult, UpdatesResult, WatchRequest } from "../protocol/requests.ts";
 import { type InstanceChanges, isSkip } from "../state/store/changes.ts";
-import { MIN_HISTORY_BYTES } from "../state/limits.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { revisionAt } from "../state/store/steps.ts";
 import { overrides } from "../state/values.ts";
@@ -13,7 +12,7 @@ import { refuse, respond } from "./replies.ts";
 import { refuseWithoutStore } from "./store_replies.ts";
 import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
 import { RecentWrites, updatesOf } from "./watch/recent_writes.ts";
-import { Subscriptions, type Target } from "./watch/subscriptions.ts";
+import { REPORTED_AGE, Subscriptions, type Target } from "./watch/subscriptions.ts";
 
 /** The number of instances that nodes before 0.4 remember. A watcher that is half as far behind gets its new position. */
 export const MAX_RECENT = 1024;
@@ -122,9 +121,11 @@ export class Watchers {
 
   /** Such a watcher gets its new position at once, so that it can resume on a node that has only its history to go by. */
   #isFarBehind(from: number): boolean {
-    const { instanceNumber, state: { store } } = this.node;
-    return instanceNumber - from >= MAX_RECENT / 2 || (store?.history.weightSince(from) ?? 0) >= MIN_HISTORY_BYTES / 2;
+    return this.node.instanceNumber - from >= MAX_RECENT / 2 || this.#ageOf(from) >= REPORTED_AGE;
   }
+
+  readonly #ageOf = (from: number): number =>
+    from < this.node.instanceNumber ? Math.max(this.reader.ageOf(from), this.#writes.ageOf(from)) : 0;
 
   #park(
     asker: Asker,
@@ -147,7 +148,7 @@ export class Watchers {
   }
 
   /**
-   * Calls `wake` once, with the first updates or gap at or after instance `from`, or rarely with neither. Returns a
+   * Calls `wake` once, with the first updates or gap at or after instance `from`, or with only a new position. Returns a
    * function that cancels the subscription, or `null` if `wake` was called immediately.
    *
    * @internal
@@ -157,7 +158,8 @@ export class Watchers {
     const read = (start: number, record?: InstanceChanges): UpdatesResult | null => {
       if (record !== undefined) return { result: "updates", from, next: start + 1, updates: updatesOf(record, target) };
       const found = this.#updates(target, from, start);
-      return found.updates.length > 0 || found.from > from || found.next < this.node.instanceNumber ? found : null;
+      const hasNews = found.updates.length > 0 || found.from > from || found.next < this.node.instanceNumber;
+      return hasNews || this.#ageOf(from) >= REPORTED_AGE ? found : null;
     };
     return this.#forUpdates.add({ target, from, read, wake });
   }
@@ -178,12 +180,13 @@ export class Watchers {
       const { instanceNumber, state: { store } } = this.node;
       // A node that joins another cluster can lose its store.
       if (store === null) return { result: "gap", oldest: this.reader.revision } as const;
-      if (start >= instanceNumber) return null;
+      const isAging = this.#ageOf(from) >= REPORTED_AGE;
+      if (start >= instanceNumber && !isAging) return null;
       const found = this.reader.read(target, after, start, record);
       if (found.result === "gap" || found.changes.length > 0 || found.through < this.reader.revision) return found;
       // To wait would declare the target idle, also to watchers that have not seen what this one has.
       const hasSeenMore = after >= revisionAt(start) || start < store.history.from(instanceNumber);
-      return hasSeenMore ? found : null;
+      return hasSeenMore || isAging ? found : null;
     };
     return this.#forChanges.add({ target, from, read, wake });
   }
@@ -228,11 +231,13 @@ export class Watchers {
     this.#unseen = instanceNumber;
     if (!this.#forUpdates.isEmpty) {
       notify(this.#forUpdates, unseen, hasGoneBack ? null : this.#writes.recordsSince(unseen));
+      this.#forUpdates.reportProgress(this.#ageOf);
     }
     if (this.#forChanges.isEmpty) return;
     const history = store?.history;
     const isKnown = !hasGoneBack && history !== undefined && history.from(instanceNumber) <= unseen;
     notify(this.#forChanges, unseen, isKnown ? history.since(unseen).map(([record]) => record) : null);
+    this.#forChanges.reportProgress(this.#ageOf);
   }
 
   #sweep(): void {

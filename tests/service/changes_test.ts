@@ -181,3 +181,42 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     assertEquals(oldest(), before);
   });
 }
+
+for (const nodeClass of [FollowingNode, MasterNode]) {
+  Deno.test(`idle watchers can resume on another node after theirs has crashed: ${nodeClass.name}`, () => {
+    const cluster = clusterOf(80_000, { nodeClass });
+    cluster.run(5000);
+    const [writer = "A"] = cluster.masters;
+    const watched = writer === "C" ? "B" : "C";
+    const write = (step: Step) =>
+      expect(cluster, "proposed", send(cluster, proposal({ value: null, steps: [step] }), writer));
+    let [after, from, answers] = [now(cluster), cluster.node("A").instanceNumber, 0];
+    const watch = (node: string) => send(cluster, { operation: "watch", key: "p/a", from, timeoutMs: 600_000 }, node);
+    let [changes, updates] = [ask(cluster, after, {}, watched), watch(watched)];
+    for (let count = 0; count < 30; count++) {
+      write(set("q", "x".repeat(10_000)));
+      if (changes.length === 0) continue;
+      answers++;
+      [after, from] = [expect(cluster, "changes", changes).through, expect(cluster, "updates", updates).next];
+      [changes, updates] = [ask(cluster, after, {}, watched), watch(watched)];
+    }
+    cluster.crash(watched);
+    write(set("p/a"));
+    assertEquals(summary(ask(cluster, after, {}, writer)), [["p/a=v"]]);
+    assertEquals(expect(cluster, "updates", watch(writer)).from, from);
+    assert(answers <= 8, `${answers} answers, but one per half of the history is enough`);
+  });
+}
+
+Deno.test("thousands of idle watchers get new revisions at a limited rate", () => {
+  const cluster = clusterOf(0, { nodes: ["A"] });
+  const crowd = Array.from({ length: 3000 }, () => ask(cluster, now(cluster)));
+  transact(cluster, set("q"));
+  assert(crowd.every(({ length }) => length === 1));
+  const next = ask(cluster, now(cluster));
+  transact(cluster, set("q"));
+  assertEquals(next, []);
+  cluster.run(1000);
+  transact(cluster, set("q"));
+  assertEquals(summary(next), [[]]);
+});

@@ -55,18 +55,28 @@ Deno.test("a watcher sees a gap when its node catches up from a snapshot", () =>
   assertEquals(batches(waiting), [[3, [], 3]]);
 });
 
-Deno.test("the watcher of an idle key gets no traffic and no gap while other keys fill the history", () => {
+Deno.test("the watcher of an idle key gets no traffic until other keys fill half of the history", () => {
+  const cluster = new VirtualCluster({ nodes: ["A"] });
+  const idle = watch(cluster, "A", 1, "idle");
+  const next = MAX_RECENT / 2 + 1;
+  choose(cluster, Array(next - 1).fill("x"));
+  assertEquals(idle, []);
+  choose(cluster, ["y"], "idle");
+  assertEquals(batches(idle), [[1, [[next, "y"]], next + 1]]);
+});
+
+Deno.test("the watcher of an idle key gets a new position and no gap while other keys fill the history", () => {
   const cluster = new VirtualCluster({ nodes: ["A"] });
   cluster.crash("A");
   cluster.start("A", { sizes: { ...DEFAULT_SIZES, history: 0 } });
   const idle = watch(cluster, "A", 1, "idle");
   const next = MAX_RECENT / 2 + 1;
   choose(cluster, Array(next - 1).fill("x"));
-  assertEquals(idle, []);
+  assertEquals(batches(idle), [[1, [], 2]]);
   assertEquals(batches(watch(cluster, "A", 1, "idle")), [[1, [], next]], "a renewed watch is advanced");
   assertEquals(batches(watch(cluster, "A", 1))[0]?.[0], next - 1, "forgotten updates are reported as a gap");
   choose(cluster, ["y"], "idle");
-  assertEquals(batches(idle), [[1, [[next, "y"]], next + 1]]);
+  assertEquals(batches(watch(cluster, "A", 2, "idle")), [[2, [[next, "y"]], next + 1]]);
 });
 
 Deno.test("a prefix subscription is woken once, by a key under it", () => {

@@ -1,6 +1,7 @@
 // Answers `changes` from the store's history.
 import type { ChangesResult, GapResult } from "../../protocol/requests.ts";
 import { DEFAULT_SIZES } from "../../node/sizes.ts";
+import { historyWeightOf } from "../../state/limits.ts";
 import { changeBytes, type InstanceChanges, isKeyChange, isSkip, type KeyChange } from "../../state/store/changes.ts";
 import { instanceOf, revisionAt, revisionOf } from "../../state/store/steps.ts";
 import { budgetOf } from "../answer_budget.ts";
@@ -29,6 +30,12 @@ export class ChangeReader {
   /** The last revision whose changes this node has applied. */
   get revision(): number {
     return revisionAt(this.node.instanceNumber) - 1;
+  }
+
+  /** Returns the share of the history that has been written since an instance. */
+  ageOf(from: number): number {
+    const { state: { store }, options: { sizes = DEFAULT_SIZES } } = this.node;
+    return store?.history.shareSince(from, Math.min(historyWeightOf(store.contents.bytes), sizes.history)) ?? 0;
   }
 
   /** Returns the changes above `after`, of which there are none before the instance `start`. A `record` is read instead of the history. */

@@ -52,7 +52,16 @@ export class RecentWrites {
       );
     if (writes.length === 0) return;
     span.unstored.add([instanceNumber, writes], weightOf(writes));
-    span.unstored.trim(Math.min(MIN_HISTORY_BYTES, this.node.options.sizes?.history ?? Infinity));
+    span.unstored.trim(this.#maxWeight);
+  }
+
+  get #maxWeight(): number {
+    return Math.min(MIN_HISTORY_BYTES, this.node.options.sizes?.history ?? Infinity);
+  }
+
+  /** Like `ChangeReader.ageOf`, for the writes that the store's history lacks. */
+  ageOf(from: number): number {
+    return this.#spans.at(-1)?.unstored.shareSince(from, this.#maxWeight) ?? 0;
   }
 
   /** Records that the node has reached its instance by other means. Catching up by changes continues the store's history. */

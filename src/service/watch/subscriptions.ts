@@ -24,12 +24,20 @@ export interface Subscription<Result> {
   readonly wake: (result: Result) => void;
 }
 
+/**
+ * The share of the history from which a watcher's new position is worth an answer. Those who wait are woken together, once the oldest has
+ * reached twice this. The other half of the history leaves them time to move to another node.
+ */
+export const REPORTED_AGE = 1 / 4;
+
 /** How long a target is remembered without subscriptions, so that its watchers can ask again. */
 const LINGER_MS = 60_000;
 /** Beyond this number of targets, they are forgotten with their last subscription. */
 const MAX_TARGETS = 50_000;
 /** How many of a target's latest changes are remembered. */
 const MAX_REMEMBERED = 4;
+/** Limits the answers that only move a position on, so that thousands of idle watchers do not slow down a busy store. */
+const PROGRESS = { perMs: 2, burst: 1000 };
 
 interface Watched<Result> extends Target {
   readonly waiting: Set<Subscription<Result>>;
@@ -51,6 +59,9 @@ export class Subscriptions<Result> {
   readonly #prefixes = new Map<number, Map<string, Watched<Result>>>();
   #size = 0;
   #sweptAtMs = -Infinity;
+  /** No subscription waits from an earlier instance. */
+  #oldest = Infinity;
+  #nextProgressAtMs = -Infinity;
 
   constructor(private readonly node: Pick<ChainView, "env" | "instanceNumber">) {}
 
@@ -78,6 +89,7 @@ export class Subscriptions<Result> {
     const watched = this.#find(target) ?? this.#create(target);
     watched.knownFrom = Math.min(watched.knownFrom, from);
     watched.waiting.add(subscription);
+    this.#oldest = Math.min(this.#oldest, from);
     return () => this.#remove(watched, subscription);
   }
 
@@ -107,6 +119,24 @@ export class Subscriptions<Result> {
       [watched.knownFrom, watched.changedAt] = [this.node.instanceNumber, []];
       this.#wake(watched, unseen);
     }
+  }
+
+  /**
+   * Wakes idle subscriptions before their position leaves the history, because only this node knows that they have missed nothing.
+   * `ageOf` returns the share of the history that has been written since an instance. Call this after `notify`.
+   */
+  reportProgress(ageOf: (from: number) => number): void {
+    if (ageOf(this.#oldest) < 2 * REPORTED_AGE) return;
+    const nowMs = this.node.env.now();
+    if (nowMs < this.#nextProgressAtMs) return;
+    this.#oldest = Infinity;
+    let count = 0;
+    for (const watched of [...this.#all()]) {
+      count += watched.waiting.size;
+      this.#wake(watched, this.node.instanceNumber);
+      for (const { from } of watched.waiting) this.#oldest = Math.min(this.#oldest, from);
+    }
+    this.#nextProgressAtMs = nowMs + (count - PROGRESS.burst) / PROGRESS.perMs;
   }
 
   #wake(watched: Watched<Result>, unseen: number, record?: InstanceChanges): void {

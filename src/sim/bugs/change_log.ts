@@ -75,6 +75,12 @@ class DropsSegmentsEarly extends Sweep {
   }
 }
 
+class DropsHistory extends Sweep {
+  protected override keepsForHistory(): boolean {
+    return false;
+  }
+}
+
 class DeletesBeforeSave extends ChangeLog {
   protected override saveAndDelete(state: NodeState, remove: () => void, done: (error: Error | null) => void): void {
     remove();
@@ -121,6 +127,13 @@ export const CHANGE_LOG_BUGS: readonly Bug[] = [
     name: "segment-dropped-early",
     rule: "a segment is dropped only when later pages have covered every key",
     ...planted(hostWithSweep(DropsSegmentsEarly)),
+  },
+  {
+    name: "restart-shortens-history",
+    rule: "a segment stays while the history has its changes",
+    ...planted(hostWithSweep(DropsHistory)),
+    ruleRef: "C10",
+    kinds: ["liveness"],
   },
   {
     name: "delete-before-save",

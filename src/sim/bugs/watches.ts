@@ -30,6 +30,13 @@ class SilentGap extends ChangeReader {
   }
 }
 
+/** Leaves the watcher of a quiet key at its revision, however much else is written. */
+class ReportsNoProgress extends ChangeReader {
+  override ageOf(): number {
+    return 0;
+  }
+}
+
 function withReader(Reader: typeof ChangeReader): Omit<Bug, "name" | "rule" | "source"> {
   const nodeClass = class extends PlainNode {
     override readonly watchers: Watchers = Object.assign(new Watchers(this), { reader: new Reader(this) });
@@ -59,5 +66,12 @@ export const WATCH_BUGS: readonly Bug[] = [
     rule: "a node whose history does not reach back to a watcher's revision says so",
     source: SOURCES.safety,
     ...withReader(SilentGap),
+  },
+  {
+    name: "idle-watcher-left-behind",
+    rule: "a waiting watcher gets a new revision before its own leaves the history",
+    source: SOURCES.safety,
+    ...withReader(ReportsNoProgress),
+    kinds: ["liveness"],
   },
 ];

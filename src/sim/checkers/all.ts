@@ -8,6 +8,7 @@ import { MastershipChecker } from "./mastership.ts";
 import { OutcomeChecker } from "./outcomes.ts";
 import { PromiseChecker } from "./promises.ts";
 import { ProposalChecker } from "./proposals.ts";
+import { ResumptionChecker } from "./resumption.ts";
 import { StoreChecker } from "./store.ts";
 import type { TrueChain } from "./true_chain.ts";
 import { ValidityChecker } from "./validity.ts";
@@ -28,6 +29,6 @@ export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
     new MastershipChecker(),
     new VersionChecker(chain),
     new ExplanationChecker(),
-    ...(repeats ? [] : [new StoreChecker(chain), new WatchChecker(chain)]),
+    ...(repeats ? [] : [new StoreChecker(chain), new WatchChecker(chain), new ResumptionChecker()]),
   ];
 }

@@ -22,6 +22,9 @@ export interface Logging {
   readonly except?: string;
 }
 
+/** More than a storm writes. */
+export const AMPLE_WEIGHT = 1_000_000;
+
 /** One write weighs about 320, and one key in a page 120. */
 export function drawLogging(random: Random, nodes: readonly string[]): Logging {
   const segment = random.pick([50, 50, 400, 1000]);
@@ -34,8 +37,8 @@ export function drawLogging(random: Random, nodes: readonly string[]): Logging {
       unasked: random.pick([0, 400, 2000]),
       segment,
       tail: segment * random.pick([1, 3, 20]),
-      kept: random.pick([0, 0, 2000]),
-      history: random.pick([400, 1500, 1_000_000]),
+      kept: random.pick([0, 0, AMPLE_WEIGHT]),
+      history: random.pick([400, 1500, AMPLE_WEIGHT]),
       answer: segment > 400 ? 100 : 1,
     },
     hasQuota,

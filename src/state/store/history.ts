@@ -69,6 +69,12 @@ export class History {
     return this.#total - (this.#offsets[this.#indexOf(instanceNumber)] ?? this.#total);
   }
 
+  /** Returns the share of `maxWeight` that has been added at and after an instance; 1 if some of that is forgotten. */
+  shareSince(instanceNumber: number, maxWeight: number): number {
+    if (instanceNumber > this.latest) return 0;
+    return instanceNumber < this.#from ? 1 : this.weightSince(instanceNumber) / Math.max(maxWeight, 1);
+  }
+
   /** Yields the kept changes at and after an instance, each with its weight. Check `from` first, and add nothing meanwhile. */
   *since(instanceNumber: number): Generator<readonly [record: InstanceChanges, weight: number], void> {
     for (let index = this.#indexOf(instanceNumber); index < this.#records.length; index++) {
