@@ -26,6 +26,10 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "upgrade": ["tests/torture/upgrade.ts", "A rolling upgrade and rollback under load"],
     "previous-tests": ["tests/promises/previous_tests.ts", "The previous release's own tests against this program"],
     "overload": ["tests/torture/overload.ts", "More load than the cluster can handle"],
+    "slow-links": [
+      "tests/network/slow_links.ts",
+      "Large writes and refills on slow links, and blocked TCP (needs root)",
+    ],
     "fuzz": ["tests/fuzz/fuzz.ts", "Mutated datagrams"],
     "consul": ["tests/consul/check.ts", "Real Consul clients, and Patroni under partitions (needs root)"],
     "migration": ["tests/consul/migration.ts", "Import from real Consul and etcd, and roll a bad change back"],

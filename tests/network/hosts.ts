@@ -9,15 +9,17 @@ async function run(command: string, ...args: string[]): Promise<{ code: number; 
   return { code, stdout: new TextDecoder().decode(stdout), stderr: new TextDecoder().decode(stderr) };
 }
 
-async function runOrThrow(command: string, ...args: string[]): Promise<void> {
-  const { code, stderr } = await run(command, ...args);
+/** Runs a program, and returns its output. */
+export async function runOrThrow(command: string, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await run(command, ...args);
   if (code !== 0) throw new Error(`${command} ${args.join(" ")}: ${stderr}`);
+  return stdout;
 }
 
-/** Returns the command line that runs a program of this folder. */
+/** Returns the command line that runs a program of this folder, or the one at a URL. */
 export function denoRun(file: string): string[] {
   const importMap = `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`;
-  return [Deno.execPath(), "run", "-A", "--quiet", "--unstable-net", importMap, import.meta.resolve(`./${file}`)];
+  return [Deno.execPath(), "run", "-A", "--quiet", "--unstable-net", importMap, new URL(file, import.meta.url).href];
 }
 
 /** Random, because concurrent tests in one process each create a network. */
@@ -39,8 +41,11 @@ export class Hosts implements AsyncDisposable {
 
   private constructor(readonly count: number) {}
 
-  /** Creates `count` hosts. Every packet is delayed by half of `roundTripMs`. */
-  static async create(count: number, roundTripMs = 0): Promise<Hosts> {
+  /**
+   * Creates `count` hosts. Every packet is delayed by half of `roundTripMs`. This process becomes the host `ownHost`, for
+   * which it must have called `enterPrivateNetwork`.
+   */
+  static async create(count: number, roundTripMs = 0, ownHost?: number): Promise<Hosts> {
     await using undo = new AsyncDisposableStack();
     const hosts = undo.use(new Hosts(count));
     const bridge = hosts.#name;
@@ -58,7 +63,7 @@ export class Hosts implements AsyncDisposable {
       const name = hosts.#nameOf(host);
       Deno.mkdirSync(`/etc/netns/${name}`, { recursive: true });
       hosts.writeHostsFile(host, "");
-      await runOrThrow("ip", "netns", "add", name);
+      await runOrThrow("ip", "netns", ...host === ownHost ? ["attach", name, `${Deno.pid}`] : ["add", name]);
       if (roundTripMs === 0) {
         await runOrThrow(
           "ip",
@@ -123,6 +128,11 @@ export class Hosts implements AsyncDisposable {
     return run("ip", "netns", "exec", this.#nameOf(host), ...line);
   }
 
+  /** Runs shell commands on a host, and returns their output. Throws if one fails. */
+  shell(host: number, ...commands: string[]): Promise<string> {
+    return runOrThrow("ip", "netns", "exec", this.#nameOf(host), "sh", "-ec", commands.join("\n"));
+  }
+
   /** Starts a `paxos` command on a host. */
   start(host: number, ...given: string[]): HostProcess {
     const { command, args } = selfCommand(given, ["--allow-run"]);
@@ -144,6 +154,8 @@ export class Hosts implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     for (const child of this.#children) await child.kill();
     for (let host = 1; host <= this.count; host++) {
+      // The namespace of this process outlives its name.
+      await run("ip", "-n", this.#nameOf(host), "link", "del", "eth0");
       await run("ip", "netns", "del", this.#nameOf(host));
       await run("rm", "-rf", `/etc/netns/${this.#nameOf(host)}`);
     }
