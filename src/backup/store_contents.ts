@@ -86,7 +86,9 @@ export async function usageOf(
   options: CallOptions,
 ): Promise<StoreUsage | undefined> {
   if (!hasTransactions) return undefined;
-  const status = await client.status(node, options);
+  // If the node has stopped or paused, a read outlasts that and finds one that answers.
+  const status = await client.status(node, options) ??
+    await client.status(node = orThrow(await client.kv.get("", { ...options, keysOnly: true })).node, options);
   if (status === null) throw new ReadError({ outcome: "unknown", reason: `node ${node} has stopped answering` });
   return status.usage;
 }

@@ -4,7 +4,7 @@ import { outcomeToJson } from "../http/json.ts";
 import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
 import { integerInRange, LITERAL, refuseGarbled } from "./shared/arguments.ts";
-import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
+import { TIMEOUT, timeoutMs, withClient, writeTimeout } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeLine } from "./shared/escape.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
@@ -75,7 +75,7 @@ export const propose: Command = command({
     await checkSmallStore(client, { bytes }, waitMs);
     const options = {
       ...(node !== undefined && { node }),
-      timeoutMs: waitMs,
+      ...writeTimeout(given.timeout),
       ...(key !== undefined && { key }),
       ...condition,
     };

@@ -21,6 +21,7 @@ import { OutageMonitor } from "./outages.ts";
 import type { GetOutcome, ProposeOutcome, QuotaOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
 import { WatchGapError, WatchRefusedError } from "./outcomes.ts";
 import { askWithinBudget } from "./large_reads.ts";
+import { writeTimeoutMs } from "./large_writes.ts";
 import { readQuota, setQuota } from "./quota.ts";
 import { RollCall } from "./roll_call.ts";
 import { Router } from "./router.ts";
@@ -196,7 +197,7 @@ export class PaxosClient extends ComposedCalls {
     const advice = "use expect, expectInstance, or kv.put and kv.delete";
     // `ttlMs` is an option of `acquire`, and programs pass the same object here.
     refuseIgnored("write", "propose", options, advice, "expect", "expectInstance", "ttlMs");
-    const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+    const untilMs = performance.now() + (options.timeoutMs ?? writeTimeoutMs(value));
     const outcome = this.#withAuthFailure(await proposeUpdate(this.#router, value, options));
     if (!options.current || outcome.outcome !== "not_chosen") return outcome;
     const found = await this.get(readOptions(options, untilMs - performance.now()));
@@ -296,7 +297,8 @@ export class PaxosClient extends ComposedCalls {
 
   /** Returns the limit on the size of the store, and how much of it is used. */
   quota(options: CallOptions = {}): Promise<QuotaOutcome> {
-    return readQuota(this.#router, options, () => this.get(options));
+    // Any key serves, and the default one may have a large value.
+    return readQuota(this.#router, options, () => this.get({ ...options, key: "-" }));
   }
 
   /**

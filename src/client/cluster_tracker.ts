@@ -4,13 +4,12 @@ import type { ClientResponse, StatusResult } from "../protocol/requests.ts";
 import { platform } from "../platform/platform.ts";
 import type { BestResponse, Verdict } from "./failover.ts";
 import type { NodeList } from "./node_list.ts";
+import { hasQuorum } from "./quorum.ts";
 
 /** Timeout of a survey, and the minimum pause between two. The first one waits too, so one-shot commands need none. */
 export const SURVEY_MS = 2000;
 /** How often a client in use refreshes the members' addresses without a reason for doubt. */
 const REFRESH_MS = 30_000;
-/** A distant peer misses the deadline of a status request, so it also counts if it was heard this recently. */
-const HEARD_MS = 3000;
 
 export interface TrackerOptions {
   readonly nodes: NodeList;
@@ -118,9 +117,4 @@ export class ClusterTracker {
     this.#isBusy = this.#isClosed;
     if (this.#hasDoubt || (!isFound && this.options.isWaiting())) this.doubt();
   }
-}
-
-function hasQuorum({ members, peers, votes }: StatusResult): boolean {
-  const heard = peers.filter(({ answers, heardMs }) => answers || (heardMs ?? Infinity) < HEARD_MS);
-  return votes && 2 * (heard.length + 1) > members.length;
 }

@@ -9,6 +9,7 @@ import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../security/secret_f
 import { clientRequest } from "../wire/client_shapes.ts";
 import { decodeDatagram } from "../wire/datagram.ts";
 import { CallTimers } from "./call_timers.ts";
+import { Downloads } from "./downloads.ts";
 import { legacyCauseOf } from "./legacy_causes.ts";
 import { isLongPoll, RetryTiming, workOf } from "./retry_timing.ts";
 import { type ExchangeOptions, type Pending, TCP_ID_SUFFIX, Transmitter } from "./transmitter.ts";
@@ -23,8 +24,8 @@ export type Question = ClientRequest extends infer R ? R extends ClientRequest ?
 
 export interface AskOptions {
   readonly timeoutMs: number;
-  /** Receives a function that ends the request. An `AbortSignal` would cost more than a local node's answer. */
-  readonly cancels?: (() => void)[];
+  /** Holds the open requests of one call, so that it can end them. An `AbortSignal` would cost more than a local node's answer. */
+  readonly copies?: Pending[];
 }
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -34,6 +35,9 @@ export class Exchange {
   readonly timing: RetryTiming = new RetryTiming();
   readonly timers: CallTimers = new CallTimers();
   #pending = new Map<string, Pending>();
+  readonly downloads: Downloads = new Downloads(this.#pending);
+  /** The size of the large writes that wait for an outcome. They share the links. */
+  writingBytes = 0;
   readonly #transmitter: Transmitter;
   /** The last authentication failure of each node that has not responded since. */
   readonly #authFailures = new Map<string, { readonly failure: AuthFailure | null; readonly atMs: number }>();
@@ -47,7 +51,11 @@ export class Exchange {
     this.#transmitter = new Transmitter(options, {
       sending: (batch) => this.#reloadSecrets(batch),
       received: (line, connection) => this.#receivedLine(line, connection),
-      closed: (connection) => this.#resumeWatches(connection),
+      receivedPart: (connection, bytes) => this.downloads.progressed(connection, bytes),
+      closed: (connection) => {
+        this.downloads.ended(connection);
+        this.#resumeWatches(connection);
+      },
       receivedLocally: (response) => {
         const pending = this.#pending.get(response.requestId);
         if (pending !== undefined && this.#accepts(pending, response)) pending.finish(response);
@@ -57,7 +65,7 @@ export class Exchange {
   }
 
   /** Asks a node; returns `null` if there is no answer in time. All copies of the request have the same ID. */
-  ask(node: string, question: Question, { timeoutMs, cancels }: AskOptions): Promise<ClientResponse | null> {
+  ask(node: string, question: Question, { timeoutMs, copies = [] }: AskOptions): Promise<ClientResponse | null> {
     if (this.#closed) return Promise.resolve(null);
     const requestId = `${OPEN_ID}${crypto.randomUUID()}`;
     const request: ClientRequest = { ...question, requestId };
@@ -79,14 +87,14 @@ export class Exchange {
       let stopTimer = () => {};
       const finish = (response: ClientResponse | null) => {
         stopTimer();
-        this.#pending.delete(requestId);
+        if (this.#pending.delete(requestId)) copies.splice(copies.indexOf(pending), 1);
         if (response !== null) {
           this.timing.answered(node, work, response, performance.now() - beganMs, pending.sent > 1);
         }
         resolve(response);
       };
       const abort = () => finish(null);
-      const pending: Pending = { node, request, finish, fail: reject, sent: 0, connection: null };
+      const pending: Pending = { node, request, copies, finish, fail: reject, sent: 0, connection: null };
       const send = () => {
         const leftMs = deadlineMs - performance.now();
         if (leftMs <= 0) return finish(null);
@@ -103,12 +111,12 @@ export class Exchange {
         const isLate = performance.now() - beganMs >= LATE_MS && !isLongPoll(request) &&
           request.operation !== "status";
         if (isLate) this.options.tracker.doubt();
-        this.#transmitter.sendSoon(pending);
+        if (!this.downloads.isAnsweredElsewhere(pending)) this.#transmitter.sendSoon(pending);
         // Cap the delay, so that even a slow node gets a retry before the deadline.
         const retryDelayMs = this.timing.retryDelayMs(node, work, pending.sent + 1, timeoutMs / 2);
         stopTimer = this.timers.start(Math.min(retryDelayMs, leftMs), send);
       };
-      cancels?.push(abort);
+      copies.push(pending);
       this.#pending.set(requestId, pending);
       send();
     });
@@ -118,6 +126,11 @@ export class Exchange {
   authFailureOf(node: string): AuthFailure | null {
     const last = this.#authFailures.get(node);
     return last !== undefined && performance.now() - last.atMs < AUTH_FAILURE_MS ? last.failure : null;
+  }
+
+  /** Returns whether a request to this node cannot get lost unnoticed: it runs in this process, or has a connection. */
+  isConnectedTo(node: string): boolean {
+    return node === this.options.local?.name || this.#transmitter.connections.to(node) !== null;
   }
 
   get closed(): boolean {
@@ -183,6 +196,7 @@ export class Exchange {
   }
 
   #receivedLine(line: Uint8Array, connection: Connection): void {
+    this.downloads.ended(connection);
     const refusal = parsePlaintextRefusal(line);
     if (refusal === null) return this.#received(line, connection.stream.address, true);
     const node = [...this.#pending.values()].find(({ node }) => this.#transmitter.connections.to(node) === connection)
@@ -218,6 +232,7 @@ export class Exchange {
         continue;
       }
       if (response.result === "refused" && (response.cause ?? legacyCauseOf(response)) === "use_tcp") {
+        if (this.downloads.isAnsweredElsewhere(pending)) continue;
         this.#transmitter.switchToTcp(pending, () => pending.finish(response));
         continue;
       }

@@ -1,10 +1,17 @@
 // Hedged requests: tries one node after another while earlier requests stay open. The first final response wins.
 import type { ClientResponse, RedirectedResult } from "../protocol/requests.ts";
-import type { Exchange, Question } from "./exchange.ts";
+import type { AskOptions, Exchange, Question } from "./exchange.ts";
+import { largeBytesOf, slowWriteMs } from "./large_writes.ts";
+import { hasQuorum } from "./quorum.ts";
 import { isLongPoll, workOf } from "./retry_timing.ts";
+import type { Pending } from "./transmitter.ts";
 
 /** How long to wait for a final response after an inconclusive one. */
 const GRACE_MS = 1000;
+/** How long a node with a large write has to report its status. That request queues behind the write. */
+const PROBE_MS = 1500;
+/** The fraction of its timeout that a large write leaves to the other nodes. */
+const RESERVE = 1 / 4;
 
 /** An interpreted response. */
 export interface Verdict<T> {
@@ -38,13 +45,11 @@ export interface FailoverOptions {
 /** How far a node that was asked has got. One that has redirected may be asked again. */
 type NodeState = "in_flight" | "redirected" | "refused" | "answered";
 
-/** Returns the length of the values that a request writes. */
-function sizeOf(request: Question): number {
-  if (request.operation !== "propose") return 0;
-  const { value, steps = [] } = request.update;
-  // A JavaScript caller may pass any value. The node refuses it, but until then the size must be a number.
-  const lengthOf = (value: unknown) => typeof value === "string" ? value.length : 0;
-  return steps.reduce((sum, step) => sum + (step.op === "set" ? lengthOf(step.value) : 0), lengthOf(value));
+/** Returns whether a node that has not answered a large write yet is able to get it chosen. */
+async function isWorking(exchange: Exchange, node: string, options: AskOptions): Promise<boolean> {
+  // The write itself reports errors such as a missing permission.
+  const status = await exchange.ask(node, { operation: "status", reach: false }, options).catch(() => null);
+  return status?.result === "status" && hasQuorum(status);
 }
 
 /** Prefers a final response to an inconclusive one, and that to a refusal. Returns `null` if no node responds in time. */
@@ -55,7 +60,9 @@ export function askWithFailover<T>(
   judge: (response: ClientResponse) => Verdict<T>,
 ): Promise<BestResponse<T> | null> {
   const deadlineMs = performance.now() + timeoutMs;
-  const cancels: (() => void)[] = [];
+  const copies: Pending[] = [];
+  const bytes = request.operation === "propose" ? largeBytesOf(request.update) : 0;
+  const queuedBytes = bytes === 0 ? 0 : exchange.writingBytes += bytes;
   let isDone = false;
   const states = new Map<string, NodeState>();
   const hasAnswered = (node: string) => states.get(node) === "refused" || states.get(node) === "answered";
@@ -67,21 +74,33 @@ export function askWithFailover<T>(
   /** Nodes that have redirected the request since the last failover. */
   let redirecting: string[] = [];
   let lastAsked = "";
+  /** Until then, that node may still be receiving or replicating a large write. */
+  let workingUntilMs = 0;
 
   return new Promise((resolve, reject) => {
     const finish = () => {
+      if (isDone) return;
+      exchange.writingBytes -= bytes;
       stopNextTimer();
       stopGraceTimer?.();
       signal?.removeEventListener("abort", finish);
       resolve(best && { ...best, allRefused: best.kind === "refusal" && allRefused() });
       isDone = true;
-      for (const cancel of cancels) cancel();
+      while (copies.length > 0) copies[0]!.finish(null);
     };
+    const finishAfter = (graceMs: number): () => void =>
+      exchange.timers.start(graceMs, () => {
+        if (copies.some((copy) => exchange.downloads.isArriving(copy))) stopGraceTimer = finishAfter(graceMs);
+        else finish();
+      });
     const ask = (node: string) => {
       if ((states.get(node) ?? "redirected") !== "redirected") return;
       lastAsked = node;
+      if (bytes > 0) {
+        workingUntilMs = Math.min(performance.now() + slowWriteMs(queuedBytes), deadlineMs - RESERVE * timeoutMs);
+      }
       states.set(node, "in_flight");
-      exchange.ask(node, request, { timeoutMs: deadlineMs - performance.now(), cancels })
+      exchange.ask(node, request, { timeoutMs: deadlineMs - performance.now(), copies })
         .then((response) => onResponse(node, response)).catch((error) => {
           reject(error);
           finish();
@@ -116,7 +135,7 @@ export function askWithFailover<T>(
       // Opening a session must leave time for its update.
       const graceMs = request.operation === "open" ? Math.min(GRACE_MS, timeoutMs / 4) : GRACE_MS;
       if (found.kind === "inconclusive" || found.graceMs !== undefined) {
-        stopGraceTimer ??= exchange.timers.start(found.graceMs ?? graceMs, finish);
+        stopGraceTimer ??= finishAfter(found.graceMs ?? graceMs);
       }
       askNext();
     };
@@ -135,8 +154,22 @@ export function askWithFailover<T>(
       stopNextTimer();
       isScheduled = true;
       const work = states.get(lastAsked) === "in_flight" ? workOf(request) : "nothing";
-      const delayMs = exchange.timing.failoverDelayMs(lastAsked, work, deadlineMs - performance.now(), sizeOf(request));
-      stopNextTimer = exchange.timers.start(delayMs, askNext);
+      const delayMs = exchange.timing.failoverDelayMs(lastAsked, work, deadlineMs - performance.now(), bytes);
+      stopNextTimer = exchange.timers.start(delayMs, askNextUnlessWorking);
+    };
+    /** A second copy of a large write would only compete with the first, on the client's link and between the nodes. */
+    const askNextUnlessWorking = () => {
+      const probeMs = Math.min(PROBE_MS, workingUntilMs - performance.now());
+      if (probeMs <= 0 || states.get(lastAsked) !== "in_flight" || !exchange.isConnectedTo(lastAsked)) return askNext();
+      const probes: Pending[] = [];
+      let isWanted = true;
+      stopNextTimer = () => {
+        isWanted = false;
+        probes[0]?.finish(null);
+      };
+      isWorking(exchange, lastAsked, { timeoutMs: probeMs, copies: probes }).then((works) => {
+        if (isWanted) (works ? scheduleNext : askNext)();
+      });
     };
     // Node.js 20.0 has no `AbortSignal.any`.
     signal?.addEventListener("abort", finish);

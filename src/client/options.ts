@@ -25,13 +25,19 @@ export interface ClientOptions {
    * @internal
    */
   readonly localNode?: LocalNode;
+  /**
+   * The timeout of a command that consists of many requests. Calls then outlast their own: see `LongTask`.
+   *
+   * @internal
+   */
+  readonly taskTimeoutMs?: number;
 }
 
 /** The options of every call. */
 export interface CallOptions {
   /** Contact only this node, and follow its redirects. By default any node may answer. */
   readonly node?: string;
-  /** How long to wait for the outcome, in milliseconds, up to 86,400,000 (a day). The default is 5000. */
+  /** How long to wait for the outcome, in milliseconds, up to 86,400,000 (a day). The default is 5000, plus 1000 per 100 kB written. */
   readonly timeoutMs?: number;
 }
 

@@ -10,6 +10,7 @@ import { ClusterTracker, SURVEY_MS } from "./cluster_tracker.ts";
 import type { FormerOptions } from "./deprecated.ts";
 import { Exchange, type Question } from "./exchange.ts";
 import { askWithFailover, type BestResponse, type Verdict } from "./failover.ts";
+import { LongTask } from "./long_task.ts";
 import { NodeList } from "./node_list.ts";
 import type { ClientOptions } from "./options.ts";
 import { isLongPoll } from "./retry_timing.ts";
@@ -29,9 +30,14 @@ export class Router {
   readonly tracker: ClusterTracker;
   /** Discarded when the cluster is replaced. */
   readonly sessions: SessionPool = new SessionPool();
+  /** The node that has last reported an update as chosen. It will hardly redirect the next one. */
+  lastWriter: string | null = null;
   #returnAtMs = 0;
+  #task: LongTask | null = null;
 
-  static async open({ cluster = ANY_CLUSTER, nodes, secretFile, locate, localNode }: FormerOptions): Promise<Router> {
+  static async open(
+    { cluster = ANY_CLUSTER, nodes, secretFile, locate, localNode, taskTimeoutMs }: FormerOptions,
+  ): Promise<Router> {
     const list = new NodeList(nodes);
     const { book, names } = list;
     for (const name of names) book.addressesOf(name);
@@ -45,7 +51,9 @@ export class Router {
       : await MessageSecurity.create(randomClientName(), await SecretFile.open(secretFile));
     book.from = localAddress(addresses);
     const socket = openSocket({ hostname: book.from, port: 0 });
-    return new Router(list, locate, { socket, cluster, book, security, local: localNode });
+    const router = new Router(list, locate, { socket, cluster, book, security, local: localNode });
+    if (taskTimeoutMs !== undefined) router.#task = new LongTask(taskTimeoutMs, () => router.tracker.survey());
+    return router;
   }
 
   constructor(readonly nodes: NodeList, locate: ClientOptions["locate"], options: Omit<ExchangeOptions, "tracker">) {
@@ -96,13 +104,15 @@ export class Router {
     judge: (response: ClientResponse) => Verdict<T>,
     signal?: AbortSignal,
   ): Promise<BestResponse<T> | null> {
-    const failover = {
-      nodes,
-      timeoutMs: untilMs - performance.now(),
-      redirected: ({ master, address }: { master: string; address: string }) => this.nodes.learn(master, address),
-      ...(signal && { signal }),
-    };
-    const found = await askWithFailover(this.exchange, request, failover, judge);
+    const ask = (request: Question, untilMs: number, signal?: AbortSignal) =>
+      askWithFailover(this.exchange, request, {
+        nodes,
+        timeoutMs: untilMs - performance.now(),
+        redirected: ({ master, address }) => this.nodes.learn(master, address),
+        ...(signal && { signal }),
+      }, judge);
+    const found =
+      await (this.#task === null || signal ? ask(request, untilMs, signal) : this.#task.ask(request, untilMs, ask));
     if (found?.kind === "final" && this.nodes.has(found.node)) {
       this.nodes.preferred = this.#nextChoice(found.node, nodes[0]);
     }

@@ -46,6 +46,8 @@ export interface ExchangeOptions {
 export interface Pending {
   readonly node: string;
   readonly request: ClientRequest;
+  /** The requests of the same call to all nodes, including this one. */
+  readonly copies: readonly Pending[];
   readonly finish: (response: ClientResponse | null) => void;
   readonly fail: (error: unknown) => void;
   /** Set while a watch waits on its connection without retransmissions. Resumes them. */
@@ -60,7 +62,7 @@ export interface Pending {
   connection: Connection | null;
 }
 
-function isRead({ operation }: ClientRequest): boolean {
+export function isRead({ operation }: ClientRequest): boolean {
   return ["get", "list", "leases", "status", "watch", "changes"].includes(operation);
 }
 
@@ -87,6 +89,7 @@ interface Listener {
   /** Called before a batch is encoded, so that it uses the newest secret. */
   sending(batch: readonly Pending[]): void;
   received(line: Uint8Array, connection: Connection): void;
+  receivedPart(connection: Connection, bytes: number): void;
   closed(connection: Connection): void;
   receivedLocally(response: ClientResponse): void;
 }
@@ -174,6 +177,7 @@ export class Transmitter {
     let isRefused = false;
     const settle = (connection: Connection | null) => {
       for (const pending of batch) Object.assign(pending, { connection, isConnecting: false });
+      if (connection !== null) connection.onPartialLine ??= (bytes) => this.listener.receivedPart(connection, bytes);
     };
     for (const pending of batch) pending.isConnecting = true;
     const requests = batch.map(({ request }) =>

@@ -1,5 +1,6 @@
 // Read-modify-write with compare-and-set retries.
 import { isRefusedByMachine } from "./answers.ts";
+import { writeTimeoutMs } from "./large_writes.ts";
 import { DEFAULT_TIMEOUT_MS, readOptions, type UpdateOptions } from "./options.ts";
 import type { UpdateOutcome } from "./outcomes.ts";
 import { type ValueCalls, withinOneCluster } from "./same_cluster.ts";
@@ -35,7 +36,7 @@ async function update(
   options: UpdateOptions,
   earlier?: Promise<unknown>,
 ): Promise<UpdateOutcome> {
-  const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  let { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const beganMs = performance.now();
   const leftMs = () => Math.ceil(beganMs + timeoutMs - performance.now());
   if (earlier !== undefined) await within(LAST_ATTEMPT * timeoutMs, earlier);
@@ -48,6 +49,7 @@ async function update(
     if (value !== null && typeof value !== "string") {
       throw new TypeError(`the new value has the type ${typeof value}: return a string, or null to delete the value`);
     }
+    timeoutMs = options.timeoutMs ?? Math.max(timeoutMs, writeTimeoutMs(value));
     if (leftMs() <= 0) return notTried(`the new value was not ready in ${timeoutMs / 1000} s`, "busy");
     const condition = old.instanceNumber === null ? { expect: old.value } : { expectInstance: old.instanceNumber };
     const outcome = await client.propose(value, { ...options, ...condition, timeoutMs: leftMs() });

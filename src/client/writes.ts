@@ -5,6 +5,7 @@ import { jsonBytes, MAX_COMMAND_BYTES, stepsTooLarge, tooLarge } from "../state/
 import { isRenewal, type Step } from "../state/store/steps.ts";
 import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "./answers.ts";
 import type { Verdict } from "./failover.ts";
+import { LARGE_BYTES, writeTimeoutMs } from "./large_writes.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, type ProposeOptions } from "./options.ts";
 import type { ProposeOutcome } from "./outcomes.ts";
 import type { Router } from "./router.ts";
@@ -22,7 +23,7 @@ export async function proposeUpdate(
   steps?: readonly Step[],
   quota?: number,
 ): Promise<ProposeOutcome> {
-  const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, expect, expectInstance } = options;
+  const { node, timeoutMs = writeTimeoutMs(steps ?? value), key, expect, expectInstance } = options;
   const untilMs = performance.now() + timeoutMs;
   const { epoch } = router.tracker;
   const nodes = await router.candidates(node);
@@ -59,17 +60,28 @@ export async function proposeUpdate(
       session = [...tag, 1];
     }
     // A node of 0.1 cannot receive so large a request, so it could not refuse it either.
-    if (
-      bytes > MAX_COMMAND_BYTES && router.tracker.id === undefined && await isProtocolV1Node(router, nodes, untilMs)
-    ) {
+    const mayBeTooLarge = bytes > MAX_COMMAND_BYTES && router.tracker.id === undefined;
+    // After a redirect, the update would cross the link a second time.
+    const mayBeRedirected = bytes >= LARGE_BYTES &&
+      ![router.lastWriter, router.exchange.options.local?.name].includes(nodes[0]);
+    const status = mayBeTooLarge || mayBeRedirected ? await firstStatus(router, nodes, untilMs) : null;
+    // Nodes from 0.2 on report their protocol version.
+    if (mayBeTooLarge && status !== null && status.rules === undefined) {
       return { outcome: "not_chosen", reason: tooLarge(bytes, MAX_COMMAND_BYTES)!, cause: "too_large", node: null };
     }
     const namesWrite = expectInstance !== undefined || steps?.some((step) => "ifRevision" in step && step.ifRevision);
     if (namesWrite && epoch !== router.tracker.epoch) return OTHER_CLUSTER;
     const update: Update = { ...command, session };
     const request = { operation: "propose", update, timeoutMs: nodeTimeoutMs(untilMs - performance.now()) } as const;
-    const result = await router.ask(nodes, request, untilMs, judgeProposed);
-    const outcome = outcomeOf(result, nodes, timeoutMs, MAY_BE_CHOSEN);
+    const first = status?.master ?? status?.node;
+    const order = first !== undefined && router.nodes.has(first) ? [...new Set([first, ...nodes])] : nodes;
+    const outcome = outcomeOf(
+      await router.ask(order, request, untilMs, judgeProposed),
+      nodes,
+      timeoutMs,
+      MAY_BE_CHOSEN,
+    );
+    if (outcome.outcome === "chosen") router.lastWriter = outcome.node;
     // Discard the session after "unknown" (it may have expired) and after "busy" (it may be permanently refused).
     isReusable = outcome.outcome === "chosen" || (outcome.outcome === "not_chosen" && outcome.cause !== "busy");
     return outcome;
@@ -78,13 +90,16 @@ export async function proposeUpdate(
   }
 }
 
-/** Nodes from 0.2 on report their protocol version. */
-async function isProtocolV1Node(router: Router, nodes: readonly string[], untilMs: number): Promise<boolean> {
+async function firstStatus(
+  router: Router,
+  nodes: readonly string[],
+  untilMs: number,
+): Promise<(ClientResponse & StatusResult) | null> {
   const found = await router.ask(nodes, { operation: "status", reach: false }, untilMs, (response) => ({
     kind: "final",
-    value: response.result === "status" && response.rules === undefined,
+    value: response.result === "status" ? response : null,
   }));
-  return found?.value ?? false;
+  return found?.value ?? null;
 }
 
 export async function removeMember(

@@ -9,7 +9,6 @@ import {
   type ReadFailure,
   readKeys,
   type StoreOptions,
-  TIMEOUT_MS,
   TOO_MANY_POLLS,
   type Wait,
 } from "../http/store.ts";
@@ -88,7 +87,7 @@ export type Committed = Extract<KvWriteOutcome, { outcome: "chosen" | "not_chose
 export async function commit({ client }: StoreOptions, steps: readonly KvStep[]): Promise<Committed> {
   const encoded = steps.map((step) => step.op === "set" ? { ...step, ...encodeValue(step.value) } : step);
   validate("operation", stepsShape, encoded);
-  const outcome = await client.kv.txn(encoded, { timeoutMs: TIMEOUT_MS });
+  const outcome = await client.kv.txn(encoded);
   if (outcome.outcome === "chosen" || (outcome.outcome === "not_chosen" && outcome.failure !== undefined)) {
     return outcome;
   }

@@ -74,7 +74,7 @@ export const transactionRoute: Route = async (options, request, { searchParams: 
   if (refusal !== null) return refusal;
   const given = parseJson(await bodyOf(request));
   refuseConditions(request.headers);
-  return writeResponse(options, await options.client.kv.txn(validate<Step[]>("steps", steps, given), CALL));
+  return writeResponse(options, await options.client.kv.txn(validate<Step[]>("steps", steps, given)));
 };
 
 /** Handles `/leases` and `/leases/ID`. */

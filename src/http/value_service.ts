@@ -1,5 +1,6 @@
 import type { GetOutcome, KvPutOptions, ProposeOutcome } from "../client/client.ts";
-import { textOf } from "../client/kv/encoding.ts";
+import { encodeValue, textOf } from "../client/kv/encoding.ts";
+import { writeTimeoutMs } from "../client/large_writes.ts";
 import { ALL_VALUES, jsonBytes, keyError, tooLarge } from "../state/limits.ts";
 import { instanceOf } from "../state/store/steps.ts";
 import { leaseId } from "../wire/store_shapes.ts";
@@ -218,7 +219,7 @@ export class ValueService {
 
   async #propose(key: string, { value, store }: Write, conditions: Conditions): Promise<ProposeOutcome> {
     const { client } = this.options;
-    const deadlineMs = performance.now() + TIMEOUT_MS;
+    const deadlineMs = performance.now() + writeTimeoutMs(value instanceof Uint8Array ? encodeValue(value) : value);
     const send = (condition: Condition, ifRevision?: number) => {
       const timeoutMs = Math.ceil(deadlineMs - performance.now());
       if (store === null) return client.propose(value, { key, timeoutMs, ...condition });

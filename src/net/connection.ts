@@ -38,8 +38,10 @@ export class Connection {
   bufferedBytes = 0;
   /** Whether an empty line came before the line that is being received. */
   followsEmptyLine = false;
-  /** When a complete line was last sent or received. */
+  /** When a line was last sent or received, or began to arrive. */
   usedAtMs: number = performance.now();
+  /** Called with the size so far whenever more of an incomplete line has arrived. */
+  onPartialLine: ((bytes: number) => void) | null = null;
   #partial: Uint8Array[] = [];
   #partialBytes = 0;
   #queuedBytes = 0;
@@ -148,9 +150,12 @@ export class Connection {
       this.followsEmptyLine = line.length === 0;
     }
     if (this.#isEnding || this.#isClosed || start === bytes.length) return;
+    // Otherwise a slow line on a connection that was idle would count as stalled from its first byte.
+    if (this.#partialBytes === 0 && this.isVerified) this.usedAtMs = performance.now();
     this.#partial.push(bytes.slice(start));
     this.#partialBytes += bytes.length - start;
     if (this.#partialBytes > MAX_LINE_BYTES) this.events.tooLong(this);
+    else this.onPartialLine?.(this.#partialBytes);
   }
 }
 

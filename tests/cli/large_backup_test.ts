@@ -5,6 +5,7 @@ import type { PaxosClient } from "../../src/client/client.ts";
 import type { KvStep } from "../../src/client/kv/types.ts";
 import { withContents } from "../../src/node/log/change_log.ts";
 import { StateError } from "../../src/platform/errors.ts";
+import { platform } from "../../src/platform/platform.ts";
 import type { Contents } from "../../src/state/store/contents.ts";
 import { type Head, MISSING } from "../../src/state/snapshot.ts";
 import type { FileSystem } from "../../src/storage/atomic_file.ts";
@@ -278,4 +279,27 @@ longTest("recovery can be repeated after a crash at any step, and all kept files
     assertEquals(names.filter((name) => /recovering|\.tmp$|^B\.json$/.test(name)), [], `crash at ${crashAt}`);
     for (const name of names.filter((name) => name.includes(".json"))) assertEquals(keysIn(`${directory}/${name}`), 2);
   }
+});
+
+longTest("restore and backup go on when their connections stall for longer than the timeout", async () => {
+  await using servers = await startStore();
+  const [values, { connect }] = [bulk(210), platform];
+  using _ = { [Symbol.dispose]: () => void Object.assign(platform, { connect }) };
+  /** Holds all requests for a batch or a later page, from the first one on. */
+  let stall: Promise<void> | undefined;
+  const stalling: typeof connect = async (...args) => {
+    const stream = await connect(...args);
+    const write = async (bytes: Uint8Array) => {
+      const isHeld = /"operation":"(propose"|list".*"after")/.test(new TextDecoder().decode(bytes));
+      if (isHeld) await (stall ??= new Promise((resolve) => setTimeout(resolve, 2500)));
+      return await stream.write(bytes);
+    };
+    return { address: stream.address, input: stream.input, write, close: () => stream.close() };
+  };
+  Object.assign(platform, { connect: stalling });
+  await succeed(servers, "restore - --timeout 2", values);
+  assert(stall !== undefined);
+  stall = undefined;
+  assertEquals(JSON.parse((await succeed(servers, "backup - --timeout 2")).printed.join("\n")).values, values);
+  assert(stall !== undefined);
 });

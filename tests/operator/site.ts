@@ -182,7 +182,7 @@ export class Site implements Disposable {
   }
 
   /** Opens a client that can read the configuration file again. */
-  client(options: { readonly maxOutageMs?: number } = {}): Promise<PaxosClient> {
+  client(options: { readonly maxOutageMs?: number; readonly taskTimeoutMs?: number } = {}): Promise<PaxosClient> {
     return PaxosClient.open({
       ...options,
       cluster: CLUSTER,

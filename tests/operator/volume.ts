@@ -46,11 +46,14 @@ export class Volume implements FileSystem {
         return bytes.length || null;
       },
       writeSync(bytes) {
-        if (at + bytes.length > file.bytes.length) {
-          const grown = new Uint8Array(at + bytes.length);
+        const size = Math.max(at + bytes.length, file.bytes.length);
+        if (size > file.bytes.buffer.byteLength) {
+          // Large files are written in pieces, and copying them for each would take quadratic time.
+          const grown = new Uint8Array(Math.max(size, 2 * file.bytes.length));
           grown.set(file.bytes);
           file.bytes = grown;
         }
+        file.bytes = new Uint8Array(file.bytes.buffer, 0, size);
         file.bytes.set(bytes, at);
         at += bytes.length;
         return bytes.length;

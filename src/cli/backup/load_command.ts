@@ -95,7 +95,7 @@ export class LoadCommand implements ReadOptions, Disposable {
         if (!(error instanceof ReadError)) throw error;
         return report.stopped(error.failure, false);
       }
-    });
+    }, { taskTimeoutMs: options.timeoutMs });
   }
 
   [Symbol.dispose](): void {

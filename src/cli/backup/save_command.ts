@@ -88,7 +88,7 @@ export async function save({ file, prefix, local, config, timeout }: SaveOptions
       if (!(error instanceof ClosedOutput)) note(`error: cannot write ${file}: ${osReason(error)}`);
       return EXIT.no;
     }
-  });
+  }, { taskTimeoutMs: waitMs });
 }
 
 /** Returns the node whose local copy has the highest instance number. Throws a `ReadError`. */

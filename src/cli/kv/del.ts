@@ -44,7 +44,13 @@ export const del: Command = command({
     hintPrefix("del", key, terminal);
     return { ...outcome, reason: `there is no key ${key}` };
   };
-  return write(given, terminal, send, (outcome) => isPrefix ? terminal.note(deletedText(outcome)) : undefined);
+  return write(
+    given,
+    terminal,
+    send,
+    (outcome) => isPrefix ? terminal.note(deletedText(outcome)) : undefined,
+    isPrefix,
+  );
 });
 
 async function deletePrefix(

@@ -89,7 +89,7 @@ export const list: Command = command({
       terminal.note(`${failureText(page)}\nthe list is incomplete after ${counted(count, "key")}: ${advice}`);
       return EXIT.unknown;
     }
-  });
+  }, { taskTimeoutMs: options.timeoutMs });
 });
 
 /** A key that cannot be printed as it is cannot be pasted either, and no argument can contain NUL or a lone surrogate. */

@@ -8,6 +8,7 @@ import { type Given, LITERAL, refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { hintFile } from "../shared/hints.ts";
 import { failureText, readInput, WRITE_EXIT } from "../shared/requests.ts";
+import { writeTimeout } from "../shared/cluster.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
 import { checkKey, COMMON } from "./shared.ts";
 import { CONDITIONS, conditionsOf, type Send, withLease, write } from "./writes.ts";
@@ -52,7 +53,7 @@ export const put: Command = command({
   if (!given.literal) hintFile(given.VALUE, terminal);
   const send: Send = async (client, timeoutMs) => {
     await checkSmallStore(client, { key, bytes: input.length }, timeoutMs);
-    return withLease(await client.kv.put(key, value, { ...options, timeoutMs }), options.lease);
+    return withLease(await client.kv.put(key, value, { ...options, ...writeTimeout(given.timeout) }), options.lease);
   };
   if (!given["keep-alive"]) return await write(given, terminal, send);
   // Listening from the start leaves no moment in which a signal would skip the deletion.

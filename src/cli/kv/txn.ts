@@ -5,6 +5,7 @@ import { ConfigurationError } from "../../platform/errors.ts";
 import { steps as stepsShape } from "../../wire/store_shapes.ts";
 import { type Command, command } from "../shared/command.ts";
 import { readFileOrInput } from "../shared/requests.ts";
+import { writeTimeout } from "../shared/cluster.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
 import { COMMON } from "./shared.ts";
 import { write } from "./writes.ts";
@@ -36,6 +37,6 @@ export const txn: Command = command({
   const keys = (steps as Step[]).map((step) => "key" in step ? step.key : "");
   return await write(given, terminal, async (client, timeoutMs) => {
     await checkSmallStore(client, { key: keys.find(({ length }) => length > MAX_SHORT_KEY_UNITS) }, timeoutMs);
-    return await client.kv.txn(steps as Step[], { timeoutMs });
+    return await client.kv.txn(steps as Step[], writeTimeout(given.timeout));
   });
 });

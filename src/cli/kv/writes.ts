@@ -30,6 +30,7 @@ export function write(
   terminal: Terminal,
   send: Send,
   then: (outcome: Chosen, client: PaxosClient) => Promise<number> | void = () => {},
+  isLongTask = false,
 ): Promise<number> {
   const waitMs = timeoutMs(given.timeout);
   return withClient(terminal, given.config, async (client, configuration) => {
@@ -39,7 +40,7 @@ export function write(
       given.json ? writeJson(outcome) : isChosen ? `chosen revision ${outcome.revision}` : failureText(outcome),
     );
     return (isChosen ? await then(outcome, client) : undefined) ?? WRITE_EXIT[outcome.outcome];
-  });
+  }, isLongTask ? { taskTimeoutMs: waitMs } : {});
 }
 
 export function writeJson(outcome: KvWriteOutcome): string {

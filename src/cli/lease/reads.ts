@@ -66,7 +66,7 @@ export const list: Command = command({
       terminal.note(`${failureText(page)}\nthe list is incomplete after ${counted(count, "lease")}: ${advice}`);
       return EXIT.unknown;
     }
-  });
+  }, { taskTimeoutMs: options.timeoutMs });
 });
 
 export const show: Command = command({

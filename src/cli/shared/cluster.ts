@@ -1,5 +1,5 @@
 // Functions for commands that talk to a cluster.
-import { type ClientOptions, PaxosClient } from "../../client/client.ts";
+import { type CallOptions, type ClientOptions, PaxosClient } from "../../client/client.ts";
 import { type ClusterConfiguration, currentNodes, loadConfiguration } from "../../config/configuration.ts";
 import { duration } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
@@ -16,7 +16,7 @@ export async function withClient<T>(
   terminal: Terminal,
   configFile: string | undefined,
   use: (client: PaxosClient, configuration: ClusterConfiguration) => Promise<T>,
-  options: Pick<ClientOptions, "maxOutageMs"> = {},
+  options: Pick<ClientOptions, "maxOutageMs" | "taskTimeoutMs"> = {},
 ): Promise<T> {
   const configuration = loadConfiguration({ configFile, env: (name) => terminal.env(name) });
   const { cluster, nodes, secretFile } = configuration;
@@ -44,4 +44,9 @@ export function timeoutMs(time: string = "5"): number {
   // Releases before 0.4 round less than a millisecond up.
   const isTiny = /^0*\.000\d*[1-9]\d*$/.test(time);
   return isTiny ? 1 : duration("--timeout", time, 0.001, MAX_TIMEOUT_SECONDS);
+}
+
+/** Without `--timeout`, the client chooses one from the size of the write. */
+export function writeTimeout(time: string | undefined): CallOptions {
+  return time === undefined ? {} : { timeoutMs: timeoutMs(time) };
 }

@@ -4,6 +4,7 @@ import { refusedRead } from "../answers.ts";
 import type { Verdict } from "../failover.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../options.ts";
 import type { ReadFailure } from "../outcomes.ts";
+import { writeTimeoutMs } from "../large_writes.ts";
 import { pause } from "../call_timers.ts";
 import { encodeValue } from "./encoding.ts";
 import { LeaseLists } from "./lease_lists.ts";
@@ -118,7 +119,11 @@ export function createKvClient(transport: Transport): KvClient {
     const encoded = steps.map(withoutUndefined).map((step) =>
       step.op === "set" ? { ...step, ...encodeValue(step.value) } : step
     );
-    const outcome = await ifSupported(options, (timeoutMs) => transport.propose(encoded, { ...options, timeoutMs }));
+    const { timeoutMs = writeTimeoutMs(encoded) } = options;
+    const outcome = await ifSupported(
+      { ...options, timeoutMs },
+      (timeoutMs) => transport.propose(encoded, { ...options, timeoutMs }),
+    );
     if (outcome.outcome === "refused") return { ...outcome, outcome: "not_chosen", node: null };
     return { node: null, ...outcome } as Kv.KvWriteOutcome;
   }
@@ -194,9 +199,12 @@ export function createKvClient(transport: Transport): KvClient {
 
 /** Separates the options of the call. The rest go into the step, so that a misspelled condition is refused, not ignored. */
 function split<Options extends CallOptions>(
-  { node, timeoutMs = DEFAULT_TIMEOUT_MS, ...fields }: Options,
+  { node, timeoutMs, ...fields }: Options,
 ): [CallOptions, Omit<Options, keyof CallOptions>] {
-  return [{ timeoutMs, ...(node !== undefined && { node }) }, withoutUndefined(fields)];
+  return [
+    { ...(timeoutMs !== undefined && { timeoutMs }), ...(node !== undefined && { node }) },
+    withoutUndefined(fields),
+  ];
 }
 
 /**

@@ -1,0 +1,150 @@
+// A client behind a link of 5 Mbit/s, with real servers in virtual time.
+import { copyStore } from "../../src/backup/store_copy.ts";
+import { platform } from "../../src/platform/platform.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { Site } from "../operator/site.ts";
+import { longTest } from "../permissions.ts";
+
+const LARGE = "x".repeat(1_000_000);
+const BYTES_PER_MS = 625;
+const PACKET_BYTES = 10_000;
+
+/** The link that all TCP connections of the test's own process share. */
+class SlowLink {
+  bytes = 0;
+  bytesPerMs = BYTES_PER_MS;
+  #freeAtMs = 0;
+
+  constructor(private readonly site: Site) {
+    const [{ scheduler }, { connect }] = [site, platform];
+    const slow: typeof connect = async (...args) => {
+      const isClient = scheduler.current === scheduler.main;
+      const stream = await connect(...args);
+      if (!isClient) return stream;
+      let written = Promise.resolve();
+      const write = (bytes: Uint8Array) => {
+        written = written.then(async () => {
+          for await (const packet of this.#carry([bytes])) await stream.write(packet);
+        });
+        // Like a kernel's buffer, it hides how much has left the host.
+        return Promise.resolve();
+      };
+      return { address: stream.address, input: this.#carry(stream.input), write, close: () => stream.close() };
+    };
+    scheduler.replace(platform, { connect: slow });
+  }
+
+  async *#carry(chunks: AsyncIterable<Uint8Array> | Uint8Array[]): AsyncGenerator<Uint8Array> {
+    const { scheduler } = this.site;
+    for await (const chunk of chunks) {
+      for (let at = 0; at < chunk.length; at += PACKET_BYTES) {
+        const packet = chunk.subarray(at, at + PACKET_BYTES);
+        this.bytes += packet.length;
+        this.#freeAtMs = Math.max(this.#freeAtMs, scheduler.nowMs) + packet.length / this.bytesPerMs;
+        await scheduler.sleep(this.#freeAtMs - scheduler.nowMs);
+        yield packet;
+      }
+    }
+  }
+
+  /** Asserts that the call moves the large value about once, in little more than its time on the wire. */
+  async carriesOnce<T>(call: () => Promise<T>): Promise<T> {
+    const [{ scheduler }, { bytes }] = [this.site, this];
+    const beganMs = scheduler.nowMs;
+    const result = await call();
+    const tookMs = scheduler.nowMs - beganMs;
+    await scheduler.sleep(5000);
+    assert(this.bytes - bytes < 1.3 * LARGE.length, `${this.bytes - bytes} bytes`);
+    assert(tookMs < 1.5 * LARGE.length / this.bytesPerMs, `${tookMs} ms`);
+    return result;
+  }
+}
+
+function scenario(name: string, run: (site: Site, link: SlowLink) => Promise<void>): void {
+  for (const master of [false, true]) {
+    longTest(`${name}, ${master ? "with" : "without"} a master`, async () => {
+      using site = new Site({ seed: 1, master });
+      const link = new SlowLink(site);
+      await site.run(async () => {
+        await site.bootstrap();
+        await site.sleep(10_000);
+        await run(site, link);
+      });
+    });
+  }
+}
+
+/** Drops all packets between the client and the nodes for a while. */
+function silence(site: Site, ms: number): void {
+  site.network.isCut = (...hosts) => hosts.includes(site.scheduler.main.host);
+  site.scheduler.schedule(ms, () => site.partition());
+}
+
+scenario("a large write crosses the link once, whichever node is asked", async (site, link) => {
+  for (const options of [{}, { node: "B" }, { node: "C" }]) {
+    using client = await site.client();
+    assertEquals((await link.carriesOnce(() => client.kv.put("k", LARGE, options))).outcome, "chosen");
+  }
+});
+
+scenario("a large write crosses an idle connection once, and its default timeout grows", async (site, link) => {
+  using client = await site.client();
+  await client.propose(LARGE);
+  await site.sleep(15_000);
+  link.bytesPerMs = 140;
+  assertEquals((await link.carriesOnce(() => client.kv.put("k", LARGE))).outcome, "chosen");
+  assertEquals((await link.carriesOnce(() => client.propose(LARGE))).outcome, "chosen");
+  assertEquals((await client.propose(LARGE, { timeoutMs: 5000 })).outcome, "unknown");
+});
+
+scenario("only one node sends a large value to a reader or watcher", async (site, link) => {
+  using client = await site.client();
+  const changes = client.kv.watch("k");
+  await changes.next();
+  const change = changes.next();
+  await site.sleep(2000);
+  await client.kv.put("k", LARGE);
+  assertEquals((await link.carriesOnce(() => change)).value?.written.length, 1);
+  using reader = await site.client();
+  for (const { kv } of [client, reader]) assertEquals((await link.carriesOnce(() => kv.get("k"))).outcome, "value");
+});
+
+scenario("large writes and reads fail over if their node loses power halfway", async (site) => {
+  using client = await site.client();
+  for (const call of [() => client.kv.put("k", LARGE), () => client.kv.get("k", { local: true })]) {
+    await client.propose("small");
+    const node = site.node(client.preferredNode);
+    const outcome = call();
+    await site.sleep(500);
+    await site.stop(node, "power");
+    assert(["chosen", "value"].includes((await outcome).outcome));
+    await site.start(node.name);
+    await site.healthy();
+    await site.sleep(5000);
+  }
+});
+
+scenario("a long task outlasts slow answers, and applies nothing twice", async (site, link) => {
+  const call = { timeoutMs: 1000 };
+  using client = await site.client({ taskTimeoutMs: call.timeoutMs });
+  await client.kv.get("", call);
+  link.bytesPerMs /= 2;
+  for (const key of ["a", "b"]) {
+    silence(site, 1200);
+    assertEquals((await client.kv.put(key, LARGE, { ...call, ifExists: false })).outcome, "chosen");
+  }
+  using copy = await copyStore(client, call, { onProgress: () => silence(site, 1200), retrying() {} });
+  assertEquals(copy.size, 2);
+});
+
+scenario("a long task ends soon without a quorum", async (site) => {
+  using begun = await site.client({ taskTimeoutMs: 5000 });
+  using fresh = await site.client({ taskTimeoutMs: 5000 });
+  await begun.get();
+  await site.stopAll(["B", "C"]);
+  for (const [client, limitMs] of [[begun, 14_000], [fresh, 5100]] as const) {
+    const beganMs = site.scheduler.nowMs;
+    assertEquals((await client.propose("x")).outcome, "unknown");
+    assert(site.scheduler.nowMs - beganMs < limitMs, `${site.scheduler.nowMs - beganMs} ms`);
+  }
+});
