@@ -9,6 +9,8 @@ import { type WatchEvent, WatchRefusedError } from "./outcomes.ts";
 
 /** Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has silently died. */
 export const WATCH_MS = 30_000;
+/** How long the other nodes have to disprove a gap. */
+const RECHECK_MS = 1000;
 
 export interface WatchSource {
   readonly tracker: ClusterTracker;
@@ -38,10 +40,16 @@ export async function* watchEvents(
     if (epoch !== tracker.epoch) [epoch, isReplaced, from] = [tracker.epoch, isReplaced || from !== null, null];
     const request = { operation: "watch", from, timeoutMs: WATCH_MS, ...target } as const;
     let isBusy = false;
-    const found = await ask(request, performance.now() + WATCH_MS, (response) => {
+    const judge = (response: ClientResponse) => {
       isBusy ||= response.result === "refused" && response.cause === "busy";
       return judgeUpdates(response, from);
-    });
+    };
+    let found = await ask(request, performance.now() + WATCH_MS, judge);
+    // A node reports a gap, as after a refill. The others may have been silent because they know that nothing has changed.
+    if (found?.kind === "inconclusive" && epoch === tracker.epoch) {
+      const other = await ask({ ...request, timeoutMs: 0 }, performance.now() + RECHECK_MS, judge);
+      if (other?.kind === "final") found = other;
+    }
     if (found === null || epoch !== tracker.epoch) continue;
     const batch = found.value;
     // One node had no room, and the others were silent because nothing has changed.

@@ -91,7 +91,7 @@ export interface WatchRequest extends Request<"watch"> {
   readonly prefix?: boolean;
   /** The first instance of interest. `null` asks where the next updates will be. */
   readonly from: number | null;
-  /** How long the node shall wait, in milliseconds. */
+  /** How long the node shall wait, in milliseconds. With 0, a node that is past `from` answers even without updates. */
   readonly timeoutMs: number;
 }
 

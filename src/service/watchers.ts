@@ -71,7 +71,7 @@ export class Watchers {
     const target = { key, prefix };
     this.#end(request.requestId);
     // Give a new watcher its start position first, so that it can retry a lost notification without missing updates.
-    if (from === null || this.#isFarBehind(from)) {
+    if (from === null || this.#isFarBehind(from) || (request.timeoutMs === 0 && from < this.node.instanceNumber)) {
       const first = from ?? this.node.instanceNumber;
       return respond(this.node, asker, this.#updates(target, first, this.#forUpdates.skipIdle(target, first)));
     }
