@@ -1,12 +1,12 @@
 // Limits the bandwidth of real processes with tc. Requires root.
-import { denoRun, NAMESPACES } from "./hosts.ts";
+import { denoRun, NAMESPACES, runOrThrow } from "./hosts.ts";
 
 const IS_PRIVATE = "PAXOS_PRIVATE_NETWORK";
 export const DEFAULT_QUEUE_MS = 100;
 
 /** Restarts this program in a network of its own, which ends with it, as do all its processes. Returns only in there. */
 export async function enterPrivateNetwork(): Promise<void> {
-  if (Deno.env.has(IS_PRIVATE)) return;
+  if (Deno.env.has(IS_PRIVATE)) return void await runOrThrow("ip", "link", "set", "lo", "up");
   if (!NAMESPACES.isMet()) {
     console.error(`This run needs ${NAMESPACES.name}.`);
     Deno.exit(2);

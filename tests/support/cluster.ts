@@ -12,6 +12,8 @@ export interface ClusterOptions {
   readonly names?: readonly string[];
   /** Nodes that get an address but are not initial members, so that they can join later. */
   readonly others?: readonly string[];
+  /** The local IP address of all nodes. */
+  readonly host?: string;
   /** Extra configuration keys for a node. */
   readonly settings?: (name: string, directory: string) => Readonly<Record<string, unknown>>;
   /** Extra arguments for `paxos serve`. */
@@ -34,11 +36,11 @@ export class Cluster implements AsyncDisposable {
 
   /** Chooses free ports and writes the configuration; starts no node yet. */
   static async create(options: ClusterOptions = {}): Promise<Cluster> {
-    const { names = ["A", "B", "C"], others = [], secret = false } = options;
+    const { names = ["A", "B", "C"], others = [], secret = false, host = "127.0.0.1" } = options;
     const directory = await Deno.makeTempDir({ prefix: "paxos-test-" });
     const all = [...names, ...others];
     const ports = freePorts(all.length);
-    const addresses = Object.fromEntries(all.map((name, index) => [name, { host: "127.0.0.1", port: ports[index]! }]));
+    const addresses = Object.fromEntries(all.map((name, index) => [name, { host, port: ports[index]! }]));
     const nodes = Object.fromEntries(names.map((name) => [name, addresses[name]!]));
     const secretFile = secret ? join(directory, "secret") : undefined;
     if (secretFile !== undefined) await Deno.writeTextFile(secretFile, newSecret(), { mode: 0o600 });

@@ -10,6 +10,9 @@ const TIMEOUT_MS = 700;
 /** Some HTTP requests outwait the service's own timeout, so that the answers it then gives are checked too. */
 export const PATIENT_MS = 6000;
 
+/** Values above this size get the patient timeout, or none would be chosen on a slow link. */
+export const LARGE_BYTES = 1000;
+
 type Performed = Pick<RecordedOperation, "operation" | "outcome">;
 
 /** Replaces a client's random choices for one operation. */
@@ -38,7 +41,8 @@ export function libraryClient(client: PaxosClient, random: Random): TortureClien
     async perform(type, key, value, target) {
       const node = target?.node ?? random.pick(client.nodes);
       const isPinned = target === undefined ? random.chance(0.5) : client.nodes.includes(node);
-      const options = { key, timeoutMs: target?.timeoutMs ?? TIMEOUT_MS, ...isPinned && { node } };
+      const timeoutMs = target?.timeoutMs ?? (value.length > LARGE_BYTES ? PATIENT_MS : TIMEOUT_MS);
+      const options = { key, timeoutMs, ...isPinned && { node } };
       if (type === "read") {
         const [operation, result] = [{ type, key }, await client.get(options)];
         if (result.outcome !== "value") return { operation, outcome: { type: "unknown" } };
@@ -64,7 +68,8 @@ export function httpClient(api: HttpApi, ports: ReadonlyMap<string, number>, ran
     kind: api.name,
     async perform(type, key, value, target) {
       const connection = connections.get(target?.node ?? random.pick([...ports.keys()]))!;
-      const timeoutMs = target?.timeoutMs ?? (random.chance(0.2) ? PATIENT_MS : TIMEOUT_MS);
+      const timeoutMs = target?.timeoutMs ??
+        (value.length > LARGE_BYTES || random.chance(0.2) ? PATIENT_MS : TIMEOUT_MS);
       // Each compare-and-set needs a new read, or nearly all of them would fail.
       if (type === "read" || (type === "compareAndSet" && !seen.has(key))) {
         const operation = { type: "read", key } as const;

@@ -22,7 +22,7 @@ const [encoder, decoder] = [new TextEncoder(), new TextDecoder("latin1")];
 
 /** Connects on demand, and takes one request at a time. */
 export class HttpConnection {
-  readonly #buffer = new Uint8Array(1024);
+  #buffer = new Uint8Array(1024);
   #socket: Deno.TcpConn | null = null;
 
   constructor(readonly port: number) {}
@@ -55,6 +55,8 @@ export class HttpConnection {
     for (let count; (count = await socket.read(this.#buffer)) !== null;) {
       const response = parseResponse(text += decoder.decode(this.#buffer.subarray(0, count)));
       if (response !== null) return response;
+      // Each read copies all the text so far.
+      if (count === this.#buffer.length) this.#buffer = new Uint8Array(2 * count);
     }
     return null;
   }

@@ -8,6 +8,7 @@ import { platform } from "../../src/platform/platform.ts";
 import type { NodeLog } from "../../src/server/log.ts";
 import { Server } from "../../src/server/server.ts";
 import { type Faults, FaultySocket, NO_FAULTS } from "./faulty_socket.ts";
+import { joinUplink } from "./slow_uplinks.ts";
 
 /** Pass this as the `program` option of a `Cluster`. */
 export const FAULTY_NODE: string = import.meta.url;
@@ -37,6 +38,7 @@ function completeLog(name: string, original: NodeLog | undefined, controls: Cont
 }
 
 if (import.meta.main) {
+  joinUplink(Deno.args[1]!);
   const controls: Controls = { ...NO_FAULTS, acknowledges: false };
   const [listen, start] = [platform.listen.bind(platform), Server.start];
   // This includes any socket through which the HTTP service asks other nodes.

@@ -12,6 +12,8 @@ const OPERATIONS = ["read", "read", "write", "compareAndSet", "compareAndSet"] a
 const THINK_MS = 40;
 /** Time allowed for an update to reach all members once faults end. Generous, because the host may be busy. */
 export const RECOVERY_MS = 60_000;
+/** The share of plain writes that are large, if any are. */
+const LARGE_SHARE = 0.15;
 const MAX_STATES = 1_000_000;
 
 export const isSuccess = ({ type }: OperationOutcome): boolean => type === "ok" || type === "chosen";
@@ -28,6 +30,8 @@ export class Round {
     readonly checker: ChainChecker,
     readonly clients: readonly TortureClient[],
     readonly random: Random,
+    /** The maximum size of the large values among the writes; 0 for none. */
+    readonly valueBytes: number = 0,
   ) {
     this.keys = [`${name}, a`, `${name}, b`];
   }
@@ -60,7 +64,12 @@ export class Round {
     target?: Target,
   ): Promise<OperationOutcome> {
     const call = this.#logicalTime++;
-    const performed = await this.clients[client]!.perform(type, key, `${this.name}, ${client}.${call}`, target);
+    const { random, valueBytes } = this;
+    const label = `${this.name}, ${client}.${call}`;
+    // A compare-and-set may expect a large value already, and two would exceed the limit of an update.
+    const isLarge = valueBytes > 0 && type === "write" && target === undefined && random.chance(LARGE_SHARE);
+    const value = isLarge ? label.padEnd(valueBytes / random.pick([1, 2, 10, 50]), ` ${call}`) : label;
+    const performed = await this.clients[client]!.perform(type, key, value, target);
     this.history.push({ client, call, return: this.#logicalTime++, ...performed });
     return performed.outcome;
   }

@@ -3,7 +3,7 @@
  * disk losses and membership changes, while clients write, read and compare-and-set through the library, the native
  * HTTP API and Consul's:
  *
- *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master] [--preload MB]
+ *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master] [--preload MB] [--rate MBITS] [--value-bytes N]
  *
  * Each round uses two new keys. When its faults end, every client must read and write, and a final update must reach
  * all members. Then the client history must be linearizable, the nodes' logs must agree, and client outcomes must match
@@ -11,22 +11,26 @@
  *
  * `--preload` first stores that many megabytes, and keeps rewriting them. In the end, every member must have them intact.
  *
+ * `--rate` limits what each node sends to its peers, and needs root. With `--value-bytes`, some writes have up to that size.
+ *
  * @module
  */
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { writeAddress } from "../../src/net/addresses.ts";
 import { Random } from "../../src/machine/random.ts";
+import { enterPrivateNetwork } from "../network/shaping.ts";
 import { Cluster } from "../support/cluster.ts";
 import { HANG_MS } from "../support/until.ts";
 import { Ballast } from "./ballast.ts";
 import { ChainChecker } from "./chain_checker.ts";
-import { httpClient, libraryClient } from "./clients.ts";
+import { httpClient, LARGE_BYTES, libraryClient } from "./clients.ts";
 import { CONSUL_API, NATIVE_API } from "./http_apis.ts";
 import { membersOf } from "./losses.ts";
 import { FAULTY_NODE } from "./node.ts";
 import { Nemesis } from "./nemesis.ts";
 import { RECOVERY_MS, Round } from "./round.ts";
+import { limitUplinks, SHAPED_HOST } from "./slow_uplinks.ts";
 
 export interface TortureOptions {
   /** Approximate duration. The last round always finishes. */
@@ -40,6 +44,10 @@ export interface TortureOptions {
   readonly roundMs?: number;
   /** The size of the keys to store before the faults begin. */
   readonly preloadBytes?: number;
+  /** What each node can send to its peers per second. The process must be in a private network. */
+  readonly megabits?: number;
+  /** The size of the largest values. */
+  readonly valueBytes?: number;
 }
 
 export interface TortureReport extends TortureOptions {
@@ -65,7 +73,7 @@ export async function torture(
   progress: (line: string) => void = () => {},
 ): Promise<TortureReport> {
   const random = new Random(options.seed);
-  const { roundMs = ROUND_MS } = options;
+  const { roundMs = ROUND_MS, megabits = 0, valueBytes = 0 } = options;
   const initialMembers = Array.from({ length: options.nodes }, (_, index) => String.fromCharCode(65 + index));
   const other = String.fromCharCode(65 + options.nodes);
   const names = [...initialMembers, other];
@@ -73,7 +81,9 @@ export async function torture(
   let checker: ChainChecker | null = null;
   await using cluster = await Cluster.create({
     ...{ names: initialMembers, others: [other], program: FAULTY_NODE },
+    ...megabits > 0 && { host: SHAPED_HOST },
     serveArgs: (name) => [
+      ...megabits > 0 ? ["--insecure"] : [],
       `--http=${httpPorts[names.indexOf(name)]}`,
       ...options.master ? ["--master"] : [],
     ],
@@ -81,11 +91,14 @@ export async function torture(
     printed: (name, line) => checker?.printed(name, line),
   });
   checker = new ChainChecker(initialMembers.map((name) => [name, writeAddress(cluster.nodes[name]!)]));
+  if (megabits > 0) await limitUplinks(cluster.addresses, megabits);
   await cluster.start();
   await cluster.founded().catch((error) => checker!.violations.push(`the cluster failed to bootstrap: ${error}`));
   const ballast = new Ballast(options.preloadBytes ?? 0);
-  if (ballast.keys > 0) {
+  if (ballast.keys > 0 || valueBytes > 0) {
     await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined, RECOVERY_MS);
+  }
+  if (ballast.keys > 0) {
     await ballast.store(cluster.client);
     progress(`preloaded ${ballast.keys} keys`);
   }
@@ -104,16 +117,18 @@ export async function torture(
     const endMs = performance.now() + options.seconds * 1000;
     // On a slow host, it may take more rounds until each kind of client has succeeded during faults.
     const isCovered = () =>
+      (valueBytes <= LARGE_BYTES || counts.has("large write chosen")) &&
       clients.every(({ kind }) => counts.has(`${kind} read ok`) && counts.has(`${kind} write chosen`));
     while (performance.now() < endMs + (isCovered() ? 0 : HANG_MS) && violations().length === 0) {
-      const round = new Round(`round ${++rounds}`, cluster, checker, clients, random);
+      const round = new Round(`round ${++rounds}`, cluster, checker, clients, random, valueBytes);
       const duringFaults = await round.run(async () => {
         let isOver = false;
         const faults = nemesis.injectFaults(roundMs).finally(() => isOver = true);
         await Promise.all([faults, ballast.churn(cluster.client, () => isOver)]);
       });
       for (const { client, operation, outcome } of duringFaults) {
-        const kind = `${clients[client]!.kind} ${operation.type} ${outcome.type}`;
+        const isLarge = operation.type === "write" && (operation.value?.length ?? 0) > LARGE_BYTES;
+        const kind = `${isLarge ? "large" : clients[client]!.kind} ${operation.type} ${outcome.type}`;
         counts.set(kind, (counts.get(kind) ?? 0) + 1);
       }
       progress(
@@ -121,7 +136,7 @@ export async function torture(
       );
     }
     if (violations().length === 0 && !isCovered()) {
-      checker.violations.push("a kind of client never read or never wrote during faults: see the operations");
+      checker.violations.push("a kind of read or write never succeeded during faults: see the operations");
     }
     for (const member of ballast.keys > 0 && violations().length === 0 ? membersOf(cluster, nemesis.names) : []) {
       if (cluster.running.has(member)) checker.violations.push(...await ballast.check(cluster.client, member));
@@ -147,8 +162,15 @@ if (import.meta.main) {
   const seed = option("seed", Math.floor(Math.random() * 2 ** 32));
   const [seconds, nodes, master] = [option("seconds", 60), option("nodes", 3), Deno.args.includes("--master")];
   const preloadBytes = 1e6 * option("preload", 0);
+  const [megabits, valueBytes] = [option("rate", 0), option("value-bytes", 0)];
+  if (!(megabits >= 0 && valueBytes >= 0)) {
+    console.error("--rate and --value-bytes take positive numbers");
+    Deno.exit(2);
+  }
+  if (megabits > 0) await enterPrivateNetwork();
   console.error(`torture for ${seconds} s, seed ${seed}`);
-  const report = await torture({ seconds, seed, nodes, master, preloadBytes }, (line) => console.error(line));
+  const options = { seconds, seed, nodes, master, preloadBytes, megabits, valueBytes };
+  const report = await torture(options, (line) => console.error(line));
   console.log(JSON.stringify(report, null, 2));
   Deno.exit(report.violations.length === 0 ? 0 : 1);
 }
