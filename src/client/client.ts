@@ -275,9 +275,10 @@ export class PaxosClient extends ComposedCalls {
 
   /** Returns the status of a node; `null` if it does not answer in time. */
   async status(node: string, options: StatusOptions = {}): Promise<StatusResult | null> {
-    const { timeoutMs = DEFAULT_TIMEOUT_MS, reach = false } = options;
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, reach = false, tcp } = options;
     const [name = node] = await this.#router.candidates(node);
-    const response = await this.#router.exchange.ask(name, { operation: "status", reach }, { timeoutMs });
+    const request: Question = { operation: "status", reach, ...(tcp && { tcp }) };
+    const response = await this.#router.exchange.ask(name, request, { timeoutMs });
     return response && this.#router.learnMembers(response);
   }
 

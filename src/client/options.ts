@@ -76,6 +76,12 @@ export interface StatusOptions {
   readonly timeoutMs?: number;
   /** Whether the node should first check which peers answer. This takes up to 0.4 s longer if one of them is down. */
   readonly reach?: boolean;
+  /**
+   * Whether the node should test TCP to its peers instead.
+   *
+   * @internal
+   */
+  readonly tcp?: boolean;
 }
 
 /** Options for watching a value. */

@@ -1,6 +1,7 @@
 // Health checks for operators, load balancers and service managers.
 import type { PaxosClient } from "../client/client.ts";
 import type { StatusResult } from "../protocol/requests.ts";
+import { isStall } from "../service/progress.ts";
 import { text, TRY_AGAIN } from "./responses.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
@@ -43,7 +44,7 @@ export class Health {
     const reasons = status.troubles.map(({ text }) => text).join("\n");
     if (status.outvoted || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
-    return status.votes ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
+    return status.votes && !status.troubles.some(isStall) ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
   }
 
   /** Like `status`, but does not wait for unresponsive peers once a quorum has replied. */

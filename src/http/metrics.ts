@@ -1,6 +1,7 @@
 // Renders a node's metrics in the Prometheus text format or as OpenMetrics 1.0.
 import type { CapacityReport, StatusResult } from "../protocol/requests.ts";
 import type { Traffic } from "../server/messenger.ts";
+import { isStall } from "../service/progress.ts";
 import { VERSION } from "../version.ts";
 import type { Counts } from "./counts.ts";
 import type { Histogram } from "./histogram.ts";
@@ -98,6 +99,7 @@ function statusGauges(name: string, status: StatusResult): Family[] {
     gauge("paxos_instance_number", "The instance that this node is deciding", nodeInstanceNumber),
     gauge("paxos_votes", "Whether this node has a vote", Number(votes)),
     gauge("paxos_quorum", "Whether a majority of voters responded during this scrape", Number(hasQuorum(status))),
+    gauge("paxos_stalled", "Whether updates are not decided despite a quorum", Number(troubles.some(isStall))),
     gauge("paxos_troubles", "Number of active diagnostics", troubles.length),
     {
       ...gauge("paxos_peer_up", "Whether the peer responded during this scrape", 0),

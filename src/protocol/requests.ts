@@ -117,6 +117,8 @@ export interface ChangesRequest extends Request<"changes"> {
 export interface StatusRequest extends Request<"status"> {
   /** Whether the node should first ask its peers. This takes longer if one of them is down. */
   readonly reach: boolean;
+  /** Asks for a test of TCP to the peers instead. Repeat the request for its results. A node whose status lacks `tcp` refuses it. */
+  readonly tcp?: boolean;
 }
 
 /** Asks how an instance was decided. */

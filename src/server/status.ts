@@ -7,12 +7,13 @@ import type { SilentPeer } from "./health_monitor.ts";
 
 /** Adds what a node without I/O cannot know to its status: host diagnostics and limits, and the secrets in use. */
 export function withHostStatus(parts: ServerParts, status: ClientResponse & StatusResult): ClientResponse {
-  const { messenger: { inbound: { staleClients } }, monitor } = parts;
+  const { messenger: { inbound: { staleClients }, transport }, monitor } = parts;
   // An operator who has just replaced the secret file expects the status to reflect it.
   reloadSecrets(parts);
   const troubles = [...status.troubles, ...monitor.diagnostics(silentPeers(parts, status))];
   const capacity = parts.capacity.report(status);
-  const own = { ...status, troubles, ...(capacity.length > 0 && { capacity }) };
+  const tcp = { listens: transport.isListening, links: status.tcp ? transport.tcpCheck.report(parts.node.peers) : [] };
+  const own = { ...status, troubles, tcp, ...(capacity.length > 0 && { capacity }) };
   if (staleClients === null) return own;
   const { fingerprints, allowsSigned } = staleClients.security;
   return { ...own, secrets: { fingerprints, allowsSigned, stragglers: staleClients.report() } };

@@ -11,6 +11,7 @@ import { isNamed, osCode } from "../platform/errors.ts";
 import { CipherNegotiation } from "../security/version_1_negotiation.ts";
 import type { MessageSecurity, Protection } from "../security/message_security.ts";
 import { formatClient, parseClient } from "./client_address.ts";
+import { TcpCheck } from "./tcp_check.ts";
 import { TcpFallback } from "./tcp_fallback.ts";
 
 export interface TransportOptions {
@@ -53,6 +54,7 @@ export class Transport {
   readonly #clients = new Map<ClientAddress, Connection>();
   readonly #clientsOf = new Map<Connection, ClientAddress[]>();
   readonly tcpFallback: TcpFallback = new TcpFallback();
+  readonly tcpCheck: TcpCheck = new TcpCheck((peer) => this.options.book.allAddressesOf(peer));
   readonly #negotiation: CipherNegotiation | null;
   #socket: DatagramSocket;
   #listener: ConnectionListener | null = null;
@@ -70,6 +72,10 @@ export class Transport {
 
   get address(): Deno.NetAddr {
     return this.#socket.addr as Deno.NetAddr;
+  }
+
+  get isListening(): boolean {
+    return this.#listener !== null;
   }
 
   /** Starts the TCP listener. Returns a warning if the port is unavailable. */
@@ -165,7 +171,7 @@ export class Transport {
       this.#connections.send(peer, all, book.isHeard(peer) && !requestsTcp ? line : afterEmptyLine(line), fallback);
     };
     const drop = () =>
-      drops.count(`too large for a datagram, and node ${peer} accepts no connection: open its TCP port`);
+      drops.count(`too large for a datagram, and node ${peer} is down or its TCP port is blocked: run paxos doctor`);
     // The OS may enforce a lower size limit than `maxDatagramBytes`.
     const tooLarge = () => {
       this.#connections.clearReconnectDelay(peer);
@@ -226,6 +232,7 @@ export class Transport {
     this.#isPortTaken = false;
     this.#listener?.close();
     this.#connections.close();
+    this.tcpCheck.close();
     this.#socket.close();
   }
 

@@ -8,6 +8,7 @@ import type { Health } from "./health.ts";
 import { HedgingClients } from "./hedging_clients.ts";
 import type { LeaseExpiry } from "./lease_expiry.ts";
 import { rejectIfUnavailable } from "./availability.ts";
+import { PROGRESS } from "./progress.ts";
 import type { Reads } from "./reads.ts";
 import { respond, respondValue } from "./replies.ts";
 import { respondList } from "./store_replies.ts";
@@ -59,6 +60,8 @@ export class Clients implements Service {
       case "changes":
         return node.watchers.addForChanges(asker, request);
       case "status":
+        // Only the host can test connections. It fills in this report.
+        if (request.tcp) return respond(node, asker, { ...node.health.status(null), tcp: { links: [] } });
         this.#hedging.sawStatusRequest(address, request.reach);
         return node.health.ask(asker, request.reach);
       case "explain": {
@@ -91,7 +94,9 @@ export class Clients implements Service {
   /** Notifies the handlers that an instance was applied. */
   applied(results: readonly UpdateResult[]): void {
     this.node.watchers.applied(results);
+    const { size } = this.node.proposals;
     this.writes.applied(results);
+    if (this.node.proposals.size < size) this.node.health[PROGRESS].settled();
     this.node.leaseExpiry?.review();
     this.node.reads.review();
   }
@@ -99,7 +104,9 @@ export class Clients implements Service {
   /** Notifies the handlers that the node started or installed a snapshot. */
   skipped(): void {
     this.node.watchers.skipped();
+    const { size } = this.node.proposals;
     this.writes.skipped();
+    if (this.node.proposals.size < size) this.node.health[PROGRESS].settled();
     this.node.leaseExpiry?.review();
     this.node.reads.review();
   }
@@ -117,6 +124,7 @@ export class Clients implements Service {
     if (name === "expiry") this.node.leaseExpiry?.schedule();
     if (name === "outvoted") this.node.watchers.handOver();
     if (name === "status") this.node.health.review();
+    if (name === "sync") this.node.health[PROGRESS].review(null);
   }
 
   // Forwarding methods kept for compatibility.

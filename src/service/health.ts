@@ -6,6 +6,7 @@ import type { Diagnostic } from "../protocol/diagnostic.ts";
 import { storeOf } from "../state/values.ts";
 import { describeTransfer } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
+import { PROGRESS, Progress } from "./progress.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
 
@@ -32,10 +33,17 @@ export class Health {
   #heardAtMs = new Map<string, number>();
   /** Status requests waiting on a poll, by request ID. */
   #pending = new Map<string, PendingStatus>();
+  /**
+   * Detects stalls.
+   *
+   * @internal
+   */
+  readonly [PROGRESS]: Progress;
 
   /** `node` is the node to report on. */
   constructor(readonly node: ChainView) {
     this.#startedAtMs = node.env.now();
+    this[PROGRESS] = new Progress(node, () => this.#votesAndHearsQuorum);
   }
 
   /** Call this when a message from the peer arrives. */
@@ -49,11 +57,15 @@ export class Health {
    * @internal
    */
   get isInTouch(): boolean {
-    const { name: self, env, voter, heartbeats, quorumCheck, settings, state: { members } } = this.node;
+    return this.node.quorumCheck.hasQuorum && this.#votesAndHearsQuorum;
+  }
+
+  get #votesAndHearsQuorum(): boolean {
+    const { name: self, env, voter, heartbeats, settings, state: { members } } = this.node;
     const sinceMs = env.now() - SILENT_INTERVALS * settings.syncIntervalMs;
     const isHeard = (name: string) =>
       (this.#heardAtMs.get(name) ?? -Infinity) > sinceMs && heartbeats.last(name)?.outvotedAt === undefined;
-    return voter.hasVote && quorumCheck.hasQuorum && members.hasQuorum((name) => name === self || isHeard(name));
+    return voter.hasVote && members.hasQuorum((name) => name === self || isHeard(name));
   }
 
   /** Handles a status request. With `reach`, polls the peers first. */
@@ -92,6 +104,7 @@ export class Health {
     const { node, node: { env, paxos: { acceptor }, state: { members } } } = this;
     const { value } = defaultKeyValue(node);
     const noQuota = whyNoQuota(node);
+    this[PROGRESS].review(poll);
     return {
       result: "status",
       nodeInstanceNumber: node.instanceNumber,
@@ -164,7 +177,8 @@ export class Health {
     const transfer = this.node.transfer.report;
     const receiving = transfer && `node ${name} is receiving ${describeTransfer(transfer)}`;
     return [
-      ...(receiving === null ? [] : [{ kind: "waiting", about: name, text: receiving } as const]),
+      // A transfer explains the wait.
+      ...(receiving === null ? this[PROGRESS].troubles : [{ kind: "waiting", about: name, text: receiving } as const]),
       ...voter.troubles,
       ...upgrade.troubles,
       ...machines.troubles,

@@ -52,7 +52,7 @@ export const clientRequest: Shape = variant("operation", {
   leases: request({ timeoutMs }, { lease: leaseId, limit: whole(1), after: leaseId, maxKeys: whole() }),
   watch: request({ from: orNull(whole()), timeoutMs }, { key: text(MAX_KEY_UNITS), prefix: flag }),
   changes: request({ key: text(MAX_KEY_UNITS), prefix: flag, after: revision, timeoutMs }),
-  status: request({ reach: flag }),
+  status: request({ reach: flag }, { tcp: flag }),
   explain: request({ instanceNumber: whole() }),
   remove: request({ member: name, memory: orNull(name), timeoutMs }, { force: flag }),
   advance: request({ instanceNumber: whole(0, MAX_SKIP_TO), timeoutMs }),
@@ -67,6 +67,7 @@ const decision = openRecord({
   promisedEarlier: flag,
 }, { description: text() });
 const peer = openRecord({ name, heardMs: orNull(typed("number")), answers: orNull(flag) });
+const tcpLink = openRecord({ name, address: text(), connects: orNull(flag) }, { reason: text() });
 const diagnostic = openRecord({ kind: text(), about: orNull(name), text: text() }, { code: text() });
 
 const versions = { version: whole(1), next: orNull(whole()), lacking: listOf(name) };
@@ -161,6 +162,7 @@ export const clientResponse: Shape = variant("result", {
     noQuota: text(),
     capacity,
     transfer,
+    tcp: openRecord({ links: listOf(tcpLink) }, { listens: flag }),
   }),
   explained: response({ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }),
   refused: response({ reason: text() }, { cause: text() }),

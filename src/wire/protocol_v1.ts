@@ -4,7 +4,19 @@ import { excerptOf } from "../state/limits.ts";
 
 /** The response keys added after protocol version 1, by result type. */
 const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
-  status: ["rules", "memory", "secrets", "machine", "voters", "usage", "outvoted", "noQuota", "capacity", "transfer"],
+  status: [
+    "rules",
+    "memory",
+    "secrets",
+    "machine",
+    "voters",
+    "usage",
+    "outvoted",
+    "noQuota",
+    "capacity",
+    "transfer",
+    "tcp",
+  ],
   opened: ["stale"],
   explained: ["members"],
   proposed: ["cause", "revision", "replaced", "deletedCount", "failedStep", "failure"],

@@ -15,7 +15,7 @@ type Peer = "votes" | "waits" | "is down";
 /** Node A of a cluster of three. */
 function healthOf(
   peers: Readonly<Record<"B" | "C", Peer>>,
-  troubles: readonly Pick<Diagnostic, "about" | "text">[] = [],
+  troubles: readonly Pick<Diagnostic, "about" | "text" | "code">[] = [],
   probeTimeoutMs = Infinity,
   votes = true,
 ): Health {
@@ -69,6 +69,13 @@ Deno.test("a local diagnostic fails /healthz but not /livez or /readyz", async (
   assertEquals(await answers[0]!.text(), "the disk is slow\n");
   const stopping = await health.readyz(true);
   assert(stopping.status === 503, "a node that stops gets no more requests");
+});
+
+Deno.test("a stall fails /healthz and /readyz with its reason, but not /livez", async () => {
+  const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", code: "stalled", text: "updates wait" }]);
+  const answers = await Promise.all([health.healthz(), health.livez(), health.readyz(false)]);
+  assertEquals(statuses(answers), [503, 200, 503]);
+  assertEquals(await answers[2]!.text(), "updates wait\n");
 });
 
 Deno.test("a misconfigured peer does not fail this node's /healthz", async () => {

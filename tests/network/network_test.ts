@@ -1,5 +1,6 @@
 // A cluster on separate hosts, under realistic network faults.
 import { longTest } from "../permissions.ts";
+import type { Finding } from "../../src/cli/diagnosis/findings.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { Hosts, NAMESPACES } from "./hosts.ts";
@@ -22,6 +23,13 @@ longTest(
       await cluster.propose("A", "without C");
       for (const host of ALL) hosts.writeHostsFile(host, hostsFile());
       await cluster.healthy();
+    });
+    await t.step("doctor finds TCP blocked between two members, from a host that reaches both", async () => {
+      await hosts.drop(2, "ip saddr 10.77.0.1 tcp dport 1234");
+      const { findings }: { findings: Finding[] } = JSON.parse((await cluster.paxos("doctor", "--json")).stdout);
+      const texts = findings.filter(({ kind }) => kind === "blocked_tcp").map(({ text }) => text);
+      assertMatch(texts.join("\n"), /^node B answers A, but not over TCP at 10\.77\.0\.2:1234 .*$/);
+      await hosts.heal(2);
     });
     await t.step("large values are replicated when IP fragments are dropped", async () => {
       for (const host of ALL) await hosts.drop(host, "ip frag-off & 0x3fff != 0");

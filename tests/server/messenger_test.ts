@@ -190,7 +190,9 @@ Deno.test("an oversized datagram falls back to TCP or counts as dropped, and Con
   platform.connect = () => Promise.reject(new Error("ECONNREFUSED"));
   fixture.messenger.send("B", sync);
   assertEquals((await fixture.run()).length, 1);
-  assertEquals(fixture.dropped, { "too large for a datagram, and node B accepts no connection: open its TCP port": 1 });
+  assertEquals(fixture.dropped, {
+    "too large for a datagram, and node B is down or its TCP port is blocked: run paxos doctor": 1,
+  });
   const lines: string[] = [];
   platform.connect = (address) =>
     Promise.resolve({

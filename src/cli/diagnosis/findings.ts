@@ -1,6 +1,7 @@
 // Derives cluster problems from the nodes' status reports, for `status` and `doctor`.
 import type { AuthFailure } from "../../client/client.ts";
 import type { Diagnostic, DiagnosticKind } from "../../protocol/diagnostic.ts";
+import { isStall } from "../../service/progress.ts";
 import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
 import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
@@ -24,6 +25,8 @@ export interface Finding {
     | "agreement_broken"
     | "majority_lost"
     | "separate_clusters"
+    | "stalled"
+    | "blocked_tcp"
     | "one_way_connection"
     | "cut_connection";
   /** The node to repair; `null` if it is unknown. */
@@ -213,11 +216,12 @@ function reportedProblems(reports: readonly NodeReport[], options: StartOptions,
   const reported = diagnosticsOf(reports).filter(({ kind, code, by, about }) =>
     code !== "outdated_release" && !(MUTUAL.includes(kind) && (outdated.has(by) || outdated.has(about ?? by)))
   );
-  const complaints = (kind: DiagnosticKind, about: string | null) =>
+  const complaints = (kind: Finding["kind"], about: string | null) =>
     reported.filter((problem) => problem.kind === kind && problem.about === about).length;
   const found = new Map<string, Finding>();
   for (const problem of reported) {
-    const { kind, about, text, by } = problem;
+    const { about, text, by } = problem;
+    const kind = isStall(problem) ? "stalled" : problem.kind;
     if (MUTUAL.includes(kind) && about !== null && complaints(kind, about) < complaints(kind, by)) continue;
     // A node may wait for several reasons, and only it reports them.
     const key = `${kind} ${kind === "waiting" && about === by && isReceiving(by, reports) ? text : about ?? text}`;

@@ -3,6 +3,7 @@ import { parseAddress, resolveAddress } from "../../net/addresses.ts";
 import type { ClusterConfiguration } from "../../config/configuration.ts";
 import { inspectNode } from "./inspection.ts";
 import { leftoversOf } from "./segments.ts";
+import { tcpFindings } from "./tcp.ts";
 import { statePath } from "../../storage/state_store.ts";
 import { withClient } from "../shared/cluster.ts";
 import { splitOf } from "../diagnosis/clusters.ts";
@@ -49,9 +50,10 @@ export const doctor: Command = command({
     const stateDir = stateDirectory(given["state-dir"], configuration, terminal);
     const reports = await askNodes(client, { timeoutMs: STATUS_MS, reach: true });
     const { secretFile, join } = configuration;
-    const probes = await Promise.all(
-      unresponsiveMembers(reports).map((name) => probeNode(name, client, configuration, stateDir, reports)),
-    );
+    const [blocked, ...probes] = await Promise.all([
+      tcpFindings(client, reports),
+      ...unresponsiveMembers(reports).map((name) => probeNode(name, client, configuration, stateDir, reports)),
+    ]);
     // The suggested command may run in another shell or on another host, where PAXOS_CONFIG is not set.
     const options = {
       config: given.config ?? (terminal.env("PAXOS_CONFIG") || undefined),
@@ -65,6 +67,7 @@ export const doctor: Command = command({
     const findings = [
       ...mayWrite ? directoryFindings(stateDir) : [],
       ...findingsOf(reports, options, diagnose),
+      ...blocked,
     ].map((finding) => ({ ...finding, next: asTyped(finding.next) }));
     const notices = [
       ...noticesOf(reports),

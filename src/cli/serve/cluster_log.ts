@@ -1,15 +1,26 @@
+import { isStall } from "../../service/progress.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 
 /** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
 const SILENT_INTERVALS = 6;
 
-type Change = "ready" | "quorum_lost" | "quorum_regained" | "peer_unreachable" | "peer_back" | "members" | "trouble";
+type Change =
+  | "ready"
+  | "quorum_lost"
+  | "quorum_regained"
+  | "peer_unreachable"
+  | "peer_back"
+  | "members"
+  | "stalled"
+  | "stall_ended"
+  | "trouble";
 
-/** Logs changes of quorum, reachability and membership. It only observes the node, and causes no traffic. */
+/** Logs changes of quorum, progress, reachability and membership. It only observes the node, and causes no traffic. */
 export class ClusterLog {
   /** `null` until the node is ready. */
   #hasQuorum: boolean | null = null;
   #unreachable: readonly string[] = [];
+  #isStalled = false;
   #copies: readonly string[] = [];
   /** The last uptime at which the node was empty and received the store. It cannot hear heartbeats until it has the cluster ID. */
   #refilledAtMs = -Infinity;
@@ -21,9 +32,15 @@ export class ClusterLog {
   /** Must be called periodically. */
   check(): void {
     const { name: self, health, heartbeats, quorumCheck, settings, state: { members } } = this.node;
-    const { peers, votes, uptimeMs, transfer } = health.status(null);
+    const { peers, votes, uptimeMs, transfer, troubles } = health.status(null);
     this.#checkMembers(uptimeMs);
     this.#checkCopies();
+    const stall = troubles.find(isStall);
+    // Losing the quorum or beginning a transfer also ends the diagnostic, but is no recovery.
+    const isStalled = stall !== undefined || (this.#isStalled && (!health.isInTouch || transfer !== undefined));
+    if (stall !== undefined && !this.#isStalled) this.log("stalled", stall.text);
+    if (this.#isStalled && !isStalled) this.log("stall_ended", `no update is stuck at node ${self} any more`);
+    this.#isStalled = isStalled;
     if (transfer !== undefined && members.isFounding) this.#refilledAtMs = uptimeMs;
     const voters = votes ? [self] : [];
     const unreachable: string[] = [];

@@ -68,10 +68,10 @@ export class Polls {
   }
 
   /** Records a reply to an open poll. */
-  receiveAnswer(from: string, { poll, instanceNumber, voter, hasAccepted }: PositionMessage): void {
+  receiveAnswer(from: string, { poll, instanceNumber, voter, hasAccepted, hasQuorum }: PositionMessage): void {
     const open = this.#open.get(poll);
     if (open === undefined) return;
-    open.answers.set(from, { instanceNumber, voter, hasAccepted });
+    open.answers.set(from, { instanceNumber, voter, hasAccepted, ...(hasQuorum !== undefined && { hasQuorum }) });
     if (instanceNumber > this.node.instanceNumber) this.node.peerIsAhead(from);
     open.answered();
   }

@@ -1,0 +1,69 @@
+// Has the members test TCP to each other. Small messages use UDP, so a firewall would otherwise go unnoticed.
+import type { PaxosClient, StatusResult } from "../../client/client.ts";
+import { platform } from "../../platform/platform.ts";
+import { TCP_TIMEOUT_MS } from "../../server/tcp_check.ts";
+import type { Finding } from "../diagnosis/findings.ts";
+import { answersOf, membersOf, type NodeReport, reachedBy } from "../diagnosis/reports.ts";
+
+const POLL_MS = 20;
+const WAIT_MS = TCP_TIMEOUT_MS + 450;
+
+type Client = Pick<PaxosClient, "status">;
+
+/** Returns a finding for each member that answers its peers, but not their connections. */
+export async function tcpFindings(client: Client, reports: readonly NodeReport[]): Promise<Finding[]> {
+  // Release 0.1, which reports no rules, has no TCP.
+  const members = membersOf(reports).filter(({ name }) =>
+    answersOf(reports).some((it) => it.name === name && it.rules)
+  );
+  const results = await Promise.all(members.map(async ({ name: from }) => {
+    const peers = members.map(({ name }) => name).filter((to) => reachedBy(reports, to).includes(from));
+    const canTest = answersOf(reports).some(({ name, tcp }) => name === from && tcp !== undefined);
+    const status = await (canTest ? awaitTest(client, from, peers) : client.status(from, { timeoutMs: WAIT_MS }));
+    return { from, peers, status };
+  }));
+  return members.flatMap(({ name: node, address }): Finding[] => {
+    const { status } = results.find(({ from }) => from === node)!;
+    // It may have stopped since its first answer.
+    if (status === null) return [];
+    if (status.tcp?.listens === false) {
+      const text = `node ${node} does not listen for TCP at ${address}, so large values are slow or do not arrive`;
+      const next = `move --http or the other program off that port, on the host of ${node}: ss -ltnp sport = :${
+        portOf(address)
+      }`;
+      return [{ kind: "blocked_tcp", node, text, next }];
+    }
+    const failed = results.filter(({ peers }) => peers.includes(node)).flatMap(({ from, status }) =>
+      status?.tcp?.links.filter(({ name, connects }) => name === node && connects === false).map((link) => ({
+        ...link,
+        from,
+      })) ?? []
+    );
+    const [first] = failed;
+    if (first === undefined) return [];
+    const senders = failed.map(({ from }) => from).join(" and ");
+    const reasons = [...new Set(failed.map(({ reason }) => reason))].join("; ");
+    const text =
+      `node ${node} answers ${senders}, but not over TCP at ${first.address} (${reasons}), so large values are slow or do not arrive`;
+    const next = `allow TCP from ${senders} to port ${
+      portOf(first.address)
+    } of ${node}, in every firewall and port mapping between them`;
+    return [{ kind: "blocked_tcp", node, text, next }];
+  });
+}
+
+/** Returns the node's status once it has tried these peers, or the time is up. */
+async function awaitTest(client: Client, node: string, peers: readonly string[]): Promise<StatusResult | null> {
+  const untilMs = performance.now() + WAIT_MS;
+  let status: StatusResult | null = null;
+  for (let timeoutMs = WAIT_MS; timeoutMs > 0; timeoutMs = untilMs - performance.now()) {
+    status = await client.status(node, { tcp: true, timeoutMs }) ?? status;
+    if (!status?.tcp?.links.some(({ name, connects }) => connects === null && peers.includes(name))) break;
+    await new Promise<void>((resolve) => platform.startTimer(POLL_MS, resolve));
+  }
+  return status;
+}
+
+function portOf(address: string): string {
+  return address.split(":").at(-1)!;
+}
