@@ -1,7 +1,7 @@
 // Health checks for operators, load balancers and service managers.
 import type { PaxosClient } from "../client/client.ts";
 import type { StatusResult } from "../protocol/requests.ts";
-import { isStall } from "../service/progress.ts";
+import { isStall } from "../protocol/diagnostic.ts";
 import { text, TRY_AGAIN } from "./responses.ts";
 
 const STATUS_TIMEOUT_MS = 1000;

@@ -1,7 +1,7 @@
 // Renders a node's metrics in the Prometheus text format or as OpenMetrics 1.0.
 import type { CapacityReport, StatusResult } from "../protocol/requests.ts";
 import type { Traffic } from "../server/messenger.ts";
-import { isStall } from "../service/progress.ts";
+import { isStall } from "../protocol/diagnostic.ts";
 import { VERSION } from "../version.ts";
 import type { Counts } from "./counts.ts";
 import type { Histogram } from "./histogram.ts";

@@ -33,3 +33,8 @@ export interface Diagnostic {
 
 /** How long a foreign or incompatible peer counts as such after its last message, in units of `syncIntervalMs`. */
 export const DIAGNOSTIC_INTERVALS = 8;
+
+/** Returns whether the problem is that a node's updates are not being decided. */
+export function isStall({ code }: Diagnostic): boolean {
+  return code === "stalled";
+}

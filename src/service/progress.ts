@@ -73,7 +73,3 @@ export class Progress {
     return [{ kind: "other", code: "stalled", about: name, text }];
   }
 }
-
-export function isStall({ code }: Diagnostic): boolean {
-  return code === "stalled";
-}

@@ -2,7 +2,8 @@ import { findingsOf } from "../../src/cli/diagnosis/findings.ts";
 import { ClusterLog } from "../../src/cli/serve/cluster_log.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { StatusResult } from "../../src/protocol/requests.ts";
-import { isStall, QUIET_MS, STALL_MS } from "../../src/service/progress.ts";
+import { isStall } from "../../src/protocol/diagnostic.ts";
+import { QUIET_MS, STALL_MS } from "../../src/service/progress.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
 
@@ -58,6 +59,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     const cluster = new Observed({ nodeClass, latencyMs: 100 });
     assertEquals(cluster.observe(DETECTION_MS, () => cluster.probe("B")), []);
     cluster.propose(cluster.writer, null, { quota: 1000, steps: [] });
+    cluster.run(1000);
     const tooMuch = () => cluster.propose(cluster.writer, "x".repeat(2000));
     assertEquals(cluster.observe(DETECTION_MS, tooMuch), []);
     assertEquals(cluster.node("A").state.read(""), null);

@@ -40,7 +40,7 @@ export class Nemesis {
       await sleep(this.random.wait(meanMs) % ms);
       do {
         await act();
-        await sleep(Math.min(this.random.wait(meanMs), endMs - performance.now()));
+        await sleep(Math.min(this.random.wait(meanMs), Math.max(endMs - performance.now(), 0)));
       } while (performance.now() < endMs);
     };
     await Promise.all([

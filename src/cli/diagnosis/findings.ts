@@ -1,7 +1,6 @@
 // Derives cluster problems from the nodes' status reports, for `status` and `doctor`.
 import type { AuthFailure } from "../../client/client.ts";
-import type { Diagnostic, DiagnosticKind } from "../../protocol/diagnostic.ts";
-import { isStall } from "../../service/progress.ts";
+import { type Diagnostic, type DiagnosticKind, isStall } from "../../protocol/diagnostic.ts";
 import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
 import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";

@@ -1,4 +1,4 @@
-import { isStall } from "../../service/progress.ts";
+import { isStall } from "../../protocol/diagnostic.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 
 /** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
