@@ -4,7 +4,7 @@ import { platform } from "../platform/platform.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 
 /** Allows for one lost SYN, which is repeated after a second. */
-export const TCP_TIMEOUT_MS = 1500;
+export const TCP_TIMEOUT_MS = 1300;
 /** How long the results of a test are reported. This also limits the rate at which clients can cause connections. */
 export const TCP_RESULT_MS = 1000;
 
