@@ -6,12 +6,12 @@ import { Components } from "./deprecated.ts";
 import { EntrySize } from "./entry_size.ts";
 import { reasonToDrop, route, screen, serve } from "./inbound.ts";
 import { instanceAfter } from "../protocol/instance_numbers.ts";
-import { largeEntryBytes, SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS } from "./large_updates.ts";
+import { SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS, wholeUpdateBytes } from "./whole_updates.ts";
 import * as lifecycle from "./lifecycle.ts";
+import { LINKS } from "./links.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
 import { blameNameClash, refuseNameClashes } from "./name_clashes.ts";
 import type { NodeState } from "./node_state.ts";
-import { LinkProbes } from "./peers/link_probes.ts";
 import type { Input } from "./ports.ts";
 import { OUTDATED_PEERS } from "./versions/outdated_peers.ts";
 import { V1_PEERS } from "./versions/protocol_v1.ts";
@@ -23,8 +23,7 @@ export class Chain extends Components {
   override paxos: PaxosInstance<Entry> = this.createInstance();
   /** The results of the latest entry, on their way from `applyChosenEntry` to the clients. */
   #results: readonly UpdateResult[] = [];
-  readonly #probes = new LinkProbes(this, () => this.heartbeats);
-  readonly #entrySize = new EntrySize(this, () => this.heartbeats, this.#probes);
+  readonly #entrySize = new EntrySize(this, () => this.heartbeats);
 
   /** Runs a call from the host. No code of this class runs after the constructor of a subclass, so its parts are adopted here. */
   #enter<T>(run: () => T): T {
@@ -77,14 +76,13 @@ export class Chain extends Components {
 
   /** The measured round trip to the nearest majority, plus the time that a large entry usually takes. */
   override get roundTripMs(): number {
-    const { quorumMs } = this.heartbeats.roundTrips;
-    return quorumMs + largeEntryBytes(this, quorumMs) / USUAL_BYTES_PER_MS;
+    const quorumMs = Math.max(this.heartbeats.roundTrips.quorumMs, this.proposals[LINKS]?.roundTripMs ?? 0);
+    return quorumMs + wholeUpdateBytes(this) / USUAL_BYTES_PER_MS;
   }
 
   /** The retransmission timeout, which grows with the round trip and with a large entry. */
   override get resendMs(): number {
-    const { quorumMs, resendMs } = this.heartbeats.roundTrips;
-    return resendMs + largeEntryBytes(this, quorumMs) / SLOWEST_BYTES_PER_MS;
+    return this.heartbeats.roundTrips.resendMs + wholeUpdateBytes(this) / SLOWEST_BYTES_PER_MS;
   }
 
   /** Backs off, but never to less than `resendMs`. */
@@ -161,7 +159,6 @@ export class Chain extends Components {
       if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);
     }
-    if (message.type === "sync" && message.probe !== undefined) return this.#probes.receive(from, message.probe);
     if (message.type === "sync" && message.hello !== undefined) this.#entrySize.heard(from, message.instanceNumber);
     if ("decidedId" in message) this.learnFromPeer(from, message);
     route(this, from, message);
@@ -203,7 +200,6 @@ export class Chain extends Components {
     super.learn(entry);
     if (this.instanceNumber === instanceNumber + 1) this.clients.applied(this.#results);
     else this.clients.skipped();
-    this.#entrySize.learned();
     lifecycle.resumeWaitingWork(this);
   }
 

@@ -1,6 +1,7 @@
 // Starts, wakes, saves and restores the parts on behalf of `Chain`.
 import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
+import { LINKS, LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
 
 export function startParts(node: Parts): void {
@@ -29,6 +30,11 @@ export function dispatchTimer(node: Parts, name: string): void {
   if (name === "fetch") node.transfer.askAgain();
   if (name === "poll") node.polls.askAgain();
   if (name === "reach") node.quorumCheck.askAgain();
+  if (name === LINKS_CHANGED) {
+    // An update that is held back causes no prepare, which would show that the majority is gone.
+    node.expectReplies(node.proposals[LINKS]?.silentPeers ?? []);
+    node.offerSoon();
+  }
   node.clients.timerFired(name);
   if (name !== "sync") return;
   node.heartbeats.greet();

@@ -2,6 +2,7 @@ import type { Entry, Update } from "../state/entry.ts";
 import { OVERHEAD_BYTES } from "../state/store/changes.ts";
 import { FULL_INSTANCE_WEIGHT, MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "../state/limits.ts";
 import type { MemberChange, Members } from "../state/members.ts";
+import { LINKS, type Links } from "./links.ts";
 import type { ClientAddress } from "./ports.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { footprintOf } from "../state/footprint.ts";
@@ -68,6 +69,12 @@ export class PendingUpdates {
   /** Number of timeouts in a long queue since it was last empty. */
   #timeouts = 0;
   #forwarded = 0;
+  /**
+   * The host's flow control, which holds large updates back.
+   *
+   * @internal
+   */
+  [LINKS]: Links | null = null;
 
   /** `hasIndependentKeys` is true if an update affects only the keys that it names, which a custom state machine need not ensure. */
   constructor(private readonly hasIndependentKeys: boolean = false) {}
@@ -165,7 +172,8 @@ export class PendingUpdates {
   /** Returns an entry with as many updates as fit in `maxBytes`; `null` if nothing is pending. */
   nextEntry(members: Members, maxBytes: number = MAX_ENTRY_BYTES): Entry | null {
     for (const [name, change] of this.#changes) if (!members.allows(change)) this.#changes.delete(name);
-    const entry = this.#updates.size === 0 ? null : { updates: this.#batch(maxBytes) };
+    const updates = this.#updates.size === 0 ? null : this.#batch(maxBytes);
+    const entry = updates?.length ? { updates } : null;
     return this.#changes.size === 0 ? entry : { members: [...this.#changes.values()], ...entry };
   }
 
@@ -207,6 +215,7 @@ export class PendingUpdates {
     let entryBytes = 0;
     let weight = 0;
     for (const { update, bytes } of this.#updates.values()) {
+      if (this[LINKS]?.mayPropose(update, bytes) === false) continue;
       // One more for the comma.
       entryBytes += bytes + 1;
       weight += bytes + OVERHEAD_BYTES * (1 + (update.steps?.length ?? 1));

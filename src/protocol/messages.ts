@@ -6,6 +6,7 @@ import type { Snapshot } from "../state/chain_state.ts";
 import type { Cursor, Digest, InstanceChanges, Page } from "../state/store/changes.ts";
 import type { Entry, Holder, Update } from "../state/entry.ts";
 import type { BasePosition, Typed } from "../chain/messages.ts";
+import type { Flow } from "./chunks.ts";
 
 /** The sender's position in the chain. */
 export interface Place extends BasePosition {
@@ -39,22 +40,17 @@ export interface SyncMessage extends Typed<"sync">, Place {
    */
   readonly piece?: { readonly slice: Slice; readonly size: Digest };
   /**
-   * Tests whether large messages pass. Since protocol version 4.
+   * With `hello` or `fetch`: set if the sender has flow control. With `fetch`, it lists the large updates that have arrived.
    *
    * @internal
    */
-  readonly probe?: Probe;
-}
-
-/**
- * A message that is too large for a datagram; or, without `padding`, the report that such messages have come from all live peers.
- *
- * @internal
- */
-export interface Probe {
-  readonly padding?: string;
-  /** Whether the receiver should probe its own peers. */
-  readonly asks: boolean;
+  readonly has?: readonly string[];
+  /**
+   * Makes it a message of flow control, which only such peers get.
+   *
+   * @internal
+   */
+  readonly flow?: Flow;
 }
 
 /** A heartbeat: the sender's versions and configuration. Receivers ignore unknown keys. */
@@ -206,6 +202,15 @@ export function isFetch(message: PeerMessage): boolean {
  */
 export function isTransfer(message: PeerMessage): boolean {
   return message.type === "sync" && (message.fetch ?? message.piece) !== undefined;
+}
+
+/**
+ * Returns the fields of flow control, if it is such a message.
+ *
+ * @internal
+ */
+export function flowOf(message: PeerMessage): Flow | undefined {
+  return message.type === "sync" ? message.flow : undefined;
 }
 
 /**

@@ -1,6 +1,6 @@
 // Builds a server's parts from its configuration.
 import { blameNameClash } from "../node/name_clashes.ts";
-import { isTransfer, type PeerMessage } from "../protocol/messages.ts";
+import { flowOf, isTransfer, type PeerMessage } from "../protocol/messages.ts";
 import type { Owner } from "../node/node_state.ts";
 import type { NodeOptions } from "../node/ports.ts";
 import { rulesOf } from "../state/rules.ts";
@@ -151,7 +151,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     node.heartbeats.mixesWith(peer) ||
     // A node must get the cluster ID from a snapshot before its heartbeats count.
     (message.clusterId !== node.state.clusterId &&
-      (message.type === "join" || message.type === "snapshot" || isTransfer(message))) ||
+      (message.type === "join" || message.type === "snapshot" || isTransfer(message) || !!flowOf(message))) ||
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible.
     (message.type === "sync" && message.hello?.follows !== undefined);
   const allEncrypt = () => rulesOf(node.state.version).sealsMessages;

@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../protocol/messages.ts";
+import { flowOf, type PeerMessage } from "../protocol/messages.ts";
 import type { Input } from "../node/ports.ts";
 import {
   ANY_CLUSTER,
@@ -130,7 +130,7 @@ export class InboundFilter {
         this.#unknownSinceMs.delete(decoded.from);
         // Heartbeats are accepted in any mode, so they do not show that a mismatch is resolved.
         if (decoded.message.type !== "sync") this.options.monitor.onMatch(decoded.from);
-        if (log.showsMessages) log.received(decoded.from, decoded.message);
+        if (log.showsMessages && !flowOf(decoded.message)) log.received(decoded.from, decoded.message);
         return [{ kind: "message", from: decoded.from, message: decoded.message }];
       case "requests": {
         if (verifiedName !== null && !isClientName(verifiedName)) break;

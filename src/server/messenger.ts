@@ -1,4 +1,4 @@
-import type { PeerMessage } from "../protocol/messages.ts";
+import { flowOf, type PeerMessage } from "../protocol/messages.ts";
 import type { ClientAddress, Input } from "../node/ports.ts";
 import type { ClientRequest, ClientResponse, ProposedResult } from "../protocol/requests.ts";
 import { encodePeerMessage } from "../wire/datagram.ts";
@@ -85,13 +85,18 @@ export class Messenger {
 
   /** Sends a message to a peer, best effort. */
   send(to: string, message: PeerMessage): void {
-    const { sender, log } = this.options;
-    if (log.showsMessages) log.sent(to, message);
-    // A broadcast passes the same object for every peer, so it is encoded only once.
+    const { log } = this.options;
+    const flow = flowOf(message);
+    if (log.showsMessages && flow === undefined) log.sent(to, message);
+    this.transport.toPeer(to, this.encode(message), flow?.chunk?.tcp);
+  }
+
+  /** A broadcast passes the same object for every peer, so it is encoded only once. */
+  encode(message: PeerMessage): Uint8Array {
     if (this.#lastSent?.message !== message) {
-      this.#lastSent = { message, bytes: encodeText(encodePeerMessage(message, sender)) };
+      this.#lastSent = { message, bytes: encodeText(encodePeerMessage(message, this.options.sender)) };
     }
-    this.transport.toPeer(to, this.#lastSent.bytes, message.type === "sync" && message.probe?.padding !== undefined);
+    return this.#lastSent.bytes;
   }
 
   /** Responds to a client, best effort. Responses from the same step share a datagram. */

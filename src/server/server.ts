@@ -1,5 +1,5 @@
 // Runs one node: drives its effect loop with a real socket, state file and clock, and shuts it down.
-import { EffectLoop } from "../node/effect_loop.ts";
+import { FlowLoop } from "../flow/flow_loop.ts";
 import { NameClashError } from "../node/name_clashes.ts";
 import { isFetch } from "../protocol/messages.ts";
 import type { Announcement, Outside, Store } from "../node/ports.ts";
@@ -29,7 +29,7 @@ export class Server {
   readonly finished: Promise<Error | null>;
   readonly #finish: (error: Error | null) => void;
   readonly #parts: ServerParts;
-  readonly #loop: EffectLoop;
+  readonly #loop: FlowLoop;
   #receiving: Promise<void> = Promise.resolve();
   #isStopped = false;
   #isTransferring = false;
@@ -47,9 +47,12 @@ export class Server {
   }
 
   private constructor(parts: ServerParts) {
-    const { node, messenger } = parts;
+    const { node, messenger, log } = parts;
     this.#parts = parts;
-    this.#loop = new EffectLoop(node, this.#createStore(), this.#outside());
+    this.#loop = new FlowLoop(node, this.#createStore(), this.#outside(), {
+      sizeOf: (message) => messenger.encode(message).length,
+      report: (direction, peer, message) => log.showsMessages && log[direction](peer, message),
+    });
     ({ promise: this.finished, resolve: this.#finish } = Promise.withResolvers<Error | null>());
     parts.saver.resume = (run) => this.#step(run);
     parts.saver.failed = (error) => this.#shutDown(error);

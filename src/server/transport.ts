@@ -155,10 +155,10 @@ export class Transport {
   }
 
   /**
-   * Sends to a peer, best effort. Uses TCP if the message is too large for UDP, or in addition if UDP seems to fail. A probe of TCP has no
-   * fallback, which would make other messages wait for a blocked port again.
+   * Sends to a peer, best effort. Uses TCP if the message is too large for UDP, or in addition if UDP seems to fail. With `tcpOnly`, there is no
+   * fallback, because flow control has its own.
    */
-  toPeer(peer: string, payload: Uint8Array, isProbe = false): void {
+  toPeer(peer: string, payload: Uint8Array, tcpOnly = false): void {
     const { book, drops } = this.options;
     const { bytes, question } = this.#negotiation?.write(peer, payload) ?? { bytes: payload, question: null };
     const datagram = question ?? bytes;
@@ -177,8 +177,10 @@ export class Transport {
       this.#connections.clearReconnectDelay(peer);
       sendOverTcp(drop);
     };
+    // If two hosts have the peer's name, the connection leads to only one of them.
+    const avoidsUdp = tcpOnly && addresses.length === 1;
     for (const address of addresses) {
-      if (datagram.length <= maxDatagramBytes(address)) this.#send(address, datagram, tooLarge);
+      if (!avoidsUdp && datagram.length <= maxDatagramBytes(address)) this.#send(address, datagram, tooLarge);
       else {
         large.push(address);
         if (question !== null) this.#send(address, this.#negotiation!.ask(peer));
@@ -189,7 +191,7 @@ export class Transport {
     if (first === undefined && all().length === 0) return drops.count("a message to a node whose address is not known");
     this.#count(bytes);
     sendOverTcp(() => {
-      for (const address of isProbe ? [] : large) this.#send(address, bytes, tooLarge);
+      for (const address of tcpOnly ? [] : large) this.#send(address, bytes, tooLarge);
     });
   }
 

@@ -1,4 +1,5 @@
 // Schemas of peer messages. Unknown keys are tolerated for forward compatibility.
+import { MAX_NAMED, MAX_STREAM_UNITS } from "../protocol/chunks.ts";
 import { MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
 import {
@@ -121,6 +122,14 @@ const hello = openRecord(
     sighted: openRecord({ memory: name, start: typed("number"), runsForMs: whole() }),
   },
 );
+const [streamId, offset] = [text(64), whole(0, MAX_STREAM_UNITS)];
+const echoed = { id: streamId, offset, sentAtMs: clockReading, tcp: flag };
+const flow = openRecord({}, {
+  chunk: openRecord({ ...echoed, kind: oneOf("update", "proposal", "slice", "message"), length: offset, text: text() }),
+  ack: openRecord({ ...echoed, upTo: offset }),
+  abridged: anything,
+  wants: streamId,
+});
 const instance = { instanceNumber: whole() };
 const proposal = { ...instance, proposalId };
 const decided = { decidedId: orNull(proposalId) };
@@ -142,7 +151,8 @@ export const peerMessage: Shape = variant("type", {
       hello,
       fetch: openRecord({ of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }),
       piece: openRecord({ slice, size: digest }),
-      probe: openRecord({ asks: flag }, { padding: text() }),
+      has: listOf(streamId, MAX_NAMED),
+      flow,
     }),
   snapshot: (type) =>
     message({ ...type, ...instance, snapshot: wholeOrHead, lease: leaseView, answers: orNull(name) }, {

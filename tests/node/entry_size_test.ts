@@ -1,5 +1,6 @@
 // Entries grow on slow links. All rates are in virtual time, at a round trip of 100 ms unless a test says otherwise.
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
+import { flowOf } from "../../src/protocol/messages.ts";
 import { jsonBytes, MAX_DATAGRAM_BYTES } from "../../src/state/limits.ts";
 import { POSITIONS } from "../../src/state/store/steps.ts";
 import { assert, assertEquals } from "../assert.ts";
@@ -12,7 +13,12 @@ const VALUE = "x".repeat(4000);
 const USUAL_RATE = 120;
 
 function distant(options: ClusterOptions = {}): VirtualCluster {
-  const cluster = new VirtualCluster({ nodeClass: FollowingNode, latencyMs: 50, ...options });
+  const cluster = new VirtualCluster({
+    nodeClass: FollowingNode,
+    latencyMs: 50,
+    hasFlowControl: () => true,
+    ...options,
+  });
   cluster.saveMs = 2;
   cluster.run(8000);
   return cluster;
@@ -83,19 +89,12 @@ Deno.test("entries fit in a datagram on a fast link, without a quota, and before
   }
 });
 
-longTest("entries do not grow while TCP is blocked between any two nodes, and do once it is open", () => {
-  for (const link of [/../, /AC|CA/, /BC|CB/]) {
-    const cluster = distant();
-    cluster.isLost = (from, to, message) => link.test(from + to) && jsonBytes(message) > MAX_DATAGRAM_BYTES;
-    const clients = new ClosedLoop(cluster, ["A"], 50, VALUE);
-    cluster.run(1000);
-    assert(clients.rate(2000) > 0.9 * USUAL_RATE);
-    assert(largestEntry(cluster) < MAX_DATAGRAM_BYTES, `${link}`);
-    if (!link.test("AB")) continue;
-    cluster.heal();
-    cluster.run(9000);
-    assert(largestEntry(cluster) > MAX_DATAGRAM_BYTES);
-  }
+longTest("entries do not grow while a member has no flow control", () => {
+  const cluster = distant({ hasFlowControl: (name) => name !== "C" });
+  const clients = new ClosedLoop(cluster, ["A"], 50, VALUE);
+  cluster.run(1000);
+  assert(clients.rate(2000) > 0.9 * USUAL_RATE);
+  assert(largestEntry(cluster) < MAX_DATAGRAM_BYTES);
 });
 
 longTest("entries grow only as far as the bandwidth allows, and shrink with it", () => {
@@ -113,15 +112,6 @@ longTest("entries grow only as far as the bandwidth allows, and shrink with it",
   const { instanceNumber } = cluster.node("A");
   assert(clients.rate(2000) > 15);
   assert(largestEntry(cluster, instanceNumber) < MAX_DATAGRAM_BYTES);
-});
-
-Deno.test("a link that usual entries fill gets no probes", () => {
-  const cluster = distant();
-  throttle(cluster, 400);
-  let probes = 0;
-  cluster.isLost = (_from, _to, message) => (probes += Number("probe" in message), false);
-  assert(new ClosedLoop(cluster, ["A"], 50, VALUE).rate(10_000) > 15);
-  assertEquals(probes, 0);
 });
 
 longTest("with grown entries, writes resume within a second of the leader's crash, and grow on with two nodes", () => {
@@ -151,16 +141,18 @@ longTest("a restarted node catches up while entries are at their largest, even i
   }
 });
 
-longTest("writes resume when TCP opens again after it was blocked under a grown entry, in both modes", () => {
+longTest("writes go on when TCP is blocked under a grown entry, and speed up when it opens, in both modes", () => {
   for (const nodeClass of [FollowingNode, MasterNode]) {
     const cluster = distant({ nodeClass });
     const clients = new ClosedLoop(cluster, [cluster.masters[0] ?? "A"], 60, VALUE);
     cluster.run(2500);
     assert(largestEntry(cluster) > MAX_DATAGRAM_BYTES);
-    cluster.isLost = (_from, _to, message) => jsonBytes(message) > MAX_DATAGRAM_BYTES;
-    cluster.run(5000);
+    cluster.isLost = (_from, _to, message) => jsonBytes(message) > 1200 || flowOf(message)?.chunk?.tcp === true;
+    cluster.run(3000);
+    assert(clients.rate(2000) > 0.9 * USUAL_RATE);
     cluster.heal();
-    assert(clients.rate(5000) > 0);
+    cluster.run(2000);
+    assert(clients.rate(1000) > 2 * USUAL_RATE);
   }
 });
 

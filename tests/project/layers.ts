@@ -6,7 +6,7 @@ export type Files = ReadonlyMap<string, string>;
 
 /** The node and the layers whose types appear in its interface. */
 const NODE = ["chain", "state", "protocol", "node"];
-const CONSENSUS = ["paxos", ...NODE, "service", "strategies", "mod.ts", "wire"];
+const CONSENSUS = ["paxos", ...NODE, "service", "strategies", "mod.ts", "wire", "flow"];
 /** The layers that use the operating system and that servers and clients share. */
 const SYSTEM = ["platform", "net", "security", "config"];
 
@@ -23,6 +23,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "deprecated.ts": NODE,
   "mod.ts": ["paxos", ...NODE, "service", "strategies", "deprecated.ts"],
   wire: ["paxos", "state", "protocol"],
+  flow: [...NODE, "wire"],
   machine: NODE,
   platform: NODE,
   net: ["platform"],
@@ -76,6 +77,7 @@ export const PURE: readonly string[] = [
   "strategies",
   "mod.ts",
   "wire",
+  "flow",
   "sim",
   "machine",
   "check",

@@ -1,5 +1,6 @@
 // A deterministic cluster for scenario tests, with a virtual clock and a scriptable network and disks. Datagrams and
 // saves pass through the real codecs.
+import { FlowLoop } from "../../src/flow/flow_loop.ts";
 import { EffectLoop } from "../../src/node/effect_loop.ts";
 import type { Entry, Update } from "../../src/state/entry.ts";
 import { ChangeLog } from "../../src/node/log/change_log.ts";
@@ -9,6 +10,7 @@ import {
   type Announcement,
   DEFAULT_SETTINGS,
   type NodeOptions,
+  type Outside,
   type Settings,
   type Store,
 } from "../../src/node/ports.ts";
@@ -18,7 +20,7 @@ import type { ClientRequest, ClientResponse } from "../../src/protocol/requests.
 import { PlainNode } from "../../src/mod.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
+import { DEFAULT_QUOTA_BYTES, jsonBytes } from "../../src/state/limits.ts";
 import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/wire/datagram.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
@@ -38,6 +40,8 @@ export interface ClusterOptions extends
   /** One-way network delay. */
   readonly latencyMs?: number;
   readonly seed?: number;
+  /** Which hosts run flow control, as servers do. By default none, so that tests see whole messages. */
+  readonly hasFlowControl?: (name: string) => boolean;
   /** A node's wall clock at virtual time 0. */
   readonly wallMs?: (name: string) => number;
 }
@@ -140,7 +144,7 @@ export class VirtualCluster {
     const saved = this.disks.has(name) ? decodeState(this.disks.get(name)!, owner) : null;
     if (saved !== null) node.restore(changeLog?.load(saved) ?? saved);
     else this.disks.set(name, encodeState(node.save(), owner));
-    const loop: EffectLoop = new EffectLoop(node, changeLog ?? stateFile, {
+    const outside: Outside = {
       send: (to, message) => {
         this.#transmit(name, to, message);
         if (isFetch(message)) changeLog?.advance();
@@ -161,7 +165,13 @@ export class VirtualCluster {
         this.#hosts.delete(name);
         this.#record(`${name} stops: ${error.message}`);
       },
-    });
+    };
+    const loop: EffectLoop = this.options.hasFlowControl?.(name)
+      ? new FlowLoop(node, changeLog ?? stateFile, outside, {
+        sizeOf: (message) => jsonBytes({ cluster: "test", from: name, leaseWindowMs: 0, message }),
+        report: () => {},
+      })
+      : new EffectLoop(node, changeLog ?? stateFile, outside);
     this.#hosts.set(name, { node, loop });
     this.#record(`${name} starts`);
     loop.push({ kind: "start" });

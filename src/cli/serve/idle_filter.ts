@@ -183,7 +183,7 @@ export class IdleFilter {
 
 /** Poll 0 is the heartbeat of a node that reaches no quorum. */
 function isHeartbeat(message: PeerMessage): boolean {
-  if (message.type === "sync") return (message.hello ?? message.probe) !== undefined;
+  if (message.type === "sync") return message.hello !== undefined;
   if (message.type === "position_request") return message.poll === 0 && !message.wantsTicket;
   return message.type === "position" && message.poll === 0 && message.ticket === undefined;
 }

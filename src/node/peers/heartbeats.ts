@@ -1,4 +1,5 @@
 import { setBounded } from "../bounded_map.ts";
+import { LINKS } from "../links.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import { RoundTrips } from "./round_trips.ts";
 import type { NodeView } from "../node_view.ts";
@@ -52,7 +53,7 @@ export class Heartbeats {
     private readonly own: Readonly<StorageIdentity>,
     private readonly topics: HeartbeatTopics,
   ) {
-    this.roundTrips = new RoundTrips(node);
+    this.roundTrips = new RoundTrips(node, () => node.proposals[LINKS]?.roundTripMs ?? 0);
     this[V1_PEERS] = new V1Peers(node, this);
   }
 

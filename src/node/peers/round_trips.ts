@@ -30,8 +30,12 @@ export class RoundTrips {
   #stampedMs = 0;
   #answered = { tookMs: Infinity, atMs: -Infinity };
 
-  /** `node` is the node that measures. */
-  constructor(readonly node: NodeView) {}
+  readonly #congestedMs: () => number;
+
+  /** `node` is the node that measures. `congestedMs` returns the round trip behind large messages, which heartbeats show too late. */
+  constructor(readonly node: NodeView, congestedMs: () => number = () => 0) {
+    this.#congestedMs = congestedMs;
+  }
 
   /** The round trip to the nearest majority, in milliseconds; 0 if unknown or below `backoffMinMs`. */
   get quorumMs(): number {
@@ -50,7 +54,7 @@ export class RoundTrips {
 
   /** How long to wait for an answer before a message is sent again, in milliseconds. */
   get resendMs(): number {
-    return Math.max(TIMEOUT_FACTOR * this.quorumMs, this.node.settings.retransmitMinMs);
+    return Math.max(TIMEOUT_FACTOR * Math.max(this.quorumMs, this.#congestedMs()), this.node.settings.retransmitMinMs);
   }
 
   /** Returns the next retransmission delay, with exponential backoff. */

@@ -48,7 +48,7 @@ export function describeMessage(message: PeerMessage, write = describeWrite): st
       if (message.fetch !== undefined) return describeFetch(message.fetch);
       if (message.piece !== undefined) return `slice, ${describeSlice(message.piece.slice)}`;
       if (message.hello !== undefined) return `hello, knows version ${message.hello.version}`;
-      if (message.probe !== undefined) return "probe for large messages";
+      if (message.flow !== undefined) return `flow control: ${Object.keys(message.flow)}`;
       if (message.removal !== undefined) return `forwards the removal of ${message.removal.name}`;
       if (message.updates !== undefined) return `forwards ${describeEntry(message, write)}`;
       return `sync, is at @${message.instanceNumber}${describeDecided(message)}`;

@@ -1,0 +1,100 @@
+// Replaces the large parts of a message with references to updates that the receiver has, and fills them in again.
+import type { PeerMessage } from "../protocol/messages.ts";
+import type { Update } from "../state/entry.ts";
+import { MAX_DATAGRAM_BYTES } from "../state/limits.ts";
+import { updateBytes } from "../state/sizes.ts";
+import type { LargeUpdates } from "./large_updates.ts";
+
+/** A shorter value takes hardly more room than a reference. */
+const MIN_VALUE_UNITS = 100;
+
+/** Names a value by the ID of an update and the index of its step. */
+type ValueReference = readonly [id: string, step: number];
+
+/**
+ * Returns the message with an ID in place of each large update; the message itself if there is none.
+ *
+ * A peer may get an update and miss its decision. So in a slice, references replace the values of the updates that the peer `has`.
+ */
+export function abridge(message: PeerMessage, large: LargeUpdates, has: readonly string[]): unknown {
+  const path = pathIn(message);
+  if (path.at(-1) === "changes") return has.length === 0 ? message : abridgeChanges(message, large, has);
+  return mapList<Update>(message, path, (updates) => {
+    const [first] = updates;
+    // An update that was accepted before a restart has no ID yet.
+    if (updates.length === 1 && message.type !== "sync") {
+      const bytes = large.of(first!)?.bytes ?? updateBytes(first!);
+      if (bytes > MAX_DATAGRAM_BYTES) large.intern(first!, bytes);
+    }
+    const hasLarge = !large.isEmpty && updates.some((update) => large.of(update));
+    return hasLarge ? updates.map((update) => large.of(update)?.id ?? update) : updates;
+  });
+}
+
+function abridgeChanges(message: PeerMessage, large: LargeUpdates, has: readonly string[]): unknown {
+  const references = new Map<unknown, ValueReference>();
+  for (const id of has) {
+    const update = large.withId(id)?.update;
+    for (let step = 0; step < (update?.steps?.length ?? 1); step++) {
+      const value = valueOf(update, step);
+      if (typeof value === "string" && value.length >= MIN_VALUE_UNITS) references.set(value, [id, step]);
+    }
+  }
+  return references.size === 0 ? message : mapValues(message, (value) => references.get(value) ?? value);
+}
+
+/** Reverses `abridge` for unvalidated content. The result lacks the updates that are `missing`, and has `null` for their values. */
+export function expand(content: unknown, large: LargeUpdates): { message: unknown; missing: string[] } {
+  const missing: string[] = [];
+  const find = (id: string): Update | undefined => {
+    const found = large.withId(id);
+    if (found === undefined) missing.push(id);
+    else found.phase = "ready";
+    return found?.update;
+  };
+  const path = pathIn(content);
+  const isReference = (value: unknown): value is ValueReference =>
+    Array.isArray(value) && typeof value[0] === "string" && typeof value[1] === "number";
+  const message = path.at(-1) === "changes"
+    ? mapValues(content, (value) => isReference(value) ? valueOf(find(value[0]), value[1]) ?? null : value)
+    : mapList(content, path, (updates) => updates.flatMap((one) => typeof one === "string" ? find(one) ?? [] : [one]));
+  return { message, missing };
+}
+
+function valueOf(update: Update | undefined, step: number): unknown {
+  return Object(update?.steps === undefined ? update : update.steps[step]).value;
+}
+
+const PATHS = {
+  accept: ["value", "updates"],
+  promise: ["acceptedValue", "updates"],
+  snapshot: ["slice", "changes"],
+  piece: ["piece", "slice", "changes"],
+  forward: ["updates"],
+} as const;
+
+/** Returns where a message may have updates or changes. */
+function pathIn(message: unknown): readonly string[] {
+  const { type, piece } = Object(message) as { type?: unknown; piece?: unknown };
+  if (type === "accept" || type === "promise" || type === "snapshot") return PATHS[type];
+  return piece === undefined ? PATHS.forward : PATHS.piece;
+}
+
+/** Replaces the list at a path, if there is one, and copies only what changes. */
+function mapList<T>(json: unknown, path: readonly string[], map: (list: T[]) => unknown, depth = 0): unknown {
+  if (typeof json !== "object" || json === null) return json;
+  const key = path[depth];
+  if (key === undefined) return Array.isArray(json) ? map(json) : json;
+  const before = (json as Record<string, unknown>)[key];
+  const after = mapList(before, path, map, depth + 1);
+  return after === before ? json : { ...json, [key]: after };
+}
+
+/** An instance's changes are the second element of its record, and a row's value is the second element of the row. */
+function mapValues(message: unknown, map: (value: unknown) => unknown): unknown {
+  const mapSeconds = (list: unknown, map: (second: unknown) => unknown): unknown =>
+    Array.isArray(list)
+      ? list.map((one) => Array.isArray(one) && one.length > 1 ? one.with(1, map(one[1])) : one)
+      : list;
+  return mapList(message, pathIn(message), (records) => mapSeconds(records, (changes) => mapSeconds(changes, map)));
+}

@@ -1,0 +1,253 @@
+import { setBounded } from "../node/bounded_map.ts";
+import type { Chain } from "../node/chain.ts";
+import { type Links, SMALL_BYTES } from "../node/links.ts";
+import { randomId } from "../node/storage_id.ts";
+import { type Ack, type Chunk, type Flow, MAX_STREAM_UNITS, type StreamKind } from "../protocol/chunks.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
+import type { Update } from "../state/entry.ts";
+import { MAX_DATAGRAM_BYTES } from "../state/limits.ts";
+import { peerMessage, update as updateShape } from "../wire/peer_shapes.ts";
+import { abridge, expand } from "./abridgment.ts";
+import { LargeUpdates } from "./large_updates.ts";
+import { Link, type LinkHost, PACKET_BYTES } from "./link.ts";
+import { classify, isGreeting } from "./messages.ts";
+import { Reassembly } from "./reassembly.ts";
+import { fromStreamText, toStreamText } from "./stream_text.ts";
+
+/** The share of the window that an entry may fill, and from which a single update is large. */
+const [ENTRY_SHARE, LARGE_SHARE] = [0.9, 0.5];
+/** Maximum number of messages of one kind that wait for a link. */
+const MAX_QUEUED = 8;
+/** Maximum number of tracked peers. Without a secret, senders can invent names. */
+const MAX_PEERS = 256;
+/** A stream without a chunk for this long no longer counts as arriving. The sender of a slice may have to give up TCP first. */
+const ARRIVING_MS = { proposal: 300, slice: 1500 };
+/** How long the delay of chunks counts for the timeouts of the node, and the most that does. */
+const CONGESTED_MS = 800;
+
+const validUpdate = updateShape("keep");
+
+export interface FlowHost {
+  /** Returns the size of a message on the wire, in bytes. */
+  sizeOf(message: PeerMessage): number;
+  send(to: string, message: PeerMessage): void;
+  /** Reports a message that travels in chunks or abridged, so that the network does not see it whole. */
+  report(direction: "sent" | "received", peer: string, message: PeerMessage): void;
+  drop(reason: string): void;
+}
+
+/**
+ * Keeps large messages from holding up small ones. It stands between a node and the network, and sees messages only after the save.
+ *
+ * A message is sent as it is if it fits in a chunk and repeats no other. Otherwise it becomes a stream, and its repetitions are dropped
+ * while that is on its way. Peers of earlier releases get every message as it is.
+ */
+export class FlowControl implements Links {
+  readonly #links = new Map<string, Link>();
+  readonly #large: LargeUpdates;
+  readonly #reassembly = new Reassembly();
+  /** By peer and type, the key of the last message that was sent as it is, but needs TCP. */
+  readonly #lastKeys = new Map<string, string>();
+  /** Each peer's latest message that names an update which has not arrived. */
+  readonly #held = new Map<string, unknown>();
+  #lastStream: { readonly content: unknown; readonly text: string } | null = null;
+  #activeAtMs = -Infinity;
+  /** Whether `review` has work that should not wait for the timer. */
+  needsReview = false;
+
+  constructor(private readonly node: Chain, private readonly host: FlowHost) {
+    this.#large = new LargeUpdates(node, this.#links);
+  }
+
+  // What the node asks.
+
+  get entryBytes(): number | null {
+    const { heartbeats, peers } = this.node;
+    if (peers.some((name) => !this.#links.has(name) && heartbeats.of(name) !== null)) return null;
+    const window = this.#quorumWindow;
+    return window === null ? null : Math.max(ENTRY_SHARE * window, SMALL_BYTES);
+  }
+
+  get roundTripMs(): number {
+    const { env, peers, quorumSize } = this.node;
+    if (env.now() - this.#activeAtMs > CONGESTED_MS) return 0;
+    const timesMs = peers.flatMap((name) => this.#links.get(name)?.roundTripMs(CONGESTED_MS) ?? []);
+    return timesMs.sort((a, b) => a - b)[quorumSize - 2] ?? 0;
+  }
+
+  get silentPeers(): readonly string[] {
+    return this.node.peers.filter((name) => this.#links.get(name)?.isSilent && this.#links.get(name)!.isActive);
+  }
+
+  mayPropose(update: Update, bytes: number): boolean {
+    if (bytes <= SMALL_BYTES || (this.#large.of(update) === undefined && bytes <= this.#largeBytes)) return true;
+    const large = this.#large.intern(update, bytes);
+    if (large.phase === "kept") [large.phase, this.needsReview] = ["queued", true];
+    return large.phase === "ready";
+  }
+
+  /** The narrowest window of the fastest majority; `null` if none has flow control, or this node is one by itself. */
+  get #quorumWindow(): number | null {
+    const { peers, quorumSize } = this.node;
+    const links = peers.flatMap((name) => this.#links.get(name) ?? []);
+    return links.map((link) => link.isSilent ? 0 : link.windowUnits).sort((a, b) => b - a)[quorumSize - 2] ?? null;
+  }
+
+  get #largeBytes(): number {
+    const window = this.#quorumWindow;
+    return window === null ? Infinity : Math.max(Math.min(LARGE_SHARE * window, MAX_DATAGRAM_BYTES), SMALL_BYTES);
+  }
+
+  // Sending.
+
+  send(to: string, given: PeerMessage): void {
+    const message = isGreeting(given) ? { ...given, has: given.fetch ? this.#large.undecidedIds : [] } : given;
+    const link = this.#links.get(to);
+    if (link === undefined) return this.host.send(to, message);
+    const content = abridge(message, this.#large, link.peerHas);
+    // The list holds for one answer, because the peer may restart.
+    if (link.peerHas.length > 0 && classify(message)[0] === "slice") link.peerHas = [];
+    const whole = content === message ? message : this.#wrap({ abridged: content });
+    const bytes = this.host.sizeOf(whole);
+    const isStreamed = bytes > PACKET_BYTES && this.#needsStream(to, link, message, bytes);
+    if (isStreamed || whole !== message) this.host.report("sent", to, message);
+    if (!isStreamed) return this.host.send(to, whole);
+    const [kind, key] = classify(message);
+    if (this.isOnItsWay(link, key)) return;
+    // A broadcast passes the same object for every peer.
+    if (this.#lastStream?.content !== content) this.#lastStream = { content, text: toStreamText(content) };
+    const { text } = this.#lastStream;
+    if (text.length > MAX_STREAM_UNITS) return this.host.drop(`${message.type}: too large to send`);
+    // The oldest is under way, and the newest matter most.
+    const queued = link.streams.filter((stream) => stream.kind === kind);
+    if (queued.length >= MAX_QUEUED) link.cancel((stream) => stream === queued[1]);
+    link.add({ id: randomId(this.node.env), kind, key, text });
+  }
+
+  protected isOnItsWay(link: Link, key: string): boolean {
+    return link.find(key) !== undefined;
+  }
+
+  #needsStream(to: string, link: Link, message: PeerMessage, bytes: number): boolean {
+    // Acknowledgments may be all that gets lost, as with a host of another cluster.
+    if (link.isDown) return bytes > MAX_DATAGRAM_BYTES;
+    if (bytes > link.chunkUnits || link.isCongested || message.type === "snapshot") return true;
+    const [slot, [, key]] = [`${to} ${message.type}`, classify(message)];
+    if (this.#lastKeys.get(slot) === key || link.find(key) !== undefined) return true;
+    setBounded(this.#lastKeys, slot, key, MAX_PEERS);
+    return false;
+  }
+
+  #wrap(flow: Flow): PeerMessage {
+    const { clusterId } = this.node.state;
+    return { type: "sync", instanceNumber: 0, flow, ...(clusterId !== undefined && { clusterId }) };
+  }
+
+  // Receiving.
+
+  /** Returns the messages for the node. */
+  receive(from: string, message: PeerMessage): readonly PeerMessage[] {
+    if (message.type !== "sync" || message.flow === undefined) return [this.#noteSender(from, message)];
+    const { chunk, ack, abridged, wants } = message.flow;
+    if (ack !== undefined) this.#receiveAck(from, ack);
+    const wanted = wants === undefined ? undefined : this.#large.withId(wants);
+    if (wanted !== undefined) {
+      wanted.holders.delete(from);
+      this.#large.sendTo([from], wanted);
+    }
+    const content = chunk === undefined ? abridged : this.#receiveChunk(from, chunk);
+    return content === undefined ? [] : this.#expand(from, content);
+  }
+
+  /** Learns whether the peer has flow control. Under protocol version 1, it may be downgraded to a release without heartbeats. */
+  #noteSender(from: string, message: PeerMessage): PeerMessage {
+    if (!isGreeting(message)) return message;
+    const { env, state } = this.node;
+    const link = !message.has || state.version === 1 ? null : this.#links.get(from) ?? this.createLink({
+      links: this.#links,
+      now: () => env.now(),
+      send: (chunk) => {
+        this.#activeAtMs = env.now();
+        this.host.send(from, this.#wrap({ chunk }));
+      },
+      sizeOf: (chunk) => this.host.sizeOf(this.#wrap({ chunk })),
+    });
+    setBounded(this.#links, from, link, MAX_PEERS);
+    // The stamps are rounded, and one from before a restart may lie in the future.
+    const tookMs = env.now() - (message.hello?.echoMs ?? Infinity) + 1;
+    if (tookMs >= 0) link?.window.sample(tookMs);
+    link?.heard();
+    if (link !== null && message.fetch !== undefined) link.peerHas = message.has!;
+    this.#reassembly.expire(env.now());
+    return message;
+  }
+
+  protected createLink(host: LinkHost): Link {
+    return new Link(host);
+  }
+
+  #receiveAck(from: string, ack: Ack): void {
+    const complete = this.#links.get(from)?.receive(ack);
+    if (complete?.kind !== "update") return;
+    this.#large.withId(complete.id)?.holders.add(from);
+    this.needsReview = true;
+  }
+
+  /** Returns the content of the message that the chunk completes, if any. */
+  #receiveChunk(from: string, chunk: Chunk): unknown {
+    const { id, kind, length, offset, sentAtMs, tcp } = chunk;
+    const { upTo, text } = this.#large.withId(id) ? { upTo: length } : this.#reassembly.add(chunk, this.node.env.now());
+    this.host.send(from, this.#wrap({ ack: { id, offset, upTo, sentAtMs, tcp } }));
+    if (text === undefined) return undefined;
+    const content = fromStreamText(text) ?? null;
+    if (kind !== "update") return content;
+    if (validUpdate(content) !== null) return void this.host.drop("a malformed update");
+    this.#large.add(id, content as Update, length).holders.add(from);
+    const held = this.#held.get(from);
+    this.#held.delete(from);
+    return held;
+  }
+
+  /** Fills in the large updates. If one is missing, it holds the message and asks the sender. */
+  #expand(from: string, content: unknown): readonly PeerMessage[] {
+    const { message, missing } = expand(content, this.#large) as { message: PeerMessage; missing: string[] };
+    if (peerMessage(message) !== null) {
+      this.host.drop("a message that is malformed, or names a forgotten update");
+      return [];
+    }
+    // A forwarded update may be dropped at any time, but an entry or a slice must be whole.
+    if (missing.length === 0 || (message.type === "sync" && message.piece === undefined)) {
+      this.host.report("received", from, message);
+      return [this.#noteSender(from, message)];
+    }
+    const { instanceNumber, peers } = this.node;
+    const ahead = "proposalId" in message ? message.instanceNumber - instanceNumber : -1;
+    if (ahead < 0 || ahead > 1 || !peers.includes(from)) return [];
+    this.#held.set(from, content);
+    this.host.send(from, this.#wrap({ wants: missing[0]! }));
+    return [];
+  }
+
+  // Time.
+
+  /** Whether `review` must be called periodically. */
+  get isActive(): boolean {
+    for (const link of this.#links.values()) if (link.isActive) return true;
+    return !this.#large.isEmpty;
+  }
+
+  /** Handles timeouts and the phases of large updates. Returns whether the node should ask again. */
+  review(): boolean {
+    this.needsReview = false;
+    this.#lastStream = null;
+    for (const link of this.#links.values()) link.checkTimeout();
+    return this.#large.review() || this.silentPeers.length > 0;
+  }
+
+  /** Returns whether this node is receiving such a message, or sending a proposal. */
+  isInTransit(kind: StreamKind & keyof typeof ARRIVING_MS): boolean {
+    const isSending = (link: Link) => !link.isSilent && link.streams.some((stream) => stream.kind === kind);
+    return this.#reassembly.isArriving(kind, this.node.env.now() - ARRIVING_MS[kind]) ||
+      (kind === "proposal" && this.#links.values().some(isSending));
+  }
+}

@@ -1,0 +1,240 @@
+import type { Ack, Chunk, StreamKind } from "../protocol/chunks.ts";
+import { MAX_DATAGRAM_BYTES } from "../state/limits.ts";
+import { Window } from "./window.ts";
+
+/** A message of this size fits in one IP packet, also when it is encrypted. */
+export const PACKET_BYTES = 1080;
+/** The usual text in such a packet. */
+const PACKET_UNITS = 820;
+/** Linux's default receive buffer holds about 90 full datagrams. */
+const MAX_UDP_WINDOW = 72 * PACKET_UNITS;
+const CHUNKS_PER_WINDOW = 4;
+const [MIN_TIMEOUT_MS, MAX_TIMEOUT_MS] = [200, 1000];
+/** After these numbers of timeouts in a row, TCP counts as blocked, and the peer as down. */
+const [TCP_TIMEOUTS, DOWN_TIMEOUTS] = [2, 5];
+const TCP_PROBE_MS = 250;
+/** A chunk is lost if one has arrived that left a round trip and this much later. */
+const REORDER_MS = 10;
+
+type Range = readonly [from: number, to: number];
+
+/** A text on its way to one peer. */
+export interface Stream {
+  readonly id: string;
+  readonly kind: StreamKind;
+  readonly text: string;
+  /** Equal for messages that repeat each other. */
+  readonly key: string;
+  /** How much the peer has without a gap. */
+  upTo: number;
+  unsent: Range[];
+}
+
+/** An unacknowledged chunk. */
+interface Flight {
+  readonly stream: Stream;
+  readonly range: Range;
+  readonly sentAtMs: number;
+  readonly inFlight: number;
+}
+
+export interface LinkHost {
+  /** All links of the host, which may share its uplink. */
+  readonly links: ReadonlyMap<string, Link>;
+  now(): number;
+  send(chunk: Chunk): void;
+  /** Returns the size of a message with this chunk, in bytes. */
+  sizeOf(chunk: Chunk): number;
+}
+
+/**
+ * Sends streams to one peer, in chunks and within a window.
+ *
+ * Silence may only mean that the link is slow, so a timeout sends an empty probe. A chunk is repeated once a later one has overtaken it.
+ * While TCP delivers nothing, chunks are small enough for UDP. So any message arrives wherever a vote does.
+ *
+ * Source: RFC 9002, section 6.
+ */
+export class Link {
+  readonly window: Window = new Window();
+  /** Oldest first. */
+  streams: Stream[] = [];
+  /** The large updates that the peer has named in its last request for a slice. */
+  peerHas: readonly string[] = [];
+  #flights: Flight[] = [];
+  #inFlight = 0;
+  #usesTcp = true;
+  #timeouts = 0;
+  #waitsSinceMs = 0;
+  #probedAtMs = -Infinity;
+  #measuredAtMs = -Infinity;
+  #turn = 0;
+
+  constructor(private readonly host: LinkHost) {}
+
+  get windowUnits(): number {
+    return Math.min(this.window.units, this.#usesTcp ? Infinity : MAX_UDP_WINDOW);
+  }
+
+  /** The size of a chunk. A message that is no larger need not be split. */
+  get chunkUnits(): number {
+    const share = Math.min(Math.floor(this.window.units / CHUNKS_PER_WINDOW), MAX_DATAGRAM_BYTES);
+    return Math.max(this.#usesTcp ? share : 0, PACKET_UNITS);
+  }
+
+  /** Whether an acknowledgment is overdue. */
+  get isLate(): boolean {
+    return this.#timeouts > 0;
+  }
+
+  get isCongested(): boolean {
+    return this.isLate || this.#inFlight >= this.windowUnits;
+  }
+
+  /** Whether probes over both TCP and UDP are unanswered. */
+  get isSilent(): boolean {
+    return this.#timeouts > TCP_TIMEOUTS;
+  }
+
+  get isDown(): boolean {
+    return this.#timeouts >= DOWN_TIMEOUTS;
+  }
+
+  /** Whether anything waits for an acknowledgment. A cancelled stream counts, so that a blocked port is found before it matters. */
+  get isActive(): boolean {
+    return this.streams.length > 0 || this.#flights.length > 0;
+  }
+
+  /** Returns the round trip of chunks, including one that is overdue; 0 if none was sent within `maxMs`. */
+  roundTripMs(maxMs: number): number {
+    const nowMs = this.host.now();
+    if (!this.isActive && nowMs - this.#waitsSinceMs > maxMs) return 0;
+    return Math.min(Math.max(this.window.roundTripMs, nowMs - (this.#flights[0]?.sentAtMs ?? nowMs)), maxMs);
+  }
+
+  find(key: string): Stream | undefined {
+    return this.streams.find((stream) => stream.key === key);
+  }
+
+  add(content: Pick<Stream, "id" | "kind" | "text" | "key">): void {
+    const wasActive = this.isActive;
+    if (!wasActive) this.#waitsSinceMs = this.host.now();
+    this.streams.push({ ...content, upTo: 0, unsent: [[0, content.text.length]] });
+    if (!this.isLate) this.#fillWindow();
+    else if (!wasActive) this.#probe(this.#usesTcp);
+  }
+
+  cancel(isObsolete: (stream: Stream) => boolean): void {
+    this.streams = this.streams.filter((stream) => !isObsolete(stream));
+  }
+
+  /** Call this when a heartbeat shows that the peer runs. */
+  heard(): void {
+    if (this.isSilent) this.#probe(false);
+    if (!this.#usesTcp) this.#probe(true);
+  }
+
+  /** Returns the stream that the acknowledgment completes, if any. */
+  receive({ id, offset, upTo, sentAtMs, tcp }: Ack): Stream | null {
+    const nowMs = this.host.now();
+    // It answers an earlier process.
+    if (sentAtMs > nowMs) return null;
+    this.#timeouts = 0;
+    this.#waitsSinceMs = nowMs;
+    this.#usesTcp ||= tcp;
+    const stream = this.streams.find((stream) => stream.id === id);
+    if (stream !== undefined) stream.upTo = Math.max(stream.upTo, upTo);
+    const lostBeforeMs = sentAtMs - REORDER_MS - this.window.roundTripMs;
+    this.#flights = this.#flights.filter((flight) => {
+      const [from, to] = flight.range;
+      const isOwn = flight.stream.id === id;
+      if (isOwn && from === offset && flight.sentAtMs === sentAtMs) {
+        this.window.acknowledged(to - from, flight.inFlight, this.#queuedElsewhere(sentAtMs), nowMs - sentAtMs);
+        this.#measuredAtMs = nowMs;
+      } else if (!isOwn || to > upTo || flight.sentAtMs > sentAtMs) {
+        if (flight.sentAtMs >= lostBeforeMs) return true;
+        flight.stream.unsent.unshift(flight.range);
+        this.window.lost(to - from);
+      }
+      this.#inFlight -= to - from;
+      return false;
+    });
+    const isComplete = stream !== undefined && upTo >= stream.text.length;
+    if (isComplete) this.cancel((other) => other === stream);
+    else if (stream?.unsent.length === 0 && !this.#flights.some((flight) => flight.stream === stream)) {
+      // The peer has restarted, or dropped the beginning for lack of room.
+      stream.upTo = upTo;
+      stream.unsent = [[upTo, stream.text.length]];
+    }
+    this.#fillWindow();
+    return isComplete ? stream : null;
+  }
+
+  #queuedElsewhere(sinceMs: number): number {
+    const others = this.host.links.values().filter((link) => link !== this && link.#measuredAtMs >= sinceMs);
+    return others.reduce((sum, { window }) => sum + window.queuedUnits, 0);
+  }
+
+  /** Call this periodically while the link is active. */
+  checkTimeout(): void {
+    const nowMs = this.host.now();
+    const backoffMs = Math.min(MIN_TIMEOUT_MS * 2 ** this.#timeouts, MAX_TIMEOUT_MS);
+    const limitMs = Math.max(backoffMs, Math.min(3 * this.window.roundTripMs, 3 * MAX_TIMEOUT_MS));
+    if (!this.isActive || nowMs - this.#waitsSinceMs < limitMs) return;
+    this.#waitsSinceMs = nowMs;
+    if (++this.#timeouts >= TCP_TIMEOUTS) this.giveUpTcp();
+    this.#probe(this.#usesTcp);
+    if (!this.isDown) return;
+    // Messages may get lost, and would be stale by now.
+    this.cancel(({ kind }) => kind !== "update");
+    for (const { stream, range } of this.#flights.splice(0)) stream.unsent.unshift(range);
+    this.#inFlight = 0;
+  }
+
+  protected giveUpTcp(): void {
+    this.#usesTcp = false;
+  }
+
+  #probe(tcp: boolean): void {
+    const { id = "", kind = "message", text = "" } = this.streams[0] ?? {};
+    const sentAtMs = Math.floor(this.host.now());
+    if (tcp) this.#probedAtMs = sentAtMs;
+    this.host.send({ id, kind, length: text.length, offset: text.length, text: "", sentAtMs, tcp });
+  }
+
+  #fillWindow(): void {
+    while (this.#inFlight < this.windowUnits) {
+      const stream = this.#nextStream();
+      if (stream === undefined) return;
+      if (!this.#usesTcp && this.host.now() - this.#probedAtMs >= TCP_PROBE_MS) this.#probe(true);
+      const [start, end] = stream.unsent.shift()!;
+      const from = Math.max(start, stream.upTo);
+      if (from >= end) continue;
+      const chunk = this.#cut(stream, from, end);
+      const to = from + chunk.text.length;
+      if (to < end) stream.unsent.unshift([to, end]);
+      this.#inFlight += to - from;
+      this.#flights.push({ stream, range: [from, to], sentAtMs: chunk.sentAtMs, inFlight: this.#inFlight });
+      this.host.send(chunk);
+    }
+  }
+
+  /** The oldest stream and the shortest take turns, so that neither starves. All writes wait for a proposal, so it counts as the shortest. */
+  #nextStream(): Stream | undefined {
+    const waiting = this.streams.filter(({ unsent }) => unsent.length > 0);
+    if (waiting.length < 2 || this.#turn++ % 2 === 0) return waiting[0];
+    const left = ({ kind, text, upTo }: Stream) => kind === "proposal" ? 0 : text.length - upTo;
+    return waiting.reduce((shortest, stream) => left(stream) < left(shortest) ? stream : shortest);
+  }
+
+  #cut({ id, kind, text }: Stream, offset: number, end: number): Chunk {
+    const [sentAtMs, tcp] = [Math.floor(this.host.now()), this.#usesTcp];
+    for (let units = Math.min(this.chunkUnits, end - offset);;) {
+      const chunk = { id, kind, length: text.length, offset, text: text.slice(offset, offset + units), sentAtMs, tcp };
+      const excess = tcp ? 0 : this.host.sizeOf(chunk) - PACKET_BYTES;
+      if (excess <= 0 || units === 1) return chunk;
+      // A unit takes up to three bytes.
+      units = Math.max(units - Math.ceil(excess / 3) - 16, 1);
+    }
+  }
+}

@@ -1,0 +1,19 @@
+// A chunk is JSON inside JSON. Quotes and backslashes change places with rare characters, so that they are not escaped a second time.
+
+export function toStreamText(content: unknown): string {
+  return swap(swap(JSON.stringify(content), '"', "`"), "\\", "^");
+}
+
+/** Returns `undefined` if the text is malformed. */
+export function fromStreamText(text: string): unknown {
+  try {
+    return JSON.parse(swap(swap(text, "`", '"'), "^", "\\"));
+  } catch {
+    return undefined;
+  }
+}
+
+/** JSON text has no control characters, so one can serve as the placeholder. */
+function swap(text: string, common: string, rare: string): string {
+  return text.replaceAll(rare, "\0").replaceAll(common, rare).replaceAll("\0", common);
+}

@@ -1,0 +1,30 @@
+import { flowOf, type PeerMessage } from "../../protocol/messages.ts";
+
+/** A larger message needs TCP between hosts. */
+const MAX_UDP_BYTES = 1200;
+/** A full queue drops one in this many datagrams. */
+const DROP_EVERY = 4;
+
+/** The uplinks of the hosts. Each sends one message at a time, and has a queue of limited length. */
+export class Bandwidth {
+  /** Whether a firewall drops TCP, and fragments too. */
+  blocksTcp = false;
+  /** The bytes that were sent, by sender and receiver. */
+  readonly sent: Map<string, number> = new Map();
+  readonly #freeAtMs = new Map<string, number>();
+  #overflows = 0;
+
+  constructor(public bytesPerMs: number, private readonly queueMs: number = 200) {}
+
+  /** Returns when a message has left its host, from now; `null` if it is lost. */
+  delayMs(from: string, to: string, message: PeerMessage, bytes: number, nowMs: number): number | null {
+    const isTcp = bytes > MAX_UDP_BYTES || flowOf(message)?.chunk?.tcp;
+    const backlogMs = Math.max((this.#freeAtMs.get(from) ?? 0) - nowMs, 0);
+    if (isTcp ? this.blocksTcp : backlogMs > this.queueMs && ++this.#overflows % DROP_EVERY === 0) return null;
+    const takesMs = bytes / this.bytesPerMs;
+    this.#freeAtMs.set(from, nowMs + backlogMs + takesMs);
+    this.sent.set(`${from} to ${to}`, (this.sent.get(`${from} to ${to}`) ?? 0) + bytes);
+    // What does not fit in the queue waits in TCP's send buffer, where datagrams overtake it.
+    return takesMs + (isTcp ? backlogMs : Math.min(backlogMs, this.queueMs));
+  }
+}
