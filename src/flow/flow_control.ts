@@ -2,10 +2,10 @@ import { setBounded } from "../node/bounded_map.ts";
 import type { Chain } from "../node/chain.ts";
 import { type Links, SMALL_BYTES } from "../node/links.ts";
 import { randomId } from "../node/storage_id.ts";
-import { type Ack, type Chunk, type Flow, MAX_STREAM_UNITS, type StreamKind } from "../protocol/chunks.ts";
+import type { Ack, Chunk, Flow, StreamKind } from "../protocol/chunks.ts";
 import type { PeerMessage } from "../protocol/messages.ts";
 import type { Update } from "../state/entry.ts";
-import { MAX_DATAGRAM_BYTES } from "../state/limits.ts";
+import { MAX_DATAGRAM_BYTES, MAX_STREAM_UNITS } from "../state/limits.ts";
 import { peerMessage, update as updateShape } from "../wire/peer_shapes.ts";
 import { abridge, expand } from "./abridgment.ts";
 import { LargeUpdates } from "./large_updates.ts";
@@ -116,7 +116,7 @@ export class FlowControl implements Links {
     if (this.isOnItsWay(link, key)) return;
     // A broadcast passes the same object for every peer.
     if (this.#lastStream?.content !== content) this.#lastStream = { content, text: toStreamText(content) };
-    const { text } = this.#lastStream;
+    const { text } = this.#lastStream!;
     if (text.length > MAX_STREAM_UNITS) return this.host.drop(`${message.type}: too large to send`);
     // The oldest is under way, and the newest matter most.
     const queued = link.streams.filter((stream) => stream.kind === kind);
@@ -149,6 +149,7 @@ export class FlowControl implements Links {
   receive(from: string, message: PeerMessage): readonly PeerMessage[] {
     if (message.type !== "sync" || message.flow === undefined) return [this.#noteSender(from, message)];
     const { chunk, ack, abridged, wants } = message.flow;
+    if (!this.#links.has(from)) this.#connect(from);
     if (ack !== undefined) this.#receiveAck(from, ack);
     const wanted = wants === undefined ? undefined : this.#large.withId(wants);
     if (wanted !== undefined) {
@@ -159,27 +160,42 @@ export class FlowControl implements Links {
     return content === undefined ? [] : this.#expand(from, content);
   }
 
-  /** Learns whether the peer has flow control. Under protocol version 1, it may be downgraded to a release without heartbeats. */
+  /** Learns whether the peer has flow control. */
   #noteSender(from: string, message: PeerMessage): PeerMessage {
     if (!isGreeting(message)) return message;
-    const { env, state } = this.node;
-    const link = !message.has || state.version === 1 ? null : this.#links.get(from) ?? this.createLink({
+    const nowMs = this.node.env.now();
+    this.#reassembly.expire(nowMs);
+    if (message.has === undefined || this.#isProtocolV1) this.#links.delete(from);
+    else {
+      const link = this.#links.get(from) ?? this.#connect(from)!;
+      if (message.fetch !== undefined) link.peerHas = message.has;
+      // The stamps are rounded.
+      else link.heard(nowMs - message.hello!.echoMs! + 1);
+    }
+    return message;
+  }
+
+  /** A peer may then be downgraded to a release without heartbeats. */
+  get #isProtocolV1(): boolean {
+    return this.node.state.version === 1 && this.node.instanceNumber > 0;
+  }
+
+  #connect(peer: string): Link | null {
+    if (this.#isProtocolV1) return null;
+    const { env } = this.node;
+    const link = this.createLink({
       links: this.#links,
       now: () => env.now(),
+      sizeOf: (chunk) => this.host.sizeOf(this.#wrap({ chunk })),
       send: (chunk) => {
         this.#activeAtMs = env.now();
-        this.host.send(from, this.#wrap({ chunk }));
+        this.host.send(peer, this.#wrap({ chunk }));
       },
-      sizeOf: (chunk) => this.host.sizeOf(this.#wrap({ chunk })),
     });
-    setBounded(this.#links, from, link, MAX_PEERS);
-    // The stamps are rounded, and one from before a restart may lie in the future.
-    const tookMs = env.now() - (message.hello?.echoMs ?? Infinity) + 1;
-    if (tookMs >= 0) link?.window.sample(tookMs);
-    link?.heard();
-    if (link !== null && message.fetch !== undefined) link.peerHas = message.has!;
-    this.#reassembly.expire(env.now());
-    return message;
+    setBounded(this.#links, peer, link, MAX_PEERS);
+    // This tells the peer about this node's flow control before the next heartbeat does.
+    link.probe(false);
+    return link;
   }
 
   protected createLink(host: LinkHost): Link {

@@ -1,6 +1,6 @@
 import type { Chain } from "../node/chain.ts";
 import { randomId } from "../node/storage_id.ts";
-import { MAX_NAMED } from "../protocol/chunks.ts";
+import { MAX_NAMED } from "../state/limits.ts";
 import type { Update } from "../state/entry.ts";
 import type { Link } from "./link.ts";
 import { toStreamText } from "./stream_text.ts";

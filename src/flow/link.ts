@@ -121,17 +121,18 @@ export class Link {
     if (!wasActive) this.#waitsSinceMs = this.host.now();
     this.streams.push({ ...content, upTo: 0, unsent: [[0, content.text.length]] });
     if (!this.isLate) this.#fillWindow();
-    else if (!wasActive) this.#probe(this.#usesTcp);
+    else if (!wasActive) this.probe(this.#usesTcp);
   }
 
   cancel(isObsolete: (stream: Stream) => boolean): void {
     this.streams = this.streams.filter((stream) => !isObsolete(stream));
   }
 
-  /** Call this when a heartbeat shows that the peer runs. */
-  heard(): void {
-    if (this.isSilent) this.#probe(false);
-    if (!this.#usesTcp) this.#probe(true);
+  /** Call this when a heartbeat shows that the peer runs, with its round trip. That may be negative after a restart. */
+  heard(tookMs: number): void {
+    if (tookMs >= 0) this.window.sample(tookMs);
+    if (this.isSilent) this.probe(false);
+    if (!this.#usesTcp) this.probe(true);
   }
 
   /** Returns the stream that the acknowledgment completes, if any. */
@@ -139,6 +140,7 @@ export class Link {
     const nowMs = this.host.now();
     // It answers an earlier process.
     if (sentAtMs > nowMs) return null;
+    this.window.sample(nowMs - sentAtMs);
     this.#timeouts = 0;
     this.#waitsSinceMs = nowMs;
     this.#usesTcp ||= tcp;
@@ -183,7 +185,7 @@ export class Link {
     if (!this.isActive || nowMs - this.#waitsSinceMs < limitMs) return;
     this.#waitsSinceMs = nowMs;
     if (++this.#timeouts >= TCP_TIMEOUTS) this.giveUpTcp();
-    this.#probe(this.#usesTcp);
+    this.probe(this.#usesTcp);
     if (!this.isDown) return;
     // Messages may get lost, and would be stale by now.
     this.cancel(({ kind }) => kind !== "update");
@@ -195,7 +197,7 @@ export class Link {
     this.#usesTcp = false;
   }
 
-  #probe(tcp: boolean): void {
+  probe(tcp: boolean): void {
     const { id = "", kind = "message", text = "" } = this.streams[0] ?? {};
     const sentAtMs = Math.floor(this.host.now());
     if (tcp) this.#probedAtMs = sentAtMs;
@@ -206,7 +208,7 @@ export class Link {
     while (this.#inFlight < this.windowUnits) {
       const stream = this.#nextStream();
       if (stream === undefined) return;
-      if (!this.#usesTcp && this.host.now() - this.#probedAtMs >= TCP_PROBE_MS) this.#probe(true);
+      if (!this.#usesTcp && this.host.now() - this.#probedAtMs >= TCP_PROBE_MS) this.probe(true);
       const [start, end] = stream.unsent.shift()!;
       const from = Math.max(start, stream.upTo);
       if (from >= end) continue;

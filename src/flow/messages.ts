@@ -16,7 +16,7 @@ export function classify(message: PeerMessage): readonly [kind: StreamKind, key:
   return ["message", `sync ${message.updates?.[0]?.session} ${message.updates?.length}`];
 }
 
-/** These messages say whether their sender has flow control. Release 0.1, which drops unknown keys, knows neither of them. */
+/** These messages say whether their sender has flow control. They go only to peers that ignore unknown keys. */
 export function isGreeting(message: PeerMessage): message is SyncMessage & PeerMessage {
-  return message.type === "sync" && (message.hello ?? message.fetch) !== undefined;
+  return message.type === "sync" && (message.hello?.echoMs ?? message.fetch) !== undefined;
 }

@@ -31,7 +31,7 @@ export class Window {
     return DELAY_FACTOR * this.#baseMs + QUEUE_MS;
   }
 
-  /** Takes the round trip of a small message. */
+  /** Takes the round trip of any message. */
   sample(tookMs: number): void {
     if (this.#baseMs === Infinity) this.roundTripMs = tookMs;
     this.#baseMs = Math.min(this.#baseMs, tookMs);
@@ -42,7 +42,6 @@ export class Window {
    * other links have queued meanwhile.
    */
   acknowledged(units: number, inFlight: number, elsewhere: number, tookMs: number): void {
-    this.sample(tookMs);
     // A smaller window would not help against a longer route, a slow disk or foreign traffic.
     if (tookMs > this.#toleratedMs && inFlight + elsewhere <= HARMLESS_UNITS) this.#baseMs = tookMs;
     this.roundTripMs += (tookMs - this.roundTripMs) / 4;

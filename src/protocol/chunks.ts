@@ -47,9 +47,3 @@ export interface Flow {
   /** The ID of an update that the sender lacks. */
   readonly wants?: string;
 }
-
-/** The maximum length of a stream, which is that of a line over TCP. */
-export const MAX_STREAM_UNITS: number = 4 * 1024 * 1024;
-
-/** Maximum number of IDs in `has`. */
-export const MAX_NAMED = 16;

@@ -35,8 +35,6 @@ export const LIVENESS_CLIENTS = 3;
 const DELAY_MS = 1;
 /** Accepts are slower than prepares, so proposers that never back off livelock. */
 const ACCEPT_DELAY_MS = 4;
-/** The extra delay on the links of a drill's slow node. */
-const SLOW_LINK_MS = 15;
 const SAVE_MS = 0.3;
 
 const RETRY_MS = 400;
@@ -179,11 +177,12 @@ export class LivenessPhase implements Scheduler {
   }
 
   datagram(datagram: Datagram): void {
-    const { id, type, from, to } = datagram;
+    const { id, type } = datagram;
     this.#statusCheck.observe(datagram);
     this.#drill?.observe(datagram);
     if (acknowledgesWorkload(datagram)) this.#backlogEvent = this.world.events;
-    const slowMs = from === this.#drill?.slowNode || to === this.#drill?.slowNode ? SLOW_LINK_MS : 0;
+    const slowMs = this.#drill === null ? 0 : this.#drill.delayMs(datagram);
+    if (slowMs === null) return this.#schedule({ kind: "drop", datagram: id }, 0);
     this.#schedule({ kind: "deliver", datagram: id }, slowMs + (type === "accept" ? ACCEPT_DELAY_MS : DELAY_MS));
   }
 

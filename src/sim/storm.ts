@@ -11,6 +11,7 @@ import { drawConfigurations, drawExtraFaults, drawReleases } from "./faults/extr
 import { CustomCommands } from "./custom_commands.ts";
 import { drawHostFaults, HOST_FAULT_RATE } from "./faults/hosts.ts";
 import { drawRefills } from "./faults/refills.ts";
+import { type LargeWrite, SlowLinks } from "./faults/slow_links.ts";
 import { FaultInjector, type FollowUp } from "./faults/injector.ts";
 import { Random } from "../machine/random.ts";
 import {
@@ -58,6 +59,7 @@ type Item =
   | { readonly kind: "fault"; readonly fault: Fault; readonly generation: number }
   | FollowUp
   | StoreCall
+  | LargeWrite
   | { readonly kind: "plan"; readonly call: Extract<WorldEvent, { kind: "call" }>; readonly generation: number }
   | {
     readonly kind: "wait";
@@ -85,6 +87,7 @@ export class Storm implements Scheduler {
   #targeting: LeaseTargeting | null;
   readonly #commands: CustomCommands;
   readonly #workload: StoreWorkload;
+  readonly #links: SlowLinks | null;
 
   /** `observe` is called for each event. */
   constructor(
@@ -132,6 +135,9 @@ export class Storm implements Scheduler {
     });
     this.#commands = new CustomCommands(this.world, subject, genes.seed);
     this.#workload = new StoreWorkload(this.world, (atMs, item) => this.#queue.add(atMs, item));
+    this.#links = subject.faults?.includes("links")
+      ? new SlowLinks(this.world, genes.seed, this.stormMs, (atMs, item) => this.#queue.add(atMs, item))
+      : null;
     this.#injector = new FaultInjector(
       this.world,
       this.stormMs,
@@ -165,7 +171,9 @@ export class Storm implements Scheduler {
     const { lossRate, duplicateRate, lateRate, lateFactor, delayMs } = this.#profile;
     const random = this.#random;
     const meanMs = delayMs(from, to) * (random.chance(lateRate) ? lateFactor : 1);
-    const atMs = this.world.nowMs + random.wait(meanMs) +
+    const queuedMs = this.#links === null ? 0 : this.#links.delayMs(datagram);
+    if (queuedMs === null) return void this.#queue.add(this.world.nowMs, { kind: "drop", datagram: id });
+    const atMs = this.world.nowMs + queuedMs + random.wait(meanMs) +
       (this.#targeting?.delayMs(random, datagram, this.world.nowMs) ?? 0);
     const isLost = random.chance(lossRate) || this.#targeting?.loses(random, datagram, this.world.nowMs);
     const kind = isLost ? "drop" : "deliver";
@@ -206,6 +214,7 @@ export class Storm implements Scheduler {
       this.#queue.add(atMs, { kind: "fault", fault, generation });
     }
     if (this.subject.faults?.includes("store")) this.#workload.plan(seed, span);
+    if (this.subject.createMachine === undefined) this.#links?.plan(span);
     for (const { atMs, node, operation } of calls) {
       this.#queue.add(atMs, { kind: "plan", call: { kind: "call", client: 0, operation, node }, generation });
     }
@@ -255,6 +264,8 @@ export class Storm implements Scheduler {
         return this.#injector.discardCorruptFile(item.node, atMs);
       case "store_call":
         return this.#workload.call(item, atMs);
+      case "large_write":
+        return this.#links!.write(atMs);
       case "plan":
         if (item.generation === this.#generation) this.#call(item.call, atMs);
         return;

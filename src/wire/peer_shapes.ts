@@ -1,7 +1,6 @@
 // Schemas of peer messages. Unknown keys are tolerated for forward compatibility.
-import { MAX_NAMED, MAX_STREAM_UNITS } from "../protocol/chunks.ts";
 import { MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
-import { MAX_KEY_UNITS } from "../state/limits.ts";
+import { MAX_KEY_UNITS, MAX_NAMED, MAX_STREAM_UNITS } from "../state/limits.ts";
 import {
   anything,
   flag,

@@ -1,6 +1,5 @@
 import { FollowingNode } from "../../src/mod.ts";
 import { Bandwidth } from "../../src/sim/world/bandwidth.ts";
-import { jsonBytes } from "../../src/state/limits.ts";
 import { type ClusterOptions, VirtualCluster } from "./virtual_cluster.ts";
 
 /** A cluster with flow control whose hosts have uplinks of 5 Mbit/s. */
@@ -10,8 +9,7 @@ export class SlowCluster extends VirtualCluster {
   constructor(options: ClusterOptions = {}) {
     super({ nodeClass: FollowingNode, hasFlowControl: () => true, ...options });
     let queuedMs: number | null = null;
-    this.isLost = (from, to, message) =>
-      (queuedMs = this.links.delayMs(from, to, message, jsonBytes(message) + 60, this.nowMs)) === null;
+    this.isLost = (from, to, message) => (queuedMs = this.links.delayMs(from, to, message, this.nowMs)) === null;
     this.delayMs = () => queuedMs! + (options.latencyMs ?? 1);
     this.saveMs = 2;
     this.run(8000);

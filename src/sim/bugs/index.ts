@@ -3,6 +3,7 @@ import { CHAIN_BUGS } from "./chain.ts";
 import { CHANGE_LOG_BUGS } from "./change_log.ts";
 import { CONNECTION_BUGS } from "./connections.ts";
 import { DISK_BUGS } from "./disk.ts";
+import { FLOW_CONTROL_BUGS } from "./flow_control.ts";
 import { IDENTITY_BUGS } from "./identity.ts";
 import { LEASE_BUGS } from "./leases.ts";
 import { MEMBER_BUGS } from "./members.ts";
@@ -28,6 +29,7 @@ export const BUGS: readonly Bug[] = [
   ...TRANSFER_BUGS,
   ...CHAIN_BUGS,
   ...CONNECTION_BUGS,
+  ...FLOW_CONTROL_BUGS,
   ...SESSION_BUGS,
   ...LEASE_BUGS,
   ...READ_BUGS,

@@ -8,12 +8,14 @@ import { type Drill, Interruption } from "./drill.ts";
 import { fillWithLockDelays, pauseMajority, restartInTurn } from "./leases.ts";
 import { abandonSkip, crashAfterAcknowledgment, operateDistantNode } from "./load.ts";
 import { reuseRenewalSession } from "./sessions.ts";
+import { useSlowLinks } from "./slow_links.ts";
 import { catchUpUnderLoad } from "./transfers.ts";
 
 type Script = (drill: Drill) => void;
 
 /** The drills in their order, each with the fault kind that enables it. The last one removes a member. */
 const DRILLS: readonly (readonly [ExtraFault, Script])[] = [
+  ["links", useSlowLinks],
   ["store", fillWithLockDelays],
   ["store", crashAfterAcknowledgment],
   ["store", pauseMajority],

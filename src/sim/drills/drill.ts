@@ -4,6 +4,7 @@ import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import type { Member } from "../../state/members.ts";
 import type { Step } from "../../state/store/steps.ts";
 import { textOf } from "../checkers/true_chain.ts";
+import type { Bandwidth } from "../world/bandwidth.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { WorldEvent } from "../world/events.ts";
 import type { Host } from "../world/host.ts";
@@ -12,6 +13,8 @@ import type { World } from "../world/world.ts";
 /** How long a request may take in a drill. A restarted node and an election fit in it. */
 const TIMEOUT_MS = 5000;
 const RETRY_MS = 100;
+/** The extra delay on the links of the slow node. */
+const SLOW_LINK_MS = 15;
 
 type Unnamed<Request = ClientRequest> = Request extends unknown ? Omit<Request, "requestId"> : never;
 
@@ -39,6 +42,8 @@ export class Interruption extends Error {}
 export class Drill {
   /** The node whose links are slow, if any. */
   slowNode: string | null = null;
+  /** The uplinks, if they are limited. */
+  links: Bandwidth | null = null;
   /** Called after each event, to keep a load going. */
   background: () => void = () => {};
   /** Called for each datagram that is sent. */
@@ -103,6 +108,12 @@ export class Drill {
     this.inspect(datagram);
     if (content.kind !== "responses") return;
     for (const response of content.responses) this.#responses.set(response.requestId, response);
+  }
+
+  /** Returns the extra delay of a datagram; `null` if it is lost. */
+  delayMs(datagram: Datagram): number | null {
+    if (this.links !== null) return this.links.delayOf(datagram, this.world.nowMs);
+    return datagram.from === this.slowNode || datagram.to === this.slowNode ? SLOW_LINK_MS : 0;
   }
 
   /** Sends a request, and returns a function that looks for its response. */

@@ -13,6 +13,7 @@ import type { Plan, Span } from "./fault_profile.ts";
  * - `corruption`: after the cluster has recovered, the state of one replica changes.
  * - `files`: configurations temporarily disagree about the initial members.
  * - `hosts`: disks are cloned, nodes move, a node of an earlier cluster returns, or a majority is lost. Some storms have this anyway.
+ * - `links`: uplinks are slow and have queues, TCP is blocked for a while, and some values are large.
  * - `log`: hosts keep change logs with tiny segments, as in some storms anyway, and crash or lose their disks in a stream of writes.
  * - `operator`: instances are skipped, lease windows differ, volumes are left out, and the wrong member is removed.
  * - `store`: further clients use transactions, prefix reads and key leases.
@@ -24,6 +25,7 @@ export type ExtraFault =
   | "corruption"
   | "files"
   | "hosts"
+  | "links"
   | "log"
   | "operator"
   | "store"
@@ -35,6 +37,7 @@ export const EXTRA_FAULTS: readonly ExtraFault[] = [
   "corruption",
   "files",
   "hosts",
+  "links",
   "log",
   "operator",
   "store",

@@ -1,4 +1,5 @@
 import { flowOf, type PeerMessage } from "../../protocol/messages.ts";
+import { type Datagram, sizeOf } from "./datagram.ts";
 
 /** A larger message needs TCP between hosts. */
 const MAX_UDP_BYTES = 1200;
@@ -16,8 +17,14 @@ export class Bandwidth {
 
   constructor(public bytesPerMs: number, private readonly queueMs: number = 200) {}
 
+  /** Clients are on another network. */
+  delayOf({ from, to, content }: Datagram, nowMs: number): number | null {
+    return content.kind === "peer" ? this.delayMs(from, to, content.message, nowMs) : 0;
+  }
+
   /** Returns when a message has left its host, from now; `null` if it is lost. */
-  delayMs(from: string, to: string, message: PeerMessage, bytes: number, nowMs: number): number | null {
+  delayMs(from: string, to: string, message: PeerMessage, nowMs: number): number | null {
+    const bytes = sizeOf(message);
     const isTcp = bytes > MAX_UDP_BYTES || flowOf(message)?.chunk?.tcp;
     const backlogMs = Math.max((this.#freeAtMs.get(from) ?? 0) - nowMs, 0);
     if (isTcp ? this.blocksTcp : backlogMs > this.queueMs && ++this.#overflows % DROP_EVERY === 0) return null;

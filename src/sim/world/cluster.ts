@@ -105,6 +105,7 @@ export function worldOf(
       seed,
       ...(maxSessions !== undefined && { maxSessions }),
       ...(program && { program }),
+      ...(subject.faults?.includes("links") && { hasFlowControl: true }),
       ...(logging && { sizes: logging.sizes, logsChanges: logging.except !== name }),
       ...(version !== undefined && { newestVersion: version }),
       recalls: recalls ?? subject.faults?.includes("copies") ?? false,

@@ -1,3 +1,5 @@
+import type { PeerMessage } from "../../protocol/messages.ts";
+import { jsonBytes } from "../../state/limits.ts";
 import {
   type Decoded,
   decodeDatagram,
@@ -55,6 +57,15 @@ function encode(content: Content): string {
     case "responses":
       return encodeResponses(content.responses, content.cluster)[0]!;
   }
+}
+
+const ENVELOPE_BYTES = 60;
+let lastMeasured: { readonly message: PeerMessage; readonly bytes: number } | null = null;
+
+/** Returns the size of a message on the wire. Flow control and the network both ask for it. */
+export function sizeOf(message: PeerMessage): number {
+  if (lastMeasured?.message !== message) lastMeasured = { message, bytes: jsonBytes(message) + ENVELOPE_BYTES };
+  return lastMeasured.bytes;
 }
 
 /** The address from which workloads and drills send their requests. */

@@ -1,7 +1,7 @@
 import { FollowingNode } from "../../mod.ts";
 import { type Clocks, envOf } from "../../node/clock.ts";
 import { EffectLoop } from "../../node/effect_loop.ts";
-import { isFetch } from "../../protocol/messages.ts";
+import { isFetch, type PeerMessage } from "../../protocol/messages.ts";
 import { ChangeLog } from "../../node/log/change_log.ts";
 import {
   checkInvariants,
@@ -17,6 +17,9 @@ import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import { SimDisk } from "./disk.ts";
 import { type Clock, HostClocks } from "./host_clocks.ts";
 import { wholeSavedState } from "./logging.ts";
+import { FlowControl } from "../../flow/flow_control.ts";
+import { FlowLoop } from "../../flow/flow_loop.ts";
+import { sizeOf } from "./datagram.ts";
 import { SimSegments } from "./segments.ts";
 import { type Program, understands, writtenBy } from "./protocol_v1.ts";
 import { Random } from "../../machine/random.ts";
@@ -44,6 +47,18 @@ export interface HostOptions extends Omit<NodeOptions, "env" | "pid"> {
   readonly saving: () => void;
   /** Called when a state has become durable. */
   readonly saved?: (state: NodeState) => void;
+  /**
+   * Whether the host has flow control, as a server does.
+   *
+   * @internal
+   */
+  readonly hasFlowControl?: boolean;
+  /**
+   * Called for a message that flow control sends in another form.
+   *
+   * @internal
+   */
+  readonly sent?: (message: PeerMessage) => void;
 }
 
 /** The name of the simulated cluster. */
@@ -305,7 +320,17 @@ export class Host {
 
   /** The loop that runs the node. */
   protected createLoop(node: ReplicatedValue, store: Store): EffectLoop {
-    return new EffectLoop(node, store, this.outside);
+    if (!this.options.hasFlowControl || this.program === "first") return new EffectLoop(node, store, this.outside);
+    return new FlowLoop(node, store, this.outside, {
+      sizeOf,
+      report: (direction, _peer, message) => direction === "sent" && this.options.sent?.(message),
+      flowClass: this.flowClass,
+    });
+  }
+
+  /** @internal */
+  protected get flowClass(): typeof FlowControl {
+    return FlowControl;
   }
 
   /** Creates a store backed by the simulated disk. */

@@ -33,6 +33,7 @@ export class Observer {
   }
 
   sent(name: string, message: PeerMessage): void {
+    if (message.type === "sync" && message.flow !== undefined) return;
     if (message.type === "sync" && isCorrupt(this.hosts.get(name)!.node?.state.members.save())) return;
     if (message.clusterId === EARLIER_CLUSTER) return;
     this.#forgetIfCloned(name);

@@ -66,9 +66,10 @@ export class World {
       const { name } = host;
       const saving = () => this.#saving(name);
       const saved = (state: NodeState) => this.#observer.check((checker) => checker.saved?.(name, state));
+      const sent = (message: PeerMessage) => this.#observer.sent(name, message);
       this.hosts.set(
         name,
-        new hostClass({ ...host, trueNow: () => this.nowMs, saving, saved }, this.#outside(name, true)),
+        new hostClass({ ...host, trueNow: () => this.nowMs, saving, saved, sent }, this.#outside(name, true)),
       );
     }
     this.#hostList = [...this.hosts.values()];

@@ -42,6 +42,7 @@ export interface WorldOptions {
 /** Returns a message's type in schedules: `welcome` for the reply to a `join`, `hello` for a heartbeat, `fetch` and `slice` in a transfer. */
 export function typeOf(message: PeerMessage): string {
   if (message.type === "sync" && message.hello !== undefined) return "hello";
+  if (message.type === "sync" && message.flow !== undefined) return Object.keys(message.flow)[0]!;
   if (isTransfer(message)) return isFetch(message) ? "fetch" : "slice";
   return message.type === "snapshot" && message.answers !== null ? "welcome" : message.type;
 }
