@@ -5,7 +5,7 @@ import { randomId } from "../node/storage_id.ts";
 import type { Ack, Chunk, Flow, StreamKind } from "../protocol/chunks.ts";
 import type { PeerMessage } from "../protocol/messages.ts";
 import type { Update } from "../state/entry.ts";
-import { MAX_DATAGRAM_BYTES, MAX_STREAM_UNITS } from "../state/limits.ts";
+import { MAX_DATAGRAM_BYTES, MAX_NAMED, MAX_STREAM_UNITS } from "../state/limits.ts";
 import { peerMessage, update as updateShape } from "../wire/peer_shapes.ts";
 import { abridge, expand } from "./abridgment.ts";
 import { LargeUpdates } from "./large_updates.ts";
@@ -162,6 +162,7 @@ export class FlowControl implements Links {
 
   /** Learns whether the peer has flow control. */
   #noteSender(from: string, message: PeerMessage): PeerMessage {
+    this.#links.get(from)?.heard();
     if (!isGreeting(message)) return message;
     const nowMs = this.node.env.now();
     this.#reassembly.expire(nowMs);
@@ -170,7 +171,7 @@ export class FlowControl implements Links {
       const link = this.#links.get(from) ?? this.#connect(from)!;
       if (message.fetch !== undefined) link.peerHas = message.has;
       // The stamps are rounded.
-      else link.heard(nowMs - message.hello!.echoMs! + 1);
+      else link.heardHeartbeat(nowMs - message.hello!.echoMs! + 1);
     }
     return message;
   }
@@ -231,17 +232,17 @@ export class FlowControl implements Links {
       this.host.drop("a message that is malformed, or names a forgotten update");
       return [];
     }
-    // A forwarded update may be dropped at any time, but an entry or a slice must be whole.
-    if (missing.length === 0 || (message.type === "sync" && message.piece === undefined)) {
-      this.host.report("received", from, message);
-      return [this.#noteSender(from, message)];
-    }
     const { instanceNumber, peers } = this.node;
-    const ahead = "proposalId" in message ? message.instanceNumber - instanceNumber : -1;
-    if (ahead < 0 || ahead > 1 || !peers.includes(from)) return [];
-    this.#held.set(from, content);
-    this.host.send(from, this.#wrap({ wants: missing[0]! }));
-    return [];
+    const isForwarded = message.type === "sync" && message.piece === undefined;
+    const isCurrent = "proposalId" in message && [0, 1].includes(message.instanceNumber - instanceNumber);
+    if (missing.length > 0 && (isForwarded || isCurrent) && peers.includes(from)) {
+      if (isCurrent) this.#held.set(from, content);
+      for (const wants of missing.slice(0, MAX_NAMED)) this.host.send(from, this.#wrap({ wants }));
+    }
+    // A forwarded update comes again, but an entry or a slice must be whole.
+    if (missing.length > 0 && !isForwarded) return [];
+    this.host.report("received", from, message);
+    return [this.#noteSender(from, message)];
   }
 
   // Time.

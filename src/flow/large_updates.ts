@@ -9,10 +9,13 @@ import { toStreamText } from "./stream_text.ts";
 const [MAX_SENDING_BYTES, BULK_BYTES] = [4_000_000, 100_000];
 /** Limits on the updates that this node does not need itself. A peer may still propose an open one, or fetch the changes of an applied one. */
 const [KEEP_MS, MAX_KEPT_BYTES] = [30_000, { open: 32_000_000, applied: 6_000_000 }];
-/** A peer beyond the majority is waited for if it has this much. Otherwise it would fetch the same again in order to catch up. */
-const NEARLY_THERE = 1 / 3;
-/** How long such a peer may take for its first acknowledgments. */
-const GRACE_MS = 30;
+/**
+ * A peer beyond the majority would fetch the update again in order to catch up. So it is waited for briefly, in which time it has the uplink
+ * to itself, and longer once it has this share. The waits are multiples of the time that the majority took.
+ */
+const [NEARLY_THERE, SHORT_WAIT, MAX_WAIT] = [1 / 2, 1.6, 3];
+/** On a fast link, the scheduling of processes takes longer than the update. */
+const MIN_TOOK_MS = 20;
 
 export interface LargeUpdate {
   /** Random, because a faulty client may send different updates with one session tag. */
@@ -24,6 +27,8 @@ export interface LargeUpdate {
   /** It is `ready` once a majority has it, or a peer has proposed or forwarded it. */
   phase: "kept" | "queued" | "sending" | "ready";
   sinceMs: number;
+  /** How long it took to reach a majority. */
+  tookMs?: number;
 }
 
 /**
@@ -112,17 +117,20 @@ export class LargeUpdates {
     return hasChanged;
   }
 
-  #hasArrived({ id, holders, sinceMs }: LargeUpdate): boolean {
+  #hasArrived(large: LargeUpdate): boolean {
+    const { id, holders, sinceMs } = large;
     const { env, heartbeats, name: self, peers, state: { members } } = this.node;
     // A peer of an earlier release gets the update in the accept.
     const has = (name: string) => this.links.has(name) ? holders.has(name) : heartbeats.of(name) !== null;
     if (!members.hasQuorum((name) => name === self || has(name))) return false;
+    const ageMs = env.now() - sinceMs;
+    const tookMs = large.tookMs ??= Math.max(ageMs, MIN_TOOK_MS);
     return !peers.some((name) => {
       const link = this.links.get(name);
       const stream = link?.find(id);
       if (link === undefined || stream === undefined || link.isSilent) return false;
-      const isEarly = !link.isLate && env.now() - sinceMs < GRACE_MS;
-      return isEarly || stream.upTo >= NEARLY_THERE * stream.text.length;
+      if (stream.upTo >= NEARLY_THERE * stream.text.length) return ageMs < MAX_WAIT * tookMs;
+      return !link.isLate && ageMs < SHORT_WAIT * tookMs;
     });
   }
 

@@ -12,6 +12,7 @@ const CHUNKS_PER_WINDOW = 4;
 const [MIN_TIMEOUT_MS, MAX_TIMEOUT_MS] = [200, 1000];
 /** After these numbers of timeouts in a row, TCP counts as blocked, and the peer as down. */
 const [TCP_TIMEOUTS, DOWN_TIMEOUTS] = [2, 5];
+const UNUSED_MS = 3000;
 const TCP_PROBE_MS = 250;
 /** A chunk is lost if one has arrived that left a round trip and this much later. */
 const REORDER_MS = 10;
@@ -68,6 +69,7 @@ export class Link {
   #waitsSinceMs = 0;
   #probedAtMs = -Infinity;
   #measuredAtMs = -Infinity;
+  #usedAtMs = -Infinity;
   #turn = 0;
 
   constructor(private readonly host: LinkHost) {}
@@ -119,6 +121,7 @@ export class Link {
   add(content: Pick<Stream, "id" | "kind" | "text" | "key">): void {
     const wasActive = this.isActive;
     if (!wasActive) this.#waitsSinceMs = this.host.now();
+    this.#restartIfUnused();
     this.streams.push({ ...content, upTo: 0, unsent: [[0, content.text.length]] });
     if (!this.isLate) this.#fillWindow();
     else if (!wasActive) this.probe(this.#usesTcp);
@@ -128,11 +131,24 @@ export class Link {
     this.streams = this.streams.filter((stream) => !isObsolete(stream));
   }
 
-  /** Call this when a heartbeat shows that the peer runs, with its round trip. That may be negative after a restart. */
-  heard(tookMs: number): void {
+  /** Call this for each message from the peer, which may have just come back. */
+  heard(): void {
+    if (!this.isSilent || this.host.now() - this.#probedAtMs < TCP_PROBE_MS) return;
+    this.probe(true);
+    this.probe(false);
+  }
+
+  /** Takes the round trip of a heartbeat, which may be negative after a restart. */
+  heardHeartbeat(tookMs: number): void {
     if (tookMs >= 0) this.window.sample(tookMs);
-    if (this.isSilent) this.probe(false);
+    if (tookMs >= 0 && !this.isActive) this.window.roundTripMs = tookMs;
     if (!this.#usesTcp) this.probe(true);
+    this.#restartIfUnused();
+  }
+
+  /** The link may have become slower since the window was last used. Source: RFC 2861. */
+  #restartIfUnused(): void {
+    if (this.host.now() - this.#usedAtMs > UNUSED_MS) this.window.restart();
   }
 
   /** Returns the stream that the acknowledgment completes, if any. */
@@ -153,6 +169,7 @@ export class Link {
       if (isOwn && from === offset && flight.sentAtMs === sentAtMs) {
         this.window.acknowledged(to - from, flight.inFlight, this.#queuedElsewhere(sentAtMs), nowMs - sentAtMs);
         this.#measuredAtMs = nowMs;
+        if (flight.inFlight >= this.chunkUnits / 2) this.#usedAtMs = nowMs;
       } else if (!isOwn || to > upTo || flight.sentAtMs > sentAtMs) {
         if (flight.sentAtMs >= lostBeforeMs) return true;
         flight.stream.unsent.unshift(flight.range);

@@ -53,6 +53,10 @@ export class Window {
     else if (gain < 1) this.units -= (this.units - ideal) * units / Math.max(inFlight, this.units / 2) / 2;
   }
 
+  restart(): void {
+    this.units = Math.min(this.units, INITIAL_UNITS);
+  }
+
   lost(units: number): void {
     this.units = Math.max(this.units - units / 2, 2 * FAIR_UNITS);
   }

@@ -183,9 +183,13 @@ export class PendingUpdates {
     if (this.#removed >= Math.max(this.size / 4, MIN_REMOVALS)) this.#rebuild(this.#updates);
     const updates = this.#fillEntry(maxBytes);
     if (this.#isInOrder || updates.length === this.size) return updates;
-    const sorted = [...this.#updates].sort((a, b) => a[1].deadlineMs - b[1].deadlineMs);
-    this.#rebuild(sorted);
-    this.#latestMs = sorted.at(-1)![1].deadlineMs;
+    // A large update has a late deadline and travels alone, so a stream of small ones would keep overtaking it.
+    const all = [...this.#updates];
+    const isSmall = ([, { bytes }]: readonly [string, Proposal]) => bytes <= maxBytes;
+    const small = all.filter(isSmall).sort((a, b) => a[1].deadlineMs - b[1].deadlineMs);
+    let next = 0;
+    this.#rebuild(all.map((pair) => isSmall(pair) ? small[next++]! : pair));
+    this.#latestMs = small.at(-1)?.[1].deadlineMs ?? -Infinity;
     this.#isInOrder = true;
     return this.#fillEntry(maxBytes);
   }

@@ -38,7 +38,7 @@ function bug(name: string, rule: string, flowClass: typeof FlowControl): Bug {
       return flowClass;
     }
   };
-  const subjects = withChange({ hostClass }, { ...PLAIN, faults: ["links", "log"] });
+  const subjects = withChange({ hostClass }, { ...PLAIN, faults: ["links"] });
   return { name, rule, ruleRef: "A6", source: SOURCES.safety, ...subjects, kinds: ["liveness"] };
 }
 

@@ -1,10 +1,11 @@
-// Drills of large values on slow links. To keep them quick, they write a fifth of 1 MB, and have a fifth of 5 Mbit/s for each peer.
+// Drills of large values on slow links. The uplinks have 5 Mbit/s among three nodes, and as much per peer among more.
 import type { ClientResponse } from "../../protocol/requests.ts";
 import { Bandwidth } from "../world/bandwidth.ts";
 import { type Drill, Interruption } from "./drill.ts";
 
-const VALUE_BYTES = 200_000;
-const BYTES_PER_MS = 125;
+/** Half of 1 MB keeps the drills quick. Without TCP, each kilobyte takes several events. */
+const [VALUE_BYTES, BLOCKED_BYTES] = [500_000, 70_000];
+const BYTES_PER_MS = 312.5;
 /** How long the value takes to reach all peers. */
 const WIRE_MS = VALUE_BYTES / BYTES_PER_MS;
 const SMALL_WRITE_MS = WIRE_MS / 2;
@@ -17,16 +18,18 @@ export const RULES = {
   arrives: "while TCP is blocked, large messages travel in datagrams",
 } as const;
 
-/** Writes a large value between small ones, then lets a node catch up on another, and then writes with TCP blocked and a node down. */
+/** Writes a large value between small ones, then two more while a node is down, one of them with TCP blocked. That node then catches up. */
 export function useSlowLinks(drill: Drill): void {
   const { names, world } = drill;
-  const { settings, state } = drill.node(names[0]!)!;
-  if (names.length < 3 || (state.quota ?? state.rules.maxStateBytes) < VALUE_BYTES) return;
+  const { options, settings, sizes, state: { quota = 0 } } = drill.node(names[0]!)!;
+  // Tiny histories and session tables do not outlast a large write.
+  const isLikeServer = quota > VALUE_BYTES && sizes.slice > VALUE_BYTES && options.maxSessions === undefined;
+  if (names.length < 3 || !isLikeServer) return;
   // Let the storm's writes end, and heartbeats introduce all nodes.
   drill.wait(settings.syncIntervalMs);
   const hasMet = (name: string) => drill.node(name)?.peers.every((peer) => drill.node(name)!.heartbeats.of(peer));
   if (!drill.until(() => names.every(hasMet), TIMEOUT_MS)) throw new Interruption();
-  const links = drill.links = new Bandwidth(BYTES_PER_MS * (names.length - 1), 50);
+  const links = drill.links = new Bandwidth(BYTES_PER_MS * (names.length - 1));
   const checkTraffic = (what: string, sinceMs: number) => {
     const [link, bytes] = [...links.sent].reduce((most, other) => other[1] > most[1] ? other : most);
     if (bytes >= 2 * VALUE_BYTES) drill.fail(RULES.repeats, `${what} has sent ${bytes} bytes from ${link}`);
@@ -35,13 +38,17 @@ export function useSlowLinks(drill: Drill): void {
   };
 
   let sinceMs = world.nowMs;
-  writeLarge(drill, "a", SMALL_WRITE_MS);
+  writeLarge(drill, "a".repeat(VALUE_BYTES), SMALL_WRITE_MS);
   checkTraffic(`a write of ${VALUE_BYTES} bytes`, sinceMs);
 
+  drill.until(() => drill.driver.hasConverged(), TIMEOUT_MS);
+  // A node saves a decision only with its next message.
+  drill.driver.write();
   const late = names.findLast((name) => name !== writerOf(drill))!;
   drill.step({ kind: "crash", node: late });
+  writeLarge(drill, "b".repeat(VALUE_BYTES), Infinity);
   links.blocksTcp = true;
-  writeLarge(drill, "b", Infinity);
+  writeLarge(drill, "c".repeat(BLOCKED_BYTES), Infinity);
   links.blocksTcp = false;
 
   const missed = drill.node(writerOf(drill))!.instanceNumber;
@@ -49,7 +56,7 @@ export function useSlowLinks(drill: Drill): void {
   sinceMs = world.nowMs;
   drill.step({ kind: "restart", node: late });
   drill.until(() => (drill.node(late)?.instanceNumber ?? Infinity) >= missed, 4 * WIRE_MS);
-  checkTraffic(`catching up on ${VALUE_BYTES} bytes`, sinceMs);
+  checkTraffic(`catching up on ${VALUE_BYTES + BLOCKED_BYTES} bytes`, sinceMs);
   drill.links = null;
   drill.transact(late, { op: "delete", key: "large" });
 }
@@ -59,9 +66,9 @@ function writerOf(drill: Drill): string {
 }
 
 /** Writes small values until the large one is chosen. */
-function writeLarge(drill: Drill, filler: string, smallLimitMs: number): void {
+function writeLarge(drill: Drill, value: string, smallLimitMs: number): void {
   const { world } = drill;
-  const step = { op: "set", key: "large", value: filler.repeat(VALUE_BYTES) } as const;
+  const step = { op: "set", key: "large", value } as const;
   const request = { ...drill.transaction(writerOf(drill), [step]), timeoutMs: TIMEOUT_MS };
   let responseOf: () => ClientResponse | undefined = drill.send(writerOf(drill), request);
   for (const endMs = world.nowMs + TIMEOUT_MS / 2; responseOf()?.result !== "proposed";) {
@@ -70,9 +77,9 @@ function writeLarge(drill: Drill, filler: string, smallLimitMs: number): void {
     const result = drill.transact(writerOf(drill), { op: "set", key: "small", value: "1" });
     const tookMs = Math.round(world.nowMs - sinceMs);
     if (result === null || tookMs > smallLimitMs) {
-      drill.fail(RULES.blocks, `a small write has waited ${tookMs} ms behind one of ${VALUE_BYTES} bytes`);
+      drill.fail(RULES.blocks, `a small write has waited ${tookMs} ms behind one of ${value.length} bytes`);
     }
-    if (world.nowMs > endMs) drill.fail(RULES.arrives, `a write of ${VALUE_BYTES} bytes is still not chosen`);
+    if (world.nowMs > endMs) drill.fail(RULES.arrives, `a write of ${value.length} bytes is still not chosen`);
     drill.until(() => responseOf() !== undefined, PAUSE_MS);
   }
 }

@@ -23,7 +23,7 @@ export interface Logging {
 }
 
 /** More than a storm writes. */
-export const AMPLE_WEIGHT = 1_000_000;
+export const AMPLE_WEIGHT = 100_000_000;
 
 /** One write weighs about 320, and one key in a page 120. */
 export function drawLogging(random: Random, nodes: readonly string[]): Logging {
@@ -31,7 +31,7 @@ export function drawLogging(random: Random, nodes: readonly string[]): Logging {
   const hasQuota = random.chance(0.8);
   return {
     sizes: {
-      // One update, so that any queue lets entries grow on a slow network.
+      // One update, so that any queue needs several entries.
       entry: segment === 50 ? 40 : MAX_ENTRY_BYTES,
       slice: random.pick([200, 200, 400, 2000]),
       unasked: random.pick([0, 400, 2000]),
