@@ -148,7 +148,7 @@ export class Link {
 
   /** The link may have become slower since the window was last used. Source: RFC 2861. */
   #restartIfUnused(): void {
-    if (this.host.now() - this.#usedAtMs > UNUSED_MS) this.window.restart();
+    if (this.#inFlight === 0 && this.host.now() - this.#usedAtMs > UNUSED_MS) this.window.restart();
   }
 
   /** Returns the stream that the acknowledgment completes, if any. */

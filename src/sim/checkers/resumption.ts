@@ -24,9 +24,14 @@ interface Observed {
  */
 export class ResumptionChecker implements Checker {
   readonly #observed = new Map<string, Observed>();
+  /** The first host of each name. A clone saves its own log under the same name. */
+  readonly #hosts = new Map<string, Running & { readonly isCloned?: boolean }>();
 
   moment(hosts: Iterable<Running>): Violation | null {
-    for (const { name, node } of hosts) {
+    for (const host of hosts) {
+      const { name, node } = host;
+      if (!this.#hosts.has(name)) this.#hosts.set(name, host);
+      if (this.#hosts.get(name) !== host) continue;
       if (!node?.options.logsChanges || !node.watchers.hasChanges) {
         this.#observed.delete(name);
         continue;
@@ -51,6 +56,7 @@ export class ResumptionChecker implements Checker {
   }
 
   saved(name: string, { log }: NodeState): Violation | null {
+    if (this.#hosts.get(name)?.isCloned) return null;
     const observed = this.#observed.get(name);
     if (observed === undefined || log === undefined || observed.node.sizes.kept !== AMPLE_WEIGHT) return null;
     const { node, history, log: before } = observed;

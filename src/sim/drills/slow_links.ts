@@ -25,15 +25,17 @@ export function useSlowLinks(drill: Drill): void {
   // Tiny histories and session tables do not outlast a large write.
   const isLikeServer = quota > VALUE_BYTES && sizes.slice > VALUE_BYTES && options.maxSessions === undefined;
   if (names.length < 3 || !isLikeServer) return;
-  // Let the storm's writes end, and heartbeats introduce all nodes.
-  drill.wait(settings.syncIntervalMs);
+  // Let the storm's writes end, and heartbeats measure the healed links.
+  drill.wait(3 * settings.syncIntervalMs);
   const hasMet = (name: string) => drill.node(name)?.peers.every((peer) => drill.node(name)!.heartbeats.of(peer));
   if (!drill.until(() => names.every(hasMet), TIMEOUT_MS)) throw new Interruption();
   const links = drill.links = new Bandwidth(BYTES_PER_MS * (names.length - 1));
   const checkTraffic = (what: string, sinceMs: number) => {
+    const tookMs = Math.round(world.nowMs - sinceMs);
+    // Repetitions follow the original.
+    drill.wait(WIRE_MS);
     const [link, bytes] = [...links.sent].reduce((most, other) => other[1] > most[1] ? other : most);
     if (bytes >= 2 * VALUE_BYTES) drill.fail(RULES.repeats, `${what} has sent ${bytes} bytes from ${link}`);
-    const tookMs = Math.round(world.nowMs - sinceMs);
     if (tookMs > 3 * WIRE_MS) drill.fail(RULES.repeats, `${what} took ${tookMs} ms, ${WIRE_MS} of them on the wire`);
   };
 

@@ -99,7 +99,8 @@ export function worldOf(
       address: name,
       founders: file ? listOf(file) : founders,
       join: joins,
-      settings: subject.aimed ? LEASE_STORM_SETTINGS : STORM_SETTINGS,
+      // The short lease of other storms does not outlast three round trips on a busy link.
+      settings: subject.aimed || subject.faults?.includes("links") ? LEASE_STORM_SETTINGS : STORM_SETTINGS,
       nodeClass: windowsDiffer ? withChangingWindow(nodeClass) : nodeClass,
       clock,
       seed,
