@@ -79,11 +79,6 @@ export class FlowControl implements Links {
     return this.node.peers.filter((name) => this.#links.get(name)?.isSilent && this.#links.get(name)!.isActive);
   }
 
-  takesUpdate(peer: string): boolean {
-    const link = this.#links.get(peer);
-    return link !== undefined && !link.isSilent && link.streams.some(({ kind }) => kind === "update");
-  }
-
   mayPropose(update: Update, bytes: number): boolean {
     if (bytes <= SMALL_BYTES || (this.#large.of(update) === undefined && bytes <= this.#largeBytes)) return true;
     const large = this.#large.intern(update, bytes);

@@ -21,8 +21,6 @@ export interface Links {
   readonly roundTripMs: number;
   /** The peers that do not acknowledge what is sent to them. */
   readonly silentPeers: readonly string[];
-  /** Returns whether the peer is acknowledging the chunks of a large update. */
-  takesUpdate(peer: string): boolean;
   /** Returns whether an update of this size may be proposed. A large one must first reach a majority. */
   mayPropose(update: Update, bytes: number): boolean;
 }

@@ -36,7 +36,7 @@ function assertFlows(cluster: SlowCluster, isDone: () => boolean, wireMs: number
   cluster.links.sent.clear();
 }
 
-longTest("a large write and a refill take about their time on the wire, while small writes go on", () => {
+longTest("a large write and a refill take about their time on the wire, while small writes go on (A6)", () => {
   for (const nodeClass of MODES) {
     for (const [names, latencyMs, blocksTcp] of [["ABC", 1], ["ABC", 50], ["ABCDE", 1], ["ABC", 1, true]] as const) {
       const cluster = new SlowCluster({ nodeClass, latencyMs, nodes: [...names] });

@@ -45,7 +45,7 @@ Deno.test("a node survives damaged content in abridged messages and chunks", () 
   for (let round = 0; round < 1500; round++) {
     const damaged = JSON.stringify(
       random.pick(samples),
-      (_key, value) => random.chance(0.07) ? random.pick(odd) : value,
+      (_key, value) => random.chance(0.07) ? structuredClone(random.pick(odd)) : value,
     );
     const text = toStreamText(JSON.parse(damaged)).slice(random.pick([0, 0, 1]));
     const whole = { ...chunk(`${round}`, text.length, 0, text), kind: random.pick(["message", "update"] as const) };

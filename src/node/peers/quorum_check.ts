@@ -1,6 +1,5 @@
 import type { Heartbeats } from "./heartbeats.ts";
 import type { PeerMessage, Position } from "../../protocol/messages.ts";
-import { LINKS } from "../links.ts";
 import type { Context } from "../context.ts";
 
 /** Number of unanswered requests after which a peer counts as unreachable. */
@@ -37,8 +36,6 @@ export class QuorumCheck {
       const { times, atMs: lastMs } = this.#asked.get(name) ?? NOT_ASKED;
       // Requests within one retransmission timeout count once, since their replies may still be in flight.
       if (atMs - lastMs < resendMs) continue;
-      // Its replies are only late. A redirected client would send the update all over again.
-      if (this.node.proposals[LINKS]?.takesUpdate(name)) continue;
       this.#asked.set(name, { times: times + 1, atMs });
       if (times + 1 >= MAX_UNANSWERED) this.#unreachable.add(name);
     }
