@@ -117,7 +117,7 @@ export interface ChangesRequest extends Request<"changes"> {
 export interface StatusRequest extends Request<"status"> {
   /** Whether the node should first ask its peers. This takes longer if one of them is down. */
   readonly reach: boolean;
-  /** Asks for a test of TCP to the peers instead. Repeat the request for its results. A node whose status lacks `tcp` refuses it. */
+  /** Asks for a test of TCP to the peers instead. Repeat the request for its results. Releases before 0.5 refuse it. */
   readonly tcp?: boolean;
 }
 

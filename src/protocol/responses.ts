@@ -171,7 +171,7 @@ export interface StatusResult extends Result<"status"> {
   readonly capacity?: readonly CapacityReport[];
   /** Present while the node receives the store from a peer. */
   readonly transfer?: TransferReport;
-  /** Whether the node listens for TCP and, if requested, connects to each peer (`null` during the attempt). Absent before 0.5. */
+  /** With `reach`, whether the node listens for TCP. With `tcp`, also whether it connects to each peer (`null` during the attempt). Absent before 0.5. */
   readonly tcp?: {
     readonly listens?: boolean;
     readonly links: readonly Readonly<{ name: string; address: string; connects: boolean | null; reason?: string }>[];

@@ -13,7 +13,9 @@ export function withHostStatus(parts: ServerParts, status: ClientResponse & Stat
   const troubles = [...status.troubles, ...monitor.diagnostics(silentPeers(parts, status))];
   const capacity = parts.capacity.report(status);
   const tcp = { listens: transport.isListening, links: status.tcp ? transport.tcpCheck.report(parts.node.peers) : [] };
-  const own = { ...status, troubles, tcp, ...(capacity.length > 0 && { capacity }) };
+  // With the result of a poll, it tells `doctor` that this release understands the request for a test.
+  const hasTcp = status.tcp !== undefined || status.peers.some(({ answers }) => answers !== null);
+  const own = { ...status, troubles, ...(hasTcp && { tcp }), ...(capacity.length > 0 && { capacity }) };
   if (staleClients === null) return own;
   const { fingerprints, allowsSigned } = staleClients.security;
   return { ...own, secrets: { fingerprints, allowsSigned, stragglers: staleClients.report() } };
