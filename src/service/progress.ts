@@ -1,3 +1,4 @@
+import { LINKS } from "../node/links.ts";
 import type { Poll } from "../node/peers/polls.ts";
 import type { Diagnostic } from "../protocol/diagnostic.ts";
 import type { Update } from "../state/entry.ts";
@@ -41,7 +42,8 @@ export class Progress {
     const { env, instanceNumber, paxos, proposals, state } = this.node;
     const nowMs = env.now();
     // A large update that is still on its way to the peers holds up no other.
-    const first = proposals.all.find(({ bytes }) => bytes <= 4000)?.update;
+    const first = proposals.all.find(({ update, bytes }) => proposals[LINKS]?.mayPropose(update, bytes) ?? true)
+      ?.update;
     // Decisions that leave out all updates of this node do not help its clients.
     const isPassedOver = first !== undefined && this.#first !== undefined &&
       state.sessions.resultOf(this.#first, instanceNumber) === null;

@@ -114,6 +114,13 @@ Deno.test("a stall that left nothing to decide ends without clients, and is logg
   assertEquals([cluster.stalled, changes.filter((it) => it.startsWith("stall"))], [[], ["stalled", "stall_ended"]]);
 });
 
+Deno.test("a large value that cannot reach the peers is no stall", () => {
+  const cluster = new Observed({ hasFlowControl: () => true });
+  cluster.isLost = (_from, _to, message) => JSON.stringify(message).includes("xxxx");
+  const answers = cluster.propose("A", "x".repeat(100_000), {}, 60_000);
+  assertEquals([cluster.observe(2 * DETECTION_MS), answers], [[], []]);
+});
+
 Deno.test("a lost quorum is no stall, during the outage or after it", () => {
   const cluster = new Observed();
   cluster.isolate("A");

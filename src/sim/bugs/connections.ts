@@ -2,6 +2,8 @@
 import type { JoinMessage } from "../../protocol/messages.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
 import { QuorumCheck } from "../../node/peers/quorum_check.ts";
+import { isStall } from "../../protocol/diagnostic.ts";
+import { STALL_RULE } from "../drills/stall.ts";
 import { Health } from "../../service/health.ts";
 import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 import { withParts } from "../with_parts.ts";
@@ -34,6 +36,18 @@ class CountsUnreachableNode extends PlainNode {
   override readonly health: Health = new CountsUnreachableHealth(this);
 }
 
+/** Believes that a quorum which answers also decides. */
+class IgnoresProgressHealth extends Health {
+  override status(...[poll]: Parameters<Health["status"]>): ReturnType<Health["status"]> {
+    const status = super.status(poll);
+    return { ...status, troubles: status.troubles.filter((trouble) => !isStall(trouble)) };
+  }
+}
+
+class IgnoresProgressNode extends PlainNode {
+  override readonly health: Health = new IgnoresProgressHealth(this);
+}
+
 export const CONNECTION_BUGS: readonly Bug[] = [
   {
     // Only A's links work. Every other node reaches two of five nodes and keeps preparing higher IDs, each of which
@@ -52,6 +66,15 @@ export const CONNECTION_BUGS: readonly Bug[] = [
     ruleRef: "A4",
     source: SOURCES.safety,
     ...withChange({ nodeClass: CountsUnreachableNode }),
+    kinds: ["liveness"],
+  },
+  {
+    // B and C answer A's polls, but never get its accept.
+    name: "health-ignores-progress",
+    rule: STALL_RULE,
+    ruleRef: "A4",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: IgnoresProgressNode }, { ...PLAIN, faults: ["links"] }),
     kinds: ["liveness"],
   },
   {

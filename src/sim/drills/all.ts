@@ -9,6 +9,7 @@ import { fillWithLockDelays, pauseMajority, restartInTurn } from "./leases.ts";
 import { abandonSkip, crashAfterAcknowledgment, operateDistantNode } from "./load.ts";
 import { reuseRenewalSession } from "./sessions.ts";
 import { useSlowLinks } from "./slow_links.ts";
+import { stallOneWrite } from "./stall.ts";
 import { catchUpUnderLoad } from "./transfers.ts";
 
 type Script = (drill: Drill) => void;
@@ -16,6 +17,7 @@ type Script = (drill: Drill) => void;
 /** The drills in their order, each with the fault kind that enables it. The last one removes a member. */
 const DRILLS: readonly (readonly [ExtraFault, Script])[] = [
   ["links", useSlowLinks],
+  ["links", stallOneWrite],
   ["store", fillWithLockDelays],
   ["store", crashAfterAcknowledgment],
   ["store", pauseMajority],
