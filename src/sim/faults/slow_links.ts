@@ -8,8 +8,8 @@ import type { World } from "../world/world.ts";
 import type { Span } from "./fault_profile.ts";
 
 const WRITES = 8;
-/** Sizes that travel as they are, in a streamed accept, and ahead of it. */
-const VALUE_UNITS = [1500, 3500, 3500, 20_000, 20_000, 70_000];
+/** Sizes that travel as they are, in a streamed accept, and ahead of it. None fits in the tiny store of the fault `store`, which it would fill. */
+const VALUE_UNITS = [2100, 3500, 3500, 20_000, 20_000, 70_000];
 /** Chunks must survive escapes, and a cut through a surrogate pair. */
 const FILLERS = ["x", "x", 'ab"\\`^cd', "abcdef€😀"];
 
