@@ -5,8 +5,7 @@ import type { ClientOperation } from "./checkers/history.ts";
 import type { Datagram } from "./world/datagram.ts";
 import type { WorldEvent } from "./world/events.ts";
 import { type Cluster, worldOf } from "./world/cluster.ts";
-import { DEFAULT_SIZES } from "../node/sizes.ts";
-import { drawLogging } from "./world/logging.ts";
+import { drawLogging, SERVER_LOGGING } from "./world/logging.ts";
 import { drawLinkFailures } from "./faults/connections.ts";
 import { drawConfigurations, drawExtraFaults, drawReleases } from "./faults/extra_faults.ts";
 import { CustomCommands } from "./custom_commands.ts";
@@ -117,7 +116,7 @@ export class Storm implements Scheduler {
       (subject.faults?.includes("log") || (!subject.bare && !subject.hostClass && logRandom.chance(LOG_RATE)));
     const hasUsualSizes = subject.faults?.includes("links") && !subject.createMachine && logRandom.chance(0.8);
     this.cluster = {
-      ...(hasUsualSizes && { logging: { sizes: DEFAULT_SIZES, hasQuota: true } }),
+      ...(hasUsualSizes && { logging: SERVER_LOGGING }),
       ...(logs && { logging: drawLogging(logRandom, this.nodes) }),
       founded: isBootstrapped && !files,
       ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),

@@ -96,7 +96,7 @@ longTest("storms exercise entries that grow on a slow network", () => {
   }
   // The search would fork a few storms, so that the count depended on whether those are slow.
   for (let seed = 0; seed < 1000 && grown <= 100; seed++) {
-    const { violation } = new Storm({ seed, forks: [] }, { nodeClass: Counting, faults: ["log"] }).run();
+    const { violation } = new Storm({ seed, forks: [] }, { nodeClass: Counting, faults: ["links", "log"] }).run();
     assertEquals(violation, null, `storm ${seed}`);
   }
   assert(grown > 100, `${grown} grown entries were learned`);

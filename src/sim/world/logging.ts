@@ -3,7 +3,7 @@ import type { Random } from "../../machine/random.ts";
 import { withContents } from "../../node/log/change_log.ts";
 import type { SegmentFiles } from "../../node/log/segment.ts";
 import type { NodeState } from "../../node/node_state.ts";
-import type { Sizes } from "../../node/sizes.ts";
+import { DEFAULT_SIZES, type Sizes } from "../../node/sizes.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import type { Contents } from "../../state/store/contents.ts";
 import { MAX_ENTRY_BYTES } from "../../state/limits.ts";
@@ -24,6 +24,9 @@ export interface Logging {
 
 /** More than a storm writes. */
 export const AMPLE_WEIGHT = 100_000_000;
+
+/** The thresholds of a server. A schedule is saved as JSON, so none may be infinite. */
+export const SERVER_LOGGING: Logging = { sizes: { ...DEFAULT_SIZES, history: AMPLE_WEIGHT }, hasQuota: true };
 
 /** One write weighs about 320, and one key in a page 120. */
 export function drawLogging(random: Random, nodes: readonly string[]): Logging {
