@@ -39,6 +39,7 @@ export function statusToJson(
     machine: status?.machine ?? null,
     usage: status?.usage === undefined ? null : usageToJson(status.usage),
     quota: status?.usage?.quota ?? null,
+    ...(status?.noRoom && { no_room: status.noRoom }),
     capacity: status?.capacity?.map(capacityToJson) ?? [],
     transfer: status?.transfer === undefined ? null : transferToJson(status.transfer),
   };

@@ -16,6 +16,7 @@ import type { Input } from "./ports.ts";
 import { OUTDATED_PEERS } from "./versions/outdated_peers.ts";
 import { V1_PEERS } from "./versions/protocol_v1.ts";
 import type { Typed } from "../chain/messages.ts";
+import { ROOM } from "./room/room.ts";
 
 /** The chain of a server. It answers the questions of `BaseChain` from its parts, and tells them what happens. It is still passive. */
 export class Chain extends Components {
@@ -60,7 +61,7 @@ export class Chain extends Components {
   /** Returns the next entry to propose; `null` if nothing is pending. */
   override nextEntry(): Entry | null {
     const pending = this.memberChanges.addTo(this.proposals.nextEntry(this.state.members, this.#entrySize.maxBytes));
-    const entry = this.idleSessions.addTo(this.instanceSkip.replace(pending));
+    const entry = this.idleSessions.addTo(this.instanceSkip.replace(this[ROOM].screen(pending)));
     return this.time.addTo(this.machines.addTo(this.identity.addTo(this.firstQuota.addTo(this.upgrade.addTo(entry)))));
   }
 

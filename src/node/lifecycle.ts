@@ -3,6 +3,7 @@ import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
 import { LINKS, LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
+import { ROOM } from "./room/room.ts";
 
 export function startParts(node: Parts): void {
   const { leaseGuard, env } = node;
@@ -10,6 +11,7 @@ export function startParts(node: Parts): void {
   leaseGuard.begin(node.voter.storageId, nowMs, leaseGuard.savedWindowMs);
   node.clients.skipped();
   node.idleSessions.review();
+  node[ROOM].measure();
   node.copies.start();
   node.rollbackDetector.start();
   node.voter.start();
@@ -37,6 +39,7 @@ export function dispatchTimer(node: Parts, name: string): void {
   }
   node.clients.timerFired(name);
   if (name !== "sync") return;
+  node[ROOM].measure();
   node.heartbeats.greet();
   node.identity.timePasses();
   node.stateChecksums.timePasses();
@@ -52,6 +55,7 @@ export function resumeWaitingWork(node: Parts): void {
     !(node.upgrade.knows(change.name, change.memory, node.state.version) &&
       node.machines.knows(change.name, change.memory))
   );
+  node[ROOM].review();
   node.transfer.endIfObsolete();
   node.idleSessions.review();
   node.quorumCheck.review();

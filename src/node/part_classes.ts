@@ -9,6 +9,7 @@ import type { Heartbeats } from "./peers/heartbeats.ts";
 import type { Polls } from "./peers/polls.ts";
 import type { QuorumCheck } from "./peers/quorum_check.ts";
 import type { StateChecksums } from "./peers/state_checksums.ts";
+import type { Room } from "./room/room.ts";
 import type { Donor } from "./transfer/donor.ts";
 import type { Transfer } from "./transfer/transfer.ts";
 import type { MachineVersions } from "./versions/machine_versions.ts";
@@ -25,6 +26,7 @@ export interface PartClasses {
   readonly Polls?: typeof Polls;
   readonly StateChecksums?: typeof StateChecksums;
   readonly ClusterTime?: typeof ClusterTime;
+  readonly Room?: typeof Room;
   readonly Upgrade?: typeof Upgrade;
   readonly MachineVersions?: typeof MachineVersions;
   readonly Bootstrap?: typeof Bootstrap;

@@ -37,6 +37,7 @@ import { MachineVersions } from "./versions/machine_versions.ts";
 import { Upgrade } from "./versions/upgrade.ts";
 import { PaxosInstance } from "../paxos/instance.ts";
 import type { PaxosMessage } from "../paxos/messages.ts";
+import { ROOM, Room } from "./room/room.ts";
 
 /** Gives inherited methods the types of a server's messages and effects. */
 export interface Parts {
@@ -103,13 +104,14 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
 
   // Peers.
 
-  /** Tracks each peer's version and configuration, and carries the fields of three later parts. */
+  /** Tracks each peer's version and configuration, and carries the fields of four later parts. */
   readonly heartbeats: Heartbeats = new (this.#classes.Heartbeats ?? Heartbeats)(this.#node, this.#own, {
     tell: (to, known) => ({
       ...this.stateChecksums.tell(),
       ...(this.rollbackDetector.asks(to) && { asks: true }),
       ...this.rollbackDetector.tell(to, known?.memory),
       ...this.copies.tell(to),
+      ...this[ROOM].tell(),
     }),
     hear: (from, hello) => {
       this.copies.hear(from, hello);
@@ -134,6 +136,8 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    * @internal
    */
   readonly syncSchedule: SyncSchedule = new SyncSchedule(this.#node, this.heartbeats);
+  /** @internal */
+  readonly [ROOM]: Room = new (this.#classes.Room ?? Room)(this.#node, this.heartbeats);
 
   // Versions.
 

@@ -74,11 +74,17 @@ export interface NodeOptions {
    */
   readonly logsChanges?: boolean;
   /**
-   * Smaller thresholds, for simulations.
+   * Smaller thresholds, for simulations and full disks.
    *
    * @internal
    */
   readonly sizes?: Sizes;
+  /**
+   * Returns the host's scarcest resource, and how much weight the store may still gain. That is negative if it has too much.
+   *
+   * @internal
+   */
+  readonly measureRoom?: () => { readonly resource: string; readonly spareWeight: number };
 }
 
 /** The address of a client. The node does not interpret it. */

@@ -25,6 +25,8 @@ export interface Sizes {
   readonly history: number;
   /** The changes in one answer to a watcher, as JSON. It ends with the revision that reaches this size. */
   readonly answer: number;
+  /** Set while the disk is nearly full. */
+  readonly savesSpace?: boolean;
 }
 
 export const DEFAULT_SIZES: Sizes = {

@@ -77,6 +77,8 @@ export interface Hello {
   readonly customValues?: boolean;
   /** Set if the sender keeps a change log of a state machine that allows it, so that the store can have a quota. */
   readonly holdsQuota?: boolean;
+  /** The weight of the sender's store, and the ceiling that the scarcest resource of its host puts on it. Since 0.5. */
+  readonly room?: { readonly resource: string; readonly ceiling: number; readonly weight: number };
   /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
   readonly timeMs?: number;
   /** The last checksum of its state. */

@@ -169,6 +169,8 @@ export interface StatusResult extends Result<"status"> {
   readonly noQuota?: string;
   /** The limits of the host that the node can find out. Absent without a quota. */
   readonly capacity?: readonly CapacityReport[];
+  /** Present while no quorum has room for a value of 1 MB: the members that are short, and of what. */
+  readonly noRoom?: readonly { readonly name: string; readonly resource: string }[];
   /** Present while the node receives the store from a peer. */
   readonly transfer?: TransferReport;
   /** With `reach`, whether the node listens for TCP. With `tcp`, also whether it connects to each peer (`null` during the attempt). Absent before 0.5. */

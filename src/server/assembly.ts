@@ -26,8 +26,10 @@ import { statePath, StateStore } from "../storage/state_store.ts";
 import { VERSION } from "../version.ts";
 import { Timers } from "../platform/timers.ts";
 import { StateSaver } from "./state_saver.ts";
-import { CapacityMonitor, hostLimits } from "./capacity_monitor.ts";
+import { CapacityMonitor } from "./capacity_monitor.ts";
 import { HealthMonitor } from "./health_monitor.ts";
+import { HostGauge } from "./host_gauge.ts";
+import { DEFAULT_SIZES } from "../node/sizes.ts";
 
 /** The node class and the state machine that a server runs. */
 export interface Composition {
@@ -71,6 +73,7 @@ export interface ServerParts {
   readonly clocks: StepClocks;
   readonly monitor: HealthMonitor;
   readonly capacity: CapacityMonitor;
+  readonly gauge: HostGauge;
   readonly log: NodeLog;
 }
 
@@ -94,6 +97,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const founders = new Map([...nodes].map(([node, at]) => [node, writeAddress(at)]));
   const { createMachine } = composition;
   const clocks = new StepClocks();
+  const sizes = { ...DEFAULT_SIZES };
   const node = new composition.nodeClass({
     name,
     founders,
@@ -105,6 +109,8 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     program: VERSION,
     recalls: true,
     logsChanges: true,
+    sizes,
+    measureRoom: () => gauge.room(),
     ...(createMachine && { createMachine }),
   });
   const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
@@ -129,7 +135,8 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   await saver.saveAtStartup();
   for (const text of saver.notices()) log.event({ kind: "notice", text });
   const monitor = new HealthMonitor(name, warn);
-  const capacity = new CapacityMonitor(name, () => hostLimits(options.stateDir), (event) => log.event(event));
+  const gauge: HostGauge = new HostGauge(node.state, sizes, store, saver.changeLog);
+  const capacity = new CapacityMonitor(name, () => gauge.limits(), (event) => log.event(event));
   const timers = new Timers();
   const drops = new Drops((counts) => log.event({ kind: "dropped", counts }), timers);
   const listed = (peer: string) => [
@@ -172,7 +179,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const tcpWarning = options.withoutTcp ? null : messenger.transport.listen();
   if (tcpWarning !== null) warn(tcpWarning);
   undo.move();
-  return { owner, node, store, saver, messenger, listener, drops, timers, clocks, monitor, capacity, log };
+  return { owner, node, store, saver, messenger, listener, drops, timers, clocks, monitor, capacity, gauge, log };
 }
 
 /** Loads the secret file. Reloads may not re-enable unauthenticated access, so restoring an old copy cannot expose the node. */

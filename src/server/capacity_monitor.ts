@@ -1,22 +1,21 @@
-import { statfsSync } from "node:fs";
-import { totalmem } from "node:os";
-import process from "node:process";
-import { getHeapStatistics } from "node:v8";
 import type { CapacityReport, StatusResult } from "../protocol/requests.ts";
-import { capacityOf, type HostLimits, nearlyFull, shortagesOf } from "../service/capacity.ts";
+import { capacityOf, describeNoRoom, type HostLimits, nearlyFull, shortagesOf } from "../service/capacity.ts";
 import type { NodeEvent } from "./log.ts";
 
 /** How long the host's limits are cached. Anyone can ask for the status at any rate. */
 const PROBE_INTERVAL_MS = 1000;
 /** A condition is logged again only after it was absent for this long, so a store at a threshold does not fill the log. */
 const QUIET_MS = 600_000;
+/** The end of a refusal is logged once it has lasted this long. */
+const SETTLED_MS = 10_000;
 
-type Usage = Pick<StatusResult, "usage" | "transfer">;
+type Usage = Pick<StatusResult, "usage" | "transfer" | "noRoom">;
 
 /** Compares the store and its quota with the limits of the host, for the status and the log. */
 export class CapacityMonitor {
   #limits: HostLimits | null = null;
   #probedAtMs = 0;
+  #hasLoggedNoRoom = false;
   /** When each condition was last seen. */
   readonly #seenAtMs = new Map<string, number>();
 
@@ -43,35 +42,19 @@ export class CapacityMonitor {
     }
     const full = status.usage?.quota === undefined ? null : nearlyFull(status.usage);
     if (full !== null) this.#logOnce("full", { kind: "trouble", text: `${full.text}; ${full.next}` });
+    if (status.noRoom !== undefined) {
+      const { text, next } = describeNoRoom(status.noRoom);
+      if (!this.#hasLoggedNoRoom) this.log({ kind: "trouble", text: `${text}; ${next}` });
+      this.#hasLoggedNoRoom = true;
+      this.#seenAtMs.set("no room", this.now());
+    } else if (this.#hasLoggedNoRoom && this.now() - this.#seenAtMs.get("no room")! >= SETTLED_MS) {
+      this.#hasLoggedNoRoom = false;
+      this.log({ kind: "notice", text: "the store has room to grow again" });
+    }
   }
 
   #logOnce(condition: string, event: NodeEvent): void {
     if (this.now() - (this.#seenAtMs.get(condition) ?? -Infinity) > QUIET_MS) this.log(event);
     this.#seenAtMs.set(condition, this.now());
-  }
-}
-
-/** Asks the operating system, as far as the process's permissions allow without a prompt. */
-export function hostLimits(directory: string): HostLimits {
-  const mayAsk = (kind: "statfs" | "systemMemoryInfo") =>
-    Deno.permissions.querySync({ name: "sys", kind }).state === "granted";
-  return {
-    heapBytes: orNull(() => getHeapStatistics().heap_size_limit || null),
-    memoryBytes: orNull(() =>
-      mayAsk("systemMemoryInfo") ? Math.min(totalmem(), process.constrainedMemory() || Infinity) || null : null
-    ),
-    freeDiskBytes: orNull(() => {
-      const found = mayAsk("statfs") ? statfsSync(directory) : null;
-      // Some virtual file systems report no size.
-      return found?.blocks ? found.bavail * found.bsize : null;
-    }),
-  };
-}
-
-function orNull(ask: () => number | null): number | null {
-  try {
-    return ask();
-  } catch {
-    return null;
   }
 }

@@ -96,6 +96,7 @@ export class Server {
   #scheduleHealthCheck(): void {
     this.#parts.timers.set("watch", CHECK_INTERVAL_MS, () => {
       this.#parts.monitor.checkClocks();
+      this.#parts.gauge.check();
       this.#parts.capacity.check(this.node.health.size);
       reloadSecrets(this.#parts);
       this.#parts.messenger.transport.maintain();

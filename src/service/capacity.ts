@@ -1,7 +1,9 @@
 // Estimates the memory and disk space that a store needs, and compares that with what its host has.
 import type { CapacityReport, StoreUsage, TransferReport } from "../protocol/requests.ts";
+import type { Lack } from "../node/room/stand_in.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_KEYS } from "../state/limits.ts";
+import { WORKING_BYTES } from "./headroom.ts";
 
 /** What a store costs. The section "Size a node" in deploy.md repeats these factors. */
 const COST = {
@@ -13,6 +15,8 @@ const COST = {
   diskPerByte: 3.5,
   /** A transfer writes a new store before it deletes the old one. */
   diskCopies: 2,
+  /** The state file and the history, whatever the quota. */
+  baseDiskBytes: WORKING_BYTES + 50_000_000,
 } as const;
 
 /** With fewer keys, their average size says little about a full store, and `USUAL_KEY_BYTES` is assumed. */
@@ -22,12 +26,18 @@ const USUAL_KEY_BYTES = 310;
 /** The fraction of the memory for data from which failure is near. */
 const WARN_FROM = 0.8;
 
+/** The status reports a refusal once a value of 1 MB may no longer fit. */
+export const LARGE_WRITE_WEIGHT = 2_000_000;
+
 /** What the host offers; `null` if it does not say. */
 export interface HostLimits {
   readonly heapBytes: number | null;
   /** The memory of the host or of the process's control group, whichever is less. */
   readonly memoryBytes: number | null;
-  readonly freeDiskBytes: number | null;
+  /** The free space plus that of the node's files. */
+  readonly diskBytes: number | null;
+  /** How much weight the store may still gain, as measured for each resource. */
+  readonly spare?: Readonly<Record<string, number>>;
 }
 
 /** Returns a report for each known limit. A store without a quota is too small to matter. */
@@ -53,13 +63,24 @@ export function capacityOf(
     const isNear = dataOf(now) >= WARN_FROM * room;
     return [report(resource, limit, COST.baseBytes + dataOf(now), COST.baseBytes + dataOf(full), isNear)];
   };
-  const disk = (free: number | null): CapacityReport[] => {
-    if (free === null) return [];
-    const limit = free + COST.diskPerByte * (usage.bytes + usage.leaseBytes + (transfer?.bytes ?? 0));
-    const diskOf = ({ bytes }: typeof now) => COST.diskCopies * COST.diskPerByte * bytes;
-    return [report("disk", limit, diskOf(now), diskOf(full), diskOf(now) > limit)];
+  const disk = (limit: number | null): CapacityReport[] => {
+    if (limit === null) return [];
+    const dataOf = ({ bytes }: typeof now) => COST.diskCopies * COST.diskPerByte * bytes;
+    const base = COST.baseDiskBytes;
+    return [report("disk", limit, base + dataOf(now), base + dataOf(full), dataOf(now) > limit)];
   };
-  return [...memory("memory", host.memoryBytes), ...memory("heap", host.heapBytes), ...disk(host.freeDiskBytes)];
+  // A measurement overrules the estimate, which knows nothing of the content.
+  const measured = (estimate: CapacityReport): CapacityReport => {
+    const { resource, limitBytes, neededBytes, neededAtQuotaBytes } = estimate;
+    const spare = Math.max(host.spare?.[resource] ?? Infinity, 0);
+    if (spare >= growth || spare > (1 - WARN_FROM) / 2 * now.bytes) return estimate;
+    const perByte = limitBytes / Math.max(now.bytes + spare, limitBytes / 8);
+    const atQuota = Math.max(neededAtQuotaBytes, limitBytes + perByte * (growth - spare));
+    return report(resource, limitBytes, Math.max(neededBytes, limitBytes - perByte * spare), atQuota, true);
+  };
+  return [...memory("memory", host.memoryBytes), ...memory("heap", host.heapBytes), ...disk(host.diskBytes)].map(
+    measured,
+  );
 }
 
 function report(resource: string, limit: number, now: number, full: number, isNear: boolean): CapacityReport {
@@ -81,9 +102,11 @@ export interface Shortage {
   readonly next: string;
 }
 
-/** Describes what the node lacks. Of memory and heap, only the lower limit matters. */
+/** Describes what the node lacks. Of memory and heap, only the scarcer one matters. */
 export function shortagesOf(name: string, capacity: readonly CapacityReport[] = []): Shortage[] {
-  const short = capacity.filter(({ level }) => level !== "ok").sort((a, b) => a.limitBytes - b.limitBytes);
+  const short = capacity.filter(({ level }) => level !== "ok").sort((a, b) =>
+    Number(b.level === "warning") - Number(a.level === "warning") || a.limitBytes - b.limitBytes
+  );
   const memory = short.find(({ resource }) => resource === "memory" || resource === "heap");
   return [memory, short.find(({ resource }) => resource === "disk")].flatMap((one) => one ? describe(name, one) : []);
 }
@@ -104,6 +127,35 @@ function describe(name: string, report: CapacityReport): Shortage {
     : `node ${name} has ${has}, and would need about ${full} if the store reached its quota`;
   const next = `${remedy}, or ${isNear ? "delete keys and " : ""}lower the quota: paxos quota SIZE`;
   return { resource, isNear, text, next };
+}
+
+const REMEDIES = new Map([
+  ["disk", "free disk space"],
+  ["heap", "raise the heap limit with DENO_V8_FLAGS=--max-old-space-size=MEGABYTES"],
+]);
+
+function describeLacks(lacks: readonly Lack[]): { text: string; next: string } {
+  const groups = [...Map.groupBy(lacks, ({ resource }) => resource)];
+  const texts = groups.map(([resource, group]) => {
+    const names = group.map(({ name }) => name).join(", ");
+    return `${group.length === 1 ? `node ${names} is` : `nodes ${names} are`} short of ${
+      resource === "disk" ? "disk space" : resource
+    }`;
+  });
+  const remedies = groups.map(([resource]) => REMEDIES.get(resource) ?? `add ${resource}`);
+  return { text: texts.join(" and "), next: `delete keys, ${remedies.join(", ")}, or start any member that is down` };
+}
+
+/** Describes why the cluster refuses growth, for the log and `doctor`. */
+export function describeNoRoom(lacks: readonly Lack[]): { text: string; next: string } {
+  const { text, next } = describeLacks(lacks);
+  return { text: `the store has little or no room to grow, because ${text}; writes that do not fit are refused`, next };
+}
+
+/** Explains the refusal of a write. Clients of 0.2 recognize the cause by the first words. */
+export function refusalForRoom(storeBytes: number, lacks: readonly Lack[]): string {
+  const { text, next } = describeLacks(lacks);
+  return `all values together would take ${storeBytes} bytes plus this write, and ${text}: ${next}`;
 }
 
 /** Describes a store that is nearly full; `null` if it is not. A small store has less time left, and warns earlier. */

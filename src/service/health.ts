@@ -4,11 +4,12 @@ import type { Asker } from "../node/pending_updates.ts";
 import type { PeerReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
 import type { Diagnostic } from "../protocol/diagnostic.ts";
 import { storeOf } from "../state/values.ts";
-import { describeTransfer } from "./capacity.ts";
+import { describeTransfer, LARGE_WRITE_WEIGHT } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
 import { PROGRESS, Progress } from "./progress.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
+import { ROOM } from "../node/room/room.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
@@ -134,9 +135,11 @@ export class Health {
    *
    * @internal
    */
-  get size(): Pick<StatusResult, "usage" | "transfer"> {
+  get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom"> {
     const transfer = this.node.transfer.report;
-    return { usage: this.#usage(), ...(transfer !== null && { transfer }) };
+    const usage = this.#usage();
+    const noRoom = this.node[ROOM].lacksFor(Math.min(LARGE_WRITE_WEIGHT, usage.maxBytes - usage.bytes));
+    return { usage, ...(transfer !== null && { transfer }), ...(noRoom.length > 0 && { noRoom }) };
   }
 
   #usage(): StoreUsage {

@@ -21,6 +21,8 @@ import { redirection, refuse, respond } from "./replies.ts";
 import { refuseUntilReceived, refuseWithoutStore } from "./store_replies.ts";
 import { sizeError } from "./update_limits.ts";
 import { randomId } from "../node/storage_id.ts";
+import { lacksIn } from "../node/room/stand_in.ts";
+import { refusalForRoom } from "./capacity.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 const SESSIONS_FULL =
@@ -151,6 +153,11 @@ export class Writes {
       return chosen;
     }
     if (applied) return { result: "proposed", outcome: "chosen", instanceNumber, text };
+    const lacks = lacksIn(text ?? "");
+    if (lacks !== null) {
+      const text = refusalForRoom(this.node.state.stateBytes, lacks);
+      return { result: "proposed", outcome: "not_chosen", instanceNumber, text, cause: "no_room" };
+    }
     const why = {
       text: text === NO_ROOM ? SESSIONS_FULL : text && withAdvice(this.node, text),
       cause: causeOfResult(text ?? ""),

@@ -22,6 +22,7 @@ import {
 import { Scratch } from "./scratch.ts";
 import { decodeSegment, encodeSegment, repairedSegment } from "./segment_format.ts";
 import { adviceFor, REAL_HOST } from "./state_store.ts";
+import { isDiskFull, releaseReserve } from "./disk_space.ts";
 
 const SEGMENT_FILE = /^\d+-\d+\.json(\.tmp)?$/;
 /** Each call of `verify` looks for this many files. */
@@ -194,7 +195,8 @@ export class SegmentStore implements SegmentFiles {
       this.#makeDirectory(dirname(path));
       await writeInBackground(machine, path, encode);
     } catch (error) {
-      if (!isOutOfDescriptors((error as Error).cause)) throw error;
+      const hasFreedSpace = isDiskFull(error) && releaseReserve(machine, this.statePath);
+      if (!hasFreedSpace && !isOutOfDescriptors((error as Error).cause)) throw error;
       // Blocking calls leave clients no chance to take the freed descriptor.
       this.#reserve?.close();
       this.#reserve = null;

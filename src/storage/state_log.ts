@@ -53,12 +53,17 @@ export class StateLog {
 
   /**
    * Returns the log of a new file, and what each of its blank slots begins with: the state as save 0. The slots have `spareSlotBytes` if
-   * that is enough.
+   * that is enough. Otherwise `savesSpace` makes them as small as possible.
    */
-  static create(state: NodeState, owner: Owner, spareSlotBytes = 0): { log: StateLog; start: Uint8Array } {
+  static create(
+    state: NodeState,
+    owner: Owner,
+    spareSlotBytes = 0,
+    savesSpace = false,
+  ): { log: StateLog; start: Uint8Array } {
     const checkpoint = encodeText(`${encodeState(state, owner)}\n`);
     const bytes = checkpoint.length;
-    const slotBytes = bytes + 2 * RESERVED_BYTES <= spareSlotBytes ? spareSlotBytes : slotBytesFor(bytes);
+    const slotBytes = bytes + 2 * RESERVED_BYTES <= spareSlotBytes ? spareSlotBytes : slotBytesFor(bytes, savesSpace);
     const log = new StateLog(owner, slotBytes, formatOf(state));
     const start = log.#restart(0, checkpoint)[0]!.bytes;
     log.pairs[1] = log.pairs[0]!;
@@ -78,6 +83,12 @@ export class StateLog {
     this.#lastPatch = this.#scratch.take(patch.length);
     this.#lastPatch.set(patch);
     return writes;
+  }
+
+  /** Returns the writes that begin this log in a pair with unknown content. `state` must be the one that it was created with. */
+  takeOver(save: number, state: NodeState): SlotWrite[] {
+    this.pairs[save % 2] = { ...this.pairs[save % 2]!, staleEnd: this.slotBytes - RESERVED_BYTES };
+    return this.#restart(save, encodeText(`${encodeState(state, this.owner)}\n`));
   }
 
   #writesOf(save: number, state: NodeState, missed: Uint8Array, patch: Uint8Array): SlotWrite[] | null {
@@ -159,7 +170,7 @@ function diffLogs(before: LogState | undefined, after: LogState | undefined): st
 }
 
 /** The log gets at least half the checkpoint's size, so checkpoints add only a constant factor to the bytes written. */
-function slotBytesFor(checkpointBytes: number): number {
-  const bytes = 1.5 * checkpointBytes + 2 * RESERVED_BYTES;
+function slotBytesFor(checkpointBytes: number, savesSpace = false): number {
+  const bytes = (savesSpace ? 1 : 1.5) * checkpointBytes + 2 * RESERVED_BYTES;
   return Math.max(SMALLEST_LOG_SLOT_BYTES, 2 ** Math.ceil(Math.log2(bytes)));
 }

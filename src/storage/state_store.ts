@@ -19,9 +19,10 @@ import { COPIES, pairOf } from "../node/state_copies.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { hasSave, SlotScrubber } from "./slot_scrubber.ts";
 import { blankSlots, PAGE_BYTES, SpareFile, sparePath } from "./spare_file.ts";
-import { StateLog } from "./state_log.ts";
+import { type SlotWrite, StateLog } from "./state_log.ts";
 import { encodeSlots, newestSlot, newestText, SlotBuffer } from "./state_slots.ts";
 import { quoted } from "../platform/shell.ts";
+import { isDiskFull, releaseReserve } from "./disk_space.ts";
 
 /** The content of a file in which every save is a whole state: formats 2 and 3, which 0.1 and 0.2 can read. */
 interface WholeStates {
@@ -46,7 +47,9 @@ export function statePath(stateDir: string, cluster: string, name: string): stri
  * The first save replaces the file atomically. Later saves write to a pair of slots in place, until the slots need another size.
  */
 export class StateStore {
-  /** A file made by this process. Files from earlier runs get no new saves. */
+  /** Set while the disk is nearly full: the file then grows only as far as it must. */
+  savesSpace = false;
+  /** A file made by this process, unless the disk had no room for one. */
   #file: OpenedFile | null = null;
   /** What that file holds; `null` if it must not be written again, as after a failed write. */
   #content: WholeStates | StateLog | null = null;
@@ -132,10 +135,8 @@ export class StateStore {
     const canAppend = log instanceof StateLog && !this.#isDegraded && !this.#spare?.isReady;
     const writes = canAppend ? log.next(this.#lastSave + 1, state) : null;
     if (!canAppend || writes === null) return this.#restartLog(state, owner);
-    this.#commit(log, (index) => {
-      for (const { offset, bytes } of writes) this.#write(index * log.slotBytes + offset, bytes);
-    });
-    if (log.wantedSlotBytes > log.slotBytes && !this.#spare?.isUnderWay) {
+    this.#append(log, writes);
+    if (log.wantedSlotBytes > log.slotBytes && !this.#spare?.isUnderWay && !this.savesSpace) {
       this.#spare = new SpareFile(this.machine, this.path, log.wantedSlotBytes);
     }
     log.wantedSlotBytes = 0;
@@ -143,11 +144,40 @@ export class StateStore {
 
   #restartLog(state: NodeState, owner: Owner): void {
     const spare = this.#spare;
-    const { log, start } = StateLog.create(state, owner, spare?.isReady ? spare.slotBytes : 0);
+    const { log, start } = StateLog.create(state, owner, spare?.isReady ? spare.slotBytes : 0, this.savesSpace);
     if (spare?.isReady && spare.slotBytes === log.slotBytes) return this.#replace(log, () => spare.install(start));
     if (spare !== null && spare.slotBytes <= log.slotBytes) spare.discard();
     const bytes = blankSlots(log.slotBytes, start);
-    this.#replace(log, () => writeAtomically(this.machine, this.path, bytes, PAGE_BYTES));
+    try {
+      this.#replace(log, () => writeAtomically(this.machine, this.path, bytes, PAGE_BYTES));
+    } catch (error) {
+      // After a failure behind the rename, nobody knows which file is durable.
+      if (!isDiskFull(error) || !String(error).includes(temporaryPath(this.path))) throw error;
+      spare?.discard();
+      if (this.#reuseFile(state, owner)) return;
+      if (this.savesSpace && !releaseReserve(this.machine, this.path)) throw error;
+      this.savesSpace = true;
+      this.#restartLog(state, owner);
+    }
+  }
+
+  /** Saves to both pairs of the existing file in turn, which takes no space. Returns `false` if the state does not fit. */
+  #reuseFile(state: NodeState, owner: Owner): boolean {
+    const bytes = readIfExists(this.machine, this.path) ?? new Uint8Array();
+    const newest = newestSlot(bytes);
+    const { log } = StateLog.create(state, owner, bytes.length / COPIES);
+    if ("damage" in newest || !newest.isLog || COPIES * log.slotBytes !== bytes.length) return false;
+    this.#replace(log, () => {});
+    this.#lastSave = newest.save;
+    for (const save of [newest.save + 1, newest.save + 2]) this.#append(log, log.takeOver(save, state));
+    return true;
+  }
+
+  #append(log: StateLog, writes: readonly SlotWrite[]): void {
+    this.#content = null;
+    this.#commit(log, (index) => {
+      for (const { offset, bytes } of writes) this.#write(index * log.slotBytes + offset, bytes);
+    });
   }
 
   /** Saves a whole encoded state durably, under protocol version 1 or 2. Call `copy` later. */

@@ -161,6 +161,7 @@ export const clientResponse: Shape = variant("result", {
     usage,
     noQuota: text(),
     capacity,
+    noRoom: listOf(openRecord({ name, resource: text() })),
     transfer,
     tcp: openRecord({ links: listOf(tcpLink) }, { listens: flag }),
   }),

@@ -5,7 +5,7 @@ import { capacityOf, type HostLimits, shortagesOf } from "../../src/service/capa
 import { assertEquals, assertMatch } from "../assert.ts";
 
 const MB = 1e6;
-const UNKNOWN: HostLimits = { heapBytes: null, memoryBytes: null, freeDiskBytes: null };
+const UNKNOWN: HostLimits = { heapBytes: null, memoryBytes: null, diskBytes: null };
 
 function usageOf(bytes: number, keys = Math.ceil(bytes / 310)): StoreUsage {
   return { bytes, keys, maxBytes: 256 * MB, quota: 256 * MB, leases: 0, leaseBytes: 0, maxLeaseBytes: 1 };
@@ -17,14 +17,14 @@ function levelOf(usage: StoreUsage, host: Partial<HostLimits>): string {
 
 Deno.test("an empty store on any small host is a notice, and a warning comes before the resource is exhausted", () => {
   for (const limit of [64 * MB, 150 * MB, 400 * MB]) {
-    for (const resource of ["heapBytes", "memoryBytes", "freeDiskBytes"]) {
+    for (const resource of ["heapBytes", "memoryBytes", "diskBytes"]) {
       assertEquals(levelOf(usageOf(0), { [resource]: limit }), "notice");
     }
   }
   const [report] = capacityOf(usageOf(60 * MB), undefined, { ...UNKNOWN, memoryBytes: 400 * MB });
   assertEquals([report!.level, report!.neededBytes < report!.limitBytes], ["warning", true]);
-  assertEquals(levelOf(usageOf(100 * MB), { freeDiskBytes: 200 * MB }), "warning");
-  assertEquals(levelOf(usageOf(256 * MB), { memoryBytes: 2000 * MB, freeDiskBytes: 2000 * MB }), "ok,ok");
+  assertEquals(levelOf(usageOf(100 * MB), { diskBytes: 550 * MB }), "warning");
+  assertEquals(levelOf(usageOf(256 * MB), { memoryBytes: 2000 * MB, diskBytes: 2000 * MB }), "ok,ok");
   assertEquals(levelOf(usageOf(100 * MB), {}), "");
 });
 

@@ -1,6 +1,6 @@
 // Reports how full the store is, for `status` and `doctor`.
 import type { StoreUsage } from "../../protocol/requests.ts";
-import { fullness, nearlyFull, type Shortage, shortagesOf } from "../../service/capacity.ts";
+import { describeNoRoom, fullness, nearlyFull, type Shortage, shortagesOf } from "../../service/capacity.ts";
 import { counted } from "../shared/counted.ts";
 import type { Answer } from "./reports.ts";
 
@@ -29,7 +29,9 @@ export function nearLimits(answers: readonly Answer[]): { readonly text: string;
   const usage = usageOf(answers);
   if (usage === undefined) return [];
   const [full, { leaseBytes, maxLeaseBytes }] = [nearlyFull(usage), usage];
+  const noRoom = answers.find(({ noRoom }) => noRoom)?.noRoom;
   return [
+    ...noRoom === undefined ? [] : [describeNoRoom(noRoom)],
     ...full === null ? [] : [full],
     ...leaseBytes < WARN_FROM * maxLeaseBytes ? [] : [{
       text: `key leases take ${fullness(leaseBytes, maxLeaseBytes)}; at the limit, new ones are refused`,

@@ -35,6 +35,8 @@ export class Sweep {
   #covered = { count: 0, weight: 0 };
   #neededWeight = 0;
   #savedAt = 0;
+  /** How many segments were covered at the last save. */
+  #coveredAtSave = 0;
   #position: Position = { sweeps: 0, cursor: "" };
   #tail: InstanceChanges[] = [];
   #weights: number[] = [];
@@ -108,7 +110,9 @@ export class Sweep {
     const isFirstSweep = sweeps === 0;
     // Tombstones weigh little, so deleting large values would not move the pages on.
     const isBloated = this.#neededWeight + this.#tailWeight > 2 * contents.weight + 6 * sizes.segment;
-    const isDue = isFirstSweep || isBloated || this.#tailWeight >= sizes.segment ||
+    // Only a save frees covered segments, so compaction that runs ahead of the saves takes more space at first.
+    const awaitsSave = sizes.savesSpace && this.#covered.count > this.#coveredAtSave;
+    const isDue = isFirstSweep || (isBloated && !awaitsSave) || this.#tailWeight >= sizes.segment ||
       this.#deferredPageWeight >= 2 * sizes.segment;
     if (!isDue) return null;
     const changes: InstanceChanges[] = [];
@@ -181,6 +185,7 @@ export class Sweep {
       this.#historyFrom = Math.max(this.#historyFrom, upTo);
       dropped.push(segmentName(this.generation, this.#first++));
     }
+    this.#coveredAtSave = covered.count;
     const [generation, first, historyFrom] = [this.generation, this.#first, this.#historyFrom];
     const next = first + this.#written.length;
     return [{ directory, generation, first, next, historyFrom, tail: this.#tail.slice() }, dropped];

@@ -132,7 +132,7 @@ export class Heartbeats {
     }
   }
 
-  /** Sends all heartbeats immediately, to announce a new storage ID. */
+  /** Sends all heartbeats immediately, to announce a new storage ID or ceiling. */
   renew(): void {
     this.#sent.clear();
     this.greet();

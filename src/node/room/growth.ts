@@ -1,0 +1,55 @@
+import type { Update } from "../../state/entry.ts";
+import { jsonBytes } from "../../state/limits.ts";
+import { OVERHEAD_BYTES } from "../../state/store/changes.ts";
+import type { Contents } from "../../state/store/contents.ts";
+import { storedBytes } from "../../state/store/row.ts";
+import type { Step } from "../../state/store/steps.ts";
+
+/** Limits the scan of a deleted prefix. Further keys earn no credit. */
+const MAX_SCANNED_KEYS = 20_000;
+
+/** Returns what a key and its value take of a resource. */
+type Scale = (key: string, value: string) => number;
+
+/** V8 stores a string with two bytes per character if any of them is beyond Latin-1. */
+const inMemory: Scale = (key, value) => key.length + value.length * (/[\u0100-\uffff]/.test(value) ? 2 : 1);
+
+/** Predicts the weight that the updates of one entry add to a store, without applying them. */
+export class Growth {
+  /** The keys that earlier updates shrink. Their space must not be credited twice. */
+  readonly #shrunk = new Set<string>();
+  readonly #scale: Scale;
+
+  constructor(private readonly contents: Contents, isMemory: boolean) {
+    this.#scale = isMemory ? inMemory : storedBytes;
+  }
+
+  /** Assumes that the conditions hold. `addsKeys` is set if the update creates a key without a lease. */
+  of({ key = "", value, steps }: Update): { readonly weight: number; readonly addsKeys: boolean } {
+    const { rows } = this.contents;
+    const all: readonly Step[] = steps ?? (value === null ? [] : [{ op: "set", key, value }]);
+    const written = new Map<string, string | undefined>();
+    let [weight, addsKeys] = [0, false];
+    for (const step of all.some(({ op }) => op === "set" || op === "grant") ? all : []) {
+      if (step.op === "grant") weight += jsonBytes(step) + OVERHEAD_BYTES;
+      if (step.op === "set") {
+        written.set(step.key, step.value);
+        addsKeys ||= step.lease === undefined && rows.get(step.key) === undefined;
+      }
+      if (step.op !== "delete") continue;
+      for (const [key] of step.prefix ? rows.withPrefix(step.key) : [[step.key] as const]) {
+        if (written.set(key, undefined).size > MAX_SCANNED_KEYS) break;
+      }
+    }
+    for (const [key, value] of written) {
+      const change = this.#weigh(key, value) - this.#weigh(key, rows.get(key)?.[1]);
+      if (change > 0 || !this.#shrunk.has(key)) weight += change;
+      if (change < 0) this.#shrunk.add(key);
+    }
+    return { weight, addsKeys };
+  }
+
+  #weigh(key: string, value: string | undefined): number {
+    return value === undefined ? 0 : this.#scale(key, value) + OVERHEAD_BYTES;
+  }
+}

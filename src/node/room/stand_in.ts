@@ -1,0 +1,32 @@
+// A node cannot simply answer "not chosen", because another node may be proposing the same update. So it proposes a stand-in: a
+// transaction with the update's session tag that fails on every replica. The session keeps the result of whichever is chosen first.
+import type { Update } from "../../state/entry.ts";
+
+/** A member that lacks a resource. */
+export interface Lack {
+  readonly name: string;
+  readonly resource: string;
+}
+
+/** The result of a failed step quotes this much of its key. */
+const MAX_KEY_LENGTH = 60;
+const RESULT = /^steps\[[01]\] failed \(\w+\): the key ("\\u0000short,(?:[^"\\]|\\.)*")/;
+
+/** The key carries the reason into the session, for as many members as fit. */
+export function standInFor({ session }: Update, lacks: readonly Lack[]): Update {
+  const [first, ...others] = lacks.map(({ name, resource }) => `,${resource} ${name}`);
+  let key = `\0short${first}`.slice(0, MAX_KEY_LENGTH);
+  for (const other of others) if (key.length + other.length <= MAX_KEY_LENGTH) key += other;
+  // No key has two leases.
+  return { value: null, session, steps: [{ op: "check", key, ifLease: "a" }, { op: "check", key, ifLease: "b" }] };
+}
+
+/** Returns the reason in the result of a stand-in; `null` for any other result. */
+export function lacksIn(result: string): Lack[] | null {
+  const quoted = RESULT.exec(result)?.[1];
+  if (quoted === undefined) return null;
+  return [...quoted.slice(0, -1).matchAll(/,(\w+) ([^,]*)/g)].map((match) => ({
+    resource: match[1]!,
+    name: match[2]!,
+  }));
+}

@@ -1,0 +1,68 @@
+// Computes from a host's measurements how much weight its store may still gain. The section "Size a node" in deploy.md repeats the factors.
+
+/** Segments hold up to twice the store before compaction catches up, and each has two copies. */
+const DISK_PER_BYTE = 4;
+/** A row's revisions, which the size of the store leaves out. */
+const DISK_BYTES_PER_KEY = 20;
+/** Room for the state file, its successor and the segments that are being written, with the largest values. */
+export const WORKING_BYTES = 80_000_000;
+/** A small disk sets this fraction aside instead. Its node keeps the state file small. */
+const WORKING_SHARE = 0.65;
+/** With less free space, the store does not grow even if its own files could shrink. */
+const MIN_FREE_BYTES = 1_000_000;
+
+/** Overwrites add a quarter to the live heap for the history, and V8 gives up before it reaches its limit. */
+const USABLE_HEAP = 0.7;
+/** Room in the heap for the requests of a burst. */
+const REQUEST_BYTES = 32_000_000;
+const USABLE_MEMORY = 0.9;
+/** Resident memory per live byte, with the history, garbage and fragmentation. */
+const MEMORY_PER_LIVE_BYTE = 1.8;
+/** The most that new data takes in the heap. Later measurements give back what it has not taken. */
+const HEAP_PER_WEIGHT = 2;
+/** A node that runs at all can hold a store of this fraction of its limit. */
+const MIN_STORE_SHARE = 1 / 32;
+
+/** The space on a node's disk. */
+export interface DiskSpace {
+  readonly freeBytes: number;
+  /** The size of all files of the node. */
+  readonly ownBytes: number;
+  readonly stateFileBytes: number;
+}
+
+/** The live heap at a moment when the store had this weight. */
+export interface HeapSample {
+  readonly liveBytes: number;
+  readonly weight: number;
+}
+
+/** Returns the space that segments may take. */
+export function segmentSpace({ freeBytes, ownBytes, stateFileBytes }: DiskSpace): number {
+  const limit = freeBytes + ownBytes;
+  const working = Math.min(WORKING_BYTES, WORKING_SHARE * limit);
+  return Math.max(limit - Math.max(working, stateFileBytes + working / 2), 0);
+}
+
+export function spareOnDisk(disk: DiskSpace, bytes: number, keys: number): number {
+  const spare = segmentSpace(disk) / DISK_PER_BYTE - bytes - DISK_BYTES_PER_KEY * keys;
+  return disk.freeBytes < Math.min(MIN_FREE_BYTES, disk.ownBytes / 20) ? Math.min(spare, 0) : spare;
+}
+
+export function spareInHeap(limit: number, sample: HeapSample, weight: number): number {
+  return ceilingOf(USABLE_HEAP * limit - Math.min(REQUEST_BYTES, limit / 8), limit, sample) - weight;
+}
+
+/** `otherBytes` is the resident memory outside the heap. */
+export function spareInMemory(limit: number, otherBytes: number, sample: HeapSample, weight: number): number {
+  return ceilingOf((USABLE_MEMORY * limit - otherBytes) / MEMORY_PER_LIVE_BYTE, limit, sample) - weight;
+}
+
+function ceilingOf(maxLiveBytes: number, limit: number, { liveBytes, weight }: HeapSample): number {
+  return Math.max(weight + (maxLiveBytes - liveBytes) / HEAP_PER_WEIGHT, MIN_STORE_SHARE * limit);
+}
+
+/** Every sample includes some garbage, so the one that leaves more room is nearer to the truth. */
+export function betterSample(a: HeapSample, b: HeapSample): HeapSample {
+  return a.liveBytes - b.liveBytes < HEAP_PER_WEIGHT * (a.weight - b.weight) ? a : b;
+}

@@ -1,0 +1,84 @@
+import { randomBytes } from "node:crypto";
+import { osCode } from "../platform/errors.ts";
+import { join } from "../platform/paths.ts";
+import { inheritOwner, type Machine, writeAll } from "./atomic_file.ts";
+import { sparePath } from "./spare_file.ts";
+
+/** The reserve is as large as the node's other files within these bounds, and takes at most this share of a small disk. */
+const RESERVE = { minBytes: 8_000_000, maxBytes: 32_000_000, share: 0.2 };
+/** What one call adds to the reserve, because writing blocks the node. */
+const STEP_BYTES = 2_000_000;
+
+function reservePath(statePath: string): string {
+  return statePath.replace(/(\.json)?$/, ".reserve");
+}
+
+/** Returns whether a `StateError` is due to a full disk. */
+export function isDiskFull(error: unknown): boolean {
+  return error instanceof Error && ["ENOSPC", "EDQUOT"].includes(osCode(error.cause) ?? "");
+}
+
+/** Deletes the reserve, and returns whether there was one. */
+export function releaseReserve({ files }: Machine, statePath: string): boolean {
+  try {
+    files.removeSync(reservePath(statePath));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Measures the files of a node, and keeps a reserve file, whose space lets it go on when another program has filled the disk. */
+export class OwnFiles {
+  /** The sizes of the segments by name. They never change. */
+  #segments = new Map<string, number>();
+
+  constructor(private readonly machine: Machine, private readonly statePath: string) {}
+
+  measure(segmentDirectory: string): { readonly ownBytes: number; readonly stateFileBytes: number } {
+    const [known, stateFileBytes] = [this.#segments, this.#sizeOf(this.statePath)];
+    let ownBytes = stateFileBytes + this.#sizeOf(sparePath(this.statePath)) + this.#sizeOf(reservePath(this.statePath));
+    this.#segments = new Map();
+    try {
+      for (const { name } of this.machine.files.readDirSync?.(segmentDirectory) ?? []) {
+        const bytes = known.get(name) ?? this.#sizeOf(join(segmentDirectory, name));
+        if (name.endsWith(".json")) this.#segments.set(name, bytes);
+        ownBytes += bytes;
+      }
+    } catch {
+      // There are no segments yet, or clients hold all descriptors.
+      for (const bytes of (this.#segments = known).values()) ownBytes += bytes;
+    }
+    return { ownBytes, stateFileBytes };
+  }
+
+  /** Adds to the reserve if it is too small and the disk has room. */
+  growReserve(freeBytes: number, ownBytes: number): void {
+    const path = reservePath(this.statePath);
+    const bytes = this.#sizeOf(path);
+    const { minBytes, maxBytes, share } = RESERVE;
+    const wanted = Math.min(Math.max(ownBytes - bytes, minBytes), maxBytes, share * (freeBytes + ownBytes));
+    if (bytes + STEP_BYTES > wanted || freeBytes < wanted + STEP_BYTES) return;
+    try {
+      const file = this.machine.files.openSync(path, { write: true, create: true, mode: 0o600 });
+      try {
+        inheritOwner(this.machine, path);
+        file.seekSync(0, Deno.SeekMode.End);
+        // A file system that compresses would store zeros in no space.
+        writeAll(file, randomBytes(STEP_BYTES));
+      } finally {
+        file.close();
+      }
+    } catch {
+      // The node works without a reserve, and the next call tries again.
+    }
+  }
+
+  #sizeOf(path: string): number {
+    try {
+      return (this.machine.files.statSync(path) as Deno.FileInfo).size;
+    } catch {
+      return 0;
+    }
+  }
+}
