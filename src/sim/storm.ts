@@ -113,7 +113,8 @@ export class Storm implements Scheduler {
       (subject.crowded ?? (!subject.bare && new Random(genes.seed, 95).chance(CROWDED_RATE)));
     const logRandom = new Random(genes.seed, 96);
     const logs = subject.createMachine === undefined &&
-      (subject.faults?.includes("log") || (!subject.bare && !subject.hostClass && logRandom.chance(LOG_RATE)));
+      (subject.faults?.some((fault) => fault === "log" || fault === "disks") ||
+        (!subject.bare && !subject.hostClass && logRandom.chance(LOG_RATE)));
     const hasUsualSizes = subject.faults?.includes("links") && !subject.createMachine && logRandom.chance(0.8);
     this.cluster = {
       ...(hasUsualSizes && { logging: SERVER_LOGGING }),

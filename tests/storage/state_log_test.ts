@@ -209,3 +209,31 @@ systemTest("readState reads the files of all releases, and a truncated format 1 
   const file = Deno.readFileSync(`${promises}/8854041/killed/A.json`);
   for (let end = 0; end < file.length; end += 512) assertEquals(readFormat1(file.subarray(0, end)), null);
 });
+
+Deno.test("a start on a full disk saves in the existing file, and loses nothing at any power cut", () => {
+  for (let failAfter = 0, isDone = false; !isDone; failAfter++) {
+    const disk = new FakeDisk();
+    const earlier = open(disk);
+    for (const number of [1, 2, 3, 4]) earlier.saveState(state(number, 100), OWNER);
+    const openSync = disk.openSync.bind(disk);
+    disk.openSync = (path, mode) => {
+      if (mode?.createNew) throw Object.assign(new Error("planted"), { code: "ENOSPC" });
+      return openSync(path, mode);
+    };
+    const store = open(disk);
+    let allowed = [store.load()];
+    Object.assign(disk, { failAt: disk.calls.length + failAfter, failure: "power" });
+    try {
+      for (const next of [state(5, 10), state(6, 10), state(7, 10)]) {
+        allowed.push(encodeState(next, OWNER));
+        store.saveState(next, OWNER);
+        allowed = allowed.slice(-1);
+      }
+      store.verify();
+      isDone = true;
+    } catch (error) {
+      assert(String(error).includes("the power is off"), String(error));
+    }
+    for (const left of disk.afterPowerFailures(true, PATH)) assert(allowed.includes(textOf(left.bytes(PATH))));
+  }
+});

@@ -53,7 +53,8 @@ const DESCRIPTION = {
     master: "run nodes with a master and clock drift",
     "faults LIST":
       "add rarer faults, separated by commas: store (transactions and expiring keys), clocks (clock jumps), copies (state files restored from older copies), " +
-      "corruption (one replica gets a wrong state), hosts (clones, moves, old nodes or a lost majority in every storm), " +
+      "corruption (one replica gets a wrong state), disks (disks fill up), " +
+      "hosts (clones, moves, old nodes or a lost majority in every storm), " +
       "links (slow links, blocked TCP and large values), log (tiny segments and transfers in every storm), " +
       "operator (wrong removals, missing volumes, differing lease windows, skipped instances), " +
       "files (configurations disagree on the initial members), versions (some nodes start on protocol version 1 and are upgraded)",

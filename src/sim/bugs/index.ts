@@ -14,6 +14,7 @@ import { PROMISE_BUGS } from "./promises.ts";
 import { QUORUM_BUGS } from "./quorums.ts";
 import { READ_BUGS } from "./reads.ts";
 import { REPLICA_BUGS } from "./replicas.ts";
+import { ROOM_BUGS } from "./room.ts";
 import { SESSION_BUGS } from "./sessions.ts";
 import { STORE_BUGS } from "./store.ts";
 import { TRANSFER_BUGS } from "./transfers.ts";
@@ -30,6 +31,7 @@ export const BUGS: readonly Bug[] = [
   ...CHAIN_BUGS,
   ...CONNECTION_BUGS,
   ...FLOW_CONTROL_BUGS,
+  ...ROOM_BUGS,
   ...SESSION_BUGS,
   ...LEASE_BUGS,
   ...READ_BUGS,

@@ -4,6 +4,7 @@ import type { Subject } from "../subject.ts";
 import type { Violation } from "../world/events.ts";
 import { isCrowded } from "../world/small_limits.ts";
 import { CorruptionCheck } from "./corruption.ts";
+import { fillDisks } from "./disks.ts";
 import { type Drill, Interruption } from "./drill.ts";
 import { fillWithLockDelays, pauseMajority, restartInTurn } from "./leases.ts";
 import { abandonSkip, crashAfterAcknowledgment, operateDistantNode } from "./load.ts";
@@ -22,6 +23,7 @@ const DRILLS: readonly (readonly [ExtraFault, Script])[] = [
   ["store", crashAfterAcknowledgment],
   ["store", pauseMajority],
   ["store", restartInTurn],
+  ["disks", fillDisks],
   ["operator", abandonSkip],
   ["operator", operateDistantNode],
 ];

@@ -11,6 +11,7 @@ import type { Plan, Span } from "./fault_profile.ts";
  * - `clocks`: wall clocks jump and hosts are suspended.
  * - `copies`: state files are rolled back to older copies.
  * - `corruption`: after the cluster has recovered, the state of one replica changes.
+ * - `disks`: other programs take the free disk space for a while, and finally new keys fill small disks.
  * - `files`: configurations temporarily disagree about the initial members.
  * - `hosts`: disks are cloned, nodes move, a node of an earlier cluster returns, or a majority is lost. Some storms have this anyway.
  * - `links`: uplinks are slow and have queues, TCP is blocked for a while, and some values are large.
@@ -23,6 +24,7 @@ export type ExtraFault =
   | "clocks"
   | "copies"
   | "corruption"
+  | "disks"
   | "files"
   | "hosts"
   | "links"
@@ -35,6 +37,7 @@ export const EXTRA_FAULTS: readonly ExtraFault[] = [
   "clocks",
   "copies",
   "corruption",
+  "disks",
   "files",
   "hosts",
   "links",

@@ -14,7 +14,7 @@ import { maySkipRollbackCheck, type Program } from "./protocol_v1.ts";
 import { bootstrappedStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
 import type { Subject } from "../subject.ts";
-import { LEASE_STORM_SETTINGS, STORM_SETTINGS } from "../faults/fault_profile.ts";
+import { LEASE_STORM_SETTINGS, STORM_MS, STORM_SETTINGS } from "../faults/fault_profile.ts";
 import { withChangingWindow } from "../faults/operator.ts";
 import { nodeWithSmallLimits, withSmallLimits } from "./small_limits.ts";
 import type { WorldOptions } from "./world_options.ts";
@@ -107,6 +107,8 @@ export function worldOf(
       ...(maxSessions !== undefined && { maxSessions }),
       ...(program && { program }),
       ...(subject.faults?.includes("links") && { hasFlowControl: true }),
+      // The reports of the last shortage must have expired when the liveness phase begins.
+      ...(subject.faults?.includes("disks") && { sharedUntilMs: (subject.stormMs ?? STORM_MS) / 2 }),
       ...(logging && { sizes: logging.sizes, logsChanges: logging.except !== name }),
       ...(version !== undefined && { newestVersion: version }),
       recalls: recalls ?? subject.faults?.includes("copies") ?? false,

@@ -23,6 +23,7 @@ import { sizeOf } from "./datagram.ts";
 import { SimSegments } from "./segments.ts";
 import { type Program, understands, writtenBy } from "./protocol_v1.ts";
 import { Random } from "../../machine/random.ts";
+import { measureDisk } from "./finite_disk.ts";
 
 /** A class of nodes. */
 export type NodeClass = new (options: NodeOptions) => ReplicatedValue;
@@ -43,6 +44,12 @@ export interface HostOptions extends Omit<NodeOptions, "env" | "pid"> {
   readonly trueNow: () => number;
   /** The release that the host runs initially. The default is the newest. */
   readonly program?: Program;
+  /**
+   * Makes the disk finite, and shares it with another program until this time.
+   *
+   * @internal
+   */
+  readonly sharedUntilMs?: number;
   /** Called when a save begins. */
   readonly saving: () => void;
   /** Called when a state has become durable. */
@@ -182,6 +189,7 @@ export class Host {
     const env = this.createEnv(clocks);
     this.node = new nodeClass({
       ...this.options,
+      ...(this.options.sharedUntilMs !== undefined && { measureRoom: () => measureDisk(this) }),
       ...(this.program === "first" && { newestVersion: 1, recalls: false }),
       ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },
     });

@@ -15,6 +15,8 @@ interface File {
  * @internal
  */
 export class SimSegments implements SegmentFiles {
+  /** The size of the disk, for the fault `disks`. */
+  capacity = 10_000_000;
   #files = new Map<string, File>();
   #removed = new Map<string, File>();
   #writing: { readonly path: string; readonly text: string; readonly done: (error: null) => void } | null = null;
@@ -29,6 +31,10 @@ export class SimSegments implements SegmentFiles {
   /** The number of durable segments. */
   get size(): number {
     return this.#files.size;
+  }
+
+  get bytes(): number {
+    return this.#files.values().reduce((sum, { text }) => sum + this.copies * text.length, 0);
   }
 
   read(directory: string, name: string): Segment {

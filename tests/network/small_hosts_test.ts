@@ -1,0 +1,79 @@
+// Real nodes on disks and heaps that are too small for their quota.
+import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
+import { until } from "../consul/programs.ts";
+import { longTest, succeeds } from "../permissions.ts";
+import { Cluster } from "../support/cluster.ts";
+import { PaxosProcess } from "../support/paxos_process.ts";
+
+const MOUNTS = succeeds("root on Linux", "unshare", "-m", "true");
+
+function run(command: string, ...args: string[]): void {
+  assert(new Deno.Command(command, { args }).outputSync().success, `${command} has failed`);
+}
+
+async function write({ client }: Cluster, key: string, value: string | null): Promise<string> {
+  const result = await client.propose(value, { key, timeoutMs: 30_000 });
+  return result.outcome === "not_chosen" ? result.cause! : result.outcome;
+}
+
+/** Adds keys in bursts until some are refused, overwrites them, and returns them. */
+async function fill(cluster: Cluster, value: string): Promise<string[]> {
+  await until("there is a quota", async () => (await cluster.paxos("quota")).stdout.includes("256 MB"));
+  const outcomes: string[] = [];
+  while (!outcomes.some((outcome) => outcome !== "chosen")) {
+    outcomes.push(
+      ...await Promise.all([0, 1, 2, 3, 4, 5].map((at) => write(cluster, `k${outcomes.length + at}`, value))),
+    );
+  }
+  assertEquals(new Set(outcomes), new Set(["chosen", "no_room"]));
+  const keys = outcomes.flatMap((outcome, at) => outcome === "chosen" ? `k${at}` : []);
+  for (let at = 0; at < 30; at++) assertEquals(await write(cluster, keys[at % keys.length]!, value), "chosen");
+  return keys;
+}
+
+async function empty(cluster: Cluster, keys: readonly string[]): Promise<void> {
+  for (const key of keys) assertEquals(await write(cluster, key, null), "chosen");
+  await until("the store grows again", async () => await write(cluster, "new", "x".repeat(10_000)) === "chosen");
+}
+
+for (const [mode, serveArgs] of [["default", []], ["master", ["--master"]]] as const) {
+  longTest(
+    `${mode} mode: small disks refuse growth, and nodes restart after another program has filled them`,
+    async () => {
+      await using cluster = await Cluster.create({
+        serveArgs,
+        settings: (name, at) => ({ stateDir: `${at}/${name}` }),
+      });
+      using mounts = new DisposableStack();
+      const disks = cluster.names.map((name) => `${cluster.directory}/${name}`);
+      for (const disk of disks) {
+        Deno.mkdirSync(disk);
+        run("mount", "-t", "tmpfs", "-o", "size=40m", "tmpfs", disk);
+        mounts.defer(() => run("umount", "-l", disk));
+      }
+      await cluster.start();
+      const keys = await fill(cluster, "x".repeat(1_000_000));
+      assertMatch((await cluster.paxos("doctor")).stdout, /nodes A, B, C are short of disk space/);
+      await cluster.kill();
+      for (const disk of disks) {
+        assertThrows(() => Deno.writeFileSync(`${disk}/other`, new Uint8Array(42_000_000)), Error);
+      }
+      await cluster.start();
+      for (const key of keys) assertEquals(await write(cluster, key, null), "chosen");
+      for (const disk of disks) Deno.removeSync(`${disk}/other`);
+      await empty(cluster, []);
+      assertEquals(await cluster.kill(cluster.names, "SIGTERM"), [0, 0, 0]);
+    },
+    { needs: [MOUNTS] },
+  );
+
+  longTest(`${mode} mode: text beyond Latin-1 is refused before it exhausts the heap`, async () => {
+    await using cluster = await Cluster.create();
+    for (const name of cluster.names) {
+      const args = ["serve", name, "--config", cluster.configFile, ...serveArgs];
+      cluster.running.set(name, new PaxosProcess(args, () => {}, { DENO_V8_FLAGS: "--max-old-space-size=128" }));
+    }
+    await empty(cluster, await fill(cluster, `€${"x".repeat(300_000)}`));
+    assertEquals(await cluster.kill(cluster.names, "SIGTERM"), [0, 0, 0]);
+  });
+}

@@ -1,0 +1,81 @@
+// The refusal of growth, with injected measurements.
+import { FollowingNode, MasterNode } from "../../src/mod.ts";
+import type { Step } from "../../src/state/store/steps.ts";
+import { assertEquals, assertMatch } from "../assert.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
+import { expect, proposal, send, transact } from "./store_requests.ts";
+
+const set = (key: string, value = "x".repeat(10_000)) => ({ op: "set", key, value } as const);
+
+for (const nodeClass of [FollowingNode, MasterNode]) {
+  /** A node without a ceiling reports none, like one of 0.4. */
+  const start = (ceilings: Record<string, number>, resource = "disk") => {
+    const cluster = new VirtualCluster({ nodeClass, founded: false });
+    for (const name of ["A", "B", "C"]) {
+      const weight = () => cluster.isUp(name) ? cluster.node(name).state.contents?.weight ?? 0 : 0;
+      cluster.start(
+        name,
+        name in ceilings ? { measureRoom: () => ({ resource, spareWeight: ceilings[name]! - weight() }) } : {},
+      );
+    }
+    cluster.run(10_000);
+    const write = (...steps: Step[]) => {
+      const { cause, outcome } = transact(cluster, ...steps);
+      return cause ?? outcome;
+    };
+    return { cluster, write };
+  };
+
+  Deno.test(`${nodeClass.name}: a burst stops at the ceiling, and a deletion makes room at once`, () => {
+    const { cluster, write } = start({ A: 35_000, B: 35_000, C: 1e9 });
+    const burst = [..."ABCABCABC"].map((name, index) =>
+      send(cluster, proposal({ value: null, steps: [set(`k${index}`)] }), cluster.masters[0] ?? name)
+    );
+    const refused = burst.map((answers) => expect(cluster, "proposed", answers)).filter(({ cause }) =>
+      cause === "no_room"
+    );
+    assertEquals([refused.length, refused[0]!.failedStep], [6, undefined]);
+    assertMatch(
+      refused[0]!.text!,
+      /^all values together would take \d+ bytes.* nodes A, B are short of disk space: delete/,
+    );
+    assertEquals(cluster.node("C").health.status(null).noRoom?.map(({ name }) => name), ["A", "B"]);
+    assertEquals([write({ op: "delete", key: "k", prefix: true }), write(set("new"))], ["chosen", "chosen"]);
+  });
+
+  Deno.test(`${nodeClass.name}: without any room, overwrites, renames, locks and renewals go on`, () => {
+    const ceilings = { A: 1e9, B: 1e9, C: 1e9 };
+    const { cluster, write } = start(ceilings, "heap");
+    write(set("ballast", "x".repeat(200_000)), set("a"), set("job", "9"));
+    Object.assign(ceilings, { A: 0, B: 0, C: 0 });
+    cluster.run(3000);
+    assertEquals([write(set("b", "")), write(set("a", `€${"x".repeat(9990)}`))], ["no_room", "no_room"]);
+    assertEquals(write(set("a"), set("job", "10")), "chosen");
+    assertEquals(write({ op: "delete", key: "a" }, set("b")), "chosen");
+    assertEquals(write({ op: "grant", lease: "l" }, { ...set("lock", ""), lease: "l" }), "chosen");
+    assertEquals(write({ op: "renew", lease: "l" }), "chosen");
+  });
+
+  Deno.test(`${nodeClass.name}: a refused update stays refused when room returns`, () => {
+    const ceilings = { A: 0, B: 0, C: 0 };
+    const { cluster, write } = start(ceilings);
+    const request = proposal({ key: "k", value: "v" });
+    assertEquals(expect(cluster, "proposed", send(cluster, request)).cause, "no_room");
+    Object.assign(ceilings, { A: 1e9, B: 1e9 });
+    cluster.run(3000);
+    assertEquals(write(set("other")), "chosen");
+    for (const name of "ABC") assertEquals(expect(cluster, "proposed", send(cluster, request, name)).cause, "no_room");
+  });
+
+  Deno.test(`${nodeClass.name}: one short node refuses growth only while the quorum needs it`, () => {
+    const { cluster, write } = start({ A: 0, B: 1e9, C: 1e9 });
+    assertEquals(write(set("a")), "chosen");
+    cluster.crash("C");
+    cluster.run(10_000);
+    assertEquals(write(set("b")), "no_room");
+  });
+
+  Deno.test(`${nodeClass.name}: nothing is refused while a member would misreport the cause`, () => {
+    assertEquals(start({ A: 0, B: 0 }).write(set("a")), "chosen");
+  });
+}
