@@ -1,6 +1,5 @@
 import type { Chain } from "../node/chain.ts";
 import type { FormerName } from "../node/deprecated.ts";
-import type { ROOM } from "../node/room/room.ts";
 
 /** The part of `Chain` that the client request handlers use. */
 export type ChainView = Pick<
@@ -33,6 +32,5 @@ export type ChainView = Pick<
   | "leaseStatus"
   | "offerSoon"
   | "decisionWanted"
-  | typeof ROOM
   | FormerName
 >;

@@ -9,7 +9,7 @@ import type { ChainView } from "./chain_view.ts";
 import { PROGRESS, Progress } from "./progress.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
-import { ROOM } from "../node/room/room.ts";
+import { ROOM, type Room } from "../node/room/room.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
@@ -138,7 +138,9 @@ export class Health {
   get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom"> {
     const transfer = this.node.transfer.report;
     const usage = this.#usage();
-    const noRoom = this.node[ROOM].lacksFor(Math.min(LARGE_WRITE_WEIGHT, usage.maxBytes - usage.bytes));
+    // `ChainView` is public, so it cannot name the symbol.
+    const room = (this.node as { [ROOM]?: Room })[ROOM];
+    const noRoom = room?.lacksFor(Math.min(LARGE_WRITE_WEIGHT, usage.maxBytes - usage.bytes)) ?? [];
     return { usage, ...(transfer !== null && { transfer }), ...(noRoom.length > 0 && { noRoom }) };
   }
 

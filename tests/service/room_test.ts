@@ -26,7 +26,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     return { cluster, write };
   };
 
-  Deno.test(`${nodeClass.name}: a burst stops at the ceiling, and a deletion makes room at once`, () => {
+  Deno.test(`${nodeClass.name}: a burst stops at the ceiling, and a deletion makes room at once (A7)`, () => {
     const { cluster, write } = start({ A: 35_000, B: 35_000, C: 1e9 });
     const burst = [..."ABCABCABC"].map((name, index) =>
       send(cluster, proposal({ value: null, steps: [set(`k${index}`)] }), cluster.masters[0] ?? name)

@@ -1,6 +1,13 @@
 import { Random } from "../../machine/random.ts";
 import { spareOnDisk } from "../../service/headroom.ts";
-import type { Host } from "./host.ts";
+import type { ChainState } from "../../state/chain_state.ts";
+import type { SimSegments } from "./segments.ts";
+
+interface Host {
+  readonly node: { readonly state: ChainState } | null;
+  readonly segments: SimSegments;
+  readonly options: { readonly seed: number; readonly sharedUntilMs?: number; trueNow(): number };
+}
 
 /** How long another program takes the free space of a disk, or leaves it alone. */
 const PERIOD_MS = 300;
