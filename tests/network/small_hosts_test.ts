@@ -22,7 +22,7 @@ async function fill(cluster: Cluster, value: string): Promise<string[]> {
   const outcomes: string[] = [];
   while (!outcomes.some((outcome) => outcome !== "chosen")) {
     outcomes.push(
-      ...await Promise.all([0, 1, 2, 3, 4, 5].map((at) => write(cluster, `k${outcomes.length + at}`, value))),
+      ...await Promise.all([0, 1, 2, 3].map((at) => write(cluster, `k${outcomes.length + at}`, value))),
     );
   }
   assertEquals(new Set(outcomes), new Set(["chosen", "no_room"]));

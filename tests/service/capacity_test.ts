@@ -2,6 +2,7 @@
 import type { StoreUsage } from "../../src/protocol/requests.ts";
 import { CapacityMonitor } from "../../src/server/capacity_monitor.ts";
 import { capacityOf, type HostLimits, shortagesOf } from "../../src/service/capacity.ts";
+import { spareInHeap, spareInMemory, spareOnDisk } from "../../src/service/headroom.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 
 const MB = 1e6;
@@ -53,4 +54,22 @@ Deno.test("the log names each shortage once, even if the store hovers at its thr
   assertEquals(kinds, ["notice", "trouble"]);
   check(235, 225, 235);
   assertEquals(kinds, ["notice", "trouble", "trouble"]);
+});
+
+Deno.test("the live heap decides whether a store may grow, and a small store may on any host", () => {
+  const mayGrow = (heap: number, memory: number, live: number, weight: number) => {
+    const sample = { liveBytes: live * MB, weight: weight * MB };
+    return [
+      spareInHeap(heap * MB, sample, weight * MB) > 0,
+      spareInMemory(memory * MB, 100 * MB, sample, weight * MB) > 0,
+    ];
+  };
+  assertEquals(mayGrow(620, 870, 345, 256), [true, true]);
+  assertEquals(mayGrow(620, 870, 425, 200), [false, false]);
+  assertEquals(mayGrow(64, 128, 40, 1), [true, true]);
+  assertEquals(spareOnDisk({ freeBytes: 5 * MB, ownBytes: 15 * MB, stateFileBytes: 4 * MB }, MB, 1000) > 0, true);
+});
+
+Deno.test("the disk estimate of a small quota includes the state file and the history", () => {
+  assertEquals(levelOf({ ...usageOf(0), quota: MB }, { diskBytes: 20 * MB }), "notice");
 });
