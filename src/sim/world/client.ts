@@ -139,9 +139,9 @@ export class SimClient {
     return { operation: "propose", requestId: this.#newRequestId(), update, timeoutMs: NODE_TIMEOUT_MS };
   }
 
-  #proposed(operation: ClientOperation, { outcome, instanceNumber, text, cause }: ProposedResult, now: number): void {
+  #proposed(operation: ClientOperation, { outcome, instanceNumber, text }: ProposedResult, now: number): void {
     // In a history, "not chosen" means that a condition failed. `OutcomeChecker` judges the refusals of a full table or disk.
-    if (outcome === "unknown" || text?.startsWith(NO_ROOM) || cause === "no_room") {
+    if (outcome === "unknown" || text?.startsWith(NO_ROOM) || text?.includes(" short of disk space")) {
       this.#session = null;
       return this.#finish({ type: "unknown" }, null);
     }
