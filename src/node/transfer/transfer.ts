@@ -15,6 +15,9 @@ import { Stage } from "./stage.ts";
 /** The first wait for a slice, in units of `resendMs`, and the limit of its backoff, in units of `syncIntervalMs`. */
 const [FIRST_WAIT_RESENDS, MAX_WAIT_INTERVALS] = [4, 2];
 
+/** A slice that takes longer than at this rate was delayed by losses, which must not prolong the next wait. */
+const SLOWEST_WEIGHT_PER_MS = 50;
+
 /** After this many unanswered requests, no peer seems able to continue. */
 const STALLED_TIMEOUTS = 3;
 
@@ -211,10 +214,11 @@ export class Transfer {
   }
 
   #progressed(receiving: Receiving, from: string): void {
-    const { env, resendMs } = this.node;
+    const { env, resendMs, settings, sizes } = this.node;
+    const maxMs = Math.max(MAX_WAIT_INTERVALS * settings.syncIntervalMs, sizes.slice / SLOWEST_WEIGHT_PER_MS);
     const tookMs = env.now() - receiving.progressedAtMs;
     // A long wait may have been an outage, so it raises the next one only step by step.
-    receiving.waitMs = Math.max(FIRST_WAIT_RESENDS * resendMs, Math.min(3 * tookMs, 2 * receiving.waitMs));
+    receiving.waitMs = Math.max(FIRST_WAIT_RESENDS * resendMs, Math.min(3 * tookMs, 2 * receiving.waitMs, maxMs));
     receiving.progressedAtMs = env.now();
     receiving.timeouts = 0;
     this.#fetch(receiving, from);
