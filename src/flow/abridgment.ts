@@ -20,14 +20,12 @@ export function abridge(message: PeerMessage, large: LargeUpdates, has: readonly
   const path = pathIn(message);
   if (path.at(-1) === "changes") return has.length === 0 ? message : abridgeChanges(message, large, has);
   return mapList<Update>(message, path, (updates) => {
-    const [first] = updates;
     // An update that was accepted before a restart has no ID yet.
-    if (updates.length === 1 && message.type !== "sync") {
-      const bytes = large.of(first!)?.bytes ?? updateBytes(first!);
-      if (bytes > MAX_DATAGRAM_BYTES) large.intern(first!, bytes);
+    if (updates.length === 1 && message.type !== "sync" && large.of(updates[0]!) === undefined) {
+      const bytes = updateBytes(updates[0]!);
+      if (bytes > MAX_DATAGRAM_BYTES) large.intern(updates[0]!, bytes);
     }
-    const hasLarge = !large.isEmpty && updates.some((update) => large.of(update));
-    return hasLarge ? updates.map((update) => large.of(update)?.id ?? update) : updates;
+    return updates.some((update) => large.of(update)) ? updates.map((update) => large.idOf(update) ?? update) : updates;
   });
 }
 

@@ -51,6 +51,7 @@ export class FlowControl implements Links {
   /** Each peer's latest message that names an update which has not arrived. */
   readonly #held = new Map<string, unknown>();
   #lastStream: { readonly content: unknown; readonly text: string } | null = null;
+  #reviewedInInstance = -1;
   #activeAtMs = -Infinity;
   /** Whether `review` has work that should not wait for the timer. */
   needsReview = false;
@@ -80,9 +81,16 @@ export class FlowControl implements Links {
   }
 
   mayPropose(update: Update, bytes: number): boolean {
-    if (bytes <= SMALL_BYTES || (this.#large.of(update) === undefined && bytes <= this.#largeBytes)) return true;
+    if (bytes <= SMALL_BYTES) return true;
+    // The window may have grown while the update was queued.
+    if ((this.#large.of(update)?.phase ?? "queued") === "queued" && !this.#isLarge(bytes)) {
+      this.#large.release(update);
+      return true;
+    }
     const large = this.#large.intern(update, bytes);
-    if (large.phase === "kept") [large.phase, this.needsReview] = ["queued", true];
+    // A decision makes room for the next update.
+    this.needsReview ||= large.phase === "kept" || this.#reviewedInInstance !== this.node.instanceNumber;
+    if (large.phase === "kept") large.phase = "queued";
     return large.phase === "ready";
   }
 
@@ -93,9 +101,9 @@ export class FlowControl implements Links {
     return links.map((link) => link.isSilent ? 0 : link.windowUnits).sort((a, b) => b - a)[quorumSize - 2] ?? null;
   }
 
-  get #largeBytes(): number {
+  #isLarge(bytes: number): boolean {
     const window = this.#quorumWindow;
-    return window === null ? Infinity : Math.max(Math.min(LARGE_SHARE * window, MAX_DATAGRAM_BYTES), SMALL_BYTES);
+    return window !== null && bytes > Math.min(LARGE_SHARE * window, MAX_DATAGRAM_BYTES);
   }
 
   // Sending.
@@ -256,9 +264,10 @@ export class FlowControl implements Links {
   /** Handles timeouts and the phases of large updates. Returns whether the node should ask again. */
   review(): boolean {
     this.needsReview = false;
+    this.#reviewedInInstance = this.node.instanceNumber;
     this.#lastStream = null;
     for (const link of this.#links.values()) link.checkTimeout();
-    return this.#large.review() || this.silentPeers.length > 0;
+    return this.#large.review(this.#quorumWindow ?? 0) || this.silentPeers.length > 0;
   }
 
   /** Returns whether this node is receiving such a message, or sending a proposal. */

@@ -5,8 +5,11 @@ import type { Update } from "../state/entry.ts";
 import type { Link } from "./link.ts";
 import { toStreamText } from "./stream_text.ts";
 
-/** How much may be on its way at a time, each of the updates below and above `BULK_BYTES`. So the latter hold up no others. */
-const [MAX_SENDING_BYTES, BULK_BYTES] = [4_000_000, 100_000];
+/**
+ * So many windows, and at least so many updates, are sent ahead of their decision. More would only delay the votes. Updates below and above
+ * `BULK_BYTES` are counted separately, so that the latter hold up no others.
+ */
+const [MAX_AHEAD, BULK_BYTES] = [2, 100_000];
 /** Limits on the updates that this node does not need itself. A peer may still propose an open one, or fetch the changes of an applied one. */
 const [KEEP_MS, MAX_KEPT_BYTES] = [30_000, { open: 32_000_000, applied: 6_000_000 }];
 /**
@@ -16,6 +19,8 @@ const [KEEP_MS, MAX_KEPT_BYTES] = [30_000, { open: 32_000_000, applied: 6_000_00
 const [NEARLY_THERE, SHORT_WAIT, MAX_WAIT] = [1 / 2, 1.6, 3];
 /** On a fast link, the scheduling of processes takes longer than the update. */
 const MIN_TOOK_MS = 20;
+/** After a wait in vain, a peer is not waited for during this time. */
+const MISSED_MS = 2000;
 
 export interface LargeUpdate {
   /** Random, because a faulty client may send different updates with one session tag. */
@@ -27,8 +32,8 @@ export interface LargeUpdate {
   /** It is `ready` once a majority has it, or a peer has proposed or forwarded it. */
   phase: "kept" | "queued" | "sending" | "ready";
   sinceMs: number;
-  /** How long it took to reach a majority. */
-  tookMs?: number;
+  /** How long this node took to send it to a majority. */
+  tookMs?: number | undefined;
 }
 
 /**
@@ -61,9 +66,20 @@ export class LargeUpdates {
     return this.#byId.get(id);
   }
 
-  /** Also finds one that is forgotten, because its accept may leave after its decision. */
+  /** Also finds one that is forgotten, as while its accept waits for a save. */
   of(update: Update): LargeUpdate | undefined {
     return this.#byObject.get(update);
+  }
+
+  /** Returns the ID of a large update. The receiver may ask for it, so a forgotten one is recorded again. */
+  idOf(update: Update): string | undefined {
+    const known = this.of(update);
+    return known && this.intern(update, known.bytes).id;
+  }
+
+  /** Lets an update travel in its accept after all. */
+  release(update: Update): void {
+    this.#byObject.delete(update);
   }
 
   /** Returns the record of an update. A client's retry gets that of the first attempt, and so continues its streams. */
@@ -98,21 +114,23 @@ export class LargeUpdates {
   }
 
   /** Starts and cancels streams, and forgets what nobody needs. Returns whether an update has become ready. */
-  review(): boolean {
+  review(windowUnits: number): boolean {
     if (this.isEmpty) return false;
-    this.#dropUnneeded();
+    const needed = this.#dropUnneeded();
     const { env, peers } = this.node;
-    const sendingBytes = [0, 0];
+    const [lesser, bulk] = [{ count: 0, bytes: 0 }, { count: 0, bytes: 0 }];
     let hasChanged = false;
     for (const large of this.#byId.values()) {
-      const size = Number(large.bytes >= BULK_BYTES);
-      if (large.phase === "queued" && sendingBytes[size]! < MAX_SENDING_BYTES) {
-        [large.phase, large.sinceMs] = ["sending", env.now()];
+      const ahead = large.bytes < BULK_BYTES ? lesser : bulk;
+      if (large.phase === "queued" && (ahead.count < MAX_AHEAD || ahead.bytes < MAX_AHEAD * windowUnits)) {
+        [large.phase, large.sinceMs, large.tookMs] = ["sending", env.now(), undefined];
       }
-      if (large.phase !== "sending") continue;
-      this.sendTo(peers, large);
-      if (this.#hasArrived(large)) [large.phase, hasChanged] = ["ready", true];
-      else sendingBytes[size]! += large.bytes;
+      if (large.phase === "sending") {
+        this.sendTo(peers, large);
+        if (this.#hasArrived(large)) [large.phase, hasChanged] = ["ready", true];
+      } else if (large.phase !== "ready" || large.tookMs === undefined || !needed.has(large.id)) continue;
+      ahead.count++;
+      ahead.bytes += large.bytes;
     }
     return hasChanged;
   }
@@ -129,12 +147,16 @@ export class LargeUpdates {
       const link = this.links.get(name);
       const stream = link?.find(id);
       if (link === undefined || stream === undefined || link.isSilent) return false;
-      if (stream.upTo >= NEARLY_THERE * stream.text.length) return ageMs < MAX_WAIT * tookMs;
-      return !link.isLate && ageMs < SHORT_WAIT * tookMs;
+      if (env.now() - link.missedAtMs < MISSED_MS) return false;
+      const factor = stream.upTo >= NEARLY_THERE * stream.text.length ? MAX_WAIT : link.isLate ? 0 : SHORT_WAIT;
+      if (ageMs < factor * tookMs) return true;
+      link.missedAtMs = env.now();
+      return false;
     });
   }
 
-  #dropUnneeded(): void {
+  /** Returns the IDs of the updates that this node may still propose or report. */
+  #dropUnneeded(): ReadonlySet<string | undefined> {
     const { env, paxos: { acceptor, proposer }, proposals } = this.node;
     const needed = new Set([
       ...proposals.all.map(({ update }) => update),
@@ -152,5 +174,6 @@ export class LargeUpdates {
       this.#byId.delete(id);
       if (this.#byTag.get(`${update.session}`) === large) this.#byTag.delete(`${update.session}`);
     }
+    return needed;
   }
 }

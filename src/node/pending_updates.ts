@@ -211,6 +211,7 @@ export class PendingUpdates {
    * A conditional update is the last in its entry that touches its key. So each key's fencing tokens, which are instance numbers, rise
    * strictly. Updates that only check a key may share an entry, so the writes that one lock guards are batched.
    * Updates that must wait stay at the front of the queue. They count towards the size, which bounds the scan.
+   * Those that flow control holds back do not count, but a queue has room for few of them.
    */
   #fillEntry(maxBytes: number): Update[] {
     const updates: Update[] = [];

@@ -51,6 +51,12 @@ export interface SyncMessage extends Typed<"sync">, Place {
    * @internal
    */
   readonly flow?: Flow;
+  /**
+   * With this, release 0.4 tests whether its batches may grow. It is ignored.
+   *
+   * @internal
+   */
+  readonly probe?: { readonly padding?: string; readonly asks: boolean };
 }
 
 /** A heartbeat: the sender's versions and configuration. Receivers ignore unknown keys. */

@@ -191,3 +191,42 @@ Deno.test("the window recovers when the round trip grows for another reason than
     assert(cluster.runUntil(() => isChosen(answers), 20 * oneWayMs), `at ${oneWayMs} ms`);
   }
 });
+
+Deno.test("an update that was forgotten while its accept waited for a save can still be fetched", () => {
+  const cluster = new SlowCluster();
+  let isPrepared = false, hasHung = false;
+  lose(cluster, (from, to, message) => {
+    isPrepared ||= message.type === "prepare";
+    return from + to === "AC" && isAbridged(message);
+  });
+  cluster.saveFate = (name) => {
+    const hangs = name === "B" && isPrepared && !hasHung;
+    hasHung ||= hangs;
+    cluster.saveMs = hangs ? 35_000 : 2;
+    return "done";
+  };
+  write(cluster, "A", "x".repeat(30_000));
+  cluster.runUntil(() => cluster.node("A").paxos.proposer.accept !== null);
+  cluster.crash("A");
+  cluster.run(34_000);
+  const answers = write(cluster, "C", "y".repeat(30_000), "other");
+  assert(cluster.runUntil(() => isChosen(answers), 8000));
+  assertEquals(valuesOf(cluster).map((value) => value?.length), [30_000, 30_000]);
+});
+
+longTest("a burst of large writes is decided as it is sent, not afterwards", () => {
+  for (const bytes of [20_000, 100_000]) {
+    const cluster = new SlowCluster();
+    cluster.links.bytesPerMs = 12_500;
+    const answers = Array.from({ length: 10 * MB / bytes }, () => write(cluster, "A", "x".repeat(bytes)));
+    cluster.run(WIRE_MS / 2);
+    assert(answers.filter(isChosen).length > answers.length / 3, `${bytes} bytes`);
+  }
+});
+
+Deno.test("a distant member does not delay each large write", () => {
+  const cluster = new SlowCluster();
+  cluster.links.bytesPerMs = 1e6;
+  cluster.delayMs = (from, to) => (from + to).includes("C") ? 40 : 1;
+  assert(new ClosedLoop(cluster, ["A"], 1, "x".repeat(70_000)).rate(400) > 60);
+});

@@ -41,7 +41,7 @@ Deno.test("a node survives damaged content in abridged messages and chunks", () 
   cluster.isLost = isLost;
   assertEquals(new Set(samples.map((sample) => Object(sample).type)), new Set(["accept", "sync", "snapshot"]));
   const random = new Random(1);
-  const odd = [null, -1, "", "x".repeat(99), [], [[]], ["x", 1e9], {}, { toString: 1 }];
+  const odd: unknown[] = [null, -1, "", "x".repeat(99), [], [[]], ["x", 1e9], {}, { toString: 1 }];
   for (let round = 0; round < 1500; round++) {
     const damaged = JSON.stringify(
       random.pick(samples),

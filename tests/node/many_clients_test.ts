@@ -84,7 +84,7 @@ Deno.test("an update with an early deadline is proposed before those with later 
 });
 
 longTest("an overloaded node shortens its queue so that some updates meet their deadline", () => {
-  const cluster = new VirtualCluster({ latencyMs: 25 });
+  const cluster = new VirtualCluster({ latencyMs: 25, hasFlowControl: () => true });
   // The values are large enough to overload the node even after its entries have grown.
   const offer = (ticks: number) =>
     tally(
