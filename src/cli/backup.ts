@@ -1,5 +1,5 @@
 import { save } from "./backup/save_command.ts";
-import { TIMEOUT } from "./shared/cluster.ts";
+import { TASK_TIMEOUT } from "./shared/cluster.ts";
 import { type Command, command, CONFIG } from "./shared/command.ts";
 
 export const backup: Command = command({
@@ -8,7 +8,7 @@ export const backup: Command = command({
   parameters: ["FILE"],
   options: {
     local: "save the newest local copy of any node; works without a quorum",
-    ...TIMEOUT,
+    ...TASK_TIMEOUT,
     ...CONFIG,
   },
   help: [

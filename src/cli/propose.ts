@@ -4,7 +4,7 @@ import { outcomeToJson } from "../http/json.ts";
 import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
 import { integerInRange, LITERAL, refuseGarbled } from "./shared/arguments.ts";
-import { TIMEOUT, timeoutMs, withClient, writeTimeout } from "./shared/cluster.ts";
+import { timeoutMs, withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeLine } from "./shared/escape.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
@@ -12,7 +12,7 @@ import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/request
 import { checkSmallStore } from "./shared/small_store.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
-const MEMBERS_TIMEOUT_MS = 500;
+const MEMBERS_WRITE_TIMEOUT_MS = 500;
 
 export const propose: Command = command({
   name: "propose",
@@ -25,7 +25,7 @@ export const propose: Command = command({
     "expect VALUE": "write only if this is the current value",
     "expect-none": "write only if there is no value",
     "expect-instance N": "write only if instance N chose the current value (`paxos get --json` prints it)",
-    ...TIMEOUT,
+    ...WRITE_TIMEOUT,
     "no-wait": "send the value and exit immediately; it may be lost",
     json: "print one JSON object",
     ...CONFIG,
@@ -95,7 +95,7 @@ export const propose: Command = command({
 /** Members that joined later are not in the configuration, so this also asks the first node that answers. */
 async function isNodeName(client: PaxosClient, word: string): Promise<boolean> {
   if (!client.nodes.includes(word)) {
-    await Promise.race(client.nodes.map((node) => client.status(node, { timeoutMs: MEMBERS_TIMEOUT_MS })));
+    await Promise.race(client.nodes.map((node) => client.status(node, { timeoutMs: MEMBERS_WRITE_TIMEOUT_MS })));
   }
   return client.nodes.includes(word);
 }

@@ -231,6 +231,7 @@ export class PaxosClient extends ComposedCalls {
       askWithinBudget(this.#router, nodes, request, untilMs, judge, signal),
       nodes,
       timeoutMs,
+      () => this.#router.waitedMs(timeoutMs, untilMs),
     );
     return typeof found === "string" ? this.#withAuthFailure({ outcome: "unknown", reason: found }) : found.value;
   }

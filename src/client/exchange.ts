@@ -12,7 +12,7 @@ import { CallTimers } from "./call_timers.ts";
 import { Downloads } from "./downloads.ts";
 import { legacyCauseOf } from "./legacy_causes.ts";
 import { isLongPoll, RetryTiming, workOf } from "./retry_timing.ts";
-import { type ExchangeOptions, type Pending, TCP_ID_SUFFIX, Transmitter } from "./transmitter.ts";
+import { type ExchangeOptions, isInFlightOverTcp, type Pending, TCP_ID_SUFFIX, Transmitter } from "./transmitter.ts";
 
 /** A request that takes this long suggests that the cluster has moved. */
 const LATE_MS = 1000;
@@ -26,6 +26,8 @@ export interface AskOptions {
   readonly timeoutMs: number;
   /** Holds the open requests of one call, so that it can end them. An `AbortSignal` would cost more than a local node's answer. */
   readonly copies?: Pending[];
+  /** Whether the request is so large that only one of its copies may be on its way. */
+  readonly isUpload?: boolean;
 }
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -65,7 +67,11 @@ export class Exchange {
   }
 
   /** Asks a node; returns `null` if there is no answer in time. All copies of the request have the same ID. */
-  ask(node: string, question: Question, { timeoutMs, copies = [] }: AskOptions): Promise<ClientResponse | null> {
+  ask(
+    node: string,
+    question: Question,
+    { timeoutMs, copies = [], isUpload }: AskOptions,
+  ): Promise<ClientResponse | null> {
     if (this.#closed) return Promise.resolve(null);
     const requestId = `${OPEN_ID}${crypto.randomUUID()}`;
     const request: ClientRequest = { ...question, requestId };
@@ -111,7 +117,10 @@ export class Exchange {
         const isLate = performance.now() - beganMs >= LATE_MS && !isLongPoll(request) &&
           request.operation !== "status";
         if (isLate) this.options.tracker.doubt();
-        if (!this.downloads.isAnsweredElsewhere(pending)) this.#transmitter.sendSoon(pending);
+        const mustWait = isUpload
+          ? copies.some((copy) => copy !== pending && !copy.isStalled && isInFlightOverTcp(copy))
+          : this.downloads.isAnsweredElsewhere(pending);
+        if (!mustWait) this.#transmitter.sendSoon(pending);
         // Cap the delay, so that even a slow node gets a retry before the deadline.
         const retryDelayMs = this.timing.retryDelayMs(node, work, pending.sent + 1, timeoutMs / 2);
         stopTimer = this.timers.start(Math.min(retryDelayMs, leftMs), send);
@@ -126,11 +135,6 @@ export class Exchange {
   authFailureOf(node: string): AuthFailure | null {
     const last = this.#authFailures.get(node);
     return last !== undefined && performance.now() - last.atMs < AUTH_FAILURE_MS ? last.failure : null;
-  }
-
-  /** Returns whether a request to this node cannot get lost unnoticed: it runs in this process, or has a connection. */
-  isConnectedTo(node: string): boolean {
-    return node === this.options.local?.name || this.#transmitter.connections.to(node) !== null;
   }
 
   get closed(): boolean {

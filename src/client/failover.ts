@@ -1,17 +1,13 @@
 // Hedged requests: tries one node after another while earlier requests stay open. The first final response wins.
 import type { ClientResponse, RedirectedResult } from "../protocol/requests.ts";
-import type { AskOptions, Exchange, Question } from "./exchange.ts";
-import { largeBytesOf, slowWriteMs } from "./large_writes.ts";
-import { hasQuorum } from "./quorum.ts";
+import type { Exchange, Question } from "./exchange.ts";
+import { largeBytesOf } from "./large_writes.ts";
 import { isLongPoll, workOf } from "./retry_timing.ts";
 import type { Pending } from "./transmitter.ts";
+import { Upload } from "./upload.ts";
 
 /** How long to wait for a final response after an inconclusive one. */
 const GRACE_MS = 1000;
-/** How long a node with a large write has to report its status. That request queues behind the write. */
-const PROBE_MS = 1500;
-/** The fraction of its timeout that a large write leaves to the other nodes. */
-const RESERVE = 1 / 4;
 
 /** An interpreted response. */
 export interface Verdict<T> {
@@ -45,13 +41,6 @@ export interface FailoverOptions {
 /** How far a node that was asked has got. One that has redirected may be asked again. */
 type NodeState = "in_flight" | "redirected" | "refused" | "answered";
 
-/** Returns whether a node that has not answered a large write yet is able to get it chosen. */
-async function isWorking(exchange: Exchange, node: string, options: AskOptions): Promise<boolean> {
-  // The write itself reports errors such as a missing permission.
-  const status = await exchange.ask(node, { operation: "status", reach: false }, options).catch(() => null);
-  return status?.result === "status" && hasQuorum(status);
-}
-
 /** Prefers a final response to an inconclusive one, and that to a refusal. Returns `null` if no node responds in time. */
 export function askWithFailover<T>(
   exchange: Exchange,
@@ -62,7 +51,7 @@ export function askWithFailover<T>(
   const deadlineMs = performance.now() + timeoutMs;
   const copies: Pending[] = [];
   const bytes = request.operation === "propose" ? largeBytesOf(request.update) : 0;
-  const queuedBytes = bytes === 0 ? 0 : exchange.writingBytes += bytes;
+  const upload = bytes === 0 ? null : new Upload(exchange, bytes, timeoutMs, copies);
   let isDone = false;
   const states = new Map<string, NodeState>();
   const hasAnswered = (node: string) => states.get(node) === "refused" || states.get(node) === "answered";
@@ -74,13 +63,14 @@ export function askWithFailover<T>(
   /** Nodes that have redirected the request since the last failover. */
   let redirecting: string[] = [];
   let lastAsked = "";
-  /** Until then, that node may still be receiving or replicating a large write. */
-  let workingUntilMs = 0;
+  let lastRetried = "";
 
   return new Promise((resolve, reject) => {
     const finish = () => {
       if (isDone) return;
-      exchange.writingBytes -= bytes;
+      const timeout = best === null && upload?.explain();
+      if (timeout) best = { ...judge(timeout), node: timeout.node, allRefused: false };
+      upload?.end();
       stopNextTimer();
       stopGraceTimer?.();
       signal?.removeEventListener("abort", finish);
@@ -96,18 +86,19 @@ export function askWithFailover<T>(
     const ask = (node: string) => {
       if ((states.get(node) ?? "redirected") !== "redirected") return;
       lastAsked = node;
-      if (bytes > 0) {
-        workingUntilMs = Math.min(performance.now() + slowWriteMs(queuedBytes), deadlineMs - RESERVE * timeoutMs);
-      }
       states.set(node, "in_flight");
-      exchange.ask(node, request, { timeoutMs: deadlineMs - performance.now(), copies })
+      (upload?.ask(node, request) ?? exchange.ask(node, request, { timeoutMs: deadlineMs - performance.now(), copies }))
         .then((response) => onResponse(node, response)).catch((error) => {
           reject(error);
           finish();
         });
     };
-    const onResponse = (node: string, response: ClientResponse | null) => {
+    const onResponse = (node: string, response: ClientResponse | "later" | null) => {
       if (isDone) return;
+      if (response === "later") {
+        states.set(node, "redirected");
+        return scheduleNext();
+      }
       // All requests share one deadline, so one timeout ends the call.
       if (response === null) {
         // A watch is not answered while nothing changes.
@@ -142,12 +133,14 @@ export function askWithFailover<T>(
     /** Tries a new node, or else retries one that redirected, because the master may have changed. */
     const askNext = () => {
       redirecting = [];
+      // A node that puts a large write off names no other, so they take turns.
+      const turn = upload === null ? 0 : nodes.indexOf(lastRetried) + 1;
       const next = nodes.find((node) => !states.has(node)) ??
-        nodes.find((node) => states.get(node) === "redirected");
-      // With no node left to try, only a response can change anything.
+        [...nodes.slice(turn), ...nodes].find((node) => states.get(node) === "redirected");
       isScheduled = false;
-      if (next === undefined) return stopNextTimer();
-      ask(next);
+      if (next !== undefined) ask(lastRetried = next);
+      // With no node left to try, only a response can change anything, unless a copy waits for another to stall.
+      else if (upload === null || performance.now() >= deadlineMs) return stopNextTimer();
       scheduleNext();
     };
     const scheduleNext = () => {
@@ -157,19 +150,11 @@ export function askWithFailover<T>(
       const delayMs = exchange.timing.failoverDelayMs(lastAsked, work, deadlineMs - performance.now(), bytes);
       stopNextTimer = exchange.timers.start(delayMs, askNextUnlessWorking);
     };
-    /** A second copy of a large write would only compete with the first, on the client's link and between the nodes. */
     const askNextUnlessWorking = () => {
-      const probeMs = Math.min(PROBE_MS, workingUntilMs - performance.now());
-      if (probeMs <= 0 || states.get(lastAsked) !== "in_flight" || !exchange.isConnectedTo(lastAsked)) return askNext();
-      const probes: Pending[] = [];
+      if (upload === null) return askNext();
       let isWanted = true;
-      stopNextTimer = () => {
-        isWanted = false;
-        probes[0]?.finish(null);
-      };
-      isWorking(exchange, lastAsked, { timeoutMs: probeMs, copies: probes }).then((works) => {
-        if (isWanted) (works ? scheduleNext : askNext)();
-      });
+      stopNextTimer = () => isWanted = false;
+      upload.isUnderWay().then((isUnderWay) => isWanted && (isUnderWay ? scheduleNext : askNext)());
     };
     // Node.js 20.0 has no `AbortSignal.any`.
     signal?.addEventListener("abort", finish);

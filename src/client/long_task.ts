@@ -19,14 +19,14 @@ type Ask<T> = (request: Question, untilMs: number, signal?: AbortSignal) => Prom
  */
 export class LongTask {
   /** Until then, there is no work to lose, and a timeout reports the node's own reason. */
-  #isUnderWay = false;
+  isUnderWay = false;
 
   constructor(private readonly timeoutMs: number, private readonly hasQuorum: () => Promise<boolean>) {}
 
   async ask<T>(request: Question, untilMs: number, ask: Ask<T>): Promise<BestResponse<T> | null> {
-    if (request.operation === "status" || isLongPoll(request)) return await ask(request, untilMs);
-    const found = await (this.#isUnderWay ? this.#askWhileLive(request, ask) : ask(request, untilMs));
-    this.#isUnderWay ||= found?.kind === "final" && request.operation !== "open";
+    if (isLongPoll(request)) return await ask(request, untilMs);
+    const found = await (this.isUnderWay ? this.#askWhileLive(request, ask) : ask(request, untilMs));
+    this.isUnderWay ||= found?.kind === "final" && !["open", "status"].includes(request.operation);
     return found;
   }
 

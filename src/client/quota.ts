@@ -30,7 +30,7 @@ export async function readQuota(
         ? { kind: response.votes ? "final" : "inconclusive", value: quotaOf(response, response.node) }
         : refusedRead(response),
   );
-  return found?.value ?? { outcome: "unknown", reason: noAnswer(nodes, timeoutMs) };
+  return found?.value ?? { outcome: "unknown", reason: noAnswer(nodes, router.waitedMs(timeoutMs, untilMs)) };
 }
 
 function quotaOf({ usage, noQuota = OLD_NODE }: StatusResult, node: string): QuotaOutcome {

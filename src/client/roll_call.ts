@@ -16,14 +16,15 @@ export class RollCall {
     read: Promise<T | null>,
     nodes: readonly string[],
     timeoutMs: number,
+    waitedMs: () => number,
   ): Promise<T | string> {
     let present = new Set<string>();
     const stopTimer = this.timers.start(timeoutMs / 2, () => present = this.#call(nodes, timeoutMs / 2));
     const found = await read.finally(stopTimer);
     if (found !== null) return found;
     const silent = nodes.filter((node) => !present.has(node));
-    if (silent.length === nodes.length) return noAnswer(nodes, timeoutMs);
-    return `no quorum has answered in time${silent.length === 0 ? "" : `; ${noAnswer(silent, timeoutMs)}`}`;
+    if (silent.length === nodes.length) return noAnswer(nodes, waitedMs());
+    return `no quorum has answered in time${silent.length === 0 ? "" : `; ${noAnswer(silent, waitedMs())}`}`;
   }
 
   #call(nodes: readonly string[], timeoutMs: number): Set<string> {

@@ -121,6 +121,12 @@ export class Router {
     return found;
   }
 
+  /** Returns how long a call that was due at `untilMs` has waited in vain. In a long task, that exceeds its timeout. */
+  waitedMs(timeoutMs: number, untilMs: number): number {
+    const overtimeMs = this.#task?.isUnderWay ? performance.now() - untilMs : 0;
+    return timeoutMs + 100 * Math.round(overtimeMs / 100);
+  }
+
   /** Returns the node to ask first from now on: the one that has answered, unless it is time to return to the local node. */
   #nextChoice(answered: string, askedFirst: string | undefined): string {
     const { local } = this.exchange.options;

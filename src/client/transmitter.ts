@@ -10,6 +10,7 @@ import { isNamed } from "../platform/errors.ts";
 import type { MessageSecurity } from "../security/message_security.ts";
 import { CipherNegotiation, type OutgoingMessage } from "../security/version_1_negotiation.ts";
 import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
+import { LARGE_BYTES } from "./large_writes.ts";
 import type { LocalNode } from "./local_node.ts";
 import { isLongPoll } from "./retry_timing.ts";
 
@@ -22,6 +23,8 @@ const MAX_UNANSWERED = 2;
 export const TCP_ID_SUFFIX = "~";
 /** Other requests keep their ID to avoid being queued twice. Every nth retry repeats them over TCP to fetch the result. */
 const TCP_RESEND_EVERY = 5;
+/** Every nth retry of a request that is stuck on its connection goes by datagram, even if IP must fragment it. */
+const BYPASS_EVERY = 4;
 /** A node cannot tell when a UDP client has left, so a watch by datagram expires soon unless it is retransmitted. */
 const UDP_WATCH_MS = 2000;
 /** How long to assume that a node only signs (protocol version 1) before checking for an upgrade. */
@@ -54,8 +57,12 @@ export interface Pending {
   resume?: (() => void) | undefined;
   /** Number of transmissions so far. */
   sent: number;
-  /** Whether it waits for a connection that is being opened. */
+  /** Whether it waits for a connection that is being opened. Unset until it first needs one. */
   isConnecting?: boolean;
+  /** Whether the other copies of this large write have stopped waiting for it. */
+  isStalled?: boolean;
+  /** When it was handed to its connection. */
+  queuedAtMs?: number;
   /** Whether the node has said that the response does not fit into a datagram. */
   needsTcp?: boolean;
   /** The last connection that carried it. */
@@ -73,7 +80,7 @@ function asDatagram({ request }: Pending): ClientRequest {
 }
 
 /** Guards against queueing a large request repeatedly on a slow connection. */
-function isInFlightOverTcp({ isConnecting = false, connection }: Pending): boolean {
+export function isInFlightOverTcp({ isConnecting = false, connection }: Pending): boolean {
   return isConnecting || (connection !== null && !connection.isClosed);
 }
 
@@ -102,6 +109,8 @@ export class Transmitter {
   #outbox = new Map<string, Pending[]>();
   /** Nodes whose datagrams probably do not get through. Requests to them use TCP immediately. */
   readonly #prefersTcp = new Set<string>();
+  /** When each node last answered over TCP. */
+  readonly #tcpHeardAtMs = new Map<string, number>();
   readonly #sendLocally: ((request: ClientRequest) => void) | undefined;
 
   constructor(readonly options: ExchangeOptions, readonly listener: Listener) {
@@ -134,6 +143,7 @@ export class Transmitter {
   answered(node: string, bytes: Uint8Array, from: Deno.NetAddr, isConnected: boolean): void {
     const { book } = this.options;
     const isLarge = bytes.length > maxDatagramBytes(from);
+    if (isConnected) this.#tcpHeardAtMs.set(node, performance.now());
     if (!isConnected) {
       book.heard(node, from);
       if (isLarge) this.#prefersTcp.delete(node);
@@ -150,11 +160,12 @@ export class Transmitter {
       if (batch.some(({ sent }) => sent > MAX_UNANSWERED)) this.negotiation?.doubt(node);
       const prefersTcp = this.#prefersTcp.has(node) && this.connections.to(node) !== null;
       const datagrams = batch.filter((pending) => !skipsDatagram(pending, prefersTcp)).map(asDatagram);
+      const isStuck = batch.some((pending) => pending.sent % BYPASS_EVERY === 0 && this.#isStuck(pending));
       for (const { bytes, question } of this.#encode(node, datagrams, maxUnits)) {
         const datagram = question ?? bytes;
         const isSmall = addresses.every((address) => datagram.length <= maxDatagramBytes(address));
         if (!isSmall) large.push(bytes);
-        if (isSmall) this.#send(addresses, datagram, batch);
+        if (isSmall || (isStuck && datagram.length < LARGE_BYTES)) this.#send(addresses, datagram, batch);
         else if (question !== null) this.#send(addresses, this.negotiation!.ask(node), batch);
       }
       for (const pending of large.length === 0 ? batch : []) {
@@ -172,11 +183,18 @@ export class Transmitter {
     this.#outbox.clear();
   }
 
+  /** Returns whether its connection has been silent since it was sent, as it is behind a large write or a new firewall rule. */
+  #isStuck({ node, connection, queuedAtMs = 0 }: Pending): boolean {
+    return connection !== null && (this.#tcpHeardAtMs.get(node) ?? 0) <= queuedAtMs;
+  }
+
   /** Calls `fallback` once if no connection can be established. */
   #sendOverTcp(node: string, batch: readonly Pending[], fallback: () => void): void {
     let isRefused = false;
     const settle = (connection: Connection | null) => {
-      for (const pending of batch) Object.assign(pending, { connection, isConnecting: false });
+      for (const pending of batch) {
+        Object.assign(pending, { connection, isConnecting: false, isStalled: false, queuedAtMs: performance.now() });
+      }
       if (connection !== null) connection.onPartialLine ??= (bytes) => this.listener.receivedPart(connection, bytes);
     };
     for (const pending of batch) pending.isConnecting = true;

@@ -53,7 +53,7 @@ export async function proposeUpdate(
         untilMs,
         judgeOpened,
       );
-      if (opened === null) return timeoutOutcome(nodes, timeoutMs, MAY_BE_CHOSEN);
+      if (opened === null) return timeoutOutcome(nodes, router.waitedMs(timeoutMs, untilMs), MAY_BE_CHOSEN);
       const { value: tag, allRefused } = opened;
       // A node that has not answered may accept a retry.
       if ("outcome" in tag) return allRefused ? tag : { ...tag, cause: "busy" };
@@ -78,7 +78,7 @@ export async function proposeUpdate(
     const outcome = outcomeOf(
       await router.ask(order, request, untilMs, judgeProposed),
       nodes,
-      timeoutMs,
+      router.waitedMs(timeoutMs, untilMs),
       MAY_BE_CHOSEN,
     );
     if (outcome.outcome === "chosen") router.lastWriter = outcome.node;
@@ -153,6 +153,7 @@ export async function advanceInstance(
   const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const nodes = await router.candidates(node);
   const request = { operation: "advance", instanceNumber, timeoutMs: nodeTimeoutMs(timeoutMs) } as const;
-  const answer = await router.ask(nodes, request, performance.now() + timeoutMs, judgeProposed);
-  return outcomeOf(answer, nodes, timeoutMs, "the instance number may still move");
+  const untilMs = performance.now() + timeoutMs;
+  const answer = await router.ask(nodes, request, untilMs, judgeProposed);
+  return outcomeOf(answer, nodes, router.waitedMs(timeoutMs, untilMs), "the instance number may still move");
 }

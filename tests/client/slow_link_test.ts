@@ -1,7 +1,7 @@
 // A client behind a link of 5 Mbit/s, with real servers in virtual time.
 import { copyStore } from "../../src/backup/store_copy.ts";
 import { platform } from "../../src/platform/platform.ts";
-import { assert, assertEquals } from "../assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { Site } from "../operator/site.ts";
 import { longTest } from "../permissions.ts";
 
@@ -13,12 +13,18 @@ const PACKET_BYTES = 10_000;
 class SlowLink {
   bytes = 0;
   bytesPerMs = BYTES_PER_MS;
+  /** Whether a firewall drops TCP. */
+  isBlocked = false;
+  /** Whether the next connection is that of a client elsewhere. */
+  exemptsNext = false;
   #freeAtMs = 0;
 
   constructor(private readonly site: Site) {
     const [{ scheduler }, { connect }] = [site, platform];
     const slow: typeof connect = async (...args) => {
-      const isClient = scheduler.current === scheduler.main;
+      const isClient = scheduler.current === scheduler.main && !this.exemptsNext;
+      if (scheduler.current === scheduler.main) this.exemptsNext = false;
+      if (isClient && this.isBlocked) await new Promise((_, reject) => args[1]?.addEventListener("abort", reject));
       const stream = await connect(...args);
       if (!isClient) return stream;
       let written = Promise.resolve();
@@ -37,7 +43,7 @@ class SlowLink {
   async *#carry(chunks: AsyncIterable<Uint8Array> | Uint8Array[]): AsyncGenerator<Uint8Array> {
     const { scheduler } = this.site;
     for await (const chunk of chunks) {
-      for (let at = 0; at < chunk.length; at += PACKET_BYTES) {
+      for (let at = 0; at < chunk.length && !this.isBlocked; at += PACKET_BYTES) {
         const packet = chunk.subarray(at, at + PACKET_BYTES);
         this.bytes += packet.length;
         this.#freeAtMs = Math.max(this.#freeAtMs, scheduler.nowMs) + packet.length / this.bytesPerMs;
@@ -54,7 +60,10 @@ class SlowLink {
     const result = await call();
     const tookMs = scheduler.nowMs - beganMs;
     await scheduler.sleep(5000);
-    assert(this.bytes - bytes < 1.3 * LARGE.length, `${this.bytes - bytes} bytes`);
+    assert(
+      this.bytes - bytes >= LARGE.length && this.bytes - bytes < 1.3 * LARGE.length,
+      `${this.bytes - bytes} bytes`,
+    );
     assert(tookMs < 1.5 * LARGE.length / this.bytesPerMs, `${tookMs} ms`);
     return result;
   }
@@ -103,8 +112,10 @@ scenario("only one node sends a large value to a reader or watcher", async (site
   await changes.next();
   const change = changes.next();
   await site.sleep(2000);
-  await client.kv.put("k", LARGE);
-  assertEquals((await link.carriesOnce(() => change)).value?.written.length, 1);
+  using writer = await site.client();
+  link.exemptsNext = true;
+  const [{ value }] = await link.carriesOnce(() => Promise.all([change, writer.kv.put("k", LARGE)]));
+  assertEquals(value?.written.length, 1);
   using reader = await site.client();
   for (const { kv } of [client, reader]) assertEquals((await link.carriesOnce(() => kv.get("k"))).outcome, "value");
 });
@@ -133,6 +144,7 @@ scenario("a long task outlasts slow answers, and applies nothing twice", async (
     silence(site, 1200);
     assertEquals((await client.kv.put(key, LARGE, { ...call, ifExists: false })).outcome, "chosen");
   }
+  assert(link.bytes < 2.1 * LARGE.length, `${link.bytes} bytes`);
   using copy = await copyStore(client, call, { onProgress: () => silence(site, 1200), retrying() {} });
   assertEquals(copy.size, 2);
 });
@@ -146,5 +158,44 @@ scenario("a long task ends soon without a quorum", async (site) => {
     const beganMs = site.scheduler.nowMs;
     assertEquals((await client.propose("x")).outcome, "unknown");
     assert(site.scheduler.nowMs - beganMs < limitMs, `${site.scheduler.nowMs - beganMs} ms`);
+  }
+});
+
+scenario("a large write is sent once more if its node has lost power", async (site, link) => {
+  using client = await site.client();
+  link.bytesPerMs *= 20;
+  await client.propose(LARGE);
+  await site.stop(site.node(client.preferredNode), "power");
+  link.bytes = 0;
+  assertEquals((await client.propose(LARGE)).outcome, "chosen");
+  await site.sleep(5000);
+  assert(link.bytes < 2.1 * LARGE.length, `${link.bytes} bytes`);
+});
+
+scenario("a large write names blocked TCP as the cause, and holds up no small request", async (site, link) => {
+  for (const tcp of ["slow", "cut", "blocked"]) {
+    using client = await site.client();
+    await client.propose("x".repeat(2000));
+    link.isBlocked = tcp !== "slow";
+    const large = client.kv.put("k", LARGE);
+    await site.sleep(100);
+    const call = { node: client.preferredNode, timeoutMs: 1000 };
+    for (const size of [2000, 1]) assertEquals((await client.propose("x".repeat(size), call)).outcome, "chosen");
+    assertEquals((await client.get(call)).outcome, "value");
+    assertStringIncludes(JSON.stringify(await large), tcp === "slow" ? '"chosen"' : "TCP");
+    link.isBlocked = tcp === "cut";
+  }
+});
+
+scenario("a long task reports how long it has waited", async (site) => {
+  const call = { timeoutMs: 1000 };
+  using client = await site.client({ taskTimeoutMs: call.timeoutMs });
+  await client.propose("x");
+  silence(site, 60_000);
+  // The second write has to open a session.
+  for (const ask of [() => client.propose("x", call), () => client.propose("x", call), () => client.get(call)]) {
+    const beganMs = site.scheduler.nowMs;
+    assertStringIncludes(JSON.stringify(await ask()), "no answer from A, B, C in 2 s");
+    assertEquals(Math.round((site.scheduler.nowMs - beganMs) / 1000), 2);
   }
 });

@@ -9,6 +9,7 @@ type FakeNode = (text: string, reply: (text: string) => void) => void;
 
 /** How often TCP tries again across a partition. */
 const RETRANSMIT_MS = 400;
+const MAX_DATAGRAM_BYTES = 65_507;
 
 /** A queue with one asynchronous reader. */
 class Inbox<T> {
@@ -86,6 +87,10 @@ export class Network {
       receive: () => inbox.take(),
       close: () => inbox.close(),
       send: (bytes, address) => {
+        // Fake nodes have no TCP, so they take messages of any size this way.
+        if (bytes.length > MAX_DATAGRAM_BYTES && this.#fakes.size === 0) {
+          return Promise.reject(Object.assign(new Error("Message too long (os error 90)"), { code: "EMSGSIZE" }));
+        }
         const to = address as Deno.NetAddr;
         const fake = this.#fakes.get(keyOf(to));
         fake?.(new TextDecoder().decode(bytes), (text) => inbox.put([new TextEncoder().encode(text), to]));

@@ -2,7 +2,7 @@
 import { UsageError } from "../../platform/errors.ts";
 import { advancePastBackup } from "../shared/advance.ts";
 import type { Given } from "../shared/arguments.ts";
-import { TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
+import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
 import { CONFIG, EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { escapeForTerminal, escapeLine } from "../shared/escape.ts";
@@ -18,7 +18,7 @@ import { TaskProgress } from "./task_progress.ts";
 export const LOAD_OPTIONS = {
   overwrite: "also replace values that are different in the cluster",
   "dry-run": "list the changes, and write nothing",
-  ...TIMEOUT,
+  ...TASK_TIMEOUT,
   ...CONFIG,
 } as const;
 

@@ -19,6 +19,7 @@ export const del: Command = command({
     all: "instead of KEY: delete every key, and the unnamed value",
     ...CONDITIONS,
     ...COMMON,
+    "timeout TIME": "how long to wait (default: 5s); with --prefix, later answers get 2 to 12 times as long",
   },
   help: [
     "With --prefix or --all, the number of deleted keys goes to standard error; --json has it as `deleted_count`.",

@@ -3,7 +3,7 @@ import { entryToJson } from "../../http/store_json.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
 import { integerInRange } from "../shared/arguments.ts";
-import { timeoutMs, withClient } from "../shared/cluster.ts";
+import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
@@ -27,6 +27,7 @@ export const list: Command = command({
     "after-json KEY": "the same, with the key as a JSON string",
     ...LOCAL,
     ...COMMON,
+    ...TASK_TIMEOUT,
   },
   help: [
     "Control characters are escaped. On a terminal, a key or value that would make its line ambiguous is a JSON string. Scripts should use --json.",

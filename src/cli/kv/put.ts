@@ -8,7 +8,7 @@ import { type Given, LITERAL, refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { hintFile } from "../shared/hints.ts";
 import { failureText, readInput, WRITE_EXIT } from "../shared/requests.ts";
-import { writeTimeout } from "../shared/cluster.ts";
+import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
 import { checkKey, COMMON } from "./shared.ts";
 import { CONDITIONS, conditionsOf, type Send, withLease, write } from "./writes.ts";
@@ -31,6 +31,7 @@ export const put: Command = command({
     ...CONDITIONS,
     "expect-none": "only if the key does not exist",
     ...COMMON,
+    ...WRITE_TIMEOUT,
   },
   help: [
     "If VALUE is `-`, any bytes are read from standard input. Exit codes are those of `paxos propose`.",

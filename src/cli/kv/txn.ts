@@ -5,7 +5,7 @@ import { ConfigurationError } from "../../platform/errors.ts";
 import { steps as stepsShape } from "../../wire/store_shapes.ts";
 import { type Command, command } from "../shared/command.ts";
 import { readFileOrInput } from "../shared/requests.ts";
-import { writeTimeout } from "../shared/cluster.ts";
+import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
 import { COMMON } from "./shared.ts";
 import { write } from "./writes.ts";
@@ -14,7 +14,7 @@ export const txn: Command = command({
   name: "kv txn",
   summary: "check and change several keys, all or nothing",
   parameters: ["FILE?"],
-  options: COMMON,
+  options: { ...COMMON, ...WRITE_TIMEOUT },
   help: [
     "Runs the JSON list of steps in FILE or on standard input, in order:\n" +
     '  {"op": "set", "key": KEY, "value": VALUE}\n' +

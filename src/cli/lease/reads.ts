@@ -1,7 +1,7 @@
 import { leaseToJson } from "../../http/store_json.ts";
 import { COMMON } from "../kv/shared.ts";
 import { integerInRange } from "../shared/arguments.ts";
-import { timeoutMs, withClient } from "../shared/cluster.ts";
+import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { explainWait } from "../shared/explain_wait.ts";
@@ -22,6 +22,7 @@ export const list: Command = command({
     "limit N": "print at most this many leases",
     "after ID": "print only the leases after this one",
     ...COMMON,
+    ...TASK_TIMEOUT,
   },
   help: [
     `Each line has the ID, the remaining time, the name and up to ${KEYS_PER_LINE} keys; --json has all keys. ${ESTIMATE}`,

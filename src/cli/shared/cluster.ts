@@ -8,6 +8,13 @@ import { escapeForTerminal } from "./escape.ts";
 import { outageCause } from "./outage_cause.ts";
 
 export const TIMEOUT = { "timeout TIME": "how long to wait, such as 500ms or 1m (default: 5s)" } as const;
+export const WRITE_TIMEOUT = {
+  "timeout TIME": "how long to wait, such as 1m (default: 5s, plus 1s per 100 kB)",
+} as const;
+/** See `LongTask`. */
+export const TASK_TIMEOUT = {
+  "timeout TIME": "how long to wait for the first answer (default: 5s); later ones get 2 to 12 times as long",
+} as const;
 
 const MAX_TIMEOUT_SECONDS = 86_400;
 
