@@ -94,7 +94,7 @@ export class Exchange {
       const finish = (response: ClientResponse | null) => {
         stopTimer();
         if (this.#pending.delete(requestId)) copies.splice(copies.indexOf(pending), 1);
-        if (response !== null) {
+        if (response !== null && !pending.hasBypassed) {
           this.timing.answered(node, work, response, performance.now() - beganMs, pending.sent > 1);
         }
         resolve(response);

@@ -63,6 +63,8 @@ export interface Pending {
   isStalled?: boolean;
   /** When it was handed to its connection. */
   queuedAtMs?: number;
+  /** Whether it was stuck there, and went by datagram. Its latency then shows the retry delay, and must not raise it. */
+  hasBypassed?: boolean;
   /** Whether the node has said that the response does not fit into a datagram. */
   needsTcp?: boolean;
   /** The last connection that carried it. */
@@ -111,6 +113,7 @@ export class Transmitter {
   readonly #prefersTcp = new Set<string>();
   /** When each node last answered over TCP. */
   readonly #tcpHeardAtMs = new Map<string, number>();
+  readonly #bypassedAtMs = new Map<string, number>();
   readonly #sendLocally: ((request: ClientRequest) => void) | undefined;
 
   constructor(readonly options: ExchangeOptions, readonly listener: Listener) {
@@ -160,12 +163,15 @@ export class Transmitter {
       if (batch.some(({ sent }) => sent > MAX_UNANSWERED)) this.negotiation?.doubt(node);
       const prefersTcp = this.#prefersTcp.has(node) && this.connections.to(node) !== null;
       const datagrams = batch.filter((pending) => !skipsDatagram(pending, prefersTcp)).map(asDatagram);
-      const isStuck = batch.some((pending) => pending.sent % BYPASS_EVERY === 0 && this.#isStuck(pending));
+      const stuck = batch.filter((pending) => this.#isStuck(pending));
       for (const { bytes, question } of this.#encode(node, datagrams, maxUnits)) {
         const datagram = question ?? bytes;
         const isSmall = addresses.every((address) => datagram.length <= maxDatagramBytes(address));
         if (!isSmall) large.push(bytes);
-        if (isSmall || (isStuck && datagram.length < LARGE_BYTES)) this.#send(addresses, datagram, batch);
+        const bypasses = !isSmall && stuck.length > 0 && datagram.length < LARGE_BYTES;
+        for (const pending of bypasses ? stuck : []) pending.hasBypassed = true;
+        if (bypasses) this.#bypassedAtMs.set(node, performance.now());
+        if (isSmall || bypasses) this.#send(addresses, datagram, batch);
         else if (question !== null) this.#send(addresses, this.negotiation!.ask(node), batch);
       }
       for (const pending of large.length === 0 ? batch : []) {
@@ -184,8 +190,11 @@ export class Transmitter {
   }
 
   /** Returns whether its connection has been silent since it was sent, as it is behind a large write or a new firewall rule. */
-  #isStuck({ node, connection, queuedAtMs = 0 }: Pending): boolean {
-    return connection !== null && (this.#tcpHeardAtMs.get(node) ?? 0) <= queuedAtMs;
+  #isStuck({ node, connection, queuedAtMs = 0, sent }: Pending): boolean {
+    const heardAtMs = this.#tcpHeardAtMs.get(node) ?? 0;
+    // If an earlier request was stuck too, the first retry is late enough.
+    const isDue = sent % BYPASS_EVERY === 0 || (sent === 2 && (this.#bypassedAtMs.get(node) ?? 0) > heardAtMs);
+    return isDue && connection !== null && heardAtMs <= queuedAtMs;
   }
 
   /** Calls `fallback` once if no connection can be established. */

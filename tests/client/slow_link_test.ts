@@ -180,7 +180,11 @@ scenario("a large write names blocked TCP as the cause, and holds up no small re
     const large = client.kv.put("k", LARGE);
     await site.sleep(100);
     const call = { node: client.preferredNode, timeoutMs: 1000 };
-    for (const size of [2000, 1]) assertEquals((await client.propose("x".repeat(size), call)).outcome, "chosen");
+    const beganMs = site.scheduler.nowMs;
+    for (const size of [...Array(40).fill(2000), 1]) {
+      assertEquals((await client.propose("x".repeat(size), call)).outcome, "chosen");
+    }
+    assert(site.scheduler.nowMs - beganMs < 4000, `${site.scheduler.nowMs - beganMs} ms`);
     assertEquals((await client.get(call)).outcome, "value");
     assertStringIncludes(JSON.stringify(await large), tcp === "slow" ? '"chosen"' : "TCP");
     link.isBlocked = tcp === "cut";
