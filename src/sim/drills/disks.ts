@@ -13,6 +13,9 @@ export function fillDisks(drill: Drill): void {
   const first = names[0]!;
   const { state: { quota = 0 }, settings } = drill.node(first)!;
   if (quota < FREE_BYTES) return;
+  // These disks would be too small for a value of the fault `links`, and for the segments that it is about to fill.
+  drill.transact(first, { op: "delete", key: "large" });
+  drill.wait(settings.syncIntervalMs);
   const disks = names.map((name) => world.hosts.get(name)!.segments);
   for (const disk of disks) disk.capacity = 2 * disk.bytes + FREE_BYTES;
   drill.wait(SETTLE_INTERVALS * settings.syncIntervalMs);

@@ -52,6 +52,8 @@ export function useSlowLinks(drill: Drill): void {
   links.blocksTcp = true;
   writeLarge(drill, "c".repeat(BLOCKED_BYTES), Infinity);
   links.blocksTcp = false;
+  // Any node may become the donor, so all must know the last decision.
+  drill.wait(PAUSE_MS);
 
   const missed = drill.node(writerOf(drill))!.instanceNumber;
   links.sent.clear();

@@ -19,7 +19,7 @@ class LosesAccepts extends Bandwidth {
   }
 }
 
-/** Keeps one write from being decided until long after its client has gone. */
+/** Keeps a write from being decided until long after its clients have gone. */
 export function stallOneWrite(drill: Drill): void {
   const { names } = drill;
   if (names.length < 2) return;
@@ -31,9 +31,9 @@ export function stallOneWrite(drill: Drill): void {
     }
   };
   expect(() => !names.some(isStalled), "a node reports a stall, although the cluster has recovered");
-  const writer = names.find((name) => drill.node(name)?.isMaster) ?? names[0]!;
   drill.links = new LosesAccepts(Infinity);
-  drill.send(writer, drill.transaction(writer, [{ op: "set", key: "stalled", value: "1" }]));
+  // One node may redirect its write, and then nothing would wait.
+  for (const name of names) drill.send(name, drill.transaction(name, [{ op: "set", key: "stalled", value: "1" }]));
   expect(() => names.some(isStalled), `no accept has arrived for ${LIMIT_MS / 1000} s, but no node reports a stall`);
   drill.links = null;
   expect(() => !names.some(isStalled), "a node reports a stall, although accepts arrive again");
