@@ -111,7 +111,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       ...(this.rollbackDetector.asks(to) && { asks: true }),
       ...this.rollbackDetector.tell(to, known?.memory),
       ...this.copies.tell(to),
-      ...this[ROOM].tell(),
+      ...this[ROOM].tell(to),
     }),
     hear: (from, hello) => {
       this.copies.hear(from, hello);

@@ -1,5 +1,6 @@
 // The refusal of growth, with injected measurements.
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
+import { ELECTION_FLAGS } from "../../src/state/store/election_flags.ts";
 import type { Step } from "../../src/state/store/steps.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
@@ -73,6 +74,31 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     cluster.crash("C");
     cluster.run(10_000);
     assertEquals(write(set("b")), "no_room");
+  });
+
+  Deno.test(`${nodeClass.name}: far past a ceiling, locks have a limited reserve that large values cannot use`, () => {
+    const { cluster, write } = start({ A: 0, B: 1e9, C: 1e9 });
+    write(set("ballast", "x".repeat(200_000)), set("a"), set("job", "9"));
+    cluster.crash("C");
+    cluster.run(10_000);
+    assertEquals(write({ op: "grant", lease: "l" }, { ...set("holder", "me"), flags: ELECTION_FLAGS }), "chosen");
+    assertEquals(write(set("a", "x".repeat(10_005))), "no_room");
+    const lock = (at: number) => write({ ...set(`lock${at}`, "x".repeat(at < 60 ? 1800 : 0)), lease: "l" });
+    const outcomes = Array.from({ length: 120 }, (_, at) => lock(at));
+    assertEquals([outcomes[45], outcomes[59], outcomes[119]], ["chosen", "no_room", "no_room"]);
+    for (let digits = 10; digits < 200; digits += 10) assertEquals(write(set("job", "9".repeat(digits))), "chosen");
+  });
+
+  Deno.test(`${nodeClass.name}: a key beyond Latin-1 counts twice in the heap`, () => {
+    const { write } = start({ A: 380, B: 380, C: 380 }, "heap");
+    assertEquals([..."€e"].map((first) => write(set(first.padEnd(200, "k"), ""))), ["no_room", "chosen"]);
+  });
+
+  Deno.test(`${nodeClass.name}: the first heartbeat of a restarted member does not end the refusal`, () => {
+    const { cluster } = start({ A: 0, B: 0, C: 0 });
+    const { room: _room, echoMs: _echoMs, ...first } = cluster.node("C").heartbeats.helloTo("A");
+    cluster.node("A").heartbeats.receive("C", first);
+    assertEquals(cluster.node("A").health.status(null).noRoom?.map(({ name }) => name), ["A", "B"]);
   });
 
   Deno.test(`${nodeClass.name}: nothing is refused while a member would misreport the cause`, () => {

@@ -2,6 +2,7 @@ import type { Update } from "../../state/entry.ts";
 import { jsonBytes } from "../../state/limits.ts";
 import { OVERHEAD_BYTES } from "../../state/store/changes.ts";
 import type { Contents } from "../../state/store/contents.ts";
+import { ELECTION_FLAGS } from "../../state/store/election_flags.ts";
 import { storedBytes } from "../../state/store/row.ts";
 import type { Step } from "../../state/store/steps.ts";
 
@@ -12,7 +13,17 @@ const MAX_SCANNED_KEYS = 20_000;
 type Scale = (key: string, value: string) => number;
 
 /** V8 stores a string with two bytes per character if any of them is beyond Latin-1. */
-const inMemory: Scale = (key, value) => key.length + value.length * (/[\u0100-\uffff]/.test(value) ? 2 : 1);
+const heapBytes = (text: string): number => text.length * (/[\u0100-\uffff]/.test(text) ? 2 : 1);
+const inMemory: Scale = (key, value) => heapBytes(key) + heapBytes(value);
+
+interface Prediction {
+  /** What the store gains. */
+  readonly weight: number;
+  /** The weight of the whole values and leases that the update adds or enlarges. */
+  readonly wholeWeight: number;
+  /** Whether it creates a key that belongs to neither a lease nor an election. */
+  readonly addsKeys: boolean;
+}
 
 /** Predicts the weight that the updates of one entry add to a store, without applying them. */
 export class Growth {
@@ -24,8 +35,8 @@ export class Growth {
     this.#scale = isMemory ? inMemory : storedBytes;
   }
 
-  /** Assumes that the conditions hold. `addsKeys` is set if the update creates a key without a lease. */
-  of({ key = "", value, steps }: Update): { readonly weight: number; readonly addsKeys: boolean } {
+  /** Assumes that the conditions hold. */
+  of({ key = "", value, steps }: Update): Prediction {
     const { rows } = this.contents;
     const all: readonly Step[] = steps ?? (value === null ? [] : [{ op: "set", key, value }]);
     const written = new Map<string, string | undefined>();
@@ -34,19 +45,22 @@ export class Growth {
       if (step.op === "grant") weight += jsonBytes(step) + OVERHEAD_BYTES;
       if (step.op === "set") {
         written.set(step.key, step.value);
-        addsKeys ||= step.lease === undefined && rows.get(step.key) === undefined;
+        addsKeys ||= step.lease === undefined && step.flags !== ELECTION_FLAGS && rows.get(step.key) === undefined;
       }
       if (step.op !== "delete") continue;
       for (const [key] of step.prefix ? rows.withPrefix(step.key) : [[step.key] as const]) {
         if (written.set(key, undefined).size > MAX_SCANNED_KEYS) break;
       }
     }
+    let wholeWeight = weight;
     for (const [key, value] of written) {
-      const change = this.#weigh(key, value) - this.#weigh(key, rows.get(key)?.[1]);
+      const whole = this.#weigh(key, value);
+      const change = whole - this.#weigh(key, rows.get(key)?.[1]);
       if (change > 0 || !this.#shrunk.has(key)) weight += change;
+      if (change > 0) wholeWeight += whole;
       if (change < 0) this.#shrunk.add(key);
     }
-    return { weight, addsKeys };
+    return { weight, wholeWeight, addsKeys };
   }
 
   #weigh(key: string, value: string | undefined): number {

@@ -19,11 +19,13 @@ const UNLIMITED = 2 ** 40;
 const REPORT_STEP = 2;
 /** A peer whose last report is this far behind is down or lagging, so the quorum does not consist of it. */
 const MAX_LAG = 20;
-/** Room above the ceiling for locks, leases and records such as those of `elect`. */
+/** Room during a refusal for locks, leases and records such as those of `elect`. */
 const RESERVE = 0.25;
 
-/** The largest growth that may use the reserve. */
+/** The largest write that may use the reserve. */
 const SMALL_WEIGHT = 2000;
+/** A small record may grow by this much even without a reserve, so that a counter in it can gain a digit. */
+const SLIGHT_GROWTH = 16;
 /** No update adds more weight per byte of its JSON. */
 const MAX_WEIGHT_PER_BYTE = 5;
 
@@ -39,13 +41,18 @@ type Report = NonNullable<Hello["room"]>;
  */
 export class Room {
   #own: Report | null = null;
+  /** The weight from which the reserve counts. A short member that the quorum did not need may be far past its ceiling. */
+  #reserveFrom = Infinity;
   /** Forwarding recognizes an update by its identity. */
   readonly #standIns = new WeakMap<Update, Update>();
 
   constructor(private readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
-  tell(): Pick<Hello, "room"> {
-    return this.#own === null ? {} : { room: this.#own };
+  /** The first heartbeat to a peer, which has no echo, stays as it was released. */
+  tell(to: string): Pick<Hello, "room"> {
+    return this.#own === null || this.heartbeats.roundTrips.stampsFor(to).echoMs === undefined
+      ? {}
+      : { room: this.#own };
   }
 
   /** Asks the host. Call it at startup and periodically. */
@@ -54,10 +61,9 @@ export class Room {
     if (options.measureRoom === undefined) return;
     const [weight, before] = [contents?.weight ?? 0, this.#own];
     const { resource, spareWeight } = options.measureRoom();
-    // The ceiling does not fall through the present weight, so that the reserve above it remains.
-    const lowest = Math.min(before?.ceiling ?? weight, weight);
-    const ceiling = Math.floor(Math.min(Math.max(weight + spareWeight, lowest), UNLIMITED));
+    const ceiling = Math.floor(Math.min(Math.max(weight + spareWeight, 0), UNLIMITED));
     this.#own = { resource, ceiling, weight };
+    if (this.lacksFor(SMALL_WEIGHT).length === 0) this.#reserveFrom = Infinity;
     if (before === null) return;
     const hasMoved = Math.abs(weight - before.weight) >= REPORT_STEP * sizes.segment;
     if (hasMoved || ceiling > weight !== before.ceiling > before.weight) this.heartbeats.renew();
@@ -78,8 +84,9 @@ export class Room {
     const lacks: Lack[] = [];
     let roomy = 0;
     for (const name of members.names) {
-      const hello = name === self ? this.tell() : this.heartbeats.of(name);
-      if (hello === null) continue;
+      const hello: Partial<Hello> | null = name === self ? { room: this.#own } : this.heartbeats.of(name);
+      const isFirst = hello?.stampMs !== undefined && hello.echoMs === undefined;
+      if (hello === null || isFirst) continue;
       // A node of 0.4 would tell its client that the stand-in's condition has failed.
       if (hello.room === undefined) return [];
       if (weight + growth > hello.room.ceiling) lacks.push({ name, resource: hello.room.resource });
@@ -90,7 +97,7 @@ export class Room {
 
   /** Replaces the updates that do not fit with stand-ins. */
   screen(entry: Entry | null): Entry | null {
-    const { state: { contents }, proposals, sizes } = this.node;
+    const { state: { contents }, proposals } = this.node;
     if (entry?.updates === undefined) return entry;
     const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * proposals.bytes);
     if (near.length === 0) return entry;
@@ -98,15 +105,24 @@ export class Room {
     const growths = [...scales].map((isMemory) => new Growth(contents!, isMemory));
     let added = 0;
     const updates = entry.updates.map((update) => {
-      const { weight, addsKeys } = growths.map((growth) => growth.of(update)).sort((a, b) => b.weight - a.weight)[0]!;
+      const { weight, wholeWeight, addsKeys } = growths.map((growth) => growth.of(update)).sort((a, b) =>
+        b.weight - a.weight
+      )[0]!;
       if (weight <= 0) return update;
-      const reserve = weight <= SMALL_WEIGHT && !addsKeys ? RESERVE * sizes.segment : 0;
-      const lacks = this.lacksFor(added + weight - reserve);
-      if (lacks.length > 0) return this.#standInFor(update, lacks);
+      const lacks = this.lacksFor(added + weight);
+      const isSmall = wholeWeight <= SMALL_WEIGHT && !addsKeys;
+      const fits = lacks.length === 0 || (isSmall && (weight <= SLIGHT_GROWTH || this.#fitsReserve(added + weight)));
+      if (!fits) return this.#standInFor(update, lacks);
       added += weight;
       return update;
     });
     return { ...entry, updates };
+  }
+
+  #fitsReserve(growth: number): boolean {
+    const { weight } = this.node.state.contents!;
+    this.#reserveFrom = Math.min(this.#reserveFrom, weight);
+    return weight + growth <= this.#reserveFrom + RESERVE * this.node.sizes.segment;
   }
 
   #standInFor(update: Update, lacks: readonly Lack[]): Update {
