@@ -3,7 +3,7 @@ import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
 import { LINKS, LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
-import { ROOM } from "./room/room.ts";
+import { ROOM, ROOM_CHANGED } from "./room/room.ts";
 
 export function startParts(node: Parts): void {
   const { leaseGuard, env } = node;
@@ -30,6 +30,7 @@ export function dispatchTimer(node: Parts, name: string): void {
   if (name === "recall") node.rollbackDetector.review();
   if (name === "move") node.copies.askAgain(node.rollbackDetector.isAsking);
   if (name === "fetch") node.transfer.askAgain();
+  if (name === ROOM_CHANGED) node[ROOM].measure();
   if (name === "poll") node.polls.askAgain();
   if (name === "reach") node.quorumCheck.askAgain();
   if (name === LINKS_CHANGED) {

@@ -81,10 +81,15 @@ export interface NodeOptions {
   readonly sizes?: Sizes;
   /**
    * Returns the host's scarcest resource, and how much weight the store may still gain. That is negative if it has too much.
+   * `entryBytes` is the largest entry that a nearly full disk can save.
    *
    * @internal
    */
-  readonly measureRoom?: () => { readonly resource: string; readonly spareWeight: number };
+  readonly measureRoom?: () => {
+    readonly resource: string;
+    readonly spareWeight: number;
+    readonly entryBytes?: number;
+  };
 }
 
 /** The address of a client. The node does not interpret it. */

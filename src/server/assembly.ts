@@ -132,6 +132,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   }
   if (state !== null) node.restore(state);
   // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
+  saver.watchReserve(warn);
   await saver.saveAtStartup();
   for (const text of saver.notices()) log.event({ kind: "notice", text });
   const monitor = new HealthMonitor(name, warn);

@@ -9,7 +9,7 @@ import {
   betterSample,
   type DiskSpace,
   type HeapSample,
-  segmentSpace,
+  keptOnDisk,
   spareInHeap,
   spareInMemory,
   spareOnDisk,
@@ -17,7 +17,8 @@ import {
 } from "../service/headroom.ts";
 import type { ChainState } from "../state/chain_state.ts";
 import type { Draft } from "../state/draft.ts";
-import { historyWeightOf, MIN_HISTORY_BYTES } from "../state/limits.ts";
+import { COPIES } from "../node/state_copies.ts";
+import { slotBytesFor } from "../storage/state_log.ts";
 import { OwnFiles } from "../storage/disk_space.ts";
 import { segmentDirectory } from "../storage/segment_files.ts";
 import type { StateStore } from "../storage/state_store.ts";
@@ -25,10 +26,15 @@ import type { StateStore } from "../storage/state_store.ts";
 /** With more free space, the periodic check measures often enough. Listing the segments of a large store takes milliseconds. */
 const AMPLE_BYTES = 1_000_000_000;
 
+/** The entry sizes that a node reports. They are few, because each change costs a heartbeat. */
+const ENTRY_STEPS = [2_500_000, 1_500_000, 1_100_000, 550_000, 275_000, 110_000, 50_000];
+
 /** Measures the disk and the memory of a node, and makes its files fit a disk that is nearly full. */
 export class HostGauge {
   readonly #files: OwnFiles;
   #disk: DiskSpace | null = null;
+  /** The free space as the file system reports it. */
+  #freeBytes = 0;
   #memoryBytes: number | null = memoryLimit();
   #sample: HeapSample = { liveBytes: Infinity, weight: 0 };
   /** V8 does not report its live heap. The used heap comes closest after a full collection, which is when finalizers run. */
@@ -52,13 +58,16 @@ export class HostGauge {
   check(): void {
     this.#memoryBytes = memoryLimit();
     const disk = this.#measureDisk();
-    if (disk !== null) this.#files.growReserve(disk.freeBytes, disk.ownBytes);
+    if (disk !== null) this.#files.growReserve(this.#freeBytes, disk.ownBytes);
   }
 
-  /** Returns the scarcest resource, and the weight that it still has room for. */
-  room(): { readonly resource: string; readonly spareWeight: number } {
+  /** Returns the scarcest resource, the weight that it still has room for, and any limit on the size of an entry. */
+  room(): { readonly resource: string; readonly spareWeight: number; readonly entryBytes?: number } {
     const [resource, spareWeight] = Object.entries(this.limits().spare).sort((a, b) => a[1] - b[1])[0]!;
-    return { resource, spareWeight };
+    const [disk, weight] = [this.#disk, this.state.contents?.weight ?? 0];
+    if (disk === null || !this.store.savesSpace) return { resource, spareWeight };
+    const entryBytes = ENTRY_STEPS.find((bytes) => workingBytes(bytes, weight, disk) <= disk.freeBytes) ?? 0;
+    return { resource, spareWeight, entryBytes };
   }
 
   limits(): Required<HostLimits> {
@@ -66,7 +75,7 @@ export class HostGauge {
     const { heap_size_limit: heapBytes, used_heap_size: liveBytes, total_physical_size: resident } =
       getHeapStatistics();
     const sample = this.#sample = betterSample(this.#sample, { liveBytes, weight });
-    const disk = (this.#disk?.freeBytes ?? 0) > AMPLE_BYTES ? this.#disk : this.#measureDisk();
+    const disk = this.#freeBytes > AMPLE_BYTES && !this.store.savesSpace ? this.#disk : this.#measureDisk();
     const memoryBytes = this.#memoryBytes;
     const otherBytes = Math.max(Deno.memoryUsage().rss - resident, 0);
     return {
@@ -86,15 +95,23 @@ export class HostGauge {
     const found = ask("statfs", () => statfsSync(dirname(store.path)));
     // Some virtual file systems report no size.
     if (!found?.blocks) return this.#disk = null;
-    const own = this.#files.measure(segmentDirectory(store.path, this.log.directory));
-    const disk = { freeBytes: found.bavail * found.bsize, ...own };
-    // Speed and the history on disk give way first. The state file has four copies of the tail, and a segment two of its content.
+    this.#freeBytes = found.bavail * found.bsize;
+    const disk = this.#files.measure(segmentDirectory(store.path, this.log.directory), this.#freeBytes);
+    // Speed and the history on disk give way first. The state file has four copies of the tail.
     store.savesSpace = sizes.savesSpace = disk.freeBytes < WORKING_BYTES;
     sizes.tail = store.savesSpace ? sizes.segment : DEFAULT_SIZES.tail;
-    const histories = historyWeightOf(state.contents?.bytes ?? 0) / MIN_HISTORY_BYTES;
-    sizes.kept = Math.min(segmentSpace(disk) / 2 / histories, DEFAULT_SIZES.kept);
+    sizes.kept = Math.min(keptOnDisk(disk, state.contents?.bytes ?? 0), DEFAULT_SIZES.kept);
     return this.#disk = disk;
   }
+}
+
+/** Returns the free space that saving an entry takes: a larger state file if need be, and two copies of a segment with its page. */
+function workingBytes(entryBytes: number, storeWeight: number, { stateFileBytes }: DiskSpace): number {
+  const { segment } = DEFAULT_SIZES;
+  const fileBytes = COPIES * slotBytesFor(entryBytes + segment, true);
+  const changes = Math.max(entryBytes, segment);
+  const page = Math.min(storeWeight + entryBytes, 2 * changes);
+  return (fileBytes > stateFileBytes ? fileBytes : 0) + 2 * (changes + page);
 }
 
 function memoryLimit(): number | null {

@@ -1,6 +1,7 @@
 // Runs one node: drives its effect loop with a real socket, state file and clock, and shuts it down.
 import { FlowLoop } from "../flow/flow_loop.ts";
 import { NameClashError } from "../node/name_clashes.ts";
+import { ROOM_CHANGED } from "../node/room/room.ts";
 import { isFetch } from "../protocol/messages.ts";
 import type { Announcement, Outside, Store } from "../node/ports.ts";
 import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
@@ -55,6 +56,9 @@ export class Server {
     });
     ({ promise: this.finished, resolve: this.#finish } = Promise.withResolvers<Error | null>());
     parts.saver.resume = (run) => this.#step(run);
+    // A save may be under way, so the input waits for its end.
+    parts.saver.spaceChanged = () =>
+      queueMicrotask(() => this.#step(() => this.#loop.push({ kind: "timer", name: ROOM_CHANGED })));
     parts.saver.failed = (error) => this.#shutDown(error);
     this.#announceAddress();
     this.#step(() => this.#loop.push({ kind: "start" }));

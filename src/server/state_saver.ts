@@ -14,6 +14,8 @@ export class StateSaver implements Store {
   resume: (run: () => void) => void = (run) => run();
   /** Called if a background write fails while no save waits for it. */
   failed: (error: Error) => void = () => {};
+  /** Called when the free space of a nearly full disk has changed. */
+  spaceChanged: () => void = () => {};
 
   /** Takes over the store, which `close` closes. */
   constructor(
@@ -38,7 +40,10 @@ export class StateSaver implements Store {
       list: (directory) => segments.list(directory),
       keepOnly: (...given) => segments.keepOnly(...given),
       write: (directory, name, segment, done) =>
-        segments.write(directory, name, segment, (error) => this.resume(() => done(error))),
+        segments.write(directory, name, segment, (error) => {
+          if (store.savesSpace && error === null) this.spaceChanged();
+          this.resume(() => done(error));
+        }),
     }, (error) => this.failed(error));
   }
 
@@ -46,6 +51,18 @@ export class StateSaver implements Store {
   load(joins: boolean): NodeState | null {
     this.segments.reserveDescriptor();
     return savedState(this.store, this.owner, joins, this.changeLog);
+  }
+
+  /** Reports each release of the reserve file from now on. */
+  watchReserve(warn: (text: string) => void): void {
+    this.store.reserveReleased = this.segments.reserveReleased = () => {
+      warn(
+        `the disk of ${this.store.path} is full, so node ${this.owner.name} has deleted its reserve file to go on; ` +
+          "free disk space now, because the node stops if the disk fills again",
+      );
+      this.store.savesSpace = true;
+      this.spaceChanged();
+    };
   }
 
   /** Names the segments of other state files. They are never deleted, because such a file may have been moved away to keep it. */

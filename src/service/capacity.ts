@@ -26,8 +26,8 @@ const USUAL_KEY_BYTES = 310;
 /** The fraction of the memory for data from which failure is near. */
 const WARN_FROM = 0.8;
 
-/** The status reports a refusal once a value of 1 MB may no longer fit. */
-export const LARGE_WRITE_WEIGHT = 2_000_000;
+/** The status reports a refusal once a value of this size may no longer fit. It takes up to twice as much heap. */
+export const LARGE_WRITE_BYTES = 1_000_000;
 
 /** What the host offers; `null` if it does not say. */
 export interface HostLimits {

@@ -1,4 +1,5 @@
 // Computes from a host's measurements how much weight its store may still gain. The section "Size a node" in deploy.md repeats the factors.
+import { historyWeightOf, MIN_HISTORY_BYTES } from "../state/limits.ts";
 
 /** Segments hold up to twice the store before compaction catches up, and each has two copies. */
 const DISK_PER_BYTE = 4;
@@ -26,7 +27,7 @@ const MIN_STORE_SHARE = 1 / 32;
 /** The space on a node's disk. */
 export interface DiskSpace {
   readonly freeBytes: number;
-  /** The size of all files of the node. */
+  /** The size of all files of the node, except its reserve. */
   readonly ownBytes: number;
   readonly stateFileBytes: number;
 }
@@ -38,10 +39,15 @@ export interface HeapSample {
 }
 
 /** Returns the space that segments may take. */
-export function segmentSpace({ freeBytes, ownBytes, stateFileBytes }: DiskSpace): number {
+function segmentSpace({ freeBytes, ownBytes, stateFileBytes }: DiskSpace): number {
   const limit = freeBytes + ownBytes;
   const working = Math.min(WORKING_BYTES, WORKING_SHARE * limit);
   return Math.max(limit - Math.max(working, stateFileBytes + working / 2), 0);
+}
+
+/** Returns the limit on `sizes.kept` for a store of this size. A segment has two copies of its content. */
+export function keptOnDisk(disk: DiskSpace, bytes: number): number {
+  return segmentSpace(disk) / 2 / (historyWeightOf(bytes) / MIN_HISTORY_BYTES);
 }
 
 export function spareOnDisk(disk: DiskSpace, bytes: number, keys: number): number {

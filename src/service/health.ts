@@ -4,7 +4,7 @@ import type { Asker } from "../node/pending_updates.ts";
 import type { PeerReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
 import type { Diagnostic } from "../protocol/diagnostic.ts";
 import { storeOf } from "../state/values.ts";
-import { describeTransfer, LARGE_WRITE_WEIGHT } from "./capacity.ts";
+import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
 import { PROGRESS, Progress } from "./progress.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
@@ -140,7 +140,8 @@ export class Health {
     const usage = this.#usage();
     // `ChainView` is public, so it cannot name the symbol.
     const room = (this.node as { [ROOM]?: Room })[ROOM];
-    const noRoom = room?.lacksFor(Math.min(LARGE_WRITE_WEIGHT, usage.maxBytes - usage.bytes)) ?? [];
+    const noRoom = room?.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES) ??
+      [];
     return { usage, ...(transfer !== null && { transfer }), ...(noRoom.length > 0 && { noRoom }) };
   }
 

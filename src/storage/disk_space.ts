@@ -13,15 +13,21 @@ function reservePath(statePath: string): string {
   return statePath.replace(/(\.json)?$/, ".reserve");
 }
 
+function wantedReserve(freeBytes: number, ownBytes: number): number {
+  const { minBytes, maxBytes, share } = RESERVE;
+  return Math.min(Math.max(ownBytes, minBytes), maxBytes, share * (freeBytes + ownBytes));
+}
+
 /** Returns whether a `StateError` is due to a full disk. */
 export function isDiskFull(error: unknown): boolean {
   return error instanceof Error && ["ENOSPC", "EDQUOT"].includes(osCode(error.cause) ?? "");
 }
 
-/** Deletes the reserve, and returns whether there was one. */
-export function releaseReserve({ files }: Machine, statePath: string): boolean {
+/** Deletes the reserve, and returns whether there was one. If so, calls `released`. */
+export function releaseReserve({ files }: Machine, statePath: string, released: () => void): boolean {
   try {
     files.removeSync(reservePath(statePath));
+    released();
     return true;
   } catch {
     return false;
@@ -35,9 +41,13 @@ export class OwnFiles {
 
   constructor(private readonly machine: Machine, private readonly statePath: string) {}
 
-  measure(segmentDirectory: string): { readonly ownBytes: number; readonly stateFileBytes: number } {
+  /** The reserve is no room: it counts neither as an own file nor, while it is missing, as free space. */
+  measure(
+    segmentDirectory: string,
+    freeBytes: number,
+  ): { readonly freeBytes: number; readonly ownBytes: number; readonly stateFileBytes: number } {
     const [known, stateFileBytes] = [this.#segments, this.#sizeOf(this.statePath)];
-    let ownBytes = stateFileBytes + this.#sizeOf(sparePath(this.statePath)) + this.#sizeOf(reservePath(this.statePath));
+    let ownBytes = stateFileBytes + this.#sizeOf(sparePath(this.statePath));
     this.#segments = new Map();
     try {
       for (const { name } of this.machine.files.readDirSync?.(segmentDirectory) ?? []) {
@@ -49,15 +59,16 @@ export class OwnFiles {
       // There are no segments yet, or clients hold all descriptors.
       for (const bytes of (this.#segments = known).values()) ownBytes += bytes;
     }
-    return { ownBytes, stateFileBytes };
+    const reserveBytes = this.#sizeOf(reservePath(this.statePath));
+    const missingBytes = Math.max(wantedReserve(freeBytes + reserveBytes, ownBytes) - reserveBytes, 0);
+    return { freeBytes: Math.max(freeBytes - missingBytes, 0), ownBytes, stateFileBytes };
   }
 
   /** Adds to the reserve if it is too small and the disk has room. */
   growReserve(freeBytes: number, ownBytes: number): void {
     const path = reservePath(this.statePath);
     const bytes = this.#sizeOf(path);
-    const { minBytes, maxBytes, share } = RESERVE;
-    const wanted = Math.min(Math.max(ownBytes - bytes, minBytes), maxBytes, share * (freeBytes + ownBytes));
+    const wanted = wantedReserve(freeBytes + bytes, ownBytes);
     if (bytes + STEP_BYTES > wanted || freeBytes < wanted + STEP_BYTES) return;
     try {
       const file = this.machine.files.openSync(path, { write: true, create: true, mode: 0o600 });

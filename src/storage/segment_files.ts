@@ -37,6 +37,8 @@ export function segmentDirectory(statePath: string, id: string): string {
 
 /** The segments of one node, next to its state file. To do more than `read`, hold the node's lock until `close` has resolved. */
 export class SegmentStore implements SegmentFiles {
+  /** Called when a full disk has cost the reserve file. */
+  reserveReleased: () => void = () => {};
   /** The paths of the segments that must exist. */
   readonly #paths = new Set<string>();
   /** Those whose first copy was damaged when they were read. */
@@ -195,7 +197,7 @@ export class SegmentStore implements SegmentFiles {
       this.#makeDirectory(dirname(path));
       await writeInBackground(machine, path, encode);
     } catch (error) {
-      const hasFreedSpace = isDiskFull(error) && releaseReserve(machine, this.statePath);
+      const hasFreedSpace = isDiskFull(error) && releaseReserve(machine, this.statePath, this.reserveReleased);
       if (!hasFreedSpace && !isOutOfDescriptors((error as Error).cause)) throw error;
       // Blocking calls leave clients no chance to take the freed descriptor.
       this.#reserve?.close();

@@ -170,7 +170,7 @@ function diffLogs(before: LogState | undefined, after: LogState | undefined): st
 }
 
 /** The log gets at least half the checkpoint's size, so checkpoints add only a constant factor to the bytes written. */
-function slotBytesFor(checkpointBytes: number, savesSpace = false): number {
+export function slotBytesFor(checkpointBytes: number, savesSpace = false): number {
   const bytes = (savesSpace ? 1 : 1.5) * checkpointBytes + 2 * RESERVED_BYTES;
   return Math.max(SMALLEST_LOG_SLOT_BYTES, 2 ** Math.ceil(Math.log2(bytes)));
 }

@@ -49,6 +49,8 @@ export function statePath(stateDir: string, cluster: string, name: string): stri
 export class StateStore {
   /** Set while the disk is nearly full: the file then grows only as far as it must. */
   savesSpace = false;
+  /** Called when a full disk has cost the reserve file. */
+  reserveReleased: () => void = () => {};
   /** A file made by this process, unless the disk had no room for one. */
   #file: OpenedFile | null = null;
   /** What that file holds; `null` if it must not be written again, as after a failed write. */
@@ -151,14 +153,18 @@ export class StateStore {
     try {
       this.#replace(log, () => writeAtomically(this.machine, this.path, bytes, PAGE_BYTES));
     } catch (error) {
-      // After a failure behind the rename, nobody knows which file is durable.
-      if (!isDiskFull(error) || !String(error).includes(temporaryPath(this.path))) throw error;
+      if (!this.#mayRetry(error)) throw error;
       spare?.discard();
       if (this.#reuseFile(state, owner)) return;
-      if (this.savesSpace && !releaseReserve(this.machine, this.path)) throw error;
+      if (this.savesSpace && !releaseReserve(this.machine, this.path, this.reserveReleased)) throw error;
       this.savesSpace = true;
       this.#restartLog(state, owner);
     }
+  }
+
+  /** After a failure behind the rename, nobody knows which file is durable. */
+  #mayRetry(error: unknown): boolean {
+    return isDiskFull(error) && String(error).includes(temporaryPath(this.path));
   }
 
   /** Saves to both pairs of the existing file in turn, which takes no space. Returns `false` if the state does not fit. */
@@ -193,7 +199,12 @@ export class StateStore {
     const slot = new SlotBuffer(bytes.length / COPIES);
     slot.fill(0, text);
     const used = Array<number>(COPIES).fill(slot.bytes.length);
-    this.#replace({ slot, used, copyDue: false }, () => writeAtomically(this.machine, this.path, bytes));
+    try {
+      this.#replace({ slot, used, copyDue: false }, () => writeAtomically(this.machine, this.path, bytes));
+    } catch (error) {
+      if (!this.#mayRetry(error) || !releaseReserve(this.machine, this.path, this.reserveReleased)) throw error;
+      this.save(text);
+    }
   }
 
   /**

@@ -113,7 +113,7 @@ const hello = openRecord(
     machine: openRecord({ name: text(100), oldest: whole(1), newest: whole(1) }),
     customValues: flag,
     holdsQuota: flag,
-    room: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }),
+    room: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }, { entryBytes: whole() }),
     progress,
     recalls: openRecord({ memory: name, progress: orNull(progress) }),
     address: text(300),

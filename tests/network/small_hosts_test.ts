@@ -59,6 +59,8 @@ for (const [mode, serveArgs] of [["default", []], ["master", ["--master"]]] as c
         assertThrows(() => Deno.writeFileSync(`${disk}/other`, new Uint8Array(42_000_000)), Error);
       }
       await cluster.start();
+      await until("growth is refused", async () => await write(cluster, crypto.randomUUID(), "") === "no_room");
+      for (let at = 0; at < 8; at++) assertEquals(await write(cluster, keys[0]!, "y".repeat(1_000_000)), "no_room");
       for (const key of keys) assertEquals(await write(cluster, key, null), "chosen");
       for (const disk of disks) Deno.removeSync(`${disk}/other`);
       await empty(cluster, []);

@@ -10,13 +10,15 @@ const set = (key: string, value = "x".repeat(10_000)) => ({ op: "set", key, valu
 
 for (const nodeClass of [FollowingNode, MasterNode]) {
   /** A node without a ceiling reports none, like one of 0.4. */
-  const start = (ceilings: Record<string, number>, resource = "disk") => {
+  const start = (ceilings: Record<string, number>, resource = "disk", limits: { entryBytes?: number } = {}) => {
     const cluster = new VirtualCluster({ nodeClass, founded: false });
     for (const name of ["A", "B", "C"]) {
       const weight = () => cluster.isUp(name) ? cluster.node(name).state.contents?.weight ?? 0 : 0;
       cluster.start(
         name,
-        name in ceilings ? { measureRoom: () => ({ resource, spareWeight: ceilings[name]! - weight() }) } : {},
+        name in ceilings
+          ? { measureRoom: () => ({ resource, spareWeight: ceilings[name]! - weight(), ...limits }) }
+          : {},
       );
     }
     cluster.run(10_000);
@@ -99,6 +101,17 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     const { room: _room, echoMs: _echoMs, ...first } = cluster.node("C").heartbeats.helloTo("A");
     cluster.node("A").heartbeats.receive("C", first);
     assertEquals(cluster.node("A").health.status(null).noRoom?.map(({ name }) => name), ["A", "B"]);
+  });
+
+  Deno.test(`${nodeClass.name}: without working space, only large writes are refused, even overwrites`, () => {
+    const limits = { entryBytes: 50_000 };
+    const { cluster, write } = start({ A: 1e9, B: 1e9, C: 1e9 }, "heap", limits);
+    const large = set("large", "x".repeat(30_000));
+    assertEquals(write(large, set("a")), "chosen");
+    limits.entryBytes = 0;
+    cluster.run(1100);
+    assertMatch(transact(cluster, large).text!, /short of disk space/);
+    assertEquals([write(set("a")), write({ op: "delete", key: "large" })], ["chosen", "chosen"]);
   });
 
   Deno.test(`${nodeClass.name}: nothing is refused while a member would misreport the cause`, () => {

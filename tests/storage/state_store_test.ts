@@ -328,3 +328,14 @@ Deno.test("state files created by root are chowned to the directory's owner", ()
   StateStore.open("state/A.json", { files, os: "linux" }).save("text");
   assertEquals([...given], [["state/A.lock", 106], ["state/A.json.tmp", 106]]);
 });
+
+Deno.test("a whole state is saved in the space of the reserve if the disk is full", () => {
+  const disk = diskWith("one");
+  disk.put("state/A.reserve", new Uint8Array(1));
+  const store = open(disk);
+  let releases = 0;
+  store.reserveReleased = () => releases++;
+  Object.assign(disk, { failAt: disk.calls.length, failure: "ENOSPC" });
+  store.save("two");
+  assertEquals([store.load(), disk.bytes("state/A.reserve"), releases], ["two", null, 1]);
+});

@@ -1,5 +1,6 @@
 import type { Hello } from "../../protocol/messages.ts";
 import type { Entry, Update } from "../../state/entry.ts";
+import { updateBytes } from "../../state/sizes.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { Growth } from "./growth.ts";
@@ -11,6 +12,9 @@ import { type Lack, standInFor } from "./stand_in.ts";
  * @internal
  */
 export const ROOM: unique symbol = Symbol("room");
+
+/** The timer input by which a host asks for a measurement. */
+export const ROOM_CHANGED = "room";
 
 /** The ceiling of a host that knows none of its limits. */
 const UNLIMITED = 2 ** 40;
@@ -26,13 +30,15 @@ const RESERVE = 0.25;
 const SMALL_WEIGHT = 2000;
 /** A small record may grow by this much even without a reserve, so that a counter in it can gain a digit. */
 const SLIGHT_GROWTH = 16;
+/** Updates up to this size go on without working space, in that of the reserve file. */
+const SMALL_UPDATE_BYTES = 16_000;
 /** No update adds more weight per byte of its JSON. */
 const MAX_WEIGHT_PER_BYTE = 5;
 
 type Report = NonNullable<Hello["room"]>;
 
 /**
- * Refuses growth that no quorum has room for.
+ * Refuses writes that no quorum has room for.
  *
  * Each member reports a ceiling: the weight up to which its host can hold the store. Unlike free space, a ceiling stays true while writes
  * go on, and a proposer knows the exact weight before its entry. So a burst cannot outrun the reports, and a deletion makes room at once.
@@ -60,13 +66,14 @@ export class Room {
     const { options, state: { contents }, sizes } = this.node;
     if (options.measureRoom === undefined) return;
     const [weight, before] = [contents?.weight ?? 0, this.#own];
-    const { resource, spareWeight } = options.measureRoom();
+    const { resource, spareWeight, entryBytes } = options.measureRoom();
     const ceiling = Math.floor(Math.min(Math.max(weight + spareWeight, 0), UNLIMITED));
-    this.#own = { resource, ceiling, weight };
+    this.#own = { resource, ceiling, weight, ...(entryBytes !== undefined && { entryBytes }) };
     if (this.lacksFor(SMALL_WEIGHT).length === 0) this.#reserveFrom = Infinity;
     if (before === null) return;
     const hasMoved = Math.abs(weight - before.weight) >= REPORT_STEP * sizes.segment;
-    if (hasMoved || ceiling > weight !== before.ceiling > before.weight) this.heartbeats.renew();
+    const hasCrossed = ceiling > weight !== before.ceiling > before.weight;
+    if (hasMoved || hasCrossed || entryBytes !== before.entryBytes) this.heartbeats.renew();
   }
 
   /** Call this when the store may have changed. */
@@ -76,8 +83,8 @@ export class Room {
     if (Math.abs(contents.weight - this.#own.weight) >= REPORT_STEP * sizes.segment) this.measure();
   }
 
-  /** Returns the members that keep the store from growing by this weight; none if a quorum has room. */
-  lacksFor(growth: number): Lack[] {
+  /** Returns the members that cannot gain this weight or save an entry of this size; none if a quorum has room. */
+  lacksFor(growth: number, entryBytes = 0): Lack[] {
     const { name: self, state: { contents, members }, sizes } = this.node;
     if (contents === null || this.#own === null) return [];
     const { weight } = contents;
@@ -89,7 +96,8 @@ export class Room {
       if (hello === null || isFirst) continue;
       // A node of 0.4 would tell its client that the stand-in's condition has failed.
       if (hello.room === undefined) return [];
-      if (weight + growth > hello.room.ceiling) lacks.push({ name, resource: hello.room.resource });
+      if (growth > 0 && weight + growth > hello.room.ceiling) lacks.push({ name, resource: hello.room.resource });
+      else if (entryBytes > (hello.room.entryBytes ?? Infinity)) lacks.push({ name, resource: "disk" });
       else if (weight - hello.room.weight <= MAX_LAG * sizes.segment) roomy++;
     }
     return roomy >= members.quorumSize ? [] : lacks;
@@ -99,21 +107,22 @@ export class Room {
   screen(entry: Entry | null): Entry | null {
     const { state: { contents }, proposals } = this.node;
     if (entry?.updates === undefined) return entry;
-    const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * proposals.bytes);
+    const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * proposals.bytes, proposals.bytes);
     if (near.length === 0) return entry;
     const scales = new Set(near.map(({ resource }) => resource !== "disk"));
     const growths = [...scales].map((isMemory) => new Growth(contents!, isMemory));
-    let added = 0;
+    let [added, saved] = [0, 0];
     const updates = entry.updates.map((update) => {
       const { weight, wholeWeight, addsKeys } = growths.map((growth) => growth.of(update)).sort((a, b) =>
         b.weight - a.weight
       )[0]!;
-      if (weight <= 0) return update;
-      const lacks = this.lacksFor(added + weight);
-      const isSmall = wholeWeight <= SMALL_WEIGHT && !addsKeys;
+      const bytes = largeBytes(update);
+      const lacks = this.lacksFor(weight > 0 ? added + weight : 0, bytes > 0 ? saved + bytes : 0);
+      const isSmall = bytes === 0 && wholeWeight <= SMALL_WEIGHT && !addsKeys;
       const fits = lacks.length === 0 || (isSmall && (weight <= SLIGHT_GROWTH || this.#fitsReserve(added + weight)));
       if (!fits) return this.#standInFor(update, lacks);
-      added += weight;
+      added += Math.max(weight, 0);
+      saved += bytes;
       return update;
     });
     return { ...entry, updates };
@@ -129,4 +138,11 @@ export class Room {
     if (!this.#standIns.has(update)) this.#standIns.set(update, standInFor(update, lacks));
     return this.#standIns.get(update)!;
   }
+}
+
+/** Returns the size of an update that needs working space; 0 if it is small or writes no value. */
+function largeBytes(update: Update): number {
+  const writes = update.steps?.some(({ op }) => op === "set") ?? update.value !== null;
+  const bytes = writes ? updateBytes(update) : 0;
+  return bytes > SMALL_UPDATE_BYTES ? bytes : 0;
 }
