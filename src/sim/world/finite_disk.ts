@@ -1,21 +1,38 @@
 import { Random } from "../../machine/random.ts";
-import { spareOnDisk } from "../../service/headroom.ts";
+import type { NodeOptions } from "../../node/ports.ts";
+import { DEFAULT_SIZES, type Sizes } from "../../node/sizes.ts";
+import type { Draft } from "../../state/draft.ts";
+import { keptOnDisk, spareOnDisk } from "../../service/headroom.ts";
 import type { ChainState } from "../../state/chain_state.ts";
 import type { SimSegments } from "./segments.ts";
 
 interface Host {
-  readonly node: { readonly state: ChainState } | null;
+  readonly node: { readonly state: ChainState; readonly sizes: Draft<Sizes> } | null;
   readonly segments: SimSegments;
-  readonly options: { readonly seed: number; readonly sharedUntilMs?: number; trueNow(): number };
+  readonly options: {
+    readonly seed: number;
+    readonly sizes?: Sizes;
+    readonly sharedUntilMs?: number;
+    trueNow(): number;
+  };
 }
 
 /** How long another program takes the free space of a disk, or leaves it alone. */
 const PERIOD_MS = 300;
 
+/** Returns the options for the node of a host with a finite disk. It gets its own sizes, because measurements change them. */
+export function finiteDisk(host: Host): Pick<NodeOptions, "sizes" | "measureRoom"> {
+  return { sizes: { ...host.options.sizes ?? DEFAULT_SIZES }, measureRoom: () => measureDisk(host) };
+}
+
 /** Measures a simulated disk as a server does. Until `sharedUntilMs`, another program leaves no room for growth half of the time. */
-export function measureDisk({ node, segments, options }: Host): { resource: string; spareWeight: number } {
+function measureDisk({ node, segments, options }: Host): { resource: string; spareWeight: number } {
   const [nowMs, ownBytes, contents] = [options.trueNow(), segments.bytes, node?.state.contents];
   const isTaken = nowMs < options.sharedUntilMs! && new Random(options.seed, Math.floor(nowMs / PERIOD_MS)).chance(0.5);
   const disk = { freeBytes: isTaken ? 0 : segments.capacity - ownBytes, ownBytes, stateFileBytes: 0 };
+  // Like a server, the host gives up history before it fills the disk.
+  if (node !== null && 2 * ownBytes > segments.capacity) {
+    node.sizes.kept = Math.min(node.sizes.kept, keptOnDisk(disk, contents?.bytes ?? 0));
+  }
   return { resource: "disk", spareWeight: spareOnDisk(disk, contents?.bytes ?? 0, contents?.rows.size ?? 0) };
 }

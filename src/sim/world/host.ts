@@ -23,7 +23,7 @@ import { sizeOf } from "./datagram.ts";
 import { SimSegments } from "./segments.ts";
 import { type Program, understands, writtenBy } from "./protocol_v1.ts";
 import { Random } from "../../machine/random.ts";
-import { measureDisk } from "./finite_disk.ts";
+import { finiteDisk } from "./finite_disk.ts";
 
 /** A class of nodes. */
 export type NodeClass = new (options: NodeOptions) => ReplicatedValue;
@@ -189,7 +189,7 @@ export class Host {
     const env = this.createEnv(clocks);
     this.node = new nodeClass({
       ...this.options,
-      ...(this.options.sharedUntilMs !== undefined && { measureRoom: () => measureDisk(this) }),
+      ...(this.options.sharedUntilMs !== undefined && finiteDisk(this)),
       ...(this.program === "first" && { newestVersion: 1, recalls: false }),
       ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },
     });
