@@ -30,6 +30,8 @@ export interface CapacityReport {
   readonly neededBytes: number;
   /** What it needs when the store is full. */
   readonly neededAtQuotaBytes: number;
+  /** For `disk`, the free space. Since 0.5. */
+  readonly freeBytes?: number;
 }
 
 /** The progress of a node that receives the store from a peer. */

@@ -81,7 +81,8 @@ export class HostGauge {
     return {
       heapBytes: heapBytes || null,
       memoryBytes,
-      diskBytes: disk && disk.freeBytes + disk.ownBytes,
+      diskBytes: disk && this.#freeBytes + disk.ownBytes,
+      freeDiskBytes: disk && this.#freeBytes,
       spare: {
         disk: disk ? spareOnDisk(disk, bytes + (leases?.bytes ?? 0), rows?.size ?? 0) : Infinity,
         heap: heapBytes ? spareInHeap(heapBytes, sample, weight) : Infinity,

@@ -3,7 +3,7 @@ import type { CapacityReport, StoreUsage, TransferReport } from "../protocol/req
 import type { Lack } from "../node/room/stand_in.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_KEYS } from "../state/limits.ts";
-import { WORKING_BYTES } from "./headroom.ts";
+import { WORKING_BYTES, WORKING_SHARE } from "./headroom.ts";
 
 /** What a store costs. The section "Size a node" in deploy.md repeats these factors. */
 const COST = {
@@ -36,6 +36,7 @@ export interface HostLimits {
   readonly memoryBytes: number | null;
   /** The free space plus that of the node's files. */
   readonly diskBytes: number | null;
+  readonly freeDiskBytes?: number | null;
   /** How much weight the store may still gain, as measured for each resource. */
   readonly spare?: Readonly<Record<string, number>>;
 }
@@ -67,7 +68,10 @@ export function capacityOf(
     if (limit === null) return [];
     const dataOf = ({ bytes }: typeof now) => COST.diskCopies * COST.diskPerByte * bytes;
     const base = COST.baseDiskBytes;
-    return [report("disk", limit, base + dataOf(now), base + dataOf(full), dataOf(now) > limit)];
+    // On a small disk, a node makes do with less.
+    const needed = Math.min(base, WORKING_SHARE * limit) + dataOf(now);
+    const estimate = report("disk", limit, needed, base + dataOf(full), dataOf(now) > limit);
+    return [{ ...estimate, ...(typeof host.freeDiskBytes === "number" && { freeBytes: host.freeDiskBytes }) }];
   };
   // A measurement overrules the estimate, which knows nothing of the content.
   const measured = (estimate: CapacityReport): CapacityReport => {
@@ -76,7 +80,8 @@ export function capacityOf(
     if (spare >= growth || spare > (1 - WARN_FROM) / 2 * now.bytes) return estimate;
     const perByte = limitBytes / Math.max(now.bytes + spare, limitBytes / 8);
     const atQuota = Math.max(neededAtQuotaBytes, limitBytes + perByte * (growth - spare));
-    return report(resource, limitBytes, Math.max(neededBytes, limitBytes - perByte * spare), atQuota, true);
+    const needed = Math.max(neededBytes, limitBytes - perByte * spare);
+    return { ...estimate, ...report(resource, limitBytes, needed, atQuota, true) };
   };
   return [...memory("memory", host.memoryBytes), ...memory("heap", host.heapBytes), ...disk(host.diskBytes)].map(
     measured,
@@ -112,20 +117,25 @@ export function shortagesOf(name: string, capacity: readonly CapacityReport[] = 
 }
 
 function describe(name: string, report: CapacityReport): Shortage {
-  const { resource, level, limitBytes, neededBytes, neededAtQuotaBytes } = report;
+  const { resource, level, limitBytes, neededBytes, neededAtQuotaBytes, freeBytes } = report;
+  const free = freeBytes === undefined ? "" : ` (${formatBytes(freeBytes)} free)`;
   const [limit, now, full] = [limitBytes, neededBytes, neededAtQuotaBytes].map(formatBytes);
   const heapFlag = `DENO_V8_FLAGS=--max-old-space-size=${Math.ceil(neededAtQuotaBytes / 2 ** 28) * 256}`;
   const [has, remedy] = resource === "disk"
-    ? [`about ${limit} of disk space for its state`, `free disk space on the host of ${name}`]
+    ? [`about ${limit} of disk space for its state${free}`, `free disk space on the host of ${name}`]
     : resource === "heap"
     ? [`a heap limit of ${limit}`, `start ${name} with ${heapFlag}`]
     : [`${limit} of memory`, `give ${name} more memory`];
   const isNear = level === "warning";
   const what = resource === "disk" ? "disk space" : "memory";
+  // The estimate for a disk includes a transfer, so a node works with less.
+  const needs = resource === "disk" ? `would need about ${full}` : `needs about ${now} now and ${full}`;
   const text = isNear
-    ? `node ${name} may soon run out of ${what}: it has ${has}, and needs about ${now} now and ${full} at the quota`
+    ? `node ${name} may soon run out of ${what}: it has ${has}, and ${needs} at the quota`
     : `node ${name} has ${has}, and would need about ${full} if the store reached its quota`;
-  const next = `${remedy}, or ${isNear ? "delete keys and " : ""}lower the quota: paxos quota SIZE`;
+  const fitsSomeQuota = limitBytes > (resource === "disk" ? COST.baseDiskBytes : COST.baseBytes);
+  const others = [...isNear ? ["delete keys"] : [], ...fitsSomeQuota ? ["lower the quota: paxos quota SIZE"] : []];
+  const next = others.length === 0 ? remedy : `${remedy}, or ${others.join(" and ")}`;
   return { resource, isNear, text, next };
 }
 
@@ -134,7 +144,7 @@ const REMEDIES = new Map([
   ["heap", "raise the heap limit with DENO_V8_FLAGS=--max-old-space-size=MEGABYTES"],
 ]);
 
-function describeLacks(lacks: readonly Lack[]): { text: string; next: string } {
+function describeLacks(lacks: readonly Lack[], down: readonly string[] = []): { text: string; next: string } {
   const groups = [...Map.groupBy(lacks, ({ resource }) => resource)];
   const texts = groups.map(([resource, group]) => {
     const names = group.map(({ name }) => name).join(", ");
@@ -143,7 +153,8 @@ function describeLacks(lacks: readonly Lack[]): { text: string; next: string } {
     }`;
   });
   const remedies = groups.map(([resource]) => REMEDIES.get(resource) ?? `add ${resource}`);
-  return { text: texts.join(" and "), next: `delete keys, ${remedies.join(", ")}, or start any member that is down` };
+  if (down.length > 0) remedies.push(`start ${down.join(" and ")}`);
+  return { text: texts.join(" and "), next: ["delete keys", ...remedies].join(", or ") };
 }
 
 /** Describes why the cluster refuses growth, for the log and `doctor`. */
@@ -152,10 +163,11 @@ export function describeNoRoom(lacks: readonly Lack[]): { text: string; next: st
   return { text: `the store has little or no room to grow, because ${text}; writes that do not fit are refused`, next };
 }
 
-/** Explains the refusal of a write. Clients of 0.2 recognize the cause by the first words. */
-export function refusalForRoom(storeBytes: number, lacks: readonly Lack[]): string {
-  const { text, next } = describeLacks(lacks);
-  return `all values together would take ${storeBytes} bytes plus this write, and ${text}: ${next}`;
+/** Explains the refusal of a write. Clients of 0.2 recognize the cause by the words up to "bytes". */
+export function refusalForRoom(storeBytes: number, lacks: readonly Lack[], down: readonly string[]): string {
+  const { text, next } = describeLacks(lacks, down);
+  const rounded = storeBytes < 1000 ? "" : ` (${formatBytes(storeBytes)})`;
+  return `all values together would take ${storeBytes} bytes${rounded} plus this write, and ${text}: ${next}`;
 }
 
 /** Describes a store that is nearly full; `null` if it is not. A small store has less time left, and warns earlier. */

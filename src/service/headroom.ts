@@ -8,7 +8,7 @@ const DISK_BYTES_PER_KEY = 20;
 /** Room for the state file, its successor and the segments that are being written, with the largest values. */
 export const WORKING_BYTES = 80_000_000;
 /** A small disk sets this fraction aside instead. Its node keeps the state file small. */
-const WORKING_SHARE = 0.65;
+export const WORKING_SHARE = 0.65;
 /** With less free space, the store does not grow even if its own files could shrink. */
 const MIN_FREE_BYTES = 1_000_000;
 

@@ -155,7 +155,8 @@ export class Writes {
     if (applied) return { result: "proposed", outcome: "chosen", instanceNumber, text };
     const lacks = lacksIn(text ?? "");
     if (lacks !== null) {
-      const text = refusalForRoom(this.node.state.stateBytes, lacks);
+      const down = this.node.peers.filter((name) => this.node.heartbeats.of(name) === null);
+      const text = refusalForRoom(this.node.state.stateBytes, lacks, down);
       return { result: "proposed", outcome: "not_chosen", instanceNumber, text, cause: "no_room" };
     }
     const why = {

@@ -98,7 +98,7 @@ const capacity = listOf(openRecord({
   limitBytes: whole(),
   neededBytes: whole(),
   neededAtQuotaBytes: whole(),
-}));
+}, { freeBytes: whole() }));
 const transfer = openRecord({
   from: name,
   keys: whole(),

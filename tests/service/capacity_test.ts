@@ -73,3 +73,10 @@ Deno.test("the live heap decides whether a store may grow, and a small store may
 Deno.test("the disk estimate of a small quota includes the state file and the history", () => {
   assertEquals(levelOf({ ...usageOf(0), quota: MB }, { diskBytes: 20 * MB }), "notice");
 });
+
+Deno.test("the warning for a small disk states the free space, and advises no quota if none would fit", () => {
+  const host = { ...UNKNOWN, diskBytes: 42 * MB, freeDiskBytes: 15 * MB, spare: { disk: 0 } };
+  const { text, next } = shortagesOf("A", capacityOf(usageOf(3 * MB), undefined, host))[0]!;
+  assertMatch(text, /\(15 MB free\), and would need about \S+ GB at the quota$/);
+  assertEquals(next, "free disk space on the host of A, or delete keys");
+});

@@ -40,7 +40,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     assertEquals([refused.length, refused[0]!.failedStep], [6, undefined]);
     assertMatch(
       refused[0]!.text!,
-      /^all values together would take \d+ bytes.* nodes A, B are short of disk space: delete/,
+      /^all values together would take \d+ bytes \(30\S* kB\).* nodes A, B are short of disk space: delete keys, or free disk space$/,
     );
     assertEquals(cluster.node("C").health.status(null).noRoom?.map(({ name }) => name), ["A", "B"]);
     assertEquals([write({ op: "delete", key: "k", prefix: true }), write(set("new"))], ["chosen", "chosen"]);
@@ -76,6 +76,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     cluster.crash("C");
     cluster.run(10_000);
     assertEquals(write(set("b")), "no_room");
+    assertMatch(transact(cluster, set("b")).text!, /, or start C$/);
   });
 
   Deno.test(`${nodeClass.name}: far past a ceiling, locks have a limited reserve that large values cannot use`, () => {
