@@ -17,6 +17,7 @@ import { StateError } from "../platform/errors.ts";
 import { encodeState, formatOf, LOG_FORMAT, type NodeState, type Owner } from "../node/node_state.ts";
 import { COPIES, pairOf } from "../node/state_copies.ts";
 import { dirname, join } from "../platform/paths.ts";
+import { mirrorSlot } from "./mirror_slot.ts";
 import { hasSave, SlotScrubber } from "./slot_scrubber.ts";
 import { blankSlots, PAGE_BYTES, SpareFile, sparePath } from "./spare_file.ts";
 import { type SlotWrite, StateLog } from "./state_log.ts";
@@ -105,27 +106,8 @@ export class StateStore {
     if ("damage" in newest) {
       throw new StateError(`The state file ${path} is damaged: ${newest.damage}. ${adviceFor(path)}`);
     }
-    if (newest.loneSlot !== undefined) this.#mirror(bytes, newest.loneSlot);
+    if (newest.loneSlot !== undefined) mirrorSlot(machine, path, bytes, newest.loneSlot);
     return newest.text;
-  }
-
-  /**
-   * Finishes a save that has reached only one slot of its pair. Startup deletes the segments that this save has dropped, so damage to that
-   * slot must not bring the previous save back.
-   */
-  #mirror(bytes: Uint8Array, slot: number): void {
-    const { path, machine } = this;
-    const slotBytes = bytes.length / COPIES;
-    const file = step("open", path, () => machine.files.openSync(path, { write: true }));
-    try {
-      step("write", path, () => {
-        file.seekSync((slot ^ 1) * slotBytes, Deno.SeekMode.Start);
-        writeAll(file, bytes.subarray(slot * slotBytes, (slot + 1) * slotBytes));
-      });
-      step("sync", path, () => file.syncDataSync());
-    } finally {
-      file.close();
-    }
   }
 
   /** Saves the state durably, in the format of its protocol version. After a `StateError` the node must stop without sending anything. */
