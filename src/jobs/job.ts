@@ -55,6 +55,7 @@ export class Job implements Contender {
   /** Deadline for starting the command. */
   #untilMs: number;
   #reason = "";
+  #wasRefused = false;
 
   constructor(readonly options: JobOptions) {
     this.#election = new Election(options.ttlMs, options.renewMs);
@@ -124,6 +125,7 @@ export class Job implements Contender {
   onWrite(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void {
     if (this.#resultWriter !== null) return this.#resultWriter.onWrite(outcome, nowMs);
     if (this.#probe === "sent") return this.#probed(outcome, nowMs);
+    if (outcome.outcome !== "unknown") this.#wasRefused = false;
     if (outcome.outcome === "chosen") {
       this.#instance = outcome.instanceNumber;
       const advice = this.#election.adviceOn(nowMs - sentAtMs);
@@ -131,6 +133,7 @@ export class Job implements Contender {
       return this.#election.tried(outcome, sentAtMs, nowMs);
     }
     this.#fail(`cannot write the value: ${outcome.reason}`);
+    this.#wasRefused ||= outcome.outcome === "not_chosen" && outcome.cause === "no_room";
     this.#needsRead = true;
     this.#election.notObserved(outcome.outcome === "unknown" ? nowMs : -Infinity);
   }
@@ -271,7 +274,8 @@ export class Job implements Contender {
   }
 
   #fail(reason: string): void {
-    this.#reason = reason;
+    // The last request before the lease expires has no time left, and its timeout must not hide a refusal.
+    if (!this.#wasRefused || !this.#isRunning) this.#reason = reason;
     this.options.log(reason, false);
   }
 }
