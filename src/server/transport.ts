@@ -177,6 +177,8 @@ export class Transport {
       this.#connections.clearReconnectDelay(peer);
       sendOverTcp(drop);
     };
+    // A peer that has just restarted should not get its store in datagrams.
+    if (tcpOnly) this.#connections.clearReconnectDelay(peer);
     // If two hosts have the peer's name, the connection leads to only one of them.
     const avoidsUdp = tcpOnly && addresses.length === 1;
     for (const address of addresses) {

@@ -2,7 +2,7 @@
 //
 //   deno task bench long-links [--round-trip 100] [--clients 1024] [--bytes 1000] [--seconds 5] [--block-tcp]
 //
-// `--block-tcp` drops TCP between the nodes, so that entries cannot grow.
+// `--block-tcp` drops TCP between the nodes, so that everything travels in datagrams.
 import { parseArgs } from "node:util";
 import { denoRun, Hosts, NAMESPACES } from "./hosts.ts";
 import { CLIENT, MultiHostCluster, SERVERS } from "./multi_host_cluster.ts";
