@@ -125,7 +125,8 @@ export function tellStory(plot: Plot, style: Style = PLAIN_STYLE): string[] {
     lines.push("", ...[...lost, phase, ...stuck].map((line) => style.escape(line)));
   }
   lines.push("", style.red(style.escape(`${violation.kind}: ${violation.message}`)));
-  lines.push(`The rule that is broken: ${violation.rule ?? RULES[violation.kind]}.`);
+  const broken = violation.rule ?? RULES[violation.kind];
+  if (broken !== off?.rule) lines.push(`The rule that is broken: ${broken}.`);
   if (off !== null) {
     lines.push(
       `The rule that is off: ${style.escape(off.rule)}.`,

@@ -90,3 +90,8 @@ Deno.test("a liveness report explains an empty schedule", () => {
   const lines = tellStory({ ...plot, off: null, shrunk: { ...shrunk, schedule } });
   assertStringIncludes(lines.join("\n"), "The liveness check fails without any preceding events.");
 });
+
+Deno.test("a report names a rule once if it is both broken and off", () => {
+  const lines = tellStory({ ...plot, shrunk: { ...shrunk, violation: { ...shrunk.violation, rule } } });
+  assertEquals(lines.filter((line) => line.includes(rule)), [`The rule that is off: ${rule}.`]);
+});
