@@ -5,7 +5,7 @@ import type { ByteStream } from "../platform/platform.ts";
 
 /** Large enough for the largest snapshot, encrypted and base64-encoded. */
 export const MAX_LINE_BYTES: number = 4 * 1024 * 1024;
-/** Send buffer limit for a slow node. Further messages are dropped, as datagrams would be. */
+/** Send buffer limit for a slow node. Further requests wait; other messages are dropped, as datagrams would be. */
 const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
 /** A client with this much unsent data is not read until it has caught up. */
 const BACKPRESSURE_BYTES = 256 * 1024;
@@ -45,6 +45,8 @@ export class Connection {
   #partial: Uint8Array[] = [];
   #partialBytes = 0;
   #queuedBytes = 0;
+  /** Requests that wait for room in the send buffer. */
+  #held: { readonly line: Uint8Array; readonly isWanted: () => boolean }[] = [];
   #lastWrite: Promise<unknown> | null = null;
   #isClosed = false;
   #isEnding = false;
@@ -67,10 +69,14 @@ export class Connection {
     return this.#partialBytes > 0;
   }
 
-  /** Sends a line. It may get lost if the connection breaks. */
-  async send(line: Uint8Array): Promise<void> {
+  /** Sends a line. It may get lost if the connection breaks. If the buffer is full, it waits as long as it `isWanted`. */
+  async send(line: Uint8Array, isWanted?: () => boolean): Promise<void> {
+    if (this.#isClosed) return;
     // Clients do not retransmit on an open connection, so a response is never dropped without closing it.
-    if (this.#isClosed || (!this.#isClient && this.#queuedBytes > MAX_QUEUED_BYTES)) return;
+    if (!this.#isClient && this.#queuedBytes > MAX_QUEUED_BYTES) {
+      if (isWanted) this.#held = [...this.#held.filter((held) => held.isWanted()), { line, isWanted }];
+      return;
+    }
     const bytes = new Uint8Array(line.length + 1);
     bytes.set(line);
     bytes[line.length] = NEWLINE;
@@ -82,6 +88,10 @@ export class Connection {
       await (this.#lastWrite = this.stream.write(bytes));
       this.#queuedBytes -= cost;
       this.#account();
+      while (this.#held.length > 0 && this.#queuedBytes <= MAX_QUEUED_BYTES) {
+        const next = this.#held.shift()!;
+        if (next.isWanted()) this.send(next.line);
+      }
       if (this.#isEnding && this.#queuedBytes === 0) this.close();
     } catch {
       this.close();
@@ -99,6 +109,7 @@ export class Connection {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#partial = [];
+    this.#held = [];
     this.#account();
     this.stream.close();
     this.events.closed(this);

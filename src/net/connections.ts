@@ -16,7 +16,7 @@ type Sent = (connection: Connection) => void;
 
 interface Link {
   connection: Connection | null;
-  waiting: { readonly line: Uint8Array; readonly fallback: () => void; readonly sent: Sent }[];
+  waiting: { readonly fallback: () => void; readonly send: Sent }[];
   isConnecting: boolean;
   /** When the last attempt failed; `null` if it did not. */
   failedAtMs: number | null;
@@ -39,7 +39,7 @@ export class Connections {
 
   /**
    * Sends a line, connecting first if necessary. Calls `fallback` instead of `sent` if that fails, as it does with a firewall or an older
-   * node that has no TCP listener.
+   * node that has no TCP listener. No limit on queues drops a line while it `isWanted`.
    */
   send(
     name: string,
@@ -47,14 +47,16 @@ export class Connections {
     line: Uint8Array,
     fallback: () => void,
     sent: Sent = () => {},
+    isWanted?: () => boolean,
   ): void {
     const link = this.#linkTo(name);
-    if (link.connection !== null) {
-      link.connection.send(line);
-      return sent(link.connection);
-    }
-    if (link.failedAtMs !== null || link.waiting.length >= MAX_WAITING) fallback();
-    else link.waiting.push({ line, fallback, sent });
+    const send: Sent = (connection) => {
+      connection.send(line, isWanted);
+      sent(connection);
+    };
+    if (link.connection !== null) return send(link.connection);
+    if (link.failedAtMs !== null || (!isWanted && link.waiting.length >= MAX_WAITING)) fallback();
+    else link.waiting.push({ fallback, send });
     const mayTry = link.failedAtMs === null || performance.now() - link.failedAtMs >= RETRY_MS;
     if (!link.isConnecting && mayTry) this.#connect(link, addresses());
   }
@@ -142,9 +144,6 @@ export class Connections {
     link.failedAtMs = null;
     const { waiting } = link;
     link.waiting = [];
-    for (const { line, sent } of waiting) {
-      connection.send(line);
-      sent(connection);
-    }
+    for (const { send } of waiting) send(connection);
   }
 }

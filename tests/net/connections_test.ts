@@ -2,9 +2,11 @@
 import { PaxosClient } from "../../src/client/client.ts";
 import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
 import { ConnectionListener, MAX_UNVERIFIED } from "../../src/net/connection_listener.ts";
+import { Connections } from "../../src/net/connections.ts";
 import { platform } from "../../src/platform/platform.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
+import { Scheduler } from "../support/scheduler.ts";
 import { Servers } from "../support/servers.ts";
 import { until } from "../support/until.ts";
 
@@ -123,4 +125,23 @@ longTest("a node serves 1,100 concurrent TCP clients", async () => {
     await connection.write(new TextEncoder().encode(get));
     assert(await connection.read(buffer) !== null, `connection ${count} was closed`);
   }
+});
+
+Deno.test("beyond its buffer, a stuck connection keeps the lines that are still wanted, in order", async () => {
+  using scheduler = new Scheduler(1);
+  const written: number[] = [];
+  const write = ([id]: Uint8Array) => (written.push(id!), scheduler.sleep(100));
+  const input = { [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => {}) }) };
+  scheduler.replace(platform, { connect: () => Promise.resolve({ input, write }) });
+  const connections = new Connections(() => {});
+  const wanted = new Set(Array(100).keys());
+  for (const id of wanted) {
+    const line = new Uint8Array(id === 0 ? MAX_LINE_BYTES : 1).fill(id);
+    connections.send("A", () => [{} as Deno.NetAddr], line, () => {}, () => {}, () => wanted.has(id));
+  }
+  await scheduler.run(scheduler.sleep(50));
+  assertEquals(written, [0]);
+  wanted.delete(7);
+  await scheduler.run(scheduler.sleep(500));
+  assertEquals(written, [...wanted]);
 });
