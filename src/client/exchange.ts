@@ -8,6 +8,7 @@ import { fingerprintIn, PLAIN, type Protection } from "../security/message_secur
 import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../security/secret_file.ts";
 import { clientRequest } from "../wire/client_shapes.ts";
 import { decodeDatagram } from "../wire/datagram.ts";
+import { noTcp } from "./blocked_tcp.ts";
 import { CallTimers } from "./call_timers.ts";
 import { Downloads } from "./downloads.ts";
 import { legacyCauseOf } from "./legacy_causes.ts";
@@ -237,7 +238,8 @@ export class Exchange {
       }
       if (response.result === "refused" && (response.cause ?? legacyCauseOf(response)) === "use_tcp") {
         if (this.downloads.isAnsweredElsewhere(pending)) continue;
-        this.#transmitter.switchToTcp(pending, () => pending.finish(response));
+        const reason = `the answer of node ${pending.node} is too large for UDP, and ${noTcp([from])}`;
+        this.#transmitter.switchToTcp(pending, () => pending.finish({ ...response, reason, cause: "use_tcp" }));
         continue;
       }
       this.#transmitter.answered(pending.node, bytes, from, isConnected);

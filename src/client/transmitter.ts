@@ -65,8 +65,8 @@ export interface Pending {
   queuedAtMs?: number;
   /** Whether it was stuck there, and went by datagram. Its latency then shows the retry delay, and must not raise it. */
   hasBypassed?: boolean;
-  /** Whether the node has said that the response does not fit into a datagram. */
-  needsTcp?: boolean;
+  /** Set once the node has said that the response does not fit into a datagram. Called if no connection can be established. */
+  onNoTcp?: () => void;
   /** The last connection that carried it. */
   connection: Connection | null;
 }
@@ -88,9 +88,9 @@ export function isInFlightOverTcp({ isConnecting = false, connection }: Pending)
 
 /** A node builds a large response for each datagram too, only to refuse it. A long page is probably large. */
 function skipsDatagram(pending: Pending, prefersTcp: boolean): boolean {
-  const { request, needsTcp, sent } = pending;
+  const { request, onNoTcp, sent } = pending;
   if (!isRead(request) || isLongPoll(request)) return false;
-  if (needsTcp) return isInFlightOverTcp(pending);
+  if (onNoTcp) return isInFlightOverTcp(pending);
   return prefersTcp && sent === 1 && "limit" in request && (request.limit ?? 0) >= LONG_PAGE;
 }
 
@@ -137,9 +137,9 @@ export class Transmitter {
   /** Repeats a request whose response does not fit into a datagram. Calls `fallback` if no connection can be established. */
   switchToTcp(pending: Pending, fallback: () => void): void {
     if (!isRead(pending.request)) pending.connection = null;
-    pending.needsTcp = true;
+    pending.onNoTcp = fallback;
     this.connections.clearReconnectDelay(pending.node);
-    if (!isInFlightOverTcp(pending)) this.#sendOverTcp(pending.node, [pending], fallback);
+    if (!isInFlightOverTcp(pending)) this.#sendOverTcp(pending.node, [pending], () => {});
   }
 
   /** Learns from a response which transport reaches the node. */
@@ -206,17 +206,20 @@ export class Transmitter {
       }
       if (connection !== null) connection.onPartialLine ??= (bytes) => this.listener.receivedPart(connection, bytes);
     };
+    const refused = () => {
+      settle(null);
+      if (!isRefused) fallback();
+      isRefused = true;
+      for (const { onNoTcp } of batch) onNoTcp?.();
+    };
+    const isWanted = () => batch.some((pending) => pending.copies.includes(pending));
     for (const pending of batch) pending.isConnecting = true;
     const requests = batch.map(({ request }) =>
       isRead(request) ? { ...request, requestId: request.requestId + TCP_ID_SUFFIX } : request
     );
     for (const { bytes } of this.#encode(node, requests, MAX_PACKED_UNITS)) {
       const line = this.options.security?.toLine(bytes) ?? bytes;
-      this.connections.send(node, () => this.options.book.allAddressesOf(node), line, () => {
-        settle(null);
-        if (!isRefused) fallback();
-        isRefused = true;
-      }, settle);
+      this.connections.send(node, () => this.options.book.allAddressesOf(node), line, refused, settle, isWanted);
     }
   }
 

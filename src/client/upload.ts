@@ -1,4 +1,5 @@
 import type { ClientResponse, StatusResult } from "../protocol/requests.ts";
+import { noTcp } from "./blocked_tcp.ts";
 import type { Exchange, Question } from "./exchange.ts";
 import { slowWriteMs } from "./large_writes.ts";
 import { hasQuorum } from "./quorum.ts";
@@ -79,7 +80,7 @@ export class Upload {
     const { node, connection, request: { requestId } } = copy;
     const seconds = Math.round((performance.now() - this.#beganMs) / 100) / 10;
     const cause = connection === null
-      ? "it accepts no TCP connection, so open its port for TCP"
+      ? noTcp(this.exchange.options.book.addressesOf(node))
       : "check whether TCP to it is blocked or slow";
     const text = `node ${node} is up, but has not answered a write of ${Math.round(this.bytes / 1000)} kB ` +
       `in ${seconds} s: ${cause}; the value may still be chosen`;

@@ -20,7 +20,7 @@ export class TcpCheck {
 
   /** Returns the results so far. Begins a test unless there is a recent one. */
   report(peers: readonly string[]): Link[] {
-    if (performance.now() >= this.#expiresAtMs) this.#testAll(peers);
+    if (performance.now() >= this.#expiresAtMs) this.testAll(peers);
     return [...this.#links.values()];
   }
 
@@ -28,7 +28,8 @@ export class TcpCheck {
     this.#attempts.abort();
   }
 
-  async #testAll(peers: readonly string[]): Promise<void> {
+  /** Runs a test to its end. */
+  async testAll(peers: readonly string[]): Promise<Link[]> {
     this.#links.clear();
     this.#expiresAtMs = Infinity;
     this.#attempts = new AbortController();
@@ -38,6 +39,7 @@ export class TcpCheck {
     // A peer that has answered on one address may have others that hang.
     this.#attempts.abort();
     this.#expiresAtMs = performance.now() + TCP_RESULT_MS;
+    return [...this.#links.values()];
   }
 
   async #test(name: string, signal: AbortSignal): Promise<void> {

@@ -203,3 +203,22 @@ scenario("a long task reports how long it has waited", async (site) => {
     assertEquals(Math.round((site.scheduler.nowMs - beganMs) / 1000), 2);
   }
 });
+
+scenario("twenty large writes at once are all chosen", async (site, link) => {
+  using client = await site.client();
+  link.bytesPerMs = Infinity;
+  site.network.latencyMs = () => 1;
+  const results = await Promise.all(Array.from({ length: 20 }, () => client.kv.put("k", LARGE, { node: "A" })));
+  assertEquals(results.map(({ outcome }) => outcome), Array(20).fill("chosen"));
+});
+
+scenario("a large read names blocked TCP, even if it was already connecting", async (site, link) => {
+  using writer = await site.client();
+  await writer.propose(LARGE);
+  await site.sleep(1000);
+  link.isBlocked = true;
+  using client = await site.client();
+  site.network.latencyMs = () => 400;
+  const found = await client.get({ node: "A", local: true, timeoutMs: 2000 });
+  assertStringIncludes(JSON.stringify(found), "accepts no TCP connection");
+});

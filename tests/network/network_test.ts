@@ -26,7 +26,9 @@ longTest(
     });
     await t.step("doctor finds TCP blocked between two members, from a host that reaches both", async () => {
       await hosts.drop(2, "ip saddr 10.77.0.1 tcp dport 1234");
-      const { findings }: { findings: Finding[] } = JSON.parse((await cluster.paxos("doctor", "--json")).stdout);
+      const { code, stdout } = await cluster.paxos("doctor", "--json");
+      assertEquals(code, 1);
+      const { findings }: { findings: Finding[] } = JSON.parse(stdout);
       const texts = findings.filter(({ kind }) => kind === "blocked_tcp").map(({ text }) => text);
       assertMatch(texts.join("\n"), /^node B answers A, but not over TCP at 10\.77\.0\.2:1234 .*$/);
       await hosts.heal(2);
@@ -42,6 +44,26 @@ longTest(
         assert(await cluster.get() === value);
       }
     });
+    await t.step("commands name the address if TCP is blocked from their host", async () => {
+      await hosts.drop(CLIENT, "ip protocol tcp");
+      // At first fragments are dropped too, so even a status with this value needs TCP.
+      const commands = [[1, "doctor"], [1, "get"], [3, "backup", "-"], [0, "doctor"]] as const;
+      for (const [expected, command, ...args] of commands) {
+        if (expected === 0) await cluster.propose("A", "small");
+        const { code, stdout, stderr } = await cluster.paxos(command, ...args);
+        assertMatch(stdout + stderr, /10\.77\.0\.\d:1234 .*allow TCP/s);
+        assertEquals(
+          [code, /nothing is wrong|for good|other configuration/.test(stdout + stderr)],
+          [expected, false],
+          stdout + stderr,
+        );
+        await hosts.heal(CLIENT);
+        await hosts.drop(CLIENT, "ip protocol tcp");
+      }
+    });
+    await hosts.heal(CLIENT);
+    await cluster.propose("A", "x".repeat(100_000));
+    await hosts.drop(CLIENT, "ip frag-off & 0x3fff != 0");
     await t.step("a node that lost its disk is readmitted as a voter", async () => {
       await node(3).kill();
       Deno.removeSync(`${cluster.directory}/3`, { recursive: true });

@@ -1,4 +1,5 @@
 // What `backup` and `kv export` do.
+import { ALLOW_TCP } from "../../client/blocked_tcp.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { osReason, ReportedError } from "../../platform/errors.ts";
 import type { Item } from "../../backup/item.ts";
@@ -38,6 +39,8 @@ export async function save({ file, prefix, local, config, timeout }: SaveOptions
       ? `Backups need the built-in key-value store. To print a custom state machine's state: ${
         asTyped(commandLine("get", { config }))
       }`
+      : failure.reason.endsWith(ALLOW_TCP)
+      ? "Or run this command on the host of a node"
       : local
       ? "Start one of the nodes"
       : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${quoted(file)}`)}`;

@@ -35,8 +35,8 @@ export interface Finding {
   readonly next: string;
 }
 
-/** Something to know that is no problem yet. It affects no exit code. */
-export type Notice = Omit<Finding, "kind"> & { readonly kind: "low_capacity" | "unused_segments" };
+/** Something to know that is no problem for the cluster yet. It affects no exit code. */
+export type Notice = Omit<Finding, "kind"> & { readonly kind: "low_capacity" | "unused_segments" | "blocked_tcp" };
 
 /** Returns the nodes that could not hold a full store, but have room for now. */
 export function noticesOf(reports: readonly NodeReport[]): Notice[] {
@@ -109,9 +109,9 @@ export function unresponsiveMembers(reports: readonly NodeReport[]): string[] {
     .map(({ name }) => name);
 }
 
-/** Returns the unresponsive members, except those that are known to be only busy. */
+/** Returns the unresponsive members, except those that are known to be running. */
 export function absentMembers(reports: readonly NodeReport[], diagnose: (name: string) => Finding): string[] {
-  return unresponsiveMembers(reports).filter((name) => diagnose(name).kind !== "waiting");
+  return unresponsiveMembers(reports).filter((name) => !["waiting", "blocked_tcp"].includes(diagnose(name).kind));
 }
 
 /** The default finding for an unresponsive node. */

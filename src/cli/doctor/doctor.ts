@@ -3,7 +3,7 @@ import { parseAddress, resolveAddress } from "../../net/addresses.ts";
 import type { ClusterConfiguration } from "../../config/configuration.ts";
 import { inspectNode } from "./inspection.ts";
 import { leftoversOf } from "./segments.ts";
-import { tcpFindings } from "./tcp.ts";
+import { tcpFindings, tcpNotices } from "./tcp.ts";
 import { statePath } from "../../storage/state_store.ts";
 import { withClient } from "../shared/cluster.ts";
 import { splitOf } from "../diagnosis/clusters.ts";
@@ -50,8 +50,9 @@ export const doctor: Command = command({
     const stateDir = stateDirectory(given["state-dir"], configuration, terminal);
     const reports = await askNodes(client, { timeoutMs: STATUS_MS, reach: true });
     const { secretFile, join } = configuration;
-    const [blocked, ...probes] = await Promise.all([
+    const [blocked, blockedHere, ...probes] = await Promise.all([
       tcpFindings(client, reports),
+      tcpNotices(client, configuration.nodes, reports),
       ...unresponsiveMembers(reports).map((name) => probeNode(name, client, configuration, stateDir, reports)),
     ]);
     // The suggested command may run in another shell or on another host, where PAXOS_CONFIG is not set.
@@ -63,13 +64,16 @@ export const doctor: Command = command({
     // Probe the disk only if local nodes may use it. Skip it if one hangs: a stuck disk would block the probe too.
     const mayWrite = probes.every(({ isLocked }) => !isLocked) &&
       (probes.length === 0 || probes.some(({ port }) => port !== "elsewhere"));
-    const diagnose = (name: string) => diagnoseUnresponsive(probes.find((probe) => probe.name === name)!, evidence);
+    const diagnose = (name: string) =>
+      blockedHere.find(({ node }) => node === name) ??
+        diagnoseUnresponsive(probes.find((probe) => probe.name === name)!, evidence);
     const findings = [
       ...mayWrite ? directoryFindings(stateDir) : [],
       ...findingsOf(reports, options, diagnose),
       ...blocked,
     ].map((finding) => ({ ...finding, next: asTyped(finding.next) }));
     const notices = [
+      ...blockedHere.filter(({ node }) => !probes.some(({ name }) => name === node)),
       ...noticesOf(reports),
       ...reports.flatMap(({ name, status }) => {
         const isLocked = probes.some((probe) => probe.name === name && probe.isLocked);
@@ -110,7 +114,7 @@ export const doctor: Command = command({
       const add = asTyped(commandLine("serve NODE --join", options));
       print(`two members tolerate no failure: add a third to the configuration, and start it with: ${add}`);
     }
-    if (isHealthy) print("nothing is wrong, as far as can be seen from here", colour.green);
+    if (isHealthy && blockedHere.length === 0) print("nothing is wrong, as far as can be seen from here", colour.green);
     return isHealthy ? EXIT.done : EXIT.no;
   }));
 

@@ -1,11 +1,15 @@
-// Has the members test TCP to each other. Small messages use UDP, so a firewall would otherwise go unnoticed.
+// Tests TCP to each member, from its peers and from this host. Small messages use UDP, so a firewall would otherwise go unnoticed.
 import type { PaxosClient, StatusResult } from "../../client/client.ts";
+import { within } from "../../client/within.ts";
+import { AddressBook } from "../../net/address_book.ts";
+import { formatAddress, type NodeAddress } from "../../net/addresses.ts";
 import { platform } from "../../platform/platform.ts";
-import { TCP_TIMEOUT_MS } from "../../server/tcp_check.ts";
-import type { Finding } from "../diagnosis/findings.ts";
+import { TCP_TIMEOUT_MS, TcpCheck } from "../../server/tcp_check.ts";
+import type { Finding, Notice } from "../diagnosis/findings.ts";
 import { answersOf, membersOf, type NodeReport, reachedBy } from "../diagnosis/reports.ts";
 
 const POLL_MS = 20;
+const LOOKUP_MS = 300;
 const WAIT_MS = TCP_TIMEOUT_MS + 450;
 
 type Client = Pick<PaxosClient, "status">;
@@ -45,11 +49,43 @@ export async function tcpFindings(client: Client, reports: readonly NodeReport[]
     const reasons = [...new Set(failed.map(({ reason }) => reason))].join("; ");
     const text =
       `node ${node} answers ${senders}, but not over TCP at ${first.address} (${reasons}), so large values are slow or do not arrive`;
-    const next = `allow TCP from ${senders} to port ${
-      portOf(first.address)
-    } of ${node}, in every firewall and port mapping between them`;
-    return [{ kind: "blocked_tcp", node, text, next }];
+    return [{ kind: "blocked_tcp", node, text, next: allowTcp(senders, node, first.address) }];
   });
+}
+
+/** Returns a notice for each node that answers this host, but not its connections. The cluster itself is not affected. */
+export async function tcpNotices(
+  client: PaxosClient,
+  nodes: ReadonlyMap<string, NodeAddress>,
+  reports: readonly NodeReport[],
+): Promise<(Finding & Notice)[]> {
+  const known = [
+    ...membersOf(reports),
+    ...[...nodes].map(([name, { host, port }]) => ({ name, address: formatAddress({ hostname: host, port }) })),
+  ];
+  const book = new AddressBook((node) => known.filter(({ name }) => name === node).map(({ address }) => address));
+  const names = answersOf(reports).filter(({ rules, tcp }) => rules && tcp?.listens !== false).map(({ name }) => name);
+  for (const { name } of reports) book.allAddressesOf(name);
+  // A long status may itself need TCP.
+  const smallReads = reports.filter(({ status }) => status === null).map(async ({ name: node }) => {
+    const { outcome } = await client.get({ node, key: "-", local: true, timeoutMs: LOOKUP_MS });
+    if (outcome === "value") names.push(node);
+  });
+  await Promise.all([within(LOOKUP_MS, book.settled()), ...smallReads]);
+  const links = await new TcpCheck((name) => book.allAddressesOf(name)).testAll(names);
+  return links.filter(({ connects }) => connects === false).map(({ name: node, address, reason }) => ({
+    kind: "blocked_tcp",
+    node,
+    text:
+      `node ${node} answers this host, but not over TCP at ${address} (${reason}), so large values and backups fail here`,
+    next: allowTcp("this host", node, address),
+  }));
+}
+
+function allowTcp(from: string, node: string, address: string): string {
+  return `allow TCP from ${from} to port ${
+    portOf(address)
+  } of ${node}, in every firewall and port mapping between them`;
 }
 
 /** Returns the node's status once it has tried these peers, or the time is up. */
