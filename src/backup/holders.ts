@@ -1,5 +1,5 @@
 // Recognizes the keys of elections and locks. Writing or deleting one would stop its holder, or let a second one start.
-import { ELECTION_FLAGS } from "../state/store/election_flags.ts";
+import { ELECTION_FLAGS } from "../client/leases/holder_writes.ts";
 import { parseRecord } from "../jobs/record.ts";
 import type { Item } from "./item.ts";
 import type { StoredItem } from "./store_contents.ts";

@@ -1,6 +1,6 @@
 // Compares items with the store, before anything is written.
 import type { CallOptions, PaxosClient } from "../client/client.ts";
-import { ELECTION_FLAGS } from "../state/store/election_flags.ts";
+import { ELECTION_FLAGS } from "../client/leases/holder_writes.ts";
 import { compareKeys } from "../state/store/key_order.ts";
 import {
   itemTooLarge,

@@ -83,16 +83,8 @@ export interface Hello {
   readonly customValues?: boolean;
   /** Set if the sender keeps a change log of a state machine that allows it, so that the store can have a quota. */
   readonly holdsQuota?: boolean;
-  /**
-   * With `echoMs`: the weight of the sender's store, and the ceiling that the scarcest resource of its host puts on it. On a nearly full
-   * disk, `entryBytes` is the largest entry that it can save. Since 0.5.
-   */
-  readonly room?: {
-    readonly resource: string;
-    readonly ceiling: number;
-    readonly weight: number;
-    readonly entryBytes?: number;
-  };
+  /** With `echoMs`: the weight of the sender's store, its host's ceiling on that, and the largest entry it can save. Since 0.5. */
+  readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
   /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
   readonly timeMs?: number;
   /** The last checksum of its state. */

@@ -1,6 +1,6 @@
 // The refusal of growth, with injected measurements.
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
-import { ELECTION_FLAGS } from "../../src/state/store/election_flags.ts";
+import { ELECTION_FLAGS } from "../../src/state/store/row.ts";
 import type { Step } from "../../src/state/store/steps.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";

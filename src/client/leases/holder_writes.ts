@@ -1,9 +1,11 @@
 // Marks the keys of elections with flags, so that `paxos restore` can tell a holder from data.
-import { ELECTION_FLAGS } from "../../state/store/election_flags.ts";
+import { ELECTION_FLAGS } from "../../state/store/row.ts";
 import type { KvClient } from "../kv/kv.ts";
 import { DEFAULT_TIMEOUT_MS, type ProposeOptions } from "../options.ts";
 import type { ProposeOutcome } from "../outcomes.ts";
 import { OTHER_CLUSTER, type ValueCalls } from "../same_cluster.ts";
+
+export { ELECTION_FLAGS };
 
 /** A subclass of `Values` may take only plain writes. After this many in a row, no more time is spent on transactions. */
 const MAX_FALLBACKS = 3;

@@ -2,8 +2,7 @@ import type { Update } from "../../state/entry.ts";
 import { jsonBytes } from "../../state/limits.ts";
 import { OVERHEAD_BYTES } from "../../state/store/changes.ts";
 import type { Contents } from "../../state/store/contents.ts";
-import { ELECTION_FLAGS } from "../../state/store/election_flags.ts";
-import { storedBytes } from "../../state/store/row.ts";
+import { ELECTION_FLAGS, storedBytes } from "../../state/store/row.ts";
 import type { Step } from "../../state/store/steps.ts";
 
 /** Limits the scan of a deleted prefix. Further keys earn no credit. */

@@ -179,3 +179,6 @@ export function rowHash(row: Row): number {
   }
   return finish(hash);
 }
+
+/** Marks the key of an election: the letters "elect" as a number. It is small enough for any JSON parser. */
+export const ELECTION_FLAGS = "435610280820";
