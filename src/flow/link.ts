@@ -145,6 +145,8 @@ export class Link {
     if (tookMs >= 0) this.window.sample(tookMs);
     if (tookMs >= 0 && !this.isActive) this.window.roundTripMs = tookMs;
     if (!this.#usesTcp) this.probe(true);
+    // An echo is distorted by clock drift, and a round trip that seems too long would allow too large a window.
+    if (!this.isActive && this.window.isDistant) this.probe(false);
     this.#restartIfUnused();
   }
 

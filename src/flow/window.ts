@@ -31,6 +31,11 @@ export class Window {
   queuedUnits = 0;
   #baseMs = Infinity;
 
+  /** Whether the round trip matters more to the window than the tolerated queue does. */
+  get isDistant(): boolean {
+    return this.#toleratedMs > 2 * QUEUE_MS;
+  }
+
   get #toleratedMs(): number {
     return DELAY_FACTOR * this.#baseMs + QUEUE_MS;
   }

@@ -25,8 +25,8 @@ export function useSlowLinks(drill: Drill): void {
   // Tiny histories and session tables do not outlast a large write.
   const isLikeServer = quota > VALUE_BYTES && sizes.slice > VALUE_BYTES && options.maxSessions === undefined;
   if (names.length < 3 || !isLikeServer) return;
-  // Let the storm's writes end, and heartbeats measure the healed links. That takes one in each direction.
-  drill.wait(7 * settings.syncIntervalMs);
+  // Let the storm's writes end, and heartbeats measure the healed links.
+  drill.wait(4 * settings.syncIntervalMs);
   const hasMet = (name: string) => drill.node(name)?.peers.every((peer) => drill.node(name)!.heartbeats.of(peer));
   if (!drill.until(() => names.every(hasMet), TIMEOUT_MS)) throw new Interruption();
   const links = drill.links = new Bandwidth(BYTES_PER_MS * (names.length - 1));
