@@ -179,7 +179,7 @@ export class FlowControl implements Links {
       const link = this.#links.get(from) ?? this.#connect(from)!;
       if (message.fetch !== undefined) link.peerHas = message.has;
       // The stamps are rounded.
-      else link.heardHeartbeat(nowMs - message.hello!.echoMs! + 1);
+      else if (message.hello?.echoMs !== undefined) link.heardHeartbeat(nowMs - message.hello.echoMs + 1);
     }
     return message;
   }

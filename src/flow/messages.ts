@@ -18,5 +18,8 @@ export function classify(message: PeerMessage): readonly [kind: StreamKind, key:
 
 /** These messages say whether their sender has flow control. They go only to peers that ignore unknown keys. */
 export function isGreeting(message: PeerMessage): message is SyncMessage & PeerMessage {
-  return message.type === "sync" && (message.hello?.echoMs ?? message.fetch) !== undefined;
+  if (message.type !== "sync") return false;
+  const { fetch, hello } = message;
+  // A joining node has no initial members, and gets no echo until it is admitted.
+  return hello === undefined ? fetch !== undefined : hello.echoMs !== undefined || hello.founders === undefined;
 }

@@ -40,7 +40,7 @@ export interface SyncMessage extends Typed<"sync">, Place {
    */
   readonly piece?: { readonly slice: Slice; readonly size: Digest };
   /**
-   * With `hello.echoMs` or `fetch`: set if the sender has flow control. With `fetch`, it lists the large updates that have arrived.
+   * With `fetch` and most heartbeats: set if the sender has flow control. With `fetch`, it lists the large updates that have arrived.
    *
    * @internal
    */

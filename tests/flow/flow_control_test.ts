@@ -230,3 +230,12 @@ Deno.test("a distant member does not delay each large write", () => {
   cluster.delayMs = (from, to) => (from + to).includes("C") ? 40 : 1;
   assert(new ClosedLoop(cluster, ["A"], 1, "x".repeat(70_000)).rate(400) > 60);
 });
+
+Deno.test("a member that has just joined gets no large update in an accept", () => {
+  const cluster = new SlowCluster();
+  cluster.start("D", { join: true });
+  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote));
+  lose(cluster, (_from, _to, message) => (assert(JSON.stringify(message).length < 100_000), false));
+  const answers = write(cluster, "A", "x".repeat(200_000));
+  assert(cluster.runUntil(() => isChosen(answers), 3000));
+});
