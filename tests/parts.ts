@@ -3,7 +3,12 @@
 /** The files whose long tests run in each part of the soak. */
 export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
   "storms": ["tests/long/storms_test.ts"],
-  "faults": ["tests/long/documents_test.ts", "tests/network/high_latency_test.ts", "tests/long/rotation_test.ts"],
+  "faults": [
+    "tests/long/documents_test.ts",
+    "tests/network/high_latency_test.ts",
+    "tests/network/small_hosts_test.ts",
+    "tests/long/rotation_test.ts",
+  ],
   "third-party": [
     "tests/consul/vault_test.ts",
     "tests/consul/patroni_test.ts",

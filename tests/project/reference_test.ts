@@ -68,6 +68,7 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
     watch: [await ask("watch", "--from", `${proposed.instance_number}`), { gap_from: 0, gap_to: 1 }],
     status: [await ask("status"), withSecrets, {
       transfer: transferToJson(TRANSFER),
+      no_room: [{ name: "A", resource: "disk" }],
       troubles: [{ kind: "other", code: "outvoted", about: "A", text: "" } satisfies Diagnostic],
     }],
     kv: [
