@@ -198,3 +198,15 @@ Deno.test("an idle node logs readiness, unreachable peers, and the loss and retu
   cluster.request("A", { operation: "remove", requestId: "r", member: "C", memory, timeoutMs: 5000 });
   assertEquals(run(), ["members"]);
 });
+
+Deno.test("a log line is written even if it is printed just as the previous write ends", async () => {
+  for (let ticks = 0; ticks < 10; ticks++) {
+    let written = "";
+    const writer = new LogWriter((text) => Promise.resolve(Boolean(written += text)));
+    writer.print("first");
+    for (let tick = 0; tick < ticks; tick++) await null;
+    writer.print("second");
+    await writer.flush(60_000);
+    assertEquals(written, "first\nsecond\n", `after ${ticks} ticks`);
+  }
+});

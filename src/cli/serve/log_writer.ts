@@ -23,7 +23,7 @@ export class LogWriter {
       this.#waiting.push(line);
       this.#waitingUnits += line.length;
     }
-    this.#written ??= this.#writeAll().finally(() => this.#written = null);
+    this.#written ??= this.#writeAll();
   }
 
   /** Waits up to `timeoutMs` for pending writes. Returns the number of unwritten lines. */
@@ -48,5 +48,7 @@ export class LogWriter {
       this.#inFlight = 0;
       this.#lost += isWritten ? -lost : lines.length;
     }
+    // Any later, a line printed in between would wait for the next one.
+    this.#written = null;
   }
 }
